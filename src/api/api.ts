@@ -1,9 +1,10 @@
 /**
- * The HTTP API of an orchestrator. It opens no port. Requests come from the TLS port, and from the
- * parent over connections that this orchestrator has opened, because it may be behind NAT.
+ * The HTTP API of an orchestrator. It opens no port of its own. Requests arrive from the TLS port,
+ * and from the parent over connections that this orchestrator has opened, because it may be behind
+ * NAT.
  *
  *   onRequest   authentication and authorisation (access/)
- *   preParsing  limits for the size and the time of the body (request-body.ts)
+ *   preParsing  size and time limits for the body (request-body.ts)
  *   validation  zod schemas (compilers.ts)
  *   handler     one file for each topic, in routes/
  *   onError     one format for all errors (errors.ts)
@@ -70,9 +71,11 @@ import { OpenStreams } from './streams.ts';
 export interface ApiServer {
   /** For the TLS port. */
   readonly handler: RequestListener;
-  /** Serves HTTP on an existing connection to the parent, which names its users. */
+  /**
+   * Serves HTTP on an existing connection to the parent, which is trusted to identify its users.
+   */
   serveConnection(connection: Duplex, options: { readonly trustedAs: 'parent' }): void;
-  /** Whether the request came over such a connection. */
+  /** Whether the request came over a connection to the parent. */
   isTrusted(request: IncomingMessage): boolean;
   /** A request without a network, for tests. */
   inject(options: InjectOptions): Promise<LightMyRequestResponse>;
@@ -80,7 +83,7 @@ export interface ApiServer {
   readonly routes: readonly string[];
   /** The number of open streams. */
   openStreams(): number;
-  /** Ends all streams and the connections of `serveConnection`. */
+  /** Closes all streams, and the connections passed to `serveConnection`. */
   close(): Promise<void>;
 }
 
@@ -217,7 +220,7 @@ function addBodyParser(app: Api): void {
   });
 }
 
-/** A piece of a blob. It is at most as large as any other body. */
+/** Adds the body parser for pieces of blobs, which have the same size limit as any other body. */
 function addPieceParser(app: Api): void {
   app.addContentTypeParser(PIECE_TYPE, { parseAs: 'buffer' }, (_request, body, done) =>
     done(null, body),
@@ -227,7 +230,7 @@ function addPieceParser(app: Api): void {
 interface Senders {
   readonly backend: Backend;
   readonly isTrusted: (request: IncomingMessage) => boolean;
-  /** Throws a CodedError. `address`: of the client, if this counts as a use of its token. */
+  /** Throws a CodedError. `address`: the client's address, if this counts as a use of its token. */
   readonly identify: (request: FastifyRequest, address?: string) => Principal;
 }
 

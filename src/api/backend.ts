@@ -41,7 +41,7 @@ import type { PoolNode } from '../features/micro-clouds/core/pool.ts';
 import type { RunSelection, RunView } from '../features/tasks/core/run-view.ts';
 import type { LogQuery } from '../ports/runtime.ts';
 
-/** Running instances by what would happen to them. */
+/** The running instances that a change affects, grouped by what would happen to them. */
 export interface InstanceImpact {
   readonly replaced: readonly string[];
   readonly signalled: readonly string[];
@@ -53,33 +53,33 @@ export interface Backend {
   resources(kind: ResourceKind): readonly ResourceView[];
   resource(kind: ResourceKind, name: string): ResourceView | null;
   /**
-   * Call it first with each declaration of a user: seals its secrets. All other methods take what
-   * this returns. Throws `unavailable` if this replica lacks the key.
+   * Seals the secrets in a user's declaration. Call this first, because all other methods expect
+   * its result. Throws `unavailable` if this replica lacks the key.
    */
   seal(kind: ResourceKind, declaration: Declaration): Declaration;
-  /** The declared spec as users may see it, next to the present view. */
+  /** The declared spec as users may see it, next to the current view. */
   preview(kind: ResourceKind, declaration: Declaration): unknown;
   /** What applying this would do to running instances. */
   impactOf(kind: ResourceKind, declaration: Declaration): InstanceImpact;
-  /** What the user should know before this is applied. Null: nothing. */
+  /** A warning that the user should see before this is applied, or null. */
   warningFor(kind: ResourceKind, declaration: Declaration): string | null;
   services(): readonly ServiceView[];
   service(name: string): ServiceView | null;
   /** Null if there is no such service. */
   versions(service: string): readonly VersionView[] | null;
-  /** Null if there is no such service, or if it does not organise itself. */
+  /** Null if there is no such service, or if it is not self-organising. */
   usersOf(service: string): ServiceUsersView | null;
   /** Null if there is no such service. */
   directory(service: string): ServiceDirectory | null;
   /** The instance for a user with this address. Throws `not_found` or `unavailable`. */
   resolve(service: string, user: string): ChosenInstance;
-  /** Without views, which take time. */
+  /** Returns only the names, because building views takes time. */
   names(list: LongList): readonly string[];
   instances(): readonly InstanceView[];
   instance(id: string): InstanceView | null;
   children(): readonly ChildView[];
   child(name: string): ChildView | null;
-  /** The use of its resources over time. */
+  /** The node's resource usage over time. */
   usageOf(node: string): NodeUsageView;
   /** Empty for a subject that does not exist. */
   readingsOf(subject: ReadingSubject): ReadingsView;
@@ -87,11 +87,15 @@ export interface Backend {
   operations(): readonly OperationView[];
   runs(selection: RunSelection): readonly RunView[];
   run(id: string): RunView | null;
-  /** Resolves when the run has ended or does not exist, and at the latest when `signal` aborts. */
+  /**
+   * Resolves when the run has finished or does not exist, or at the latest when `signal` aborts.
+   */
   runEnds(id: string, signal: AbortSignal): Promise<void>;
   readonly objects: {
     get(key: string): ObjectView | undefined;
-    /** Those with a key after this one, in alphabetical order. */
+    /**
+     * The objects that match `pattern` and whose key comes after `after`, in alphabetical order.
+     */
     matching(pattern: string, after?: string): ObjectView[];
   };
   /** The free nodes that are connected. */
@@ -99,13 +103,16 @@ export interface Backend {
   tokens(): readonly TokenView[];
   volumes(): readonly VolumeView[];
   /**
-   * Deletes the data where no instance needs it. Rejects with a CodedError. `owner`: the service,
-   * see `volumeOwner`.
+   * Deletes the volume's data wherever no instance needs it. Rejects with a CodedError. `owner` is
+   * the service; see `volumeOwner`.
    */
   deleteVolume(owner: string, name: string, sender?: Sender): Promise<RequestOutcome>;
   /** Events after this sequence number that are still kept, oldest first. */
   events(afterSequence: number): readonly EventView[];
-  /** Records of placements that are kept: the newest, or those after a number; oldest first. */
+  /**
+   * The retained placement records, oldest first: the newest ones, or those after the number
+   * `after`.
+   */
   decisions(limit: number, after?: number): readonly DecisionRecord[];
   decision(number: number): DecisionRecord | null;
   verifyDecisions(): ChainVerdict;
@@ -114,22 +121,24 @@ export interface Backend {
     list(filter: AuditFilter): AuditRecord[];
     verify(): AuditVerdict;
   };
-  /** Moves nothing. */
+  /** Only plans the moves, without carrying them out. */
   planRebalance(request: RebalanceRequest): Promise<Result<RebalancePlan, RequestRefusal>>;
   /** Called after each change until the returned function is called. */
   subscribe(listener: (change: ViewChange) => void): () => void;
-  /** The answer that needs no entry of the log. Null: the request goes to the log. */
+  /** Returns the result if it needs no log entry, or null if the request must go to the log. */
   answerEarly(request: ClientRequest): Result<RequestOutcome, RequestRefusal> | null;
   /**
-   * A request retried with the same key within memory is applied once and answered as before.
-   * `sender`: for events and the audit trail.
+   * A request that is retried with the same key is applied once and gets the same result, as long
+   * as the key is remembered. `sender` is recorded in events and the audit trail.
    */
   submit(
     request: ClientRequest,
     idempotencyKey?: string,
     sender?: Sender,
   ): Promise<Result<RequestOutcome, RequestRefusal>>;
-  /** What an instance wrote, wherever below it runs. Rejects with a CodedError. */
+  /**
+   * The output of an instance, wherever below this orchestrator it runs. Rejects with a CodedError.
+   */
   instanceLogs(
     id: string,
     options: LogQuery,
@@ -141,11 +150,14 @@ export interface Backend {
    * with a CodedError.
    */
   dialChild(child: string): Promise<Duplex>;
-  /** The user behind a bearer token. `address`: of the client, if this counts as a use. */
+  /**
+   * The user behind a bearer token. `address`: the client's address, if this counts as a use of the
+   * token.
+   */
   authenticate(tokenText: string, address?: string): Result<Principal, RequestRefusal>;
   /** The rights of a user at this orchestrator. An unknown user has none. */
   principalOf(identity: Identity): Principal;
-  /** Null: the request hands out or takes away no right that the principal lacks. */
+  /** Returns null if the request neither grants nor revokes a right that the principal lacks. */
   refuseEscalation(principal: Principal, request: ClientRequest): RequestRefusal | null;
   rateLimitOf(namespace: string): RateLimit | undefined;
   /** Prometheus text format. */

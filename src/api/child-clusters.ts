@@ -18,8 +18,8 @@ import type { RouteContext } from './context.ts';
 import { errorBodySchema, type NodeList, nodeListSchema } from './schemas.ts';
 
 /**
- * A cluster gets less time for its own clusters, so that it can still answer if one of them does
- * not.
+ * A cluster gets a shorter timeout for its own clusters, so that it can still respond if one of
+ * them does not.
  */
 const SHARE_BELOW = 0.8;
 
@@ -50,7 +50,8 @@ export async function nodesBelow(
 ): Promise<NodeList> {
   const request = { path: '/v1/nodes', schema: nodeListSchema, withinMs, signal };
   const { lists, unanswered } = await listsBelow(context, request, clusters);
-  // Clients build a tree from the paths. Thousands of levels would end the view of all clusters.
+  // Clients build a tree from the paths, and a path with thousands of levels would break the view
+  // of all clusters.
   const isPossible = ({ name }: ChildView) => name.length <= limits.nodePathLength;
   return {
     items: lists.flatMap(({ cluster, list }) => inCluster(cluster, list.items.filter(isPossible))),
@@ -66,7 +67,7 @@ export function inCluster<T extends { readonly name: string }>(
   return items.map((item) => ({ ...item, name: `${cluster}/${item.name}` }));
 }
 
-/** Requests a list from each cluster, with what the clusters below it have. */
+/** Requests a list from each cluster, including the items of the clusters below it. */
 export async function listsBelow<L extends { readonly unanswered: Unanswered }>(
   context: ChildContext,
   request: ListRequest<L>,
@@ -90,7 +91,7 @@ export async function listsBelow<L extends { readonly unanswered: Unanswered }>(
   };
 }
 
-/** Resolves to the reason if there is no answer. */
+/** Resolves to the reason if there is no response. */
 export async function listOf<L>(
   context: ChildContext,
   child: ChildView,
@@ -129,7 +130,10 @@ interface ChildRequest {
   readonly signal: AbortSignal;
 }
 
-/** Resolves to the complete answer. Rejects with a CodedError, also after `withinMs`. */
+/**
+ * Resolves to the complete response. Rejects with a CodedError, including when `withinMs` has
+ * passed.
+ */
 async function callWithin(
   context: ChildContext,
   request: ChildRequest,
@@ -172,7 +176,7 @@ async function callWithin(
   }
 }
 
-/** Resolves to the parsed JSON. Rejects above `limits.responseBodyBytes`. */
+/** Resolves to the parsed JSON. Rejects if the body exceeds `limits.responseBodyBytes`. */
 async function readJson(answer: IncomingMessage, child: string): Promise<unknown> {
   try {
     return JSON.parse((await readBody(answer, limits.responseBodyBytes)).toString());
@@ -188,15 +192,18 @@ async function readJson(answer: IncomingMessage, child: string): Promise<unknown
   }
 }
 
-/** Splits `garching/n2` after the cluster. null: a child of this orchestrator. */
+/**
+ * Splits `garching/n2` into the cluster and the rest. Returns null for a direct child of this
+ * orchestrator.
+ */
 export function splitBelow(name: string): { readonly child: string; readonly rest: string } | null {
   const slash = name.indexOf('/');
   return slash === -1 ? null : { child: name.slice(0, slash), rest: name.slice(slash + 1) };
 }
 
 /**
- * Forwards a request to the cluster `child`. `path` contains the name as this cluster knows it; the
- * name in the answer gets the prefix again. Rejects with the error of the cluster.
+ * Forwards a request to the cluster `child`. `path` contains the name as that cluster knows it, and
+ * the name in the response gets its prefix back. Rejects with the cluster's error.
  */
 export async function forwardBelow(
   context: ChildContext,
@@ -221,7 +228,7 @@ export async function forwardBelow(
   return { ...body, name: `${child}/${String(body.name)}` };
 }
 
-/** The error in the answer of a child. */
+/** The error in a child's response. */
 function refusalOf(body: unknown): CodedError | null {
   const parsed = validate(errorBodySchema, body);
   if (!parsed.ok) return null;

@@ -1,6 +1,6 @@
 /**
- * Fastify checks requests with the zod schemas. Answers are not checked, because they come from
- * typed views. With these compilers, Fastify does not load ajv and fast-json-stringify.
+ * Compilers that make Fastify validate requests with the zod schemas, so that it loads neither ajv
+ * nor fast-json-stringify. Responses are not validated, because they come from typed views.
  */
 import type { FastifySchemaCompiler, FastifyServerOptions } from 'fastify';
 import type * as z from 'zod/mini';

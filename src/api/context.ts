@@ -54,11 +54,14 @@ declare module 'fastify' {
     backend: UserBackend;
   }
   interface FastifyContextConfig {
-    /** Of a route for users (access/authentication.ts). */
+    /** The permission that a route for users requires (access/authentication.ts). */
     permission?: Permission | 'any';
-    /** The route also accepts users whose roles hold only in clusters. These check the request. */
+    /**
+     * The route also accepts users whose roles apply only in clusters. Those clusters check the
+     * request.
+     */
     reachesClusters?: true;
-    /** Of a route that needs no token. */
+    /** Set on a route that needs no token. */
     access?: 'stranger' | 'certificate';
     /** Errors of this route, in addition to those of all routes. For the OpenAPI document. */
     errors?: readonly ErrorCode[];
@@ -70,7 +73,7 @@ declare module 'fastify' {
  */
 export interface JoinService {
   readonly caPem: string;
-  /** The owner of the client's certificate; null: the client showed none. */
+  /** The owner of the client's certificate, or null if the client presented none. */
   peerOf(socket: unknown): ChildPeer | { readonly refused: string } | null;
   /** Rejects with a CodedError. */
   join(body: unknown): Promise<JoinResponse>;
@@ -79,10 +82,10 @@ export interface JoinService {
 }
 
 /**
- * Answers free nodes of this orchestrator (src/features/micro-clouds/node/formation-handler.ts).
+ * Serves the free nodes of this orchestrator (src/features/micro-clouds/node/formation-handler.ts).
  */
 export interface FormationService {
-  /** Null: the node is free. Throws `not_a_member`. */
+  /** Returns null if the node is free. Throws `not_a_member`. */
   formationOf(peer: ChildPeer): Formation | null;
   /** Rejects with a CodedError. */
   found(peer: ChildPeer, request: FoundRequest): Promise<JoinResponse>;
@@ -96,7 +99,7 @@ export interface FormationService {
  */
 export interface ReplicaGroup {
   view(): GroupView;
-  /** The owner of the client's certificate; null: the client showed none. */
+  /** The owner of the client's certificate, or null if the client presented none. */
   peerOf(socket: unknown): ReplicaPeer | { readonly refused: string } | null;
   /** Throws `not_a_member` if the replica was removed. */
   checkMember(peer: ReplicaPeer): void;
@@ -113,26 +116,26 @@ export interface ReplicaGroup {
 export interface BlobService {
   /** Throws `not_a_member` if the child was removed. */
   checkChild(peer: ChildPeer): void;
-  /** Takes a piece from a client. Returns how much of the blob this sender has sent. */
+  /** Accepts a piece from a client. Returns how much of the blob this sender has sent. */
   receive(
     blob: BlobReference,
     from: number,
     piece: Uint8Array,
     sender: BlobSender,
   ): Promise<number>;
-  /** Its bytes from this position on. Fetches them if they are missing here. */
+  /** The blob's bytes from position `from` on. Fetches the blob if it is missing here. */
   read(blob: BlobReference, from: number): Promise<AsyncIterable<Uint8Array>>;
-  /** The files of a folder whose list is here. */
+  /** The files of a folder whose file list is stored here. */
   filesOf(folder: BlobReference): Promise<readonly FolderFile[]>;
-  /** As `read`, but only if the whole blob is here. */
+  /** Like `read`, but only if the whole blob is stored here. */
   readOwn(blob: BlobReference, from: number): Promise<AsyncIterable<Uint8Array>>;
   /**
-   * An object of the parent, or the last copy of it while the parent is away. Null: there is none.
+   * An object of the parent, or its last copy while the parent is offline. Null if there is none.
    */
   parentObject(key: string): Promise<ObjectView | null>;
-  /** Resolves when the blob is here. For a folder, all of its files have to be. */
+  /** Resolves when the blob is stored here, including all files if it is a folder. */
   obtain(blob: BlobReference): Promise<void>;
-  /** The same, but the child must have the contents or be allowed to read them. */
+  /** Like `obtain`, but the child must have the contents or be allowed to read them. */
   obtainFrom(child: string, blob: BlobReference): Promise<void>;
   /** What an instance or a task of this child may do. Throws `not_found`. */
   objectUsesOf(child: string, id: string): ProgramObjects;
@@ -149,9 +152,9 @@ export interface ChildReadRules {
 
 /** Upgrades (src/features/upgrades/node/upgrade-service.ts). All methods fail with a CodedError. */
 export interface UpgradeRouter {
-  /** To a node or a replica of this orchestrator. */
+  /** Sends an order to a node or a replica of this orchestrator. */
   send(node: string, order: UpgradeOrder, sender: Sender | undefined): Promise<UpgradeReport>;
-  /** On this replica. */
+  /** Carries out an order on this replica. */
   carryOut(order: UpgradeOrder): Promise<UpgradeReport>;
   expectRestart(child: string): void;
 }
@@ -160,7 +163,7 @@ export interface MintedToken {
   readonly id: string;
   /** sha256, hex. */
   readonly secretHash: string;
-  /** Of a user's token: see `TokenRecord`. */
+  /** Set for a user's token; see `TokenRecord`. */
   readonly siteKey?: string | undefined;
   readonly text: string;
 }
@@ -183,26 +186,31 @@ export interface ApiComponents {
   readonly backend: Backend;
   readonly clock: Clock;
   readonly mintToken: (idPrefix: string) => MintedToken | Promise<MintedToken>;
-  /** In a cluster: they lead from its CA to those of the levels above. */
+  /** In a cluster, the endorsements that lead from its CA to the CAs of the levels above. */
   readonly endorsements?: () => Endorsement[] | undefined;
-  /** undefined: there are no routes for joining. */
+  /** If undefined, there are no routes for joining. */
   readonly admission?: JoinService | undefined;
-  /** undefined: there are no routes for free nodes. */
+  /** If undefined, there are no routes for free nodes. */
   readonly formations?: FormationService | undefined;
-  /** undefined: there are no routes for replicas, because the log is not their own. */
+  /**
+   * If undefined, there are no routes for replicas, because they do not keep the log themselves.
+   */
   readonly replicas?: ReplicaGroup | undefined;
-  /** undefined: there are no routes for artifacts, besides those of their names. */
+  /** If undefined, there are no routes for artifacts, other than the routes for their names. */
   readonly blobs?: BlobService | undefined;
-  /** undefined: there are no routes for upgrades. */
+  /** If undefined, there are no routes for upgrades. */
   readonly upgrades?: UpgradeRouter | undefined;
   /** The name of this orchestrator, and the address of a client, for the audit trail. */
   readonly name?: () => string;
   readonly addressOf?: (request: IncomingMessage) => string;
-  /** undefined: users cannot sign in with OpenID Connect. */
+  /** If undefined, users cannot sign in with OpenID Connect. */
   readonly oidc?: OidcClient | undefined;
-  /** URLs of all replicas. Users receive them with each answer, to try another when one fails. */
+  /**
+   * The URLs of all replicas. Clients receive them with each response, so that they can try another
+   * replica when one fails.
+   */
   readonly replicaUrls?: (() => readonly string[]) | undefined;
-  /** The answer of an instance to Prometheus. Rejects with a CodedError. */
+  /** An instance's response to a Prometheus scrape. Rejects with a CodedError. */
   readonly readInstanceMetrics?: (id: string, signal: AbortSignal) => Promise<IncomingMessage>;
   /** Takes over the socket of the request for a debug session. Rejects with a CodedError. */
   readonly serveDebug?: (
@@ -211,9 +219,9 @@ export interface ApiComponents {
     sender: Sender | undefined,
     principal: Principal,
   ) => Promise<void>;
-  /** Handles the requests of the parent before `handler`, as the TLS port does with others. */
+  /** Handles the parent's requests before `handler`, as the TLS port does for other requests. */
   readonly gate?: RequestListener;
-  /** The parent wants to connect services. */
+  /** Serves a tunnel that the parent opens to connect services. */
   readonly serveTunnel?: ((socket: Duplex, head: Buffer) => void) | undefined;
   /** Reports an unexpected error. The client does not see its details. */
   readonly defect: (error: unknown, where: string) => void;
@@ -225,7 +233,7 @@ export interface RouteContext extends Omit<ApiComponents, 'backend'> {
   readonly blobAccess: BlobAccess | undefined;
   readonly limits: ApiLimits;
   readonly streams: OpenStreams;
-  /** By user (PG3). */
+  /** Lets users take turns at sending lists (PG3). */
   readonly listTurns: FairQueue;
 }
 
@@ -268,7 +276,7 @@ export function callSignal(
   reply.raw.once('close', abort);
   return {
     signal: controller.signal,
-    /** Ends the time limit, when the answer has begun. */
+    /** Cancels the timeout once the response has begun. */
     settle: cancelTimer,
   };
 }

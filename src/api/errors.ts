@@ -49,7 +49,7 @@ const FASTIFY: Readonly<
   },
 };
 
-/** null: an unexpected error, which is not the fault of the client. */
+/** Returns null for an unexpected error, which is not the client's fault. */
 export function knownError(error: unknown): CodedError | null {
   if (error instanceof CodedError) return error;
   const code = error instanceof Error && 'code' in error ? String(error.code) : '';

@@ -1,9 +1,10 @@
 /**
  * Server-sent events (WHATWG HTML, "Server-sent events") for one client.
  *
- * If the client reads slowly, events wait here, and a newer event replaces an older one with the
- * same key. So a slow client misses intermediate states, but never the newest. The stream ends with
- * an event `error` if more than `watchBacklog` events wait, or if two heartbeats were not read.
+ * If the client reads slowly, events queue here, and a newer event replaces an older one with the
+ * same key. A slow client therefore misses intermediate states, but never the latest one. The
+ * stream ends with an `error` event if more than `watchBacklog` events are queued, or if two
+ * heartbeats were not read.
  */
 import type { FastifyReply } from 'fastify';
 import { limits } from '../core/base/limits/limits.ts';
@@ -73,7 +74,7 @@ export class EventStream {
     this.#flush();
   }
 
-  /** `key`: names the changed thing. A newer event with this key replaces a waiting one. */
+  /** `key` identifies what has changed. A newer event with the same key replaces a queued one. */
   put(key: string, event: OutgoingEvent): void {
     if (this.#ended) return;
     this.#waiting.set(key, event);
@@ -81,7 +82,7 @@ export class EventStream {
     else this.#flush();
   }
 
-  /** PG3: the first events can be many, so they take turns with lists. */
+  /** There can be many initial events, so they take turns with lists (PG3). */
   #flush(): void {
     if (this.#start === null) this.#writeUntil(Number.POSITIVE_INFINITY);
     else if (!this.#isAwaitingTurn && !this.#reply.raw.writableNeedDrain) {

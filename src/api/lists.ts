@@ -1,10 +1,10 @@
 /**
- * Long lists: their pages, and how they are sent without keeping heartbeats waiting (ADR 0045).
+ * Paginates long lists, and sends them without delaying heartbeats (ADR 0045).
  *
  * Invariants:
- *  PG1. The cursor is a name. So the pages together contain each item once that exists all the
- *       time, whatever is created or deleted between them.
- *  PG2. Filters and rights apply before the limit. A cursor is a name that the user may read.
+ *  PG1. The cursor is a name, so each item that exists throughout appears on exactly one page,
+ *       whatever is created or deleted between pages.
+ *  PG2. Filters and permissions apply before the limit. A cursor is a name that the user may read.
  *  PG3. All lists together write one part in each turn of the event loop. Users take turns.
  */
 import { Readable } from 'node:stream';
@@ -34,8 +34,8 @@ interface ListingPage<View> extends Listing<View> {
 }
 
 /**
- * The items with the next names in alphabetical order. Within the page they keep the order of the
- * list. `sizeOf`: how many items a name stands for. A page has one name at least.
+ * Selects the items with the next names in alphabetical order. Within the page they keep the order
+ * of the list. `sizeOf`: how many items a name stands for. A page has at least one name.
  */
 export function pageOf<View>(
   listing: Listing<View>,
@@ -69,7 +69,7 @@ function firstNames({ includes, names }: Listing<unknown>, after: string, count:
   return first.sort().slice(0, count);
 }
 
-/** Answers with `{ items, ...rest }`. */
+/** Responds with `{ items, ...rest }`. */
 export async function sendList(
   { clock, defect, listTurns }: RouteContext,
   reply: FastifyReply,

@@ -15,7 +15,7 @@ export const JOIN_ERRORS: readonly ErrorCode[] = [
 ];
 
 interface Authenticator<Peer> {
-  /** The owner of the client's certificate; null: the client showed none. */
+  /** The owner of the client's certificate, or null if the client presented none. */
   peerOf(socket: unknown): Peer | { readonly refused: string } | null;
 }
 
@@ -24,7 +24,7 @@ export function authenticatedPeer<Peer extends { readonly name: string }>(
   { raw, headers }: FastifyRequest,
   authenticator: Authenticator<Peer>,
 ): Peer {
-  // A forwarded request shows the certificate of the replica that forwarded it.
+  // A forwarded request carries the certificate of the replica that forwarded it.
   if (headers[FORWARDED_HEADER] !== undefined) throw new CodedError('not_leading');
   const peer = authenticator.peerOf(raw.socket);
   if (peer === null) throw new CodedError('certificate_refused', 'the client did not present one');

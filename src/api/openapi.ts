@@ -109,8 +109,8 @@ function errorResponses(codes: readonly ErrorCode[]): Record<string, unknown> {
 }
 
 /**
- * Removes unused components. The library generates each schema for requests and for answers, and
- * often only one of them is used.
+ * Removes unused components. The library generates each schema for both requests and responses, and
+ * often only one of the two is used.
  */
 function withoutUnused<T extends object>(document: T): T {
   const components = (document as { components?: { schemas?: Record<string, unknown> } })

@@ -1,4 +1,4 @@
-/** Answers with 429 if a namespace has too many requests (RFC 6585, section 4). */
+/** Responds with 429 if a namespace has too many requests (RFC 6585, section 4). */
 import type { FastifyRequest } from 'fastify';
 import { RateLimits } from '../core/access/rate-limits.ts';
 import { namespaceOf, namespaceOfId, namespaceOfKey } from '../core/base/namespaces.ts';

@@ -1,8 +1,8 @@
 /**
- * Refuses bodies that are too large or too slow, so that the client receives the error. If a server
- * closes a connection with unread data, TCP resets it and the answer is lost. In addition, many
- * clients read the answer only after they have sent everything. So the rest of the body is read and
- * discarded, for at most `lingerMs`.
+ * Refuses bodies that are too large or too slow, in a way that lets the client receive the error.
+ * If a server closes a connection with unread data, TCP resets it and the response is lost, and
+ * many clients read the response only after they have sent everything. The rest of the body is
+ * therefore read and discarded, for at most `lingerMs`.
  */
 import { type Readable, Transform, type TransformCallback } from 'node:stream';
 import type { FastifyReply, FastifyRequest } from 'fastify';
@@ -61,7 +61,7 @@ export function limitBody(
   return payload.pipe(limited);
 }
 
-/** Throws `invalid_request` with the position of the error. An empty text is undefined. */
+/** Throws `invalid_request` with the position of the error. An empty string parses as undefined. */
 export function parseJson(text: string): unknown {
   if (text === '') return undefined;
   try {
@@ -80,7 +80,9 @@ export function parseJson(text: string): unknown {
   }
 }
 
-/** Whether the rest of the body is too large to read it only to keep the connection. */
+/**
+ * Whether the rest of the body is too large to be worth reading just to keep the connection open.
+ */
 export function hasUnreadBody(request: FastifyRequest, limits: BodyLimits): boolean {
   const { 'content-length': length, 'transfer-encoding': encoding } = request.headers;
   return (
@@ -89,7 +91,7 @@ export function hasUnreadBody(request: FastifyRequest, limits: BodyLimits): bool
 }
 
 /**
- * Answers while the client is still sending. Closes the connection when the body has ended, or
+ * Responds while the client is still sending. Closes the connection when the body has ended, or
  * after `lingerMs`.
  */
 export function refuseUnread(
@@ -107,7 +109,8 @@ export function refuseUnread(
     'content-length': Buffer.byteLength(text),
     connection: 'close',
   });
-  // The client sees a complete answer by its length. `end` would close the connection too early.
+  // The content length tells the client that the response is complete. `end` would close the
+  // connection too early.
   reply.raw.write(text);
   request.raw.once('end', () => reply.raw.end());
   request.raw.resume();

@@ -1,6 +1,6 @@
 /**
- * Schemas of requests and answers, in addition to the views in core/model/views/views.ts. The
- * OpenAPI document and the types of the command line come from them.
+ * Schemas of requests and responses, in addition to the views in core/model/views/views.ts. The
+ * OpenAPI document and the types of the command line are derived from them.
  *
  * Bodies are checked strictly, so that a misspelt field is reported. Lists are `{items: [...]}`, so
  * that other fields can be added later.
@@ -96,7 +96,10 @@ const runIdSchema = z
     ),
   );
 export const runParamsSchema = z.strictObject({ name: runIdSchema });
-/** To read a service. A cluster also has those of its parent, such as `parent:web-3`. */
+/**
+ * A service name in a read request. A cluster also has its parent's services, such as
+ * `parent:web-3`.
+ */
 export const readNameSchema = z
   .string()
   .check(
@@ -129,9 +132,9 @@ export const tokenParamsSchema = z.strictObject({
 });
 
 export const dissolveBodySchema = z.strictObject({
-  /** Instances stop at once, also if no other place has room for them. */
+  /** Stop instances immediately, even if there is no capacity for them elsewhere. */
   stop: z._default(z.boolean(), false),
-  /** Services of the clusters' own users end as well. */
+  /** Also stop the services that the clusters' own users have declared. */
   force: z._default(z.boolean(), false),
 });
 export const scaleBodySchema = z.strictObject({
@@ -150,7 +153,7 @@ export const resolveQuerySchema = z.strictObject({
     ),
 });
 export const wakeServiceBodySchema = z.strictObject({
-  /** The position of the user who asks. null: it is not known. */
+  /** The position of the requesting user, or null if it is unknown. */
   near: z.nullable(positionSchema),
 });
 export const applyBodySchema = z.strictObject({
@@ -159,7 +162,7 @@ export const applyBodySchema = z.strictObject({
 export const applyQuerySchema = z.strictObject({ dryRun: z.optional(flag) });
 export const migrateBodySchema = z.strictObject({
   cluster: z.optional(nameSchema),
-  /** `n2`, for a node of a cluster together with `cluster`; or `garching/n2`. */
+  /** Either `garching/n2`, or `n2` together with `cluster` for a node of a cluster. */
   node: z.optional(nodeParamsSchema.shape.name),
   /** Moves a running virtual machine with its memory and its disk. */
   live: z.optional(z.boolean()),
@@ -177,12 +180,12 @@ export const removeChildQuerySchema = z.strictObject({
 export const replicaRoleBodySchema = z.strictObject({ role: z.enum(REPLICA_ROLES) });
 
 export const runSchema = z.strictObject({
-  /** It determines the namespace of the run. */
+  /** The id also determines the namespace of the run. */
   id: runIdSchema,
-  /** Of a declared task. With `spec`, any name, for people. */
+  /** The name of a declared task. With `spec`, any human-readable name. */
   name: fullNameSchema,
   spec: z.optional(taskSpecSchema.check(checkSelect, checkProgram)),
-  /** Of the declared task. */
+  /** Values for the parameters of the declared task. */
   parameters: z.optional(z.record(z.string(), boundedString(limits.envValueBytes))),
 });
 /** A run as a client may write it. */
@@ -195,7 +198,7 @@ export const blobQuerySchema = z.strictObject({
   bytes: integerText(limits.blobBytes),
   from: integerText(limits.blobBytes),
 });
-/** A voter copies what one request names. */
+/** The blobs that a voter is asked to copy in one request. */
 export const blobsBodySchema = z.strictObject({
   blobs: z.array(blobReferenceSchema).check(maxItems(limits.objectsPerRequest)),
 });
@@ -238,7 +241,7 @@ export const runQuerySchema = z.strictObject({ waitMs: z.optional(integerText(30
 
 export const nodesQuerySchema = z.strictObject({
   recursive: z.optional(flag),
-  /** Time limit for the answers of clusters. */
+  /** The timeout for responses from clusters. */
   withinMs: z.optional(integerText(30_000)),
 });
 export const poolQuerySchema = z.strictObject({
@@ -252,7 +255,7 @@ export const poolQuerySchema = z.strictObject({
   ...nodesQuerySchema.shape,
 });
 export const labelNodeBodySchema = z.strictObject({
-  /** null: the label is removed. */
+  /** A null value removes the label. */
   labels: labelChangesSchema,
 });
 export const eventsQuerySchema = z.strictObject({
@@ -294,7 +297,7 @@ export const idempotencyKeySchema = z
   .string()
   .check(z.regex(/^[\x21-\x7e]{1,128}$/, 'expected 1 to 128 printable characters, no spaces'));
 
-// ---- answers
+// ---- responses
 
 export const errorBodySchema = z.strictObject({
   error: z.strictObject({
@@ -318,7 +321,7 @@ export const healthSchema = z.strictObject({ status: z.literal('ok') });
 
 export const outcomeSchema = z.strictObject({
   effect: z.enum(['created', 'changed', 'unchanged', 'deleted']),
-  /** Service, instance, child or token. */
+  /** The name of the service, instance, child or token. */
   name: z.string(),
 });
 export type ApplyOutcome = z.output<typeof outcomeSchema>;
@@ -330,17 +333,22 @@ export const applyResultSchema = z.strictObject({
   /** As in manifests. */
   kind: z.string(),
   name: z.string(),
-  /** refused: see `error`. The other resources are applied. */
+  /** For `refused`, see `error`. The other resources are still applied. */
   effect: z.enum(['created', 'changed', 'unchanged', 'refused']),
   error: z.optional(errorBodySchema.shape.error),
-  /** Only in a dry run: the resource before and after the change. null: it does not exist. */
+  /**
+   * Only in a dry run: the resource before and after the change, or null where it does not exist.
+   */
   before: z.optional(z.nullable(declaredSchema)),
   after: z.optional(declaredSchema),
   /** Only in a dry run: the instances that the change would replace. */
   replaces: z.optional(z.array(z.string())),
-  /** The same: the instances whose files it would change. */
+  /** Only in a dry run: the instances whose files the change would rewrite. */
   rewrites: z.optional(z.array(z.string())),
-  /** The same: the instances whose files it would change, and which would get SIGHUP. */
+  /**
+   * Only in a dry run: the instances whose files the change would rewrite, and which would get
+   * SIGHUP.
+   */
   signals: z.optional(z.array(z.string())),
   /** What the change means for users of the service. */
   warning: z.optional(z.string()),
@@ -364,7 +372,7 @@ export const nodeListSchema = z.extend(page(childViewSchema), {
 export type NodeList = z.output<typeof nodeListSchema>;
 export const poolAnswerSchema = z.strictObject({
   items: z.array(freeNodeViewSchema),
-  /** If no node matches: the one that lacks least, and the conditions that it does not meet. */
+  /** If no node matches, the closest match and the conditions that it does not meet. */
   nearest: z.nullable(z.strictObject({ ...freeNodeViewSchema.shape, lacks: z.array(z.string()) })),
   unanswered: nodeListSchema.shape.unanswered,
 });

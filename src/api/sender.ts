@@ -7,13 +7,13 @@ import { type Sender, senderSchema } from '../features/audit/core/schema.ts';
 import { bearerToken } from './access/authentication.ts';
 import type { ApiComponents } from './context.ts';
 
-/** The parent says here where a request that it forwards has come from. */
+/** The header in which the parent reports the origin of a request that it forwards. */
 const SENDER_HEADER = 'tendril-sender';
 const SENDER_HEADER_LENGTH = 2_000;
 
 type SenderContext = Pick<ApiComponents, 'addressOf' | 'name'>;
 
-/** Call it after the access was checked. Undefined on routes that need no token. */
+/** Call this after access has been checked. Returns undefined on routes that need no token. */
 export function senderOf(context: SenderContext, request: FastifyRequest): Sender | undefined {
   const { name } = request.principal;
   if (name === '') return undefined;

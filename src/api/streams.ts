@@ -1,6 +1,6 @@
 /**
- * Streams: logs, events, watches, and forwarded answers of clusters. Their number is limited. They
- * end when the client disconnects, when the user loses a right, and when the API closes.
+ * Streams: logs, events, watches, and forwarded responses from clusters. Their number is limited.
+ * They end when the client disconnects, when the user loses a permission, and when the API closes.
  */
 
 import type { Readable } from 'node:stream';
@@ -18,8 +18,8 @@ export interface StreamLimits {
 }
 
 /**
- * Children and instances choose the type and the text of their answers, and this origin holds the
- * token of the dashboard. So no browser may run an answer, and no cache may store it.
+ * Children and instances choose the type and content of their responses, and this origin holds the
+ * dashboard's token. No browser may therefore execute a response, and no cache may store it.
  */
 const INERT_HEADERS = {
   'cache-control': 'no-store',
@@ -29,14 +29,17 @@ const INERT_HEADERS = {
 
 export interface OpenStreamsComponents {
   readonly clock: Clock;
-  /** The sender with the present rights. Throws a CodedError if its token has ended. */
+  /**
+   * Returns the sender with its current permissions. Throws a CodedError if its token is no longer
+   * valid.
+   */
   readonly identify: (request: FastifyRequest) => Principal;
 }
 
 export class OpenStreams {
   readonly #components: OpenStreamsComponents;
   readonly #limits: StreamLimits;
-  /** Each with the token of its user. */
+  /** The open streams, each with its user's token. */
   readonly #open = new Map<AbortController, string | undefined>();
 
   constructor(components: OpenStreamsComponents, limits: StreamLimits) {
@@ -49,9 +52,9 @@ export class OpenStreams {
   }
 
   /**
-   * Returns a signal that aborts when the stream has to end. Throws
-   * `unavailable` if too many streams are open, in total or with one token. The parent shows no
-   * token, because it counts the streams of its own users.
+   * Returns a signal that aborts when the stream has to end. Throws `unavailable` if too many
+   * streams are open, in total or for one token. The parent presents no token, because it counts
+   * the streams of its own users.
    */
   enter(reply: FastifyReply): AbortSignal {
     const { openStreams, openStreamsPerToken } = this.#limits;
@@ -100,9 +103,9 @@ export class OpenStreams {
 }
 
 /**
- * Sends `source` as the answer. The headers are sent at once, because the first byte may take long.
- * If the client disconnects, the source ends. If the source fails, the connection is closed: after
- * the headers, this is the only way to show that the answer is incomplete.
+ * Sends `source` as the response. The headers are sent immediately, because the first byte may take
+ * long. If the client disconnects, the source is ended. If the source fails, the connection is
+ * closed, which after the headers is the only way to signal an incomplete response.
  */
 export async function sendStream(
   reply: FastifyReply,
@@ -112,7 +115,7 @@ export async function sendStream(
   signal: AbortSignal,
 ): Promise<void> {
   reply.hijack();
-  // A child may send any status. Node throws at one below 100, and 101 is no final answer.
+  // A child may send any status. Node throws for one below 100, and 101 is not a final response.
   reply.raw.writeHead(status < 200 ? 502 : status, { ...headers, ...INERT_HEADERS });
   reply.raw.flushHeaders();
   try {

@@ -17,7 +17,7 @@ export class Condition {
     return isMet() ? Promise.resolve() : this.#wait(clock, timeoutMs, isMet);
   }
 
-  /** To be called after each change of the state. */
+  /** Call this after each change of the state. */
   notifyAll(): void {
     for (const check of [...this.#waiting]) check();
   }

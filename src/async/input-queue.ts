@@ -1,6 +1,6 @@
 /**
- * Gives a state machine one input at a time. An input that arrives during a step, as a result of
- * its effects, waits until all effects of that step are carried out.
+ * Feeds a state machine one input at a time. An input that a step's own effects produce waits until
+ * all effects of that step have been carried out.
  */
 export class InputQueue<Input> {
   readonly #step: (input: Input) => void;
@@ -12,7 +12,9 @@ export class InputQueue<Input> {
     this.#step = step;
   }
 
-  /** Returns true once no input is left, and false at once during a step. */
+  /**
+   * Returns true after processing all queued inputs, or false immediately if called during a step.
+   */
   take(input: Input): boolean {
     this.#waiting.push(input);
     if (this.#isStepping) return false;

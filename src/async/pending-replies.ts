@@ -1,4 +1,4 @@
-/** Promises of replies, each by the number of its request. */
+/** Pending replies, keyed by request number. */
 export class PendingReplies<T> {
   readonly #waiting = new Map<number, (answer: T) => void>();
 

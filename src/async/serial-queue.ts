@@ -8,7 +8,7 @@ export class SerialQueue {
     return outcome;
   }
 
-  /** Resolves when the actions that were added before this call have ended. */
+  /** Resolves when the actions that were added before this call have finished. */
   async settled(): Promise<void> {
     await this.#last;
   }

@@ -20,7 +20,8 @@ export function shareConnections(
   let count = 0;
   return (connection) => {
     const { remoteAddress: address = 'unknown' } = connection;
-    // Not the port: a client can use one port for several addresses of this machine.
+    // The port would not be a unique id, because a client can use one port for several addresses of
+    // this machine.
     const id = count++;
     if (!limit.admit(address, id, 0, () => connection.destroy())) return false;
     connection.once('close', () => limit.release(address, id));

@@ -1,6 +1,7 @@
 /**
- * Asks an orchestrator and all clusters below it, at any depth. The command line does this itself
- * over the route of `--cluster`, so it works for each kind and with clusters of each release.
+ * Queries an orchestrator and all clusters below it, at any depth. The command line does this
+ * itself, over the route that `--cluster` uses, so it works for every kind and with clusters of any
+ * release.
  */
 
 import { describeAbsence, isConnected } from '../core/model/child-state.ts';
@@ -11,18 +12,21 @@ import { inCluster } from './api/in-cluster.ts';
 import { unlessForbidden } from './api/unless-forbidden.ts';
 import { isClusterPath } from './context/cluster-path.ts';
 
-/** Each has two requests under way, and one token may have `limits.openStreamsPerToken`. */
+/**
+ * Each cluster has two requests in flight, and one token may have only
+ * `limits.openStreamsPerToken`.
+ */
 const CLUSTERS_AT_ONCE = 24;
-/** Unless the user gives `--request-timeout`. */
+/** The default, unless the user gives `--request-timeout`. */
 const ANSWER_TIMEOUT_MS = 5_000;
 
 export interface ClusterAnswers<T> {
-  /** By path. That of the orchestrator itself has an empty path. */
+  /** The responses by cluster path. The orchestrator's own response has an empty path. */
   readonly answers: readonly { readonly cluster: string; readonly answer: T }[];
   readonly unanswered: readonly { readonly cluster: string; readonly reason: string }[];
 }
 
-/** Rejects only if the orchestrator itself fails, or if the user may ask nowhere. */
+/** Rejects only if the orchestrator itself fails, or if the user lacks permission everywhere. */
 export async function askAllClusters<T>(
   client: ApiClient,
   ask: (client: ApiClient) => Promise<T>,
@@ -31,7 +35,7 @@ export async function askAllClusters<T>(
   const answers: { cluster: string; answer: T }[] = [];
   const unanswered: { cluster: string; reason: string }[] = [];
   const waiting: string[] = [];
-  // The roles of a user may hold only in some clusters.
+  // A user's roles may apply only in some clusters.
   let refused: Promise<T> | undefined;
   const visit = async (cluster: string, at: ApiClient) => {
     const asked = ask(at);

@@ -105,7 +105,7 @@ function registerDrain(group: Command, shell: Shell, kind: ChildKind, example: s
     (names: string[], flags: WaitFlags & { force?: boolean }, called: Command) =>
       withClient(shell, called, async (client) => {
         const paths = names.map((written) => nameOf(kind, written));
-        // All are cordoned before the wait, so that no instance moves from one of them to the next.
+        // Cordon all of them before waiting, so that no instance moves from one to the next.
         for (const path of paths) {
           await client.drain(kind, path, true, flags.force);
           shell.stdout.write(`${kind}/${path} draining\n`);

@@ -10,12 +10,12 @@ import { inCluster } from './api/in-cluster.ts';
 import { unlessForbidden } from './api/unless-forbidden.ts';
 
 interface ChildActivity {
-  /** Null: the user may not list them. */
+  /** Null if the user may not list them. */
   readonly instances: readonly InstanceView[] | null;
   readonly events: readonly EventView[];
 }
 
-/** As in `top`, an instance of a cluster's own service has the cluster before its id. */
+/** As in `top`, an instance of a cluster's own service has its id prefixed with the cluster. */
 export async function readAlongPath(
   client: ApiClient,
   kind: ChildKind,

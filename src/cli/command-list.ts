@@ -12,7 +12,7 @@ export interface CommandEntry {
   readonly aliases?: readonly string[];
   readonly group: (typeof GROUPS)[number];
   readonly summary: string;
-  /** It works only on this machine, so it refuses `--cluster`. */
+  /** The command works only on this machine, so it refuses `--cluster`. */
   readonly isLocal?: true;
   readonly load: () => Promise<{ readonly register: RegisterCommand }>;
 }

@@ -1,6 +1,6 @@
 /**
- * Prints the candidates for the next word, for the completion scripts: a word, a tab and its
- * description in each line. Names come from the orchestrator, if it answers quickly.
+ * Prints the candidates for the next word, for the completion scripts. Each line has a word, a tab
+ * and a description. Names come from the orchestrator, if it responds quickly.
  */
 import type { Argument, Command, Option } from 'commander';
 import { ApiClient } from './api/api-client.ts';
@@ -12,7 +12,7 @@ import { namesOfKind } from './namespaces.ts';
 import type { Shell } from './shell.ts';
 import { viewSource } from './view-source.ts';
 
-/** The user is waiting for the completion. */
+/** Short, because the user is waiting for the completion. */
 const PATIENCE_MS = 1_000;
 
 /** `words`: the arguments of the program; the last one is incomplete or empty. */

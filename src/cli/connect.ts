@@ -23,7 +23,7 @@ export function withClient<T>(
   return withTransport(shell, command, async (transport) => work(await clientOf(transport)));
 }
 
-/** The same without the client, whose schemas take long to load. */
+/** Like `withClient`, but without the client, whose schemas are slow to load. */
 export async function withTransport<T>(
   shell: Shell,
   command: Command,
@@ -52,7 +52,7 @@ export async function chooseNamespace(shell: Shell, command: Command): Promise<s
     const { namespace } = await chooseTarget(shell, command.optsWithGlobals<GlobalFlags>());
     return namespace ?? DEFAULT_NAMESPACE;
   } catch (error) {
-    // The command reports this when it connects. Errors in its files come first.
+    // The command reports this error when it connects, so that errors in its files come first.
     if (error instanceof CodedError && error.code === 'no_context') return DEFAULT_NAMESPACE;
     throw error;
   }
@@ -62,7 +62,10 @@ async function clientOf(transport: ApiTransport): Promise<ApiClient> {
   return new (await import('./api/api-client.ts')).ApiClient(transport);
 }
 
-/** The general hint is about the connection to the server, which works here. */
+/**
+ * Replaces the general hint, which is about the connection to the server. That connection works
+ * here.
+ */
 function explainSilence(cluster: ClusterPath, error: unknown): unknown {
   if (!(error instanceof CodedError) || error.code !== 'unavailable') return error;
   const [, what = '', name = ''] =
@@ -72,7 +75,7 @@ function explainSilence(cluster: ClusterPath, error: unknown): unknown {
   return new HintedError('unavailable', `cluster ${what}`, [], hint);
 }
 
-/** Saves the replicas, so that the next command asks the one that answered this time first. */
+/** Saves the replicas, so that the next command starts with the one that responded this time. */
 async function remember(
   shell: Shell,
   { context }: OrchestratorTarget,

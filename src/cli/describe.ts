@@ -99,7 +99,7 @@ export async function describeResource(
   const fields = head.map(
     (title, index): Field => [
       title === 'CPU' ? title : title.charAt(0) + title.slice(1).toLowerCase(),
-      // The spec lists them, one in each line.
+      // The spec already lists the permissions, one per line.
       title === 'PERMISSIONS' ? '' : (rows[0]?.[index] ?? ''),
     ],
   );

@@ -64,8 +64,8 @@ export function exitCodeOf(code: ErrorCode): number {
 }
 
 /**
- * Ends the program with this code and without a message. `tendril run` ends with the code of the
- * program that it has run.
+ * Exits the program with this code and no message. `tendril run` uses it to exit with the code of
+ * the program that it ran.
  */
 export class Exit extends Error {
   override readonly name = 'Exit';

@@ -15,7 +15,7 @@ const JOIN =
   'tendril up --join https://HOST:7443 --token-file FILE; create the token with tendril token create';
 
 const ELSEWHERE: Readonly<Record<string, string>> = {
-  // look
+  // Inspecting
   ps: INSTANCES,
   pods: INSTANCES,
   instances: INSTANCES,
@@ -35,7 +35,7 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   log: 'tendril logs NAME',
   explain: 'docs/reference/services.md explains all fields of a service',
   port: 'tendril get instances shows the address of each instance',
-  // declare
+  // Declaring
   start: `${APPLY}; for a node: tendril up`,
   create: APPLY,
   deploy: APPLY,
@@ -52,7 +52,7 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   plan: PREVIEW,
   validate: PREVIEW,
   secret: 'tendril apply -f FILE, with kind: Secret (docs/how-to/secrets.md)',
-  // change
+  // Changing
   stop: STOP,
   kill: STOP,
   rm: 'tendril delete service NAME',
@@ -61,10 +61,10 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   destroy: 'tendril delete -f FILE',
   revert: GO_BACK,
   undo: GO_BACK,
-  // reach into
+  // Accessing instances
   ssh: 'tendril exec NAME -it -- sh',
   attach: 'tendril logs NAME -f',
-  // machines
+  // Managing machines
   cordon: 'tendril node cordon NAME',
   uncordon: 'tendril node uncordon NAME',
   drain: 'tendril node drain NAME',
@@ -77,7 +77,7 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   backup: 'docs/how-to/operations.md explains how to back up a data directory',
 };
 
-/** Below a command, such as `node`. */
+/** Subcommands of a command such as `node`. */
 const BELOW_COMMAND: Readonly<Record<string, string>> = {
   ...forChildren('node'),
   ...forChildren('cluster'),
@@ -106,14 +106,14 @@ export function commandElsewhere(words: string): string | undefined {
   return lookUp(ELSEWHERE, words) ?? lookUp(BELOW_COMMAND, words);
 }
 
-/** The same for a mistyped word. */
+/** Like `commandElsewhere`, but for a mistyped word. */
 export function nearCommandElsewhere(word: string): string | undefined {
   return lookUp(ELSEWHERE, nearest(word, Object.keys(ELSEWHERE)) ?? '');
 }
 
 const USE_JQ = "use -o json with jq, for example: jq -r '.items[].name'";
 
-/** By the text that the parser quotes in its error. */
+/** Matched against the string that the parser quotes in its error. */
 const OPTIONS_ELSEWHERE: readonly (readonly [RegExp, string])[] = [
   [/^--sort-by/, "pipe the table through sort, or use -o json with jq '.items | sort_by(.name)'"],
   [/^(jsonpath|go-template|custom-columns|--format)/, USE_JQ],
@@ -147,7 +147,7 @@ const KINDS_ELSEWHERE: Readonly<Record<string, string>> = {
   site: 'clusters',
 };
 
-/** The kind in Tendril for a kind of another tool. */
+/** The Tendril kind that corresponds to a kind of another tool. */
 export function kindElsewhere(word: string): string | undefined {
   return lookUp(KINDS_ELSEWHERE, word.toLowerCase().replace(/s$/, ''));
 }

@@ -34,7 +34,7 @@ export function pluralOf(kind: KindName): string {
   return RESOURCE_KINDS.find(({ singular }) => singular === kind)?.plural ?? `${kind}s`;
 }
 
-/** `singular`: its name in commands. */
+/** `singular`: the kind's name in commands. */
 export function resourceKind(singular: string): ResourceKind {
   return must(
     RESOURCE_KINDS.find((kind) => kind.singular === singular),
@@ -77,7 +77,7 @@ export function findKind(text: string, kinds: readonly KindName[]): KindName | u
   );
 }
 
-/** Those that `tendril describe` knows. */
+/** The kinds that `tendril describe` supports. */
 export const DESCRIBABLE = KINDS.filter(
   (kind) => !['replica', 'volume', 'token', 'event'].includes(kind),
 );
@@ -120,7 +120,7 @@ export function checkPrefix(text: string, kinds: readonly KindName[]): void {
 /** The name in `web` or `service/web`. */
 export function nameOf(kind: KindName, text: string): string {
   const slash = text.indexOf('/');
-  // The name of a volume has a slash itself, and its service can be called `vol`.
+  // A volume's name itself contains a slash, and its service may be called `vol`.
   if (slash < 0 || (kind === 'volume' && text.indexOf('/', slash + 1) < 0)) return text;
   const prefix = text.slice(0, slash);
   return prefix === kind || prefix === pluralOf(kind) || (SHORT[kind] ?? []).includes(prefix)

@@ -1,4 +1,7 @@
-/** Local ports of commands. Other machines must not get what only the user's token may reach. */
+/**
+ * Local ports that commands open. They listen on loopback, so that other machines cannot reach what
+ * requires the user's token.
+ */
 import { once } from 'node:events';
 import type { Server } from 'node:net';
 import { listenError } from '../core/model/listen-error.ts';
@@ -6,7 +9,7 @@ import { HintedError } from './hinted-error.ts';
 
 export const LOOPBACK = '127.0.0.1';
 
-/** Resolves to the port. `port` 0: any free port. */
+/** Resolves to the port. Port 0 selects any free port. */
 export async function listenOnLoopback(server: Server, port: number): Promise<number> {
   await once(server.listen(port, LOOPBACK), 'listening').catch((error: Error) => {
     const { code } = listenError('', error);

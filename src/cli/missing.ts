@@ -1,6 +1,6 @@
 /**
- * Improves the error for a name that does not exist: it may be a name of another kind, an instance
- * that was replaced, or a typing error.
+ * Improves the error for a name that does not exist. It may be a name of another kind, an instance
+ * that was replaced, or a typo.
  */
 
 import { serviceOfId } from '../core/base/ids.ts';
@@ -72,7 +72,7 @@ async function explanation(client: ApiClient, kind: string, name: string): Promi
   );
 }
 
-/** Leads to the first cluster that has a service or an instance with this name. */
+/** Points the user to the first cluster that has a service or an instance with this name. */
 async function findInClusters(client: ApiClient, name: string): Promise<string | null> {
   const { askAllClusters } = await import('./all-clusters.ts');
   const search = async (at: ApiClient) => {
@@ -87,7 +87,7 @@ async function findInClusters(client: ApiClient, name: string): Promise<string |
   return `${name} exists in ${where}. Begin the command with: ${programs[0]}`;
 }
 
-/** Looks at the nodes and clusters at any depth, those of `kind` first. */
+/** Searches the nodes and clusters at any depth, starting with those of `kind`. */
 async function explainChild(
   client: ApiClient,
   kind: 'node' | 'cluster',
@@ -103,14 +103,17 @@ async function explainChild(
   return nodes.includes(name) ? `${name} is a node` : meant([...clusters, ...nodes], name);
 }
 
-/** A path also matches by its last part: users often omit the cluster. */
+/** A path also matches by its last part, because users often omit the cluster. */
 function meant(paths: readonly string[], name: string): string | null {
   const lastParts = paths.map((path) => path.slice(path.lastIndexOf('/') + 1));
   const near = nearest(name, [...lastParts, ...paths]);
   return near === undefined ? null : `did you mean ${paths[lastParts.indexOf(near)] ?? near}?`;
 }
 
-/** Says that an instance no longer exists, and which one replaced it. null: it never existed. */
+/**
+ * Explains that an instance no longer exists, and which one replaced it. Returns null if it never
+ * existed.
+ */
 export async function fateOf(client: ApiClient, id: string): Promise<string | null> {
   const decisions = await client.decisions(limits.decisionRecords);
   if (!decisions.some(({ instance, replaces }) => instance === id || replaces === id)) return null;

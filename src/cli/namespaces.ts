@@ -13,7 +13,7 @@ import type { ApiTransport } from './api/transport.ts';
 import { type KindName, nameOf } from './kinds.ts';
 
 interface NamespacedNames {
-  /** `written`: by a user in `namespace`. */
+  /** `written`: the name as a user in `namespace` has written it. */
   full(written: string, namespace: string): string;
   short(full: string): string;
   namespaceOf(full: string): string;
@@ -54,7 +54,7 @@ const NAMES: Readonly<Record<KindName, NamespacedNames>> = {
   volume: OF_VOLUMES,
 };
 
-/** Undefined: the names of this kind have no namespace. */
+/** Returns undefined if names of this kind have no namespace. */
 export function namesOfKind(kind: KindName): NamespacedNames | undefined {
   return NAMES[kind];
 }

@@ -1,4 +1,4 @@
-/** Formats the use of a node's resources over time for `tendril describe node`. */
+/** Formats a node's resource usage over time for `tendril describe node`. */
 import {
   type NodeUsageView,
   READING_MS,

@@ -4,7 +4,9 @@ import type { InstanceView } from '../core/model/views/views.ts';
 import type { ApiClient } from './api/api-client.ts';
 import { HintedError } from './hinted-error.ts';
 
-/** The instance itself if it has ended or has an ended run. Otherwise its predecessor. */
+/**
+ * The instance itself if it has terminated or has an earlier run, and otherwise its predecessor.
+ */
 export async function findPreviousOf(client: ApiClient, id: string): Promise<string> {
   const instance = (await client.instances()).find((one) => one.id === id);
   if (instance === undefined || (await hasEndedRun(client, instance))) return id;
@@ -14,8 +16,8 @@ export async function findPreviousOf(client: ApiClient, id: string): Promise<str
 }
 
 /**
- * The instances that have an ended run. If there are none, the predecessors of the instances. The
- * service may have been deleted.
+ * The instances that have an earlier run or, if there are none, the predecessors of the instances.
+ * The service may have been deleted.
  */
 export async function findPreviousOfService(
   client: ApiClient,

@@ -12,7 +12,7 @@ import { durationOption } from './options.ts';
 import { reportError } from './report-error.ts';
 import type { Shell } from './shell.ts';
 
-/** Global flags with a value. They can stand before the name of the command. */
+/** Global flags that take a value. They can appear before the name of the command. */
 const GLOBAL_VALUE_FLAGS = new Set([
   '--context',
   '--cluster',
@@ -162,7 +162,7 @@ function withTailOption(words: readonly string[]): string[] {
   });
 }
 
-/** Never suggested for a mistyped word, because their effect is large. */
+/** Never suggested for a mistyped word, because their effects are drastic. */
 const DRASTIC = new Set(['up', 'upgrade', 'recover', 'delete', 'remove', 'revoke']);
 
 /** Adds hints to the errors of commander. */
@@ -186,7 +186,7 @@ function addHints(command: Command): void {
       '\nGlobal options, for example --context and --cluster: tendril --help',
     );
   else if (command.parent) command.helpCommand(false);
-  // Without `--`, an option of the other program is taken for an option of tendril.
+  // Without `--`, an option for the other program is mistaken for an option of tendril.
   const usage = command.usage().includes(' -- ')
     ? `  usage: ${fullName(command)} ${command.usage()}\n`
     : '';

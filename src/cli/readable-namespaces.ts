@@ -1,4 +1,7 @@
-/** Lists and counts leave out what a user may not read. These functions tell that from "none". */
+/**
+ * Lists and counts omit what a user may not read. These functions distinguish that from an empty
+ * result.
+ */
 import type { Permission } from '../core/access/permissions.ts';
 import { CodedError } from '../core/model/errors.ts';
 import type { ApiClient } from './api/api-client.ts';
@@ -6,7 +9,10 @@ import { UserClient } from './api/user-client.ts';
 import { HintedError } from './hinted-error.ts';
 import { type KindName, pluralOf, resourceKind } from './kinds.ts';
 
-/** Null: all of them, or the orchestrator does not say. Without `permission`, each role counts. */
+/**
+ * Returns null if all namespaces are readable, or if the orchestrator does not say. Without
+ * `permission`, every role counts.
+ */
 export async function readableNamespaces(
   { transport }: ApiClient,
   permission?: Permission,
@@ -27,7 +33,7 @@ export async function readableNamespaces(
 /** Throws if the user may read this kind only in other namespaces. */
 export async function checkReadable(client: ApiClient, kind: KindName, namespace: string) {
   const readable = await readableNamespaces(client, permissionToList(kind));
-  // If there is no such namespace, the API refuses the list itself.
+  // If the user may read no namespace at all, the API refuses the list itself.
   if (!readable?.[0] || readable.includes(namespace)) return;
   const what = `your roles do not allow reading ${pluralOf(kind)} in the namespace ${namespace}`;
   const hint = `Add -n ${readable[0]}. tendril whoami lists your roles.`;

@@ -1,4 +1,4 @@
-/** Gives a role to one user and takes it away, by changing role bindings. */
+/** Grants a role to one user, or revokes it, by changing role bindings. */
 
 import { describeBinding } from '../core/access/describe-binding.ts';
 import { isEqual } from '../core/base/equal.ts';
@@ -13,10 +13,10 @@ import { HintedError } from './hinted-error.ts';
 
 export type RoleInScope = Pick<RoleBindingSpec, 'clusters' | 'namespaces' | 'role'>;
 
-/** Leaves room for a number. */
+/** Leaves space for a numeric suffix. */
 const NAME_LENGTH = 56;
 
-/** Returns false if the user has this role there already. */
+/** Returns false if the user already has this role in this scope. */
 export async function grantRole(
   client: ApiClient,
   user: string,
@@ -34,7 +34,10 @@ export async function grantRole(
   return true;
 }
 
-/** Without namespaces and clusters, in all its scopes. Returns the roles that the user has lost. */
+/**
+ * Without namespaces and clusters, revokes the role in all its scopes. Returns the roles that the
+ * user has lost.
+ */
 export async function revokeRole(
   client: ApiClient,
   user: string,
@@ -67,7 +70,10 @@ function isSame(a: RoleInScope, b: RoleInScope): boolean {
   return a.role === b.role && isEqual(scopeOf(a), scopeOf(b));
 }
 
-/** The orchestrator knows only its own children. A cluster that is cut off is no error. */
+/**
+ * Checks a nested cluster, because the orchestrator knows only its own children. An offline cluster
+ * is not an error.
+ */
 async function checkCluster(client: ApiClient, path: string): Promise<void> {
   if (!path.includes('/')) return;
   const cluster = [...client.transport.cluster, ...path.split('/')];

@@ -33,7 +33,7 @@ export interface Shell {
   readonly env: Readonly<Record<string, string | undefined>>;
   readonly cwd: string;
   readonly home: string;
-  /** Aborts on Ctrl-C. Then all waiting ends, and the exit code is 130. */
+  /** Aborts on Ctrl-C, which cancels all waits and makes the exit code 130. */
   readonly interrupted: AbortSignal;
   /** This program's version. */
   readonly software: string;
@@ -63,9 +63,9 @@ export function wantsColour(
 }
 
 /**
- * Replaces control characters and invisible ones, except tabs and line ends. Names and reasons can
- * come from other machines and from services, which must not control the terminal, or reverse or
- * hide text in it.
+ * Replaces control characters and invisible characters, except tabs and line endings. Names and
+ * reasons can come from other machines and from services, which must not be able to control the
+ * terminal, or to reverse or hide text in it.
  */
 export function printable(text: string): string {
   return text.replace(/(?![\t\n])[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu, '\u{fffd}');
@@ -90,7 +90,7 @@ export function processShell(
   process.once('SIGTERM', () => interrupt.abort());
   for (const output of [process.stdout, process.stderr])
     output.on('error', (error: NodeJS.ErrnoException) => {
-      // The reader has closed the pipe, as in `tendril get ... | head`. This is no error.
+      // The reader has closed the pipe, as in `tendril get ... | head`, which is not an error.
       if (error.code === 'EPIPE') process.exit(0);
       // For example: the output is redirected to a file on a full disk.
       if (output === process.stdout)

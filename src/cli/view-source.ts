@@ -47,9 +47,9 @@ export interface ViewEntry {
   readonly view: object;
   /** A selector matches if one of these matches. A cluster has several, one for each group. */
   readonly labels: readonly Labels[];
-  /** For an instance: its service, whose labels it has. For a run: its task. */
+  /** For an instance, its service, whose labels it has. For a run, its task. */
   readonly service: string | null;
-  /** Null: it belongs to no namespace. */
+  /** Null if the entry belongs to no namespace. */
   readonly namespace: string | null;
   /** For YAML output. For a resource, this is its manifest. */
   document(): unknown;
@@ -57,12 +57,12 @@ export interface ViewEntry {
 }
 
 export interface ViewSource {
-  /** As the API's watch names it; null: it cannot be watched. */
+  /** The kind's name in the API's watch, or null if it cannot be watched. */
   readonly watchKind: string | null;
   head(context: CellContext): Grid;
   /**
    * Loads all views, or those with these names. Throws `not_found`. Adds a warning to `notes` if
-   * the answer is incomplete.
+   * the response is incomplete.
    */
   load(
     client: ApiClient,
@@ -70,7 +70,9 @@ export interface ViewSource {
     service: string | undefined,
     notes: string[],
   ): Promise<ViewEntry[]>;
-  /** null: the change belongs to another kind. An `entry` of null: it was deleted. */
+  /**
+   * Returns null if the change belongs to another kind. A null `entry` means that it was deleted.
+   */
   fromChange(
     change: ViewChange,
   ): { readonly name: string; readonly entry: ViewEntry | null } | null;

@@ -1,6 +1,6 @@
 /**
- * Waits until services are ready, and shows the progress. An instance counts only after a
- * moment, because a program that crashes at once is ready before that.
+ * Waits until services are ready, and shows the progress. An instance counts only after it has been
+ * ready for a moment, because a program that crashes right away is briefly ready too.
  */
 
 import { fullName, namespaceOf } from '../core/base/namespaces.ts';
@@ -15,7 +15,7 @@ import { printable, type Shell } from './shell.ts';
 /** How long an instance has to run without a crash. */
 const STABLE_AFTER_MS = 2_000;
 
-/** Services in one line of progress, and warnings about a service. */
+/** The maximum number of services in a progress line, and of warnings about a service. */
 const SHOWN_MAX = 8;
 
 /** What the user should know after `waitForServices`. */
@@ -28,8 +28,8 @@ export async function runningMessage(client: ApiClient, name: string): Promise<s
 }
 
 /**
- * What nodes say about running instances, for example that they cannot close a port, and the used
- * services that do not exist.
+ * The warnings that nodes report for running instances, for example that they cannot close a port,
+ * and the used services that do not exist.
  */
 export async function warningsAbout(client: ApiClient, name: string): Promise<string> {
   const instances = await client.instances(name);
@@ -43,11 +43,15 @@ export async function warningsAbout(client: ApiClient, name: string): Promise<st
   return [...lines.slice(0, SHOWN_MAX), ...unknown].map((line) => `${printable(line)}\n`).join('');
 }
 
-/** Only a root knows them. In a cluster, the name may be that of a service above. */
+/**
+ * Only a root can tell that a used service does not exist. In a cluster, the name may refer to a
+ * service above.
+ */
 async function unknownUses(client: ApiClient, name: string): Promise<readonly string[]> {
   const namespace = namespaceOf(name);
   const { uses } = (await client.service(name)).spec;
-  // The user may not see the services of other namespaces. The orchestrator has checked these.
+  // Skip services of other namespaces, which the user may not see. The orchestrator has already
+  // checked those.
   const used = uses
     .map(({ service }) => fullName(service, namespace))
     .filter((service) => namespaceOf(service) === namespace);
@@ -69,7 +73,7 @@ export async function waitForServices(
   /** Updates that had failed before. */
   const failedBefore = new Map<string, number | undefined>();
   const proof = new ReadySince(shell.nowMs());
-  /** 0: ready. Infinity: only a change can make it ready. */
+  /** 0 if the service is ready, and Infinity if only a change can make it ready. */
   const remainingMs = (name: string) => {
     const service = services.get(name);
     return runs(service) ? proof.lacksMs(service, instances) : Number.POSITIVE_INFINITY;
@@ -126,7 +130,10 @@ export async function waitForServices(
   }
 }
 
-/** The service has returned to an earlier version, so it will never be as the user wants it. */
+/**
+ * Throws if the service has rolled back to an earlier version, because it will then never reach the
+ * requested state.
+ */
 function throwFailedUpdate(
   names: readonly string[],
   services: ReadonlyMap<string, ServiceView>,
@@ -151,9 +158,9 @@ function runs(service: ServiceView | undefined): boolean {
 }
 
 /**
- * How long each instance has been ready. This program measures it with its own clock, because the
- * orchestrator's clock may differ. Only for instances that were ready at the start it uses the
- * orchestrator's time.
+ * Tracks how long each instance has been ready. This program measures that with its own clock,
+ * because the orchestrator's may differ. The orchestrator's time is used only for instances that
+ * were already ready at the start.
  */
 class ReadySince {
   readonly #startedMs: number;
@@ -175,7 +182,7 @@ class ReadySince {
     this.#runs.set(id, { run, sinceMs: performance.now() - beforeMs });
   }
 
-  /** The time until all instances count. Infinity: too few of them are ready. */
+  /** The time until all instances count as stable, or Infinity if too few of them are ready. */
   lacksMs(service: ServiceView | undefined, instances: ReadonlyMap<string, InstanceView>): number {
     if (!service) return Number.POSITIVE_INFINITY;
     const running = instancesOf(service.name, instances).flatMap(
@@ -249,7 +256,10 @@ function outline(
   return `${service.name} ${running}/${service.wanted} ready${phase}${why}${watched}`;
 }
 
-/** Counts the instances, if all should run: their views may be newer than that of the service. */
+/**
+ * If all instances should be running, counts them directly, because their views may be newer than
+ * the service's.
+ */
 function countReady(service: ServiceView, instances: ReadonlyMap<string, InstanceView>): number {
   if (!runs(service)) return service.running;
   return Math.min(service.running, instancesOf(service.name, instances).filter(isReady).length);
@@ -279,7 +289,7 @@ function timedOut(
         field: `instance/${instance.id}`,
         message: `${stateOf(instance)}${instance.reason ? `: ${instance.reason}` : ''}`,
       });
-      // With one candidate, the reason above is the same.
+      // With only one candidate, its refusal would repeat the reason above.
       if (instance.refusals.length < 2) continue;
       for (const { child, detail } of instance.refusals)
         details.push({ field: `instance/${instance.id}`, message: `${child}: ${detail}` });

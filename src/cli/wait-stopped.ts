@@ -32,7 +32,10 @@ interface Remainder {
   /** `instance/web-3` */
   readonly subject: string;
   readonly reason: string;
-  /** `none`: it will go. `now`: something keeps it at present. `lasting`: waiting does not help. */
+  /**
+   * `none`: it will go away. `now`: something is currently holding it up. `lasting`: waiting does
+   * not help.
+   */
   readonly obstacle: 'none' | 'now' | 'lasting';
 }
 
@@ -145,7 +148,7 @@ function stopping({ child, id, node }: InstanceView, watched: Watched): Remainde
     : { subject, reason: `is stopping${node === '' ? '' : ` on ${node}`}`, obstacle: 'none' };
 }
 
-/** Resolves to what remains after the timeout, or when waiting does not help any more. */
+/** Resolves to what remains after the timeout, or as soon as waiting no longer helps. */
 async function waitForNone(
   client: ApiClient,
   shell: Shell,

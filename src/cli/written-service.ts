@@ -150,7 +150,7 @@ const cores = exactly(formatCores, parseCores);
 const bytes = exactly(formatBytes, parseBytes);
 const duration = exactly(formatDuration, parseDurationMs);
 
-/** Text with a unit, if reading it gives the same number, else the number. */
+/** Returns a string with a unit if parsing it gives the same number, and otherwise the number. */
 function exactly(format: (value: number) => string, parse: (text: string) => number | null) {
   return (value: number): string | number => {
     const text = format(value);

@@ -11,7 +11,7 @@ import { Swim } from '../core/swim/swim.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { DatagramLink, GossipKey } from '../ports/datagram.ts';
 
-/** The time in which all members get a new key. Afterwards the old ones are refused. */
+/** The time within which all members get a new key. After that, the old keys are refused. */
 const KEY_CHANGE_MS = 30_000;
 
 export interface GossipDriverComponents {
@@ -35,9 +35,9 @@ export class GossipDriver {
   readonly #components: GossipDriverComponents;
   readonly #swim: Swim;
   #cancelTimer: () => void = () => undefined;
-  /** The memory for each message, one after the other. */
+  /** The buffer that is reused for each message. */
   readonly #frame = new Uint8Array(limits.datagramContentBytes);
-  /** The newest first. */
+  /** The gossip keys, newest first. */
   #keys: readonly GossipKey[];
   #cancelKeyChange: () => void = () => undefined;
 
@@ -61,7 +61,7 @@ export class GossipDriver {
     this.#step({ type: 'timePassed' });
   }
 
-  /** Tells the others that this member leaves. */
+  /** Notifies the other members that this one is leaving. */
   async stop(): Promise<void> {
     this.#step({ type: 'leaveRequested' });
     this.#cancelTimer();
@@ -69,7 +69,7 @@ export class GossipDriver {
     await this.#components.link.close();
   }
 
-  /** The list contains this member. Members may get it at different times. */
+  /** The list must include this member. Members may receive it at different times. */
   updateMembers(members: MemberList): void {
     this.#components.link.setMembers(members);
     this.#step({ type: 'membersChanged', members });
@@ -89,8 +89,8 @@ export class GossipDriver {
   }
 
   /**
-   * Another witness says whether a member is alive. While it does, gossip alone does not declare
-   * this member dead.
+   * Reports whether another witness considers a member alive. While it does, gossip alone does not
+   * declare that member dead.
    */
   vouch(member: string, isAlive: boolean): void {
     this.#step({ type: 'vouched', member, isAlive });
@@ -99,7 +99,8 @@ export class GossipDriver {
   #step(input: SwimInput): void {
     const { clock } = this.#components;
     for (const effect of this.#swim.step(clock.elapsedMs(), input)) this.#execute(effect);
-    // Most timeouts end with an answer. A timer that fires for nothing would wake the process.
+    // Cancel the timer, because most timeouts are ended by a response, and a stale timer would wake
+    // the process for nothing.
     this.#cancelTimer();
     const wakeMs = this.#swim.nextWakeMs();
     if (wakeMs === Number.POSITIVE_INFINITY) return;

@@ -1,8 +1,8 @@
 import type { Logger } from '../ports/logger.ts';
 
 /**
- * Logs an error that no port promises: a mistake in the program. `where` says during which action
- * it came up.
+ * Logs an error that no port declares, which means a bug. `where` names the action during which it
+ * occurred.
  */
 export function logDefect(logger: Logger, error: unknown, where: string): void {
   const problem = error instanceof Error ? (error.stack ?? error.message) : String(error);

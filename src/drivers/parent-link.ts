@@ -6,11 +6,11 @@ import type { DownMessage, UpMessage } from '../core/model/messages/messages.ts'
 import type { Uplink } from '../ports/uplink.ts';
 
 export interface ParentLinkComponents {
-  /** Must not be open yet. */
+  /** The uplink must not be open yet. */
   readonly uplink: Uplink;
   /** Ids must be unique, also across restarts. */
   readonly newSessionId: () => string;
-  /** In milliseconds. Undefined: it is not known. */
+  /** The round-trip time to the parent in milliseconds, or undefined if it is not known. */
   readonly roundTripMs?: () => number | undefined;
   /** The parent has sent the URLs of its replicas, the leader first. */
   readonly onOrchestrators?: (orchestrators: readonly string[]) => void;

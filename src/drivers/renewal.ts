@@ -7,8 +7,8 @@ import type { Clock } from '../ports/clock.ts';
 const CHECK_INTERVAL_MS = 5_000;
 
 /**
- * The minimum between two renewals. If the clock of the issuer is behind, each new certificate may
- * be due at once.
+ * The minimum time between two renewals. If the issuer's clock is behind, each new certificate may
+ * be due immediately.
  */
 const PAUSE_MS = 5_000;
 
@@ -25,7 +25,7 @@ export class Renewal {
   readonly #jitter: number;
   readonly #checkIntervalMs: number;
   #validity: Validity;
-  /** In elapsed time. No attempt begins earlier. */
+  /** The elapsed time before which no attempt begins. */
   #pausedUntilMs = 0;
   #failures = 0;
   #cancelTimer: () => void = () => undefined;
@@ -46,7 +46,7 @@ export class Renewal {
     this.#checkAfter(this.#leftMs());
   }
 
-  /** A renewal that has begun still ends. */
+  /** Stops renewing. A renewal in progress still completes. */
   stop(): void {
     this.#isStopped = true;
     this.#cancelTimer();

@@ -1,6 +1,6 @@
 /**
- * Repeats actions that have to succeed in the end, however long the disk is full or Docker is away.
- * Other actions continue meanwhile.
+ * Retries actions that must eventually succeed, however long the disk is full or Docker is
+ * unavailable. Other actions continue meanwhile.
  */
 import { Condition } from '../async/condition.ts';
 import { backOffMs } from '../core/base/back-off.ts';
@@ -9,9 +9,9 @@ import type { Clock } from '../ports/clock.ts';
 import type { Logger } from '../ports/logger.ts';
 import { logDefect } from './log-defect.ts';
 
-/** The first pause. It doubles with each further failure ... */
+/** The initial back-off, which doubles with each further failure. */
 const PAUSE_MS = 1_000;
-/** ... up to this limit. */
+/** The maximum back-off. */
 const PAUSE_MAX_MS = 30_000;
 
 export class Retries {
@@ -46,7 +46,7 @@ export class Retries {
     }
   }
 
-  /** Ends all pauses, because the cause of a failure may have ended. */
+  /** Cuts all back-offs short, because the cause of a failure may be gone. */
   retryNow(): void {
     this.#retryCondition.notifyAll();
   }

@@ -1,6 +1,6 @@
 /**
- * A timer for a core that says when it needs the next input. That time mostly grows, so the timer
- * is set again only if it would fire too late.
+ * A timer for a core that says when it needs its next input. That time usually moves later, so the
+ * timer is reset only if it would fire too late.
  */
 import type { Clock } from '../ports/clock.ts';
 
@@ -11,7 +11,7 @@ export class WakeTimer {
   #cancel: () => void = () => undefined;
   #atMs = Number.POSITIVE_INFINITY;
 
-  /** `dueMs` returns the time of the next input. Null if the core needs none. */
+  /** `dueMs` returns the time of the next input, or null if the core needs none. */
   constructor(clock: Clock, dueMs: () => number | null, wake: () => void) {
     this.#clock = clock;
     this.#dueMs = dueMs;

@@ -6,7 +6,7 @@ export class ChunkReader {
   /** The number of bytes that were read. */
   position = 0;
 
-  /** `incomplete`: makes the error for a source that ends too early. */
+  /** `incomplete` creates the error for a source that ends too early. */
   constructor(source: AsyncIterable<Uint8Array>, incomplete: () => Error) {
     this.#chunks = source[Symbol.asyncIterator]();
     this.#incomplete = incomplete;

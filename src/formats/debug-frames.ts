@@ -15,7 +15,7 @@ import {
 } from '../features/debug/core/schema.ts';
 import { ChunkReader } from './chunk-reader.ts';
 
-/** By their numbers. An empty frame on the channel `input` ends the input. */
+/** Indexed by channel number. An empty frame on the `input` channel closes the input. */
 const CHANNELS = ['input', 'output', 'errors', 'control'] as const;
 const LENGTH_BYTES = 4;
 
@@ -77,12 +77,12 @@ export function writeFrame(stream: Writable, frame: Buffer): Promise<void> {
   return writeBytes(stream, Buffer.concat([length, frame]));
 }
 
-/** A full stream needs none. */
+/** Skips the heartbeat if the stream's buffer is full. */
 export function sendHeartbeat(stream: Writable): void {
   if (!stream.writableNeedDrain) void writeFrame(stream, controlFrame({ type: 'heartbeat' }));
 }
 
-/** Resolves when the stream can take more. A closed stream discards the bytes. */
+/** Resolves when the stream can accept more data. A closed stream discards the bytes. */
 export async function writeBytes(stream: Writable, bytes: Uint8Array): Promise<void> {
   if (!stream.writable || stream.write(bytes)) return;
   await new Promise<void>((resolve) => {

@@ -1,4 +1,4 @@
-/** What both ends of the WebSocket of a debug session do: flow control and heartbeats. */
+/** Flow control and heartbeats, shared by both ends of a debug session's WebSocket. */
 import { Readable } from 'node:stream';
 import type { WebSocket } from 'ws';
 import { limits } from '../core/base/limits/limits.ts';
@@ -10,7 +10,7 @@ export const SOCKET_OPTIONS = {
   closeTimeout: 2 ** 31 - 1,
 };
 
-/** Frames that wait for a slow reader. Then the socket stops reading. */
+/** How many frames may wait for a slow reader before the socket stops reading. */
 const WAITING_FRAMES = 4;
 
 export class DebugSocket {
@@ -18,7 +18,7 @@ export class DebugSocket {
   readonly frames: AsyncIterable<Buffer>;
   readonly #socket: WebSocket;
 
-  /** `socket`: it is open. `onHeartbeat`: called regularly while the other end answers. */
+  /** `socket` must be open. `onHeartbeat` is called regularly while the other end responds. */
   constructor(socket: WebSocket, onHeartbeat: () => void = () => undefined) {
     const highWaterMark = WAITING_FRAMES;
     const frames = new Readable({ objectMode: true, highWaterMark, read: () => socket.resume() });
@@ -29,7 +29,7 @@ export class DebugSocket {
       socket.on(event, () => {
         silentMs = 0;
       });
-    // Both ends send pings, because a paused end answers none.
+    // Both ends send pings, because a paused end does not respond to any.
     const heartbeats = setInterval(() => {
       silentMs = socket.isPaused ? 0 : silentMs + limits.debugHeartbeatMs;
       if (silentMs >= limits.debugSilenceMs) socket.terminate();

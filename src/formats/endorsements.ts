@@ -1,7 +1,8 @@
 /**
- * The token of a user names the CA of the orchestrator that created it. A cluster below has its own
- * CA. So the cluster signs its CA with the key of the certificate that its parent gave it. These
- * endorsements, one for each level, lead from the CA of the cluster to the CA in the token.
+ * A user's token names the CA of the orchestrator that created it, but each cluster below has its
+ * own CA. A cluster therefore signs its CA with the key of the certificate that its parent issued
+ * to it. These endorsements, one per level, form a chain from the cluster's CA to the CA in the
+ * token.
  */
 import { sign, verify, X509Certificate } from 'node:crypto';
 import type { Endorsement } from '../core/model/messages/join.ts';
@@ -41,7 +42,7 @@ function isValid(endorsement: Endorsement, name: string, caPem: string, nowMs: n
     const member = new X509Certificate(endorsement.certificatePem);
     const signature = Buffer.from(endorsement.signature, 'base64');
     return (
-      // A node has a certificate of the same CA, and must not get the tokens of users.
+      // A node's certificate comes from the same CA, but a node must not receive users' tokens.
       member.subjectAltName === `URI:tendril://cluster/${name}` &&
       nowMs <= Date.parse(member.validTo) &&
       member.verify(new X509Certificate(endorsement.parentCaPem).publicKey) &&

@@ -16,13 +16,19 @@ export function siteKeyOf(secret: string): string {
   return String(createPublicKey(privateKeyOf(secret)).export({ format: 'jwk' }).x);
 }
 
-/** `token`: of a user. `caFingerprint`: of the cluster that is to accept the result. */
+/**
+ * `token` is a user's token, and `caFingerprint` identifies the cluster that is to accept the
+ * result.
+ */
 export function deriveSiteToken({ id, secret }: Token, caFingerprint: string): string {
   const signature = sign(null, signedBytes(id, caFingerprint), privateKeyOf(secret));
   return formatToken({ caFingerprint, id, secret: signature.toString('base64url') });
 }
 
-/** `caFingerprint`: of the cluster that verifies. The one in the token is only a claim. */
+/**
+ * `caFingerprint` must be that of the verifying cluster. The fingerprint in the token is only a
+ * claim.
+ */
 export function verifySiteToken(token: Token, siteKey: string, caFingerprint: string): boolean {
   try {
     const key = createPublicKey({ format: 'jwk', key: { kty: 'OKP', crv: 'Ed25519', x: siteKey } });

@@ -12,7 +12,7 @@ export interface TarHeader {
   readonly gid: number;
   readonly bytes: number;
   readonly modifiedMs: number;
-  /** Of a link. */
+  /** The target of a link. */
   readonly target: string;
   /** Of a device file: its type and numbers, such as `c 1:3` or `b 8:0`. Never written. */
   readonly device?: string;
@@ -122,7 +122,7 @@ function formatBlock(header: TarHeader, type: string): Buffer {
 }
 
 function parseBlock(block: Buffer, type: string): TarHeader {
-  // GNU tar has other fields in the place of the prefix, and a blank after `ustar`.
+  // GNU tar stores other fields in place of the prefix, and has a space after `ustar`.
   const prefix = textIn(block, 257, 6) === 'ustar' ? textIn(block, 345, 155) : '';
   const device = DEVICE_TYPES[type];
   return {
@@ -164,7 +164,7 @@ function textIn(block: Buffer, at: number, length: number): string {
   return block.toString('utf8', at, at + length).split('\0', 1)[0] ?? '';
 }
 
-/** A number is octal. If it is too large for that, it is binary, and its first bit is set. */
+/** Numbers are octal. A number that is too large for that is binary, with its first bit set. */
 function numberIn(block: Buffer, at: number, length: number): number {
   if ((block[at] ?? 0) & 0x80) return block.readUIntBE(at + length - 6, 6);
   return Number.parseInt(textIn(block, at, length), 8) || 0;

@@ -17,7 +17,7 @@ export interface LineSelection {
   readonly timestamps?: boolean | undefined;
 }
 
-/** Returns the selected lines of `timed`, which has to end. */
+/** Returns the selected lines of `timed`, which must be finite. */
 export async function* selectLines(
   timed: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
   { sinceMs = 0, tailLines, timestamps }: LineSelection,
@@ -38,7 +38,7 @@ function last<T>(items: readonly T[], count: number): T[] {
   return items.slice(Math.max(0, items.length - count));
 }
 
-/** The lines that each chunk completes, with their line ends. */
+/** The lines that each chunk completes, with their line endings. */
 async function* linesOf(
   output: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
 ): AsyncGenerator<readonly Buffer[]> {

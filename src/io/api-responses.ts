@@ -52,7 +52,7 @@ export async function readResponse(response: IncomingMessage, host: string): Pro
 }
 
 /**
- * Restores an error of the API. If a newer orchestrator sends an unknown code, its text is kept.
+ * Reconstructs an API error. If a newer orchestrator sends an unknown code, the message is kept.
  */
 function fromApi(error: z.output<typeof errorBodySchema>['error']): CodedError {
   if (!Object.hasOwn(ERRORS, error.code))

@@ -1,4 +1,4 @@
-/** Answers of the small HTTP servers of a node, in the format of the API. */
+/** The responses of a node's small HTTP servers, in the format of the API. */
 import type { ServerResponse } from 'node:http';
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';

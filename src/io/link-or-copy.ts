@@ -3,8 +3,8 @@ import { constants } from 'node:fs';
 import { copyFile, link } from 'node:fs/promises';
 
 /**
- * A file can have only so many hard links, 65,000 on ext4, and all teams share the files of blobs.
- * So a file that has run out of links is copied.
+ * The number of hard links to a file is limited (65,000 on ext4), and all teams share the same blob
+ * files. A file that has run out of links is therefore copied.
  */
 export async function linkOrCopy(source: string, target: string): Promise<void> {
   try {

@@ -43,7 +43,7 @@ export interface ChildCall {
   readonly headers?: Readonly<Record<string, string>>;
   /** A stream is forwarded as it arrives. */
   readonly body?: Readable | string | undefined;
-  /** Ends the call, also while the body of the answer is arriving. */
+  /** Aborts the call, even while the response body is arriving. */
   readonly signal: AbortSignal;
 }
 

@@ -79,7 +79,10 @@ export class NodeServer {
     this.#server.emit('connection', connection);
   }
 
-  /** A connection that stays open would keep the process running, and get its streams. */
+  /**
+   * Closes all connections. An open one would keep the process running and continue to receive
+   * streams.
+   */
   close(): void {
     this.#isClosed = true;
     for (const connection of this.#served) connection.destroy();

@@ -26,8 +26,8 @@ export async function discoverProvider(issuer: string): Promise<ProviderMetadata
 }
 
 /**
- * With `form`, a POST. Returns the answer if it passes the schema, whatever its status: OAuth has
- * errors with status 400. Rejects with `provider_failed`.
+ * Sends a POST if `form` is given. Returns the response if it matches the schema, whatever its
+ * status, because OAuth errors have status 400. Rejects with `provider_failed`.
  */
 export async function askProvider<Answer>(
   schema: z.ZodMiniType<Answer>,

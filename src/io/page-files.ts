@@ -1,6 +1,7 @@
 /**
- * Serves the files of the dashboard (ADR 0036). They contain no data, so strangers may read them.
- * Import this module with `await import()`: it finds the files from its place in `dist/chunks/`.
+ * Serves the dashboard's files (ADR 0036). They contain no data, so unauthenticated clients may
+ * read them. Import this module with `await import()`, because it locates the files relative to its
+ * own place in `dist/chunks/`.
  */
 import { open } from 'node:fs/promises';
 import type { IncomingMessage, ServerResponse } from 'node:http';
@@ -16,7 +17,7 @@ const TYPES: Readonly<Record<string, string>> = {
   '.svg': 'image/svg+xml',
 };
 
-/** The build writes one file for each, next to the plain one. The smallest is first. */
+/** The build writes one file per encoding, next to the uncompressed one. Listed smallest first. */
 const ENCODINGS = [
   { name: 'br', suffix: '.br' },
   { name: 'gzip', suffix: '.gz' },
@@ -39,7 +40,7 @@ const SECURITY_HEADERS = {
   'cross-origin-resource-policy': 'same-origin',
 };
 
-/** Resolves to false if the request is not for a file of the page. Then nothing was sent. */
+/** Resolves to false, without sending anything, if the request is not for a dashboard file. */
 export async function servePageFile(
   request: IncomingMessage,
   response: ServerResponse,

@@ -122,7 +122,7 @@ export function replaceWithSync(
     try {
       rmSync(draft, { force: true });
     } catch {
-      // The first error is the cause.
+      // Ignored, because the original error is the cause.
     }
     throw error;
   }

@@ -1,4 +1,6 @@
-/** What servers and proxies do with a request for a WebSocket (RFC 9110, section 7.8). */
+/**
+ * Helpers for servers and proxies that handle WebSocket upgrade requests (RFC 9110, section 7.8).
+ */
 import {
   type IncomingHttpHeaders,
   type IncomingMessage,
@@ -7,11 +9,14 @@ import {
 } from 'node:http';
 import type { Duplex } from 'node:stream';
 
-/** A browser offers it, and fails unless the server selects it. */
+/** A browser offers this subprotocol, and fails unless the server selects it. */
 const SUBPROTOCOL = 'tendril';
 const CREDENTIAL_SUBPROTOCOL = /(?:^|,) *bearer\.([\w-]+) *(?:,|$)/;
 
-/** Makes a listener for the event `upgrade` of a server, which treats it as any other request. */
+/**
+ * Creates a listener for a server's `upgrade` event that handles the upgrade like any other
+ * request.
+ */
 export function asRequest(
   listener: RequestListener,
 ): (request: IncomingMessage, socket: Duplex, head: Buffer) => void {
@@ -32,8 +37,9 @@ export function asRequest(
 }
 
 /**
- * A browser cannot set `Authorization` for a WebSocket. It sends the credential in base64url as a
- * subprotocol, as for Kubernetes. No answer and no cluster may get that subprotocol.
+ * A browser cannot set `Authorization` on a WebSocket, so it sends the credential in base64url as a
+ * subprotocol, as with Kubernetes. That subprotocol must not appear in a response or be forwarded
+ * to a cluster.
  */
 function moveCredential({ headers }: IncomingMessage): void {
   const [, encoded] = CREDENTIAL_SUBPROTOCOL.exec(headers['sec-websocket-protocol'] ?? '') ?? [];
@@ -48,7 +54,7 @@ export function isUpgrade(request: IncomingMessage): boolean {
   return 'upgrade' in request && request.upgrade === true;
 }
 
-/** Those that the next server needs. None for an ordinary request. */
+/** The upgrade headers that the next server needs. Empty for an ordinary request. */
 export function upgradeHeaders(request: IncomingMessage): Readonly<Record<string, string>> {
   if (!isUpgrade(request)) return {};
   const { 'sec-websocket-key': key = '', 'sec-websocket-version': version = '' } = request.headers;
@@ -60,7 +66,10 @@ export function upgradeHeaders(request: IncomingMessage): Readonly<Record<string
   };
 }
 
-/** `answer`: the next server has accepted. From now on, bytes pass in both directions. */
+/**
+ * Call this once the next server has accepted the upgrade with `answer`. From then on, bytes are
+ * piped in both directions.
+ */
 export function completeUpgrade(request: IncomingMessage, answer: IncomingMessage): void {
   const client = request.socket;
   const isBrowser = request.headers['sec-websocket-protocol'] === SUBPROTOCOL;

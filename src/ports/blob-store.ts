@@ -11,12 +11,13 @@ import type { StoredBlob } from '../features/artifacts/core/eviction.ts';
 
 /** An incomplete blob. Only one may be open for each hash and name. */
 export interface BlobDraft {
-  /** How much of it is stored. */
+  /** How much of the blob is stored. */
   readonly bytes: number;
   write(bytes: Uint8Array): Promise<void>;
   /**
-   * Makes the blob complete. Rejects with `artifact_damaged` if it has another hash, and removes it
-   * then. If the blob is complete already, the draft is checked in the same way, and then removed.
+   * Completes the blob. If its hash does not match, removes the draft and rejects with
+   * `artifact_damaged`. If the blob is already complete, the draft is verified in the same way and
+   * then removed.
    */
   complete(): Promise<void>;
   close(): Promise<void>;
@@ -24,15 +25,15 @@ export interface BlobDraft {
 
 /** All methods reject with a `CodedError`. */
 export interface BlobStore {
-  /** Also incomplete ones. */
+  /** Includes incomplete blobs. */
   list(): Promise<readonly StoredBlob[]>;
   freeBytes(): Promise<number>;
-  /** Whether the complete blob is there. If it is, this counts as a use. */
+  /** Whether the complete blob exists. If it does, the call counts as a use. */
   has(hash: string): Promise<boolean>;
-  /** Opens what there is of an incomplete blob. `name` has only letters and digits. */
+  /** Opens the stored part of an incomplete blob. `name` may only contain letters and digits. */
   draft(hash: string, name: string): Promise<BlobDraft>;
-  /** The bytes from this position on: of the complete blob, or else of the draft of this name. */
+  /** Reads from offset `from` in the complete blob, or else in the named draft. */
   read(hash: string, from: number, draft?: string): AsyncIterable<Uint8Array>;
-  /** Removes the draft of this name, or without one the complete blob. */
+  /** Removes the named draft, or the complete blob if no draft is named. */
   remove(hash: string, draft?: string): Promise<void>;
 }

@@ -6,8 +6,8 @@ export interface Clock {
   /** Milliseconds since the Unix epoch. */
   nowMs(): number;
   /**
-   * Milliseconds since an arbitrary moment, for durations. It never goes back, and does not change
-   * when the clock is set.
+   * Monotonic milliseconds since an arbitrary moment, for measuring durations. Setting the system
+   * clock does not affect it.
    */
   elapsedMs(): number;
   /** Calls `callback` once, after `delayMs`. The returned function cancels the timer. */

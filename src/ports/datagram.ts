@@ -3,13 +3,15 @@
  * The conformance suite is test/conformance/datagram.ts.
  *
  * Every adapter guarantees:
- *  X1. As long as the receiver runs, a datagram arrives unchanged and at most once. Some are lost,
- *      and they may arrive in another order.
- *  X2. Only listed members with a present key are heard. All of them have the same key, so they
- *      trust each other not to use another one's name.
- *  X3. Nothing is sent to an address outside the list, in answer to whatever arrives.
- *  X4. While this member has several keys, it hears members that have only one of them. It reaches
- *      each of these once it has heard it.
+ *  X1. As long as the receiver runs, a datagram arrives unchanged and at most once. Datagrams may
+ *      be
+ *      lost or reordered.
+ *  X2. Only datagrams from listed members with a current key are accepted. All members have the
+ *      same
+ *      key, so they trust each other not to use another member's name.
+ *  X3. No incoming datagram causes a response to an address outside the list.
+ *  X4. While this member has several keys, it accepts datagrams from members that have only one of
+ *      them. It can reach each such member once it has received a datagram from it.
  *  X5. The listener is never called during a call of this interface, nor after `close`.
  */
 import type { MemberList } from '../core/swim/member-list.ts';
@@ -30,7 +32,7 @@ export interface DatagramLink {
   /** Rejects with a `CodedError`, for example if the port is in use. */
   open(listener: DatagramListener): Promise<void>;
   setMembers(members: MemberList): void;
-  /** One key, or several while they are changed. */
+  /** One key, or several during a key rotation. */
   setKeys(keys: readonly GossipKey[]): void;
   /**
    * `content` has at most `limits.datagramContentBytes`, and may change after the call. It is

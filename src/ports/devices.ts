@@ -6,7 +6,7 @@ export interface Device {
   readonly path: string;
   /** `path`, and the other files that belong to the device. */
   readonly files: readonly string[];
-  /** As the kernel names it; may be empty. */
+  /** The model name reported by the kernel. May be empty. */
   readonly model: string;
   /** The UUID of a GPU with NVIDIA's driver, whose libraries select GPUs by it. */
   readonly nvidiaId?: string | undefined;
@@ -21,21 +21,21 @@ export interface DeviceFile {
 }
 
 export interface MachineDevices {
-  /** Whether `list` may return something else than at its last call. Takes microseconds. */
+  /** Whether the result of `list` may have changed since its last call. Takes microseconds. */
   mayHaveChanged(): boolean;
   /** In the order in which instances get them. */
   list(): readonly Device[];
-  /** Null: there is no device file at this path. */
+  /** Returns null if there is no device file at this path. */
   inspect(path: string): DeviceFile | null;
   /** Lets the group read and write the file. */
   allow(file: DeviceFile, gid: number): void;
-  /** Gives the file this group and mode again, unless it is gone or another one. */
+  /** Restores the file's group and mode, unless the file is gone or has been replaced. */
   restore(file: DeviceFile): void;
 }
 
 /** The devices of one instance. */
 export interface ClaimedDevices {
   readonly list: readonly Device[];
-  /** Lets the group open their files, until the instance is removed. */
+  /** Lets the group open the device files until the instance is removed. */
   allow(gid: number): void;
 }

@@ -3,8 +3,8 @@ import type { PortSpec } from '../core/model/spec/service.ts';
 
 export interface HostPorts {
   /**
-   * Returns `preferred` if nothing listens there. Otherwise it returns another free port, but none
-   * that it returned a moment ago: the instance may not listen there yet.
+   * Returns `preferred` if nothing is listening on it, and otherwise another free port. Recently
+   * returned ports are skipped, because their instance may not be listening yet.
    */
   pick(protocol: PortSpec['protocol'], preferred?: number): Promise<number>;
 }

@@ -1,11 +1,11 @@
-/** Asks programs on this machine over HTTP, for health checks. */
+/** Sends HTTP health checks to programs on this machine. */
 import type { Result } from '../core/base/result.ts';
 
 export interface HttpProbe {
   /**
-   * Sends GET to a port of this machine. Returns the status of the answer, or why there is none.
-   * Redirects are not followed, and the body is not read. When `signal` aborts, the connection is
-   * closed. Rejects if this machine cannot send the request.
+   * Sends a GET to a port on this machine, and returns the response status or the reason why there
+   * was no response. Redirects are not followed, and the body is not read. Aborting `signal` closes
+   * the connection. Rejects if this machine cannot send the request.
    */
   get(port: number, path: string, signal: AbortSignal): Promise<Result<number, string>>;
 }

@@ -12,7 +12,7 @@ export type { UserConnections, UserRoundTrip };
 
 export interface WatchedInstance {
   readonly id: string;
-  /** A process of the instance. Its network namespace is that of the instance. */
+  /** A process in the instance's network namespace that belongs to the instance. */
   readonly pid: number;
   /** The TCP ports on which the instance listens, as seen in its network namespace. */
   readonly ports: readonly number[];
@@ -27,8 +27,8 @@ export interface LatencyProbe {
   /** Does nothing if the instance is not watched. */
   unwatch(id: string): Promise<void>;
   /**
-   * Finds nothing if the instance is not watched. Reads of several instances at the same time cost
-   * less than one after another.
+   * Returns nothing if the instance is not watched. Reading several instances concurrently is
+   * cheaper than reading them one by one.
    */
   read(id: string): Promise<UserConnections>;
   close(): Promise<void>;

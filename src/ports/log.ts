@@ -29,14 +29,14 @@ export interface LogListener {
   /** All committed entries have been delivered. Called again whenever the leadership changes. */
   ready(leadership: Leadership): void;
   /**
-   * The log gives up a proposal. `never`: no replica receives it. `unknown`: replicas may receive
-   * it, but this one is not informed.
+   * The log has abandoned a proposal. With `never`, no replica receives it. With `unknown`,
+   * replicas may receive it, but this one is not notified.
    */
   dropped(proposal: number, reason: string, fate: ProposalFate): void;
   /**
-   * The log cannot continue, for example because the disk is full. `error` is a `CodedError`. The
-   * process should report it and end; no acknowledged entry is lost. Open proposals get no answer.
-   * As after a crash, they may be in the log at the next `open`.
+   * The log cannot continue, for example because the disk is full. `error` is a `CodedError`, which
+   * the process should report before it exits. No acknowledged entry is lost. Pending proposals get
+   * no response, and as after a crash, they may be in the log at the next `open`.
    */
   failed(error: Error): void;
 }
@@ -54,6 +54,6 @@ export interface Log {
   propose(proposal: number, data: Uint8Array): void;
   /** Replaces the entries up to `index`, which was delivered, by a snapshot of the state there. */
   compact(snapshot: Uint8Array, index: number): Promise<void>;
-  /** Finishes the write under way, and drops the proposals that wait. Resolves after that. */
+  /** Finishes the write in progress, drops the waiting proposals, and then resolves. */
   close(): Promise<void>;
 }

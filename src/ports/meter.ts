@@ -8,7 +8,7 @@ import type { WritablePlace } from './runtime.ts';
 export type GpuVendor = 'nvidia' | 'amd' | 'intel';
 
 export interface MachineInventory {
-  /** In the names of Docker: amd64, arm64, arm, riscv64 ... */
+  /** Uses Docker's names: amd64, arm64, arm, riscv64 ... */
   readonly architecture: string;
   readonly cores: number;
   readonly memoryBytes: number;
@@ -36,9 +36,14 @@ export interface Meter {
   load(): number;
   /** The free space on the node's disk; infinite if it cannot be measured. */
   freeDiskBytes(): number;
-  /** The use of each resource since the last call. Called while a self-organising service runs. */
+  /**
+   * The usage of each resource since the last call. Called while a self-organising service runs.
+   */
   resourceUse(): Promise<ResourceUse>;
-  /** The same without the GPU, since its own last call. Called once a minute. */
+  /**
+   * Like `resourceUse`, but without the GPU and since the last call of this method. Called once a
+   * minute.
+   */
   nodeUse(): NodeUse;
   /** Where the machine is now, if it moves. */
   position?(): Position | undefined;

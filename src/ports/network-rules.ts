@@ -1,13 +1,13 @@
 /**
- * The rules of this machine's firewall for the instances of a node (ADR 0031, 0055). They stay
- * when this program ends.
+ * This machine's firewall rules for the instances of a node (ADR 0031, 0055). The rules persist
+ * after this program exits.
  */
 import type { PortSpec } from '../core/model/spec/service.ts';
 
 /**
- * Who connects: a process has a user id, a container an address. The address is null until the
- * container has one. The user id is null for a container in the network of this machine: the
- * firewall cannot tell it from other programs.
+ * Identifies who connects: a process by its user id, a container by its address. The address is
+ * null until the container has one. The user id is null for a container on the host network,
+ * because the firewall cannot distinguish it from other programs.
  */
 export type Client = { readonly uid: number | null } | ContainerClient;
 
@@ -25,7 +25,10 @@ export interface ContainerClient {
   readonly startsIn?: string | undefined;
   /** The address of this machine in the container's network. Only while the container runs. */
   readonly gateway?: string | undefined;
-  /** Of its main process. Undefined: it does not run, or this program cannot see it. */
+  /**
+   * The pid of the container's main process. Undefined if it is not running or not visible to this
+   * program.
+   */
   readonly pid?: number | undefined;
 }
 
@@ -48,7 +51,10 @@ export interface ServiceAddress {
 /** A port of an instance that not everyone may reach. */
 export interface ClosedPort extends Pick<PortSpec, 'protocol'> {
   readonly port: number;
-  /** At the own address of a container. Undefined: it has none, or another port opens this one. */
+  /**
+   * The port at the container's own address. Undefined if the container has no address, or another
+   * port opens this one.
+   */
   readonly containerPort?: number | undefined;
   /** `node`: all programs of this machine. `services`: only tendril, which connects services. */
   readonly reach: Exclude<PortSpec['reach'], 'network'>;
@@ -62,7 +68,7 @@ export interface InstanceRules {
 }
 
 export interface NetworkRules {
-  /** Why this machine can have no rules; null if it can. */
+  /** Why firewall rules cannot be set on this machine, or null if they can. */
   findObstacle(): Promise<string | null>;
   /** Replaces all rules of the node at once. */
   replace(rules: readonly InstanceRules[]): Promise<void>;
@@ -79,7 +85,7 @@ export interface NetworkRules {
   closeInside(container: ContainerClient, closed: readonly ClosedPort[]): Promise<string | null>;
 }
 
-/** For simulations and tests: a machine that can have no rules. */
+/** For simulations and tests: a machine on which no rules can be set. */
 export function withoutRules(obstacle: string): NetworkRules {
   return {
     findObstacle: async () => obstacle,
@@ -92,6 +98,6 @@ export function withoutRules(obstacle: string): NetworkRules {
 
 export interface FirewallListener {
   changed(): void;
-  /** No more changes are reported. */
+  /** Called when the watch has stopped reporting changes. */
   ended(): void;
 }

@@ -21,15 +21,15 @@ export interface PeerListener {
 export interface PeerLink {
   open(listener: PeerListener): void;
   /**
-   * Connects to these replicas, and ends all other connections. An empty membership changes
-   * nothing: the log of a replica that has just joined contains no membership yet.
+   * Connects to these replicas and closes all other connections. An empty membership is ignored,
+   * because the log of a replica that has just joined contains no membership yet.
    */
   setPeers(membership: Membership): void;
   /** `frame` has at most `limits.peerFrameBytes`. It is dropped if there is no connection. */
   send(peer: ReplicaId, frame: Uint8Array): void;
   /**
-   * Ends the connection with `invalid_request`, because `peer` has sent an invalid frame. A new
-   * attempt follows after a pause.
+   * Closes the connection with `invalid_request`, because `peer` has sent an invalid frame. The
+   * link reconnects after a back-off.
    */
   refuse(peer: ReplicaId): void;
   close(): Promise<void>;

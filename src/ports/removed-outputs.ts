@@ -1,13 +1,13 @@
 /**
- * The end of the output of the instances that a node has removed, so that users can still see why
- * a release has failed. Each line begins with its time (src/formats/timed-lines.ts).
+ * Keeps the tail of the output of instances that a node has removed, so that users can still see
+ * why a release failed. Each line begins with its time (src/formats/timed-lines.ts).
  */
 export interface RemovedOutputs {
   /**
-   * Keeps `output` for `limits.removedOutputMs`. The oldest outputs make room for it. Failures are
-   * ignored: an instance that has filled the disk must still be removed.
+   * Keeps `output` for `limits.removedOutputMs`, evicting the oldest outputs if necessary. Failures
+   * are ignored, because an instance that has filled the disk must still be removed.
    */
   keep(id: string, output: Uint8Array): Promise<void>;
-  /** null: there is none, it has expired, or it has made room for others. */
+  /** Returns null if there is no output, or if it has expired or been evicted. */
   read(id: string): Uint8Array | null;
 }

@@ -2,45 +2,47 @@
  * A runtime starts and stops instances on a node. docs/reference/runtimes.md lists the adapters.
  * The conformance suite is test/conformance/runtime.ts.
  *
- * Every adapter guarantees, except for what src/core/model/spec/runtime-abilities.ts says it cannot
- * do:
- *  R1. `start` is idempotent: if an instance with this id runs already, no second one is started.
- *  R2. Instances continue when this program ends. After a restart, `list` returns those that run
- *      and those that have ended meanwhile.
- *  R3. `exited` is called once for each instance that ends by itself, and never for one that `stop`
- *      has ended.
+ * Every adapter guarantees the following, except where src/core/model/spec/runtime-abilities.ts
+ * says that it cannot:
+ *  R1. `start` is idempotent: if an instance with this id is already running, no second one starts.
+ *  R2. Instances keep running when this program exits. After a restart, `list` returns both running
+ *      instances and those that have exited in the meantime.
+ *  R3. `exited` is called once for each instance that exits by itself, and never for one that
+ *      `stop`
+ *      has terminated.
  *  R4. `stop` sends SIGTERM, waits for the grace period, then sends SIGKILL. It resolves when no
- *      process of the instance runs any more, and at once for an unknown id. For a guest, its
+ *      process of the instance is running, and immediately for an unknown id. For a guest, its
  *      power button replaces SIGTERM.
- *  R5. The output of an instance is kept up to `limits.instanceLogBytes`, also while this program
- *      does not run. While this program runs, the time of a line is exact to about a second.
+ *  R5. An instance's output is kept up to `limits.instanceLogBytes`, even while this program is not
+ *      running. While this program runs, line timestamps are accurate to about a second.
  *  R6. Expected failures, such as a missing command or image, reject with a `CodedError`. A failed
  *      start leaves no process behind.
  *  R7. `closedPorts` makes no connection to the instance. If it cannot see the ports, it reports
  *      none as closed. Only the ports of a guest need a connection, which sends nothing.
  *  R8. `start` writes the files of the spec before the program starts. `changeFiles` writes the
- *      files whose text differs, and sends SIGHUP if one of them says `signal`.
+ *      files whose content differs, and sends SIGHUP if one of them says `signal`.
  *       `start` also provides the artifacts. The instance can read and execute them, and never
  *       changes their sources.
  *  R9. The adapter writes no secret to a disk, and no error contains one.
- *  R10. `execute` runs a command as the program of the instance runs: with its user, working
+ *  R10. `execute` runs a command like the instance's program: with the same user, working
  *       directory, environment and control groups, and with no further rights. When `signal` aborts
- *       or the instance ends, all processes of the command are killed.
+ *       or the instance exits, all processes of the command are killed.
  *  R11. `listeningProcess` returns a process of the instance in whose network namespace the program
- *       listens, and the ports as they are there. If a proxy may forward connections to the
- *       instance, it returns where that listens, too.
- *  R12. `list` returns an instance that was started with a note together with this note. If it has
- *       ended, its exit code is known, also if this program did not run at that time.
+ *       listens, and the ports as seen there. If a proxy may forward connections to the instance,
+ *       it also returns where that proxy listens.
+ *  R12. If an instance was started with a note, `list` returns the note with it. If the instance
+ *       has
+ *       exited, its exit code is known, even if this program was not running at the time.
  *  R13. `readFile` returns only what the program itself could read as a file there. It follows no
- *       link that the program has made.
- *  R14. The program and the commands of `execute` find the names in `network.hosts`, unless the
- *       service has `isolation: none`. `admit` is called before the program starts.
+ *       link that the program has created.
+ *  R14. The program and the commands of `execute` can resolve the names in `network.hosts`, unless
+ *       the service has `isolation: none`. `admit` is called before the program starts.
  *  R15. The instance finds its volumes at their paths, and its user can write to them. `remove`
  *       leaves them as they are. In a container, an empty volume first gets the files the image
  *       has at its path, and the owner and mode of that folder unless it belongs to root.
  *  R16. With `streams`, a command reads its input to the end, and its standard error is separate.
  *       In a terminal it has the given size and type, and Ctrl-C interrupts it.
- *  R17. `measure` counts all processes of the instance, also those of its commands.
+ *  R17. `measure` counts all processes of the instance, including those of its commands.
  *  R18. `archives` reads and writes only files that the user of the instance may read and write.
  *  R19. After `stage`, `start` needs no download. `stage` starts nothing and leaves no instance.
  */
@@ -56,15 +58,17 @@ import type { PlacedVolume } from './volume-folders.ts';
 
 export interface Detection {
   readonly available: boolean;
-  /** The version if it is available, else the reason, for a person to read. */
+  /**
+   * Human-readable: the runtime's version if it is available, otherwise the reason why it is not.
+   */
   readonly detail: string;
   /** For the administrator of the node, for example if instances can read tendril's files. */
   readonly warning?: string;
-  /** Its instances run as the user of tendril. */
+  /** Set if the runtime's instances run as the same user as tendril. */
   readonly isUnisolated?: true;
 }
 
-/** The opened secrets of an instance. */
+/** The decrypted secrets of an instance. */
 export interface InstanceSecrets extends Pick<SecretContents, 'env' | 'imageLogin'> {
   /** Writes the files to memory (see `SecretFiles`). */
   writeFiles(owner: FileOwner | null): WrittenSecrets;
@@ -82,36 +86,44 @@ export interface InstanceNetwork {
   /** Addresses by name, for the `/etc/hosts` of the instance. */
   readonly hosts: Readonly<Record<string, string>>;
   /**
-   * Sets the rules of the firewall. To be called again when the client gets another address.
-   * Resolves to a warning if a port stays open.
+   * Sets the firewall rules. Must be called again when the client's address changes. Resolves to a
+   * warning if a port stays open.
    */
   admit(client: Client): Promise<string | undefined>;
 }
 
 export interface StartRequest {
   readonly assignment: Assignment;
-  /** undefined: it has none. */
+  /** Undefined if the instance has no secrets. */
   readonly artifacts?: readonly PlacedArtifact[] | undefined;
-  /** Folders that outlive the instance. undefined: it has none. */
+  /** Folders that outlive the instance. Undefined if it has none. */
   readonly volumes?: readonly PlacedVolume[] | undefined;
   /**
-   * Returns the folder in which the service keeps the data in the `VOLUME`s of its image. Call it
-   * only if the image has some. undefined: that data ends with the instance.
+   * Returns the folder in which the service keeps the data of its image's `VOLUME`s. Call it only
+   * if the image has any. If undefined, that data is deleted with the instance.
    */
   readonly placeImageVolumes?: (() => Promise<string>) | undefined;
-  /** The adapter lets the user of the instance open them. undefined: it has none. */
+  /** The devices that the adapter lets the instance's user open. Undefined if there are none. */
   readonly devices?: ClaimedDevices | undefined;
-  /** undefined: it has none. */
+  /** Undefined if the instance has no secrets. */
   readonly secrets?: InstanceSecrets | undefined;
-  /** The socket for its objects. undefined: none, or a container has it among its artifacts. */
+  /**
+   * The socket through which the instance accesses its objects. Undefined if there is none, or if a
+   * container gets it among its artifacts.
+   */
   readonly socket?: { allow(owner: FileOwner): void } | undefined;
-  /** undefined: it uses no services and has no closed port, or this machine can have no rules. */
+  /**
+   * Undefined if the instance uses no services and has no closed port, or if firewall rules cannot
+   * be set on this machine.
+   */
   readonly network?: InstanceNetwork | undefined;
   /** The chosen host ports, by port name. */
   readonly hostPorts: Readonly<Record<string, number>>;
   /** The address of the node, for the endpoints of the instance. */
   readonly address: string;
-  /** For a program that ends, which its owner wants to know after a restart (R12). */
+  /**
+   * Set for a program that runs to completion, whose owner needs its outcome after a restart (R12).
+   */
   readonly note?: string | undefined;
   /** Called before a step that may take long, such as `pulling busybox`. */
   readonly onProgress?: ((step: string) => void) | undefined;
@@ -149,19 +161,19 @@ export interface ListeningProxy {
   /** A process in whose network namespace the proxy listens. */
   readonly pid: number;
   readonly ports: readonly number[];
-  /** From where the forwarded connections come, as the instance sees them. */
+  /** The source address of the forwarded connections, as the instance sees it. */
   readonly address: string;
 }
 
 export interface RuntimeExit {
   readonly exitCode: number | null;
-  /** For a person to read: `exited with code 1`, `killed by SIGKILL (out of memory)`. */
+  /** Human-readable, such as `exited with code 1` or `killed by SIGKILL (out of memory)`. */
   readonly reason: string;
 }
 
 export interface LogQuery {
   readonly follow: boolean;
-  /** The number of last lines; undefined: the whole output. */
+  /** How many trailing lines to return. Defaults to the whole output. */
   readonly tailLines?: number | undefined;
   /** Only lines that were written at this time or later. */
   readonly sinceMs?: number | undefined;
@@ -171,7 +183,7 @@ export interface LogQuery {
   readonly previous?: boolean | undefined;
   readonly signal: AbortSignal;
   /**
-   * Aborts when the program has ended for good. Then `follow` ends too, after the last output.
+   * Aborts when the program has exited for good, which also ends `follow` after the last output.
    */
   readonly ended?: AbortSignal | undefined;
 }
@@ -179,35 +191,35 @@ export interface LogQuery {
 export interface CommandRequest {
   /** The program and its arguments. No shell interprets them. */
   readonly command: readonly string[];
-  /** Those of the instance. */
+  /** The secrets of the instance. */
   readonly secrets?: InstanceSecrets | undefined;
-  /** Ends the command. */
+  /** Terminates the command. */
   readonly signal: AbortSignal;
-  /** undefined: the command has no input, and `output` contains its standard error. */
+  /** If undefined, the command has no input and `output` includes its standard error. */
   readonly streams?: CommandStreams | undefined;
 }
 
 /** Connects a command with a user. */
 export interface CommandStreams {
-  /** The runtime stops reading when the command takes no more. */
+  /** The runtime stops reading while the command accepts no more input. */
   readonly input: AsyncIterable<Uint8Array>;
-  /** Gets the standard error. The command may have to wait until this resolves. */
+  /** Receives the standard error. The command may block until this resolves. */
   readonly writeErrors: (bytes: Uint8Array) => Promise<void>;
   /** A terminal merges the standard error into the output. */
   readonly terminal?: TerminalSpec | undefined;
 }
 
 export interface RunningCommand {
-  /** The command may have to wait until it is read. */
+  /** The command may block until its output is read. */
   readonly output: AsyncIterable<Uint8Array>;
-  /** Resolves when the command has ended and its output is closed. Never rejects. */
+  /** Resolves when the command has exited and its output is closed. Never rejects. */
   readonly exit: Promise<RuntimeExit>;
-  /** Only a command in a terminal has it. */
+  /** Only set for a command in a terminal. */
   readonly resize?: ((size: TerminalSize) => void) | undefined;
 }
 
 export interface InstanceUse {
-  /** The CPU time so far. Only the difference of two values has a meaning. */
+  /** The cumulative CPU time. Only the difference between two values is meaningful. */
   readonly cpuMs: number;
   readonly memoryBytes: number;
 }
@@ -242,8 +254,8 @@ export interface Runtime {
   /** Called once, before all other calls. */
   open(listener: RuntimeListener): Promise<void>;
   /**
-   * All instances of this node that the runtime has, running or not. Other nodes on the same
-   * machine have their own. The listener receives the exits of running ones from now on.
+   * Lists this node's instances in the runtime, running or not, but not those of other nodes on the
+   * same machine. From now on, the listener is notified when a running one exits.
    */
   list(): Promise<readonly FoundInstance[]>;
   /** Only for a runtime with its own downloads or mounts to check. Rejects as `start` does. */
@@ -251,37 +263,39 @@ export interface Runtime {
   /** Resolves with the endpoints once the process runs. */
   start(request: StartRequest): Promise<readonly Endpoint[]>;
   /**
-   * Returns those of `ports` (TCP ports of a started instance) on which nothing listens yet, for a
-   * person to read: `http (tcp/31234)`.
+   * Returns the `ports` (TCP ports of a started instance) on which nothing is listening yet, in a
+   * human-readable form such as `http (tcp/31234)`.
    */
   closedPorts(id: string, ports: readonly PortSpec[]): Promise<readonly string[]>;
-  /** `ports`: those of the service. Null if the instance does not run, or not on this machine. */
+  /**
+   * `ports` are the service's ports. Returns null if the instance is not running on this machine.
+   */
   listeningProcess(id: string, ports: readonly PortSpec[]): Promise<ListeningProcess | null>;
   /** `assignment` and `secrets` have the new files of a started instance. */
   changeFiles(assignment: Assignment, secrets?: InstanceSecrets): Promise<void>;
-  /** `assignment`: that of a running instance. Rejects if the command cannot be started. */
+  /** `assignment` must be that of a running instance. Rejects if the command cannot be started. */
   execute(assignment: Assignment, request: CommandRequest): Promise<RunningCommand>;
   /** Null if the instance does not run. */
   measure(id: string): Promise<InstanceUse | null>;
-  /** Also of a stopped instance. Without its volumes, host folders and output. */
+  /** Also works for a stopped instance. Excludes its volumes, host folders and output. */
   writablePlaces?(id: string): Promise<readonly WritablePlace[]>;
-  /** For instances that may lack `sh` or `tar`. `signal` ends the copies. */
+  /** For instances that may lack `sh` or `tar`. `signal` aborts the copies. */
   archives?(id: string, signal: AbortSignal): Promise<InstanceArchives>;
   stop(id: string, graceMs: number): Promise<void>;
-  /** Ends the instance if it runs, and deletes its files, container and logs. */
+  /** Terminates the instance if it is running, and deletes its files, container and logs. */
   remove(id: string): Promise<void>;
   /**
-   * The output of the instance, oldest first, as bytes with line ends. With `follow` it continues
-   * until the instance is removed or `signal` aborts.
+   * The output of the instance, oldest first, as bytes with line endings. With `follow`, the stream
+   * continues until the instance is removed or `signal` aborts.
    */
   logs(id: string, query: LogQuery): AsyncIterable<Uint8Array>;
-  /** What an ended program has written to a file. Rejects with `not_found` (R13). */
+  /** Reads a file written by a program that has exited. Rejects with `not_found` (R13). */
   readFile(id: string, path: string): AsyncIterable<Uint8Array>;
   /** Where instances with a network of their own reach programs of this machine. */
   hostAddress?(): Promise<string>;
   /** The network of such instances. Null: it has no IPv4 addresses. */
   bridge?(): Promise<ContainerBridge | null>;
-  /** For instances with an address of their own. Null: the instance does not run. */
+  /** For instances with their own address. Returns null if the instance is not running. */
   networkClient?(id: string): Promise<ContainerClient | null>;
   /** Releases the resources of this process. The instances continue. */
   close(): Promise<void>;

@@ -1,6 +1,6 @@
 /**
- * Keeps the files with secrets of the instances on this node. They are in memory, never on a disk,
- * and outlast this program but not a reboot.
+ * Stores the secret files of this node's instances. The files are kept in memory, never on a disk,
+ * and survive a restart of this program but not a reboot.
  */
 import type { InstanceFile } from '../core/model/spec/service.ts';
 
@@ -10,9 +10,9 @@ export interface FileOwner {
 }
 
 export interface SecretFolder {
-  /** As the service names it. */
+  /** The path as written in the service's spec. */
   readonly path: string;
-  /** Where it is on this machine. It stays there as long as the instance exists. */
+  /** The file's location on this machine, which stays the same for the lifetime of the instance. */
   readonly source: string;
 }
 
@@ -23,9 +23,9 @@ export interface WrittenSecrets {
 
 export interface SecretFiles {
   /**
-   * Replaces all files of the instance. Only `owner` can read them. null: only this program's user,
-   * and a container that has the folder as a mount. Throws `node_unsuitable` if the machine has no
-   * file system in memory.
+   * Replaces all files of the instance. Only `owner` can read them, or if `owner` is null, only
+   * this program's user and a container that mounts the folder. Throws `node_unsuitable` if the
+   * machine has no in-memory file system.
    */
   write(instance: string, files: readonly InstanceFile[], owner: FileOwner | null): WrittenSecrets;
   /** Removes the files of all other instances. */

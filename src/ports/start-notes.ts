@@ -13,8 +13,8 @@ export interface StartNotes {
 
 export interface NotedStarts {
   /**
-   * By instance, how often in a row the program has crashed during its start if it crashes now.
-   * Empty after a reboot.
+   * For each instance, how many times in a row this program will have crashed while starting it, if
+   * it crashes now. Empty after a reboot.
    */
   readonly crashes: ReadonlyMap<string, number>;
   /** The instances that have not been ready since their start. */

@@ -16,7 +16,7 @@ export interface Store {
    * disk is full or read-only, or the content too large.
    */
   write(name: string, content: Uint8Array): Promise<void>;
-  /** Resolves also if there is no such document. */
+  /** Also resolves if there is no such document. */
   remove(name: string): Promise<void>;
 }
 

@@ -16,18 +16,21 @@ export interface UplinkListener {
   opened(): void;
   received(message: DownMessage): void;
   /**
-   * Called also after a failed attempt to connect, without `opened` before. `reason` is for a
-   * person to read. `silentMs`: the time since the last sign of the parent, 0 by default.
+   * Also called after a failed connection attempt, without a preceding `opened`. `reason` is
+   * human-readable. `silentMs` is the time since the parent was last heard from, 0 by default.
    */
   closed(reason: string, silentMs?: number): void;
 }
 
-/** The child's side. It connects, and reconnects after growing, jittered pauses until `close`. */
+/**
+ * The child's side of the link. It connects, and reconnects with a growing, jittered back-off until
+ * `close` is called.
+ */
 export interface Uplink {
   open(listener: UplinkListener): void;
   /** The message is dropped if the link is not open. */
   send(message: UpMessage): void;
-  /** Ends this session, which is broken, and connects again. `closed` is called later. */
+  /** Closes the broken session and reconnects. `closed` is called later. */
   reopen(reason: string): void;
   /** The listener is not called any more. */
   close(): Promise<void>;
@@ -45,7 +48,7 @@ export interface Downlink {
   open(listener: DownlinkListener): Promise<void>;
   /** The message is dropped if the child has no open link. */
   send(child: string, message: DownMessage): void;
-  /** Ends the link of a child, which may connect again. `closed` is called later. */
+  /** Closes the link of a child, which may reconnect. `closed` is called later. */
   disconnect(child: string): void;
   close(): Promise<void>;
 }

@@ -1,13 +1,15 @@
-/** Where users are, by their address. An operator gives a file with this data. */
+/** Looks up the positions of users by their address, in a file supplied by the operator. */
 import { networkOf } from '../core/base/networks.ts';
 import type { Position } from '../core/model/spec/service.ts';
 
 export interface UserPositions {
-  /** `network`: as in core/base/networks.ts. Null: the file does not know it. */
+  /**
+   * `network` has the format of core/base/networks.ts. Returns null if the file does not list it.
+   */
   positionOf(network: string): Position | null;
 }
 
-/** `positions`: null if the operator gave no file. */
+/** `positions` is null if the operator supplied no file. */
 export function locateUser(
   address: string,
   positions: UserPositions | null,

@@ -6,7 +6,7 @@ import { limits } from '../core/base/limits/limits.ts';
 import { SERVER_ADDRESS_FORM } from '../core/base/urls.ts';
 import type { Store } from '../ports/store.ts';
 
-/** A file of its own, because the parent may send new URLs at any time. */
+/** A separate file, because the parent may send new URLs at any time. */
 const PARENT_URLS = 'parent-urls.json';
 const parentUrlsSchema = z.array(
   boundedString(limits.addressLength).check(z.regex(SERVER_ADDRESS_FORM)),

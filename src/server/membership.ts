@@ -85,7 +85,7 @@ export async function writeParentIdentity(store: Store, parent: ParentIdentity):
     });
 }
 
-/** For a replica that is no voter any more. */
+/** For a replica that is no longer a voter. */
 export async function removeParentIdentity(store: Store): Promise<void> {
   const profile = await readProfile(store);
   if (profile?.parent) await writeProfile(store, { ...profile, parent: null });
@@ -93,8 +93,8 @@ export async function removeParentIdentity(store: Store): Promise<void> {
 }
 
 /**
- * Joins with a token. The key is stored before the request, so that a retry after a lost answer is
- * the same member. The certificate is stored after it.
+ * Joins with a token. The key is stored before the request, so that a retry after a lost response
+ * joins as the same member. The certificate is stored afterwards.
  */
 export async function join(
   store: Store,
@@ -134,16 +134,16 @@ export interface ParentMembership {
   readonly request: RequestParent;
   /** For the connections of services. */
   openTunnel(): Promise<Tunnel>;
-  /** The present certificate of this child. */
+  /** The current certificate of this child. */
   readonly identity: ChildIdentity;
-  /** Reads a large answer of any replica while it arrives. */
+  /** Streams a large response from any replica. */
   download(path: string): Promise<AsyncIterable<Uint8Array>>;
   close(): void;
 }
 
 /**
- * Sends a request with the certificate of the child. Resolves to the parsed answer of a replica
- * that leads.
+ * Sends a request with the child's certificate. Resolves to the parsed response of a leading
+ * replica.
  */
 export type RequestParent = (
   method: HttpsCall['method'],
@@ -152,7 +152,7 @@ export type RequestParent = (
   timeoutMs?: number,
 ) => Promise<unknown>;
 
-/** `urls`: of all replicas. */
+/** `urls` lists all replicas. */
 export function requestTo(
   urls: () => readonly string[],
   identity: () => ChildIdentity,

@@ -3,7 +3,7 @@ import { TokenBucket } from '../core/base/token-bucket.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { Logger } from '../ports/logger.ts';
 
-/** After this many lines about one subject at once, one line a second. */
+/** After a burst of this many lines about one subject, the rate drops to one per second. */
 const BURST = 50;
 const SUBJECTS_MAX = 4_096;
 

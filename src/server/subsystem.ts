@@ -7,7 +7,9 @@
 import { closeAll } from '../drivers/close-all.ts';
 
 export interface Subsystem {
-  /** If it rejects, it has released what it took: `stop` is not called then. */
+  /**
+   * If this rejects, it must have released everything it acquired, because `stop` is not called.
+   */
   start?(): Promise<void> | void;
   stop?(): Promise<void> | void;
 }

@@ -1,4 +1,4 @@
-/** Limits how often each network may cause something. The networks seen last are counted. */
+/** A rate limit per network. Only the most recently seen networks are tracked. */
 import { limits } from '../../core/base/limits/limits.ts';
 import { networkOf } from '../../core/base/networks.ts';
 import { TokenBucket } from '../../core/base/token-bucket.ts';
@@ -12,7 +12,7 @@ export class NetworkRates {
     this.#groupOf = groupOf;
   }
 
-  /** Whether the limit allows one more now. */
+  /** Whether the limit allows one more event from this address now. */
   take(address: string, nowMs: number): boolean {
     const network = this.#groupOf(address) ?? address;
     const bucket =

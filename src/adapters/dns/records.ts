@@ -1,16 +1,16 @@
-/** The records and answers of the zone. */
+/** Builds the records and responses of the zone. */
 import type { Answer, RecordType } from 'dns-packet';
 import { addressBytes, addressText } from '../../core/base/networks.ts';
 import type { DnsAnswer, Rcode } from './wire.ts';
 
-/** An answer is wrong for this long at most after an instance has ended. */
+/** The longest time for which a cached response can point to an instance that has exited. */
 const TTL_SECONDS = 5;
-/** Of the names of the replicas, which seldom change. */
+/** The TTL of the replicas' names, which seldom change. */
 export const SERVER_TTL_SECONDS = 300;
 const HOST_NAME = /^(?=.{1,253}$)[a-z0-9_-]{1,63}(\.[a-z0-9_-]{1,63})*$/i;
 
 export interface NameServer {
-  /** Of the replica. */
+  /** The name of the replica. */
   readonly name: string;
   /** An address or a host name. */
   readonly host: string;
@@ -18,12 +18,15 @@ export interface NameServer {
 
 export type DnsRecords = Pick<DnsAnswer, 'answers' | 'additionals'>;
 
-/** An answer without records. */
+/** A response without records. */
 export function emptyAnswer(rcode: Rcode): DnsAnswer {
   return { rcode, answers: [], authorities: [], additionals: [], isForNetwork: false };
 }
 
-/** The A or AAAA record of a host, as far as it has one. A host name has an address elsewhere. */
+/**
+ * The A or AAAA record of a host, if its address is of the requested type. For a host name, returns
+ * a CNAME record.
+ */
 export function addressRecords(
   name: string,
   type: RecordType,
@@ -37,8 +40,8 @@ export function addressRecords(
 }
 
 /**
- * `target`: the name of the instance, which counts if its node has no host name. `port`: null if it
- * has no such port.
+ * `target`: the DNS name of the instance, used if its node has no host name. `port`: null if the
+ * instance has no such port.
  */
 export function portRecords(
   name: string,
@@ -72,7 +75,7 @@ function nameOf({ name, host }: NameServer, zone: string): string {
   return addressBytes(host) === null ? host : `${name}.ns.${zone}`;
 }
 
-/** `minimum` says how long resolvers keep the answer that a name or a type does not exist. */
+/** The SOA record. `minimum` is how long resolvers cache that a name or a type does not exist. */
 export function authorityRecord(zone: string, servers: readonly NameServer[]): Answer {
   const [first] = servers;
   return {

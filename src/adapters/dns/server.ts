@@ -1,9 +1,10 @@
 /**
  * A DNS server for one zone, on UDP and TCP.
  *
- * Strangers ask it, with any content and any false sender address. So answers over UDP are short
- * and limited by network. Above the limit, a network gets its own question back with the note to
- * ask over TCP, where senders cannot be false. That helps real resolvers and amplifies nothing.
+ * Queries come from unauthenticated clients, with any content and possibly a spoofed source
+ * address. UDP responses are therefore short and rate-limited per network. Above the limit, a
+ * network gets its own query back, marked as truncated, so that it retries over TCP, where the
+ * source cannot be spoofed. That serves real resolvers and amplifies nothing.
  */
 import { createSocket, type RemoteInfo, type Socket as UdpSocket } from 'node:dgram';
 import { createServer, type Server, type Socket } from 'node:net';
@@ -21,7 +22,7 @@ import type { DnsZone } from './zone.ts';
 export interface DnsServerComponents {
   readonly clock: Clock;
   readonly zone: Pick<DnsZone, 'answer'>;
-  /** A question that could not be answered, or a connection that was refused. */
+  /** Called when a query could not be answered or a connection was refused. */
   readonly onProblem: (problem: string, address: string) => void;
 }
 
@@ -39,9 +40,12 @@ export class DnsServer {
   readonly #admit = shareConnections(limits.dnsConnections, limits.dnsConnectionsPerAddress);
   readonly #datagrams = new NetworkRates();
   readonly #truncations = new NetworkRates();
-  /** By address, which TCP cannot forge, so that a client does not block its neighbours. */
+  /**
+   * Limited per address, which cannot be spoofed over TCP, so that a client does not block its
+   * neighbours.
+   */
   readonly #messages = new NetworkRates(machineOf);
-  /** Separate, so that datagrams with false senders do not keep TCP from answering. */
+  /** A separate limit, so that spoofed datagrams cannot block responses over TCP. */
   readonly #allDatagrams: TokenBucket;
   readonly #allMessages: TokenBucket;
   #waiting = 0;
@@ -99,7 +103,7 @@ export class DnsServer {
     if (!isAllowed && !this.#truncations.take(address, nowMs)) return;
     if (!this.#allDatagrams.take(nowMs)) return;
     const send = (answer: Buffer | null) => {
-      // An answer can wait some seconds for an instance. A closed socket would throw.
+      // A response can wait several seconds for an instance, and sending on a closed socket throws.
       if (answer && !this.#isClosed) this.#udp.send(answer, port, address, () => undefined);
     };
     if (isAllowed) {
@@ -112,7 +116,7 @@ export class DnsServer {
     send(truncatedAnswer(bytes));
   }
 
-  /** Null: no answer. */
+  /** Returns null if no response should be sent. */
   async #answer(
     bytes: Buffer,
     sender: string,
@@ -161,7 +165,7 @@ export class DnsServer {
     );
   }
 
-  /** One question after the other. Disconnects a client that reads its answers too slowly. */
+  /** Serves queries one at a time. Disconnects a client that reads its responses too slowly. */
   async #serve(socket: Socket, address: string): Promise<void> {
     for await (const message of messagesOf(socket)) {
       const nowMs = this.#components.clock.elapsedMs();
@@ -176,10 +180,13 @@ export class DnsServer {
   }
 }
 
-/** Each message follows its length (RFC 1035, section 4.2.2). Stops at a message over the limit. */
+/**
+ * Each message is prefixed with its length (RFC 1035, section 4.2.2). Stops at a message over the
+ * limit.
+ */
 async function* messagesOf(socket: Socket): AsyncGenerator<Buffer> {
   let rest = Buffer.alloc(0);
-  // Otherwise a client that ends its side would get no answer.
+  // Keep the socket open, or a client that half-closes the connection would get no response.
   const chunks: AsyncIterable<Buffer> = socket.iterator({ destroyOnReturn: false });
   for await (const chunk of chunks) {
     rest = Buffer.concat([rest, chunk]);

@@ -1,6 +1,6 @@
 /**
- * Reads questions and writes answers: RFC 1035, with EDNS (RFC 6891) and client subnets (RFC 7871).
- * Questions come from strangers, so reading them never throws.
+ * Parses queries and encodes responses: RFC 1035, with EDNS (RFC 6891) and client subnets (RFC
+ * 7871). Queries come from unauthenticated clients, so parsing never throws.
  */
 import {
   type Answer,
@@ -25,13 +25,13 @@ export const RCODES = {
   NXDOMAIN: 3,
   NOTIMP: 4,
   REFUSED: 5,
-  /** Its upper bits are in the EDNS record. */
+  /** The upper bits of this code are in the EDNS record. */
   BADVERS: 16,
 } as const;
 export type Rcode = keyof typeof RCODES;
 
 const HEADER_BYTES = 12;
-/** Without EDNS, a client accepts no longer datagrams. */
+/** The largest datagram that a client without EDNS accepts. */
 const PLAIN_DATAGRAM_BYTES = 512;
 const CLIENT_SUBNET = 8;
 /**
@@ -39,13 +39,16 @@ const CLIENT_SUBNET = 8;
  * decoding. A label that begins or ends with a dot would become an empty one.
  */
 const NAME = /^(\.|[!-\-/-~]+(\.[!-\-/-~]+)*)$/;
-/** What answers depend on: the networks of core/base/networks.ts, by address family. */
+/**
+ * The prefix length that a response depends on, by address family. Matches the networks of
+ * core/base/networks.ts.
+ */
 const SCOPES: Readonly<Record<number, number>> = { 1: 24, 2: 56 };
 
 /** The part of the user's address that a resolver passes on. */
 export interface ClientSubnet {
   readonly address: string;
-  /** As received. The answer repeats it. */
+  /** The option as received, which the response echoes. */
   readonly option: Buffer;
 }
 
@@ -53,7 +56,7 @@ export interface DnsQuery {
   readonly id: number;
   readonly question: Question;
   readonly isRecursionDesired: boolean;
-  /** Null: the client does not know EDNS. */
+  /** Null if the client does not support EDNS. */
   readonly edns: {
     readonly datagramBytes: number;
     readonly version: number;
@@ -66,17 +69,17 @@ export interface DnsAnswer {
   readonly answers: readonly Answer[];
   readonly authorities: readonly Answer[];
   readonly additionals: readonly Answer[];
-  /** Whether users of other networks may get another answer. */
+  /** Whether users on other networks may get a different response. */
   readonly isForNetwork: boolean;
 }
 
-/** Returns the query. Otherwise returns the answer to send, or null: to be silent. */
+/** Parses a query. On failure, returns the error response to send, or null to send nothing. */
 export function readQuery(bytes: Buffer): Result<DnsQuery, Buffer | null> {
-  // An answer to an answer could go back and forth for ever.
+  // Responding to a response could start an endless loop.
   if (!isQuery(bytes)) return refused(null);
   if (((bytes.readUInt8(2) >> 3) & 15) !== 0) return refused(errorAnswer(bytes, 'NOTIMP'));
   const malformed = refused(errorAnswer(bytes, 'FORMERR'));
-  // The decoder reserves memory for these numbers before it reads on.
+  // Check the section counts first, because the decoder allocates memory based on them.
   const [questions = 0, answers = 0, authorities = 0, additionals = 0] = [4, 6, 8, 10].map((at) =>
     bytes.readUInt16BE(at),
   );
@@ -99,13 +102,13 @@ export function readQuery(bytes: Buffer): Result<DnsQuery, Buffer | null> {
   return ok({ id, question, isRecursionDesired, edns });
 }
 
-/** Whether it is a query, not an answer, and of a valid size. */
+/** Whether the message is a query rather than a response, and has a valid size. */
 function isQuery(bytes: Buffer): boolean {
   const isSized = bytes.length >= HEADER_BYTES && bytes.length <= limits.dnsQuestionBytes;
   return isSized && (bytes.readUInt8(2) & 0x80) === 0;
 }
 
-/** The same message, marked as an answer that is too long for UDP. Null: it is no query. */
+/** Returns the same message, marked as a truncated response. Null if it is not a query. */
 export function truncatedAnswer(bytes: Buffer): Buffer | null {
   if (!isQuery(bytes)) return null;
   const answer = Buffer.from(bytes);
@@ -136,7 +139,7 @@ function readSubnet(option: Buffer): ClientSubnet | 'malformed' {
   const prefix = option.readUInt8(2);
   const scope = option.readUInt8(3);
   const given = option.subarray(4);
-  // The resolver must not tell the address of its user.
+  // A prefix of 0 means that the resolver may not disclose its user's address.
   if (prefix === 0 && given.length === 0 && scope === 0) return { address: '', option };
   const size = family === 1 ? 4 : family === 2 ? 16 : 0;
   const unused = (8 - (prefix & 7)) & 7;
@@ -148,7 +151,7 @@ function readSubnet(option: Buffer): ClientSubnet | 'malformed' {
   return { address: addressText(bytes), option };
 }
 
-/** `isDatagram`: a longer answer is cut, and the client asks again over TCP. */
+/** With `isDatagram`, a response that is too long is truncated, and the client retries over TCP. */
 export function writeAnswer(
   query: DnsQuery,
   answer: DnsAnswer,
@@ -196,7 +199,7 @@ function encodeAnswer(
   });
 }
 
-/** Tells the resolver for which users it may keep the answer. */
+/** Tells the resolver for which users it may cache the response. */
 function scopedOption({ address, option }: ClientSubnet, isForNetwork: boolean): PacketOpt {
   const data = Buffer.from(option);
   if (isForNetwork && address !== '') data.writeUInt8(SCOPES[option.readUInt16BE(0)] ?? 0, 3);

@@ -1,14 +1,14 @@
 /**
- * Answers the questions about one zone:
+ * Answers queries for one zone:
  *
  *   SERVICE.ZONE               A, AAAA   the instance for this user
  *   _PORT._tcp.SERVICE.ZONE    SRV       the same, with its port
- *   INSTANCE.SERVICE.ZONE      A, AAAA   one instance, to which an SRV record leads
+ *   INSTANCE.SERVICE.ZONE      A, AAAA   one instance, the target of an SRV record
  *   ZONE                       SOA, NS
  *   REPLICA.ns.ZONE            A, AAAA   a replica of the orchestrator
  *
- * Outside the namespace `default`, SERVICE is `NAME.NAMESPACE`.
- * `ns` can be a service as well. Then `ns.ZONE` is its name.
+ * Outside the namespace `default`, SERVICE is `NAME.NAMESPACE`. A service may also be called `ns`,
+ * in which case `ns.ZONE` refers to that service.
  */
 import type { Answer, Question, RecordType } from 'dns-packet';
 import { DEFAULT_NAMESPACE, FULL_NAME_PATTERN, fullName } from '../../core/base/namespaces.ts';
@@ -35,8 +35,8 @@ export interface ZoneServices {
   /** Whether a service of this namespace is declared or runs here. */
   hasNamespace(namespace: string): boolean;
   /**
-   * Where the instances of a known service are. It may start one for this user, and wait for it.
-   * Rejects if this replica cannot tell.
+   * Locates the instances of a known service. May start an instance for this user and wait for it.
+   * Rejects if this replica cannot tell where they are.
    */
   directoryFor(service: string, user: AskingUser): Promise<ServiceDirectory>;
 }
@@ -45,7 +45,7 @@ export interface DnsZoneComponents {
   readonly services: ZoneServices;
   readonly positions: UserPositions | null;
   readonly nameServers: () => readonly NameServer[];
-  /** Whether there can be services that this orchestrator does not know: those of its parent. */
+  /** Whether this orchestrator has a parent, which may have services that are unknown here. */
   readonly hasParent: () => boolean;
 }
 
@@ -53,13 +53,16 @@ export class DnsZone {
   readonly #components: DnsZoneComponents;
   readonly #name: string;
 
-  /** `name`: in lower case, without a dot at the end. */
+  /** `name`: the zone in lower case, without a trailing dot. */
   constructor(components: DnsZoneComponents, name: string) {
     this.#components = components;
     this.#name = name;
   }
 
-  /** `user`: the address that asks, or for which a resolver asks. Rejects as `directoryFor`. */
+  /**
+   * `user`: the address of the client, or of the user on whose behalf a resolver asks. Rejects when
+   * `directoryFor` does.
+   */
   answer(question: Question, user: string): Promise<DnsAnswer> | DnsAnswer {
     const { type } = question;
     const name = question.name.toLowerCase();
@@ -102,7 +105,10 @@ export class DnsZone {
     return this.#found(type === 'SOA' ? [authorityRecord(this.#name, servers)] : []);
   }
 
-  /** How a destination answers the question. Null: no destination has such records. */
+  /**
+   * Returns a function that builds a destination's records for the query. Null if no destination
+   * has such records.
+   */
   #recordsOf(
     { name, type }: Question,
     service: string,
@@ -133,8 +139,8 @@ export class DnsZone {
   ): Promise<DnsAnswer> {
     const user = locateUser(address, this.#components.positions);
     const directory = await this.#components.services.directoryFor(service, user);
-    // Resolvers would cache an empty answer. After SERVFAIL they ask the next server of the zone,
-    // which for a per-site service would name the instance of another site.
+    // Resolvers would cache an empty response. After SERVFAIL they try the zone's next server,
+    // which for a per-site service would return the instance of another site.
     if (directory.destinations.length === 0 && !directory.published && !directory.staysInSite)
       return emptyAnswer('SERVFAIL');
     const hasRecords = (destination: Destination) => recordsOf(destination).answers.length > 0;
@@ -148,7 +154,7 @@ export class DnsZone {
     return { ...this.#found([]), rcode: 'NXDOMAIN' };
   }
 
-  /** Without records, the name exists and has none of this type. */
+  /** An empty `answers` means that the name exists but has no records of this type. */
   #found(answers: readonly Answer[]): DnsAnswer {
     const authority = () => authorityRecord(this.#name, this.#components.nameServers());
     return {
@@ -160,8 +166,8 @@ export class DnsZone {
 }
 
 /**
- * The instance in a host name. At another site it is known by ADDRESS:PORT, and resolvers refuse
- * host names with a colon or an underscore.
+ * The instance's part of a host name. An instance at another site is identified by ADDRESS:PORT,
+ * but resolvers reject host names with a colon or an underscore.
  */
 function labelsOf({ instance }: Destination): string {
   return instance.replace(/[:_]/g, '-');

@@ -1,6 +1,6 @@
 /**
- * Copies files from and to a container through the engine (R18 of ports/runtime.ts). The engine
- * acts as root. So for a container with another user, this file checks that user's permissions.
+ * Copies files to and from a container through the engine (R18 of ports/runtime.ts). The engine
+ * acts as root, so if the container runs as another user, this file checks that user's permissions.
  */
 import { posix } from 'node:path';
 import { Readable } from 'node:stream';
@@ -39,7 +39,7 @@ export async function openArchives(
   const archiveAt = (path: string) =>
     ({ path: `/containers/${containerId}/archive`, query: { path }, signal }) as const;
 
-  /** Follows a link at the end of the path. Null: there is no such file. */
+  /** Follows a symbolic link at the end of the path. Returns null if there is no such file. */
   const find = async (
     given: string,
     follows = true,

@@ -1,7 +1,7 @@
 /**
- * Runs commands in containers, beside their programs (R10 of ports/runtime.ts). The engine cannot
- * end such a command, so its processes are killed from outside. That takes an engine on this
- * machine, and the rights to kill them.
+ * Runs commands in containers, alongside their programs (R10 of ports/runtime.ts). The engine
+ * cannot terminate such a command, so its processes are killed from outside. That requires a local
+ * engine and permission to kill them.
  */
 import { addAbortSignal, type Duplex, Readable } from 'node:stream';
 import { sleep } from '../../async/sleep.ts';
@@ -14,10 +14,10 @@ import type { EngineExecs } from './engine/engine-execs.ts';
 import type { InspectedExec } from './engine/engine-schemas.ts';
 import { LogFrames } from './engine/log-frames.ts';
 
-/** Kills a process with all that it has started. */
+/** Kills a process and all its descendants. */
 export type EndProcesses = (pid: number) => Promise<void>;
 
-/** The engine reports the end of a command a little after the end of its output. */
+/** The engine reports a command's exit shortly after its output ends. */
 const EXIT_POLL_MS = 10;
 /** A command that was aborted before its start may never get a process. */
 const PID_ATTEMPTS = 200;
@@ -51,7 +51,7 @@ export class ContainerCommands {
     }
   }
 
-  /** Sets the first size too, because engines before API 1.42 ignore it at the start. */
+  /** Also sets the initial size, because engines before API 1.42 ignore it at the start. */
   #resizer(exec: string, first: TerminalSize): (size: TerminalSize) => void {
     let resizing = Promise.resolve();
     const resize = (size: TerminalSize): void => {
@@ -91,7 +91,7 @@ function isStarting({ Running, ExitCode, Pid }: InspectedExec): boolean {
   return Pid === 0 && (Running || ExitCode === null);
 }
 
-/** No `pipeline`: an error of the input must not end the output. */
+/** Avoids `pipeline`, because an error on the input must not close the output. */
 function passInput(input: AsyncIterable<Uint8Array>, connection: Duplex): void {
   const source = Readable.from(input, { objectMode: false });
   source.on('error', () => connection.end()).pipe(connection);

@@ -29,12 +29,10 @@ const NOTE_LABEL = 'tendril.note';
 const ENDPOINTS_LABEL = 'tendril.endpoints';
 /** The folder with the data in the `VOLUME`s of its image. */
 export const IMAGE_VOLUMES_LABEL = 'tendril.image-volumes';
-/** A container whose fingerprint has changed cannot be started again. It is replaced. */
+/** A container whose fingerprint has changed is replaced instead of restarted. */
 const FINGERPRINT_LABEL = 'tendril.fingerprint';
 
-/**
- * With less, the kernel's quota would be shorter than its smallest slice: 1 ms in 100 ms.
- */
+/** Below this, the CPU quota would be shorter than the kernel's minimum of 1 ms per 100 ms. */
 const SMALLEST_CPU_CORES = 0.01;
 
 export type ContainerSpec = Extract<ServiceSpec, { runtime: 'container' }>;
@@ -81,7 +79,10 @@ export interface ImageArchive {
   readonly source: string;
 }
 
-/** Unique on the machine. Node ids may be long and have the same beginning, so they are hashed. */
+/**
+ * The name is unique on the machine. Node ids are hashed because they may be long and share a
+ * prefix.
+ */
 export function containerName(node: string, id: string): string {
   return `tendril-${createHash('sha256').update(node).digest('hex').slice(0, 10)}-${id}`;
 }
@@ -110,7 +111,7 @@ export function containerConfig(
   const { cpu, memory = 0 } = spec.resources;
   const body = {
     Image: spec.image,
-    // An empty text, but not an empty list, takes away the entrypoint of the image.
+    // An empty string clears the image's entrypoint, but an empty list does not.
     ...(spec.entrypoint === undefined ? {} : { Entrypoint: orEmpty(spec.entrypoint) }),
     ...(spec.command === undefined ? {} : { Cmd: spec.command }),
     ...(spec.user === undefined ? {} : { User: spec.user }),
@@ -123,8 +124,8 @@ export function containerConfig(
       Mounts: mountsOf(request, spec, secretFolders),
       ...devicesOf(spec.devices, request.devices?.list),
       ...hostAccessOf(spec),
-      // The engine refuses limits that the kernel does not support.
-      // MemorySwap includes swap: without it, an instance could use as much again there.
+      // The engine rejects limits that the kernel does not support. MemorySwap is memory plus swap:
+      // if it were unset, an instance could use the same amount again in swap.
       ...(memory > 0 && engine.memoryLimit ? { Memory: memory, MemorySwap: memory } : {}),
       ...(cpu > 0 && engine.cpuLimit
         ? { NanoCpus: Math.round(Math.max(cpu, SMALLEST_CPU_CORES) * 1e9) }
@@ -151,10 +152,12 @@ export function containerConfig(
     [IMAGE_VOLUMES_LABEL]: '', // otherwise the container inherits this label from its image
     ...(request.note === undefined ? {} : { [NOTE_LABEL]: request.note }),
   };
-  // Not in the fingerprint: their introduction must not restart existing containers.
+  // Dropped capabilities are not in the fingerprint, so that introducing them does not restart
+  // existing containers.
   const CapDrop = droppedCapabilities(spec);
   const HostConfig = { ...body.HostConfig, CapDrop, OomScoreAdj: limits.instanceOomScore };
-  // Neither are secrets: labels are shown to more people than the environment.
+  // Secrets are not in the fingerprint either, because labels are visible to more people than the
+  // environment.
   const Env = wordsOf({ ...secrets?.env, ...env });
   const whole = { ...body, Env, HostConfig, Labels: labels };
   const volumes = volumeRequestOf(request, spec, HostConfig.Mounts);
@@ -238,7 +241,8 @@ function mountsOf(
 
 /** Empty for a spec without these fields, whose fingerprint must not change. */
 function hostAccessOf({ capabilities, hostNetwork, tmpfs }: ContainerSpec): object {
-  // Without a mode, a folder keeps that of the image. Old versions of runc keep it anyway.
+  // Without a mode, a tmpfs inherits the mode of the image's folder. Old versions of runc do that
+  // in any case.
   const folders = tmpfs?.map(({ path, size }) => [
     requirePath(path, 'mountPoint'),
     `mode=1777${size ? `,size=${size}` : ''}`,
@@ -312,7 +316,7 @@ function bindings(
   ports: readonly PublishedPort[],
   { isPodman }: EngineInfo,
 ): Record<string, { HostIp: string; HostPort: string }[]> {
-  // Podman 4 forwards only packets for the address that it is given, also for 0.0.0.0.
+  // Podman 4 forwards only packets addressed to the given address, even if that is 0.0.0.0.
   const anyAddress = isPodman ? '' : '0.0.0.0';
   const byInside: Record<string, { HostIp: string; HostPort: string }[]> = {};
   for (const { inside, host, reach } of ports) {

@@ -1,8 +1,8 @@
 /**
  * Creates the containers of instances, and decides when an image is pulled.
  *
- *  D7. An instance that has a container starts again without a registry. A new instance starts
- *      with the image of the node if the registry gives no answer.
+ *  D7. An instance that has a container restarts without a registry. A new instance starts with the
+ *      node's local image if the registry does not respond.
  */
 
 import { CodedError } from '../../core/model/errors.ts';
@@ -25,7 +25,7 @@ type Creation = CreateOutcome & { readonly config: ContainerConfig };
 export class ContainerCreator {
   readonly #components: ContainerCreatorComponents;
   readonly #instances: ContainerInstances;
-  /** By container: the image that staging has fetched. The start must not pull it again (R19). */
+  /** The image that staging has fetched, by container. The start must not pull it again (R19). */
   readonly #staged = new Map<string, string>();
   #transfers: Promise<ImageTransfers> | null = null;
   #checker: Promise<ImageChecker> | null = null;
@@ -36,8 +36,8 @@ export class ContainerCreator {
   }
 
   /**
-   * Returns a container with this configuration. If a container of the instance runs already, it
-   * returns that one, whatever its configuration.
+   * Returns a container with this configuration. If the instance already has a running container,
+   * returns that one regardless of its configuration.
    */
   async create(
     id: string,
@@ -116,12 +116,15 @@ export class ContainerCreator {
     return fetched;
   }
 
-  /** The instance with this container has been removed. */
+  /** Call this when the instance that owned this container has been removed. */
   forget(name: string): void {
     this.#staged.delete(name);
   }
 
-  /** Loads the archive, or renews an image that the node has. Returns the name to use. */
+  /**
+   * Loads the archive, or refreshes an image that the node already has. Returns the image name to
+   * use.
+   */
   async #prepareImage(name: string, request: ImageRequest, signal: AbortSignal): Promise<string> {
     const { archive, name: image, onWarning } = request;
     if (archive !== null) return await (await this.#openTransfers()).load(image, archive, signal);
@@ -135,7 +138,7 @@ export class ContainerCreator {
     return image;
   }
 
-  /** By default, `latest` is renewed, but an image that a user has put on the node stays. */
+  /** By default `latest` is pulled again, unless a user has put the image on the node. */
   async #needsRenewal(container: string, image: ImageRequest): Promise<boolean> {
     const { engine, images } = this.#components;
     if (this.#staged.get(container) === image.name) return false;
@@ -175,7 +178,7 @@ export class ContainerCreator {
     return second;
   }
 
-  /** Null: the engine does not have the image. */
+  /** Returns null if the engine does not have the image. */
   async #withVolumes(
     config: ContainerConfig,
     name: string,

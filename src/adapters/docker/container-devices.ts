@@ -15,8 +15,9 @@ interface DevicePath {
 }
 
 /**
- * `paths`: the field `devices` of the spec. `reserved`: what the node has chosen for
- * `resources.devices`. Empty without both, so that the fingerprint of such a container stays.
+ * `paths`: the spec's `devices` field. `reserved`: the devices that the node chose for
+ * `resources.devices`. Empty if there are neither, so that the fingerprint of such a container does
+ * not change.
  */
 export function devicesOf(
   paths: readonly DevicePath[] | undefined,
@@ -40,7 +41,7 @@ export function devicesOf(
       CgroupPermissions: readOnly ? 'r' : 'rw',
     })),
     ...(reserved && { GroupAdd: [String(DEVICE_GROUP)] }),
-    // As `docker run --gpus`: NVIDIA's toolkit adds the libraries that match the node's driver.
+    // Like `docker run --gpus`: NVIDIA's toolkit adds the libraries that match the node's driver.
     ...(DeviceIDs.length > 0 && {
       DeviceRequests: [{ Driver: 'nvidia', DeviceIDs, Capabilities: [['gpu']] }],
     }),

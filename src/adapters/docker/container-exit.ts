@@ -2,11 +2,11 @@ import { constants } from 'node:os';
 import { CodedError } from '../../core/model/errors.ts';
 import type { RuntimeExit } from '../../ports/runtime.ts';
 
-/** Shells and the engine report the end by signal n as exit code 128 + n. */
+/** Shells and the engine report termination by signal n as exit code 128 + n. */
 const SIGNAL_BASE = 128;
 export const KILLED_EXIT_CODE = SIGNAL_BASE + constants.signals.SIGKILL;
 
-/** A paused container still has its processes. In all other states but `running` it has none. */
+/** A container has processes only while it is `running` or `paused`. */
 export function runs(state: string): boolean {
   return state === 'running' || state === 'paused';
 }
@@ -29,7 +29,7 @@ export const CONTAINER_GONE: RuntimeExit = { exitCode: null, reason: 'its contai
 export function startRefusal(message: string): CodedError {
   if (isMissingProgram(message)) return new CodedError('command_not_found', message);
   if (/port is already allocated|address already in use/i.test(message))
-    // The words before that name an endpoint, whose id differs with each attempt.
+    // Strip the start of the message: it names an endpoint whose id differs with each attempt.
     return new CodedError('port_in_use', message.replace(/^.*\([0-9a-f]{64}\): /, ''));
   // Docker looks for devices at the start, Podman when it creates the container.
   const device =

@@ -24,8 +24,8 @@ export class ContainerFiles {
   }
 
   /**
-   * For a running container. Also sends SIGHUP if a changed file declares it. `changedSecrets` are
-   * written already.
+   * Updates the files of a running container, and sends SIGHUP if a changed file asks for it.
+   * `changedSecrets` have already been written.
    */
   async change(
     containerId: string,

@@ -1,6 +1,6 @@
 /**
- * Compares a created container with the request for it (ADR 0049). An engine may parse a field
- * again and so create something else than it was asked for.
+ * Compares a created container with the request for it (ADR 0049). An engine may reinterpret a
+ * field and create something other than what was requested.
  *
  *  D11. A container starts only if the engine reports the requested mounts, and no device,
  *       capability, privilege or network beyond the request.
@@ -115,8 +115,8 @@ function describeTmpfs({ Tmpfs }: HostConfig): string[] {
 }
 
 /**
- * Podman expands a folder of devices, reports no permissions, and finds the path on the host by the
- * device's number. So only the path in the container can be compared there.
+ * Podman expands a folder of devices, reports no permissions, and derives the host path from the
+ * device number. With Podman, only the path inside the container can therefore be compared.
  */
 function findExtraDevices(wanted: HostConfig, actual: HostConfig, isPodman: boolean): string[] {
   const asFolder = (path: string) => `${toAbsolutePath(path)}/`;

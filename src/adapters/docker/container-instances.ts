@@ -1,11 +1,11 @@
 /**
  * The instances of this node that have a container, and what the engine reports about them.
  *
- *  D3. Docker lists a container as running until it has cleaned up after it. Only an inspection
- *      waits for that, so only an inspection proves that a container has ended.
- *  D4. An exit is reported once the container is known to have ended: by an event of the engine, or
- *      by an inspection after the event stream was interrupted. An engine that does not answer
- *      proves nothing.
+ *  D3. Docker lists a container as running until it has finished cleaning up. Only an inspection
+ *      waits for the cleanup, so only an inspection proves that a container has exited.
+ *  D4. An exit is reported once the container is known to have exited, either from an engine event
+ *      or from an inspection after the event stream was interrupted. An unresponsive engine proves
+ *      nothing.
  */
 import { CodedError } from '../../core/model/errors.ts';
 import type { Endpoint } from '../../core/model/messages/messages.ts';
@@ -26,14 +26,20 @@ export interface ContainerInstance {
   readonly fingerprint: string;
   readonly endpoints: readonly Endpoint[];
   phase: 'starting' | 'running' | 'stopping' | 'ended';
-  /** It ended while `starting`. It is inspected after the start has been answered. */
+  /** The container exited while `starting`, and is inspected once the start call has returned. */
   diedEarly: boolean;
   outOfMemory: boolean;
-  /** Process id of its main process on the engine's machine; 0 before it is known. */
+  /** The pid of the container's main process on the engine's machine; 0 until it is known. */
   pid: number;
-  /** The address of this machine in its network, known with the process id; '' if it has none. */
+  /**
+   * This machine's address in the container's network, set together with `pid`; '' if there is
+   * none.
+   */
   gateway: string;
-  /** When it last ended, in the form of the engine's log query. Followed output continues here. */
+  /**
+   * When the container last exited, in the format of the engine's log query. Following the output
+   * resumes from here.
+   */
   endedAt: string | undefined;
 }
 
@@ -54,7 +60,7 @@ export class ContainerInstances {
     this.#node = node;
   }
 
-  /** Whether the end of a container could be missed now. */
+  /** Whether any container is active, so that its exit could be missed. */
   get hasActive(): boolean {
     return [...this.#instances.values()].some(({ phase }) => phase !== 'ended');
   }
@@ -63,7 +69,7 @@ export class ContainerInstances {
     return this.#instances.get(id);
   }
 
-  /** Throws if the instance does not run. */
+  /** Throws if the instance is not running. */
   runningContainerOf(id: string): string {
     const instance = this.get(id);
     if (instance === undefined) throw new CodedError('not_found', `instance ${id}`);
@@ -96,7 +102,7 @@ export class ContainerInstances {
     return instance;
   }
 
-  /** Adds an existing container. First adds, then inspects, so that no end in between is missed. */
+  /** Adds an existing container before inspecting it, so that an exit in between is not missed. */
   async adopt(
     id: string,
     containerId: string,
@@ -116,7 +122,7 @@ export class ContainerInstances {
   started(instance: ContainerInstance): void {
     instance.phase = 'running';
     this.#components.onChanged(instance.id);
-    // Later, so that the start resolves for its caller before the exit is reported.
+    // Deferred, so that the caller sees the start resolve before the exit is reported.
     if (instance.diedEarly) setImmediate(() => void this.#inspect(instance));
   }
 
@@ -135,10 +141,10 @@ export class ContainerInstances {
     else this.#ended(instance, containerExit(exitCode, instance.outOfMemory));
   }
 
-  /** After the event stream was opened: finds the starts and exits that it has missed. */
+  /** Call this once the event stream has opened, to find the starts and exits that it missed. */
   async refresh(): Promise<void> {
-    // Taken before the engine is asked. A container that starts meanwhile is not in the answer, but
-    // its events arrive.
+    // Take this list before querying the engine. A container that starts meanwhile is missing from
+    // the response, but its events still arrive.
     const running = [...this.#instances.values()].filter(({ phase }) => phase === 'running');
     const listed = await this.#components.engine.listContainers(`${NODE_LABEL}=${this.#node}`);
     const unknown = listed.filter(
@@ -151,12 +157,12 @@ export class ContainerInstances {
     for (const { id } of running) this.#components.onChanged(id);
   }
 
-  /** Reports the exit of an instance if its container has ended. */
+  /** Reports the exit of an instance if its container has exited. */
   async #inspect(instance: ContainerInstance): Promise<void> {
     const container = await this.#components.engine
       .inspectContainer(instance.containerId)
       .catch(() => undefined);
-    // Without an answer the engine is gone. `refresh` inspects again when it is back.
+    // No response means that the engine is down. `refresh` inspects again when it is back.
     if (container === undefined) return;
     if (container === null) return this.#ended(instance, CONTAINER_GONE);
     const { State } = container;

@@ -16,7 +16,7 @@ export interface ContainerLogsComponents {
   readonly engine: Pick<EngineApi, 'containerLogs'>;
   readonly instances: Pick<ContainerInstances, 'get'>;
   readonly queue: Pick<InstanceQueue, 'nextChange'>;
-  /** The container of the instance. Null: there is none. */
+  /** Inspects the instance's container. Resolves with null if there is none. */
   readonly inspect: () => Promise<Container | null>;
 }
 
@@ -40,7 +40,7 @@ export async function* readContainerLogs(
         throw new CodedError('not_found', `instance ${id}`);
       if (container === null) return;
       if (query.previous) return yield* readEndedRuns(engine, container, { ...query, signal });
-      // A new container is read from its beginning, the same container from where reading ended.
+      // Read a new container from the beginning, and the same container from where reading stopped.
       if (container.Id !== containerId) since = sinceMs ? toSeconds(sinceMs) : undefined;
       containerId = container.Id;
       const endedBefore = instances.get(id)?.endedAt;
@@ -61,16 +61,16 @@ export async function* readContainerLogs(
   }
 }
 
-/** The engine takes the last lines before it applies `until`, so they are taken here. */
+/** The engine applies `tail` before `until`, so this function selects the last lines itself. */
 async function* readEndedRuns(
   engine: ContainerLogsComponents['engine'],
   { Id, State }: Container,
   query: LogQuery,
 ): AsyncGenerator<Uint8Array> {
   const finishedMs = Date.parse(State.FinishedAt);
-  // Before the first end, the engine reports the year 1.
+  // The engine reports the year 1 for a container that has never exited.
   if (!(finishedMs > 0)) return;
-  // The engine may stamp a last line after the end, and a first line before the start.
+  // The engine may timestamp a run's last line after its exit, and its first line before its start.
   const betweenMs = (finishedMs + Date.parse(State.StartedAt)) / 2;
   const { signal, sinceMs, tailLines, timestamps } = query;
   const timed = await engine.containerLogs(Id, {

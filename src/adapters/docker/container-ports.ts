@@ -1,6 +1,6 @@
 /**
- * Finds the ports on which a container listens. It looks inside the container, because Docker's
- * proxy listens outside before the program does.
+ * Finds the ports on which a container listens. The check looks inside the container, because
+ * Docker's proxy listens outside before the program does.
  */
 import { readFileSync } from 'node:fs';
 import type { Endpoint } from '../../core/model/messages/messages.ts';
@@ -17,14 +17,16 @@ export type ListeningPorts = (pid: number) => Promise<ReadonlySet<number> | null
 
 export interface MainProcess {
   readonly containerId: string;
-  /** 0 if it has ended. */
+  /** 0 if the process has exited. */
   readonly pid: number;
-  /** The address of this machine in its network; '' if it has none. */
+  /** This machine's address in the container's network; '' if there is none. */
   readonly gateway: string;
   readonly endpoints: readonly Endpoint[];
 }
 
-/** Returns none if the container is not visible, for example on another machine. */
+/**
+ * Returns no ports if the container is not visible, for example because it is on another machine.
+ */
 export async function closedPortsOf(
   main: MainProcess,
   ports: readonly PortSpec[],
@@ -39,7 +41,7 @@ export async function closedPortsOf(
   });
 }
 
-/** Null if the container does not run, or is on another machine. */
+/** Null if the container is not running, or is on another machine. */
 export function listeningProcessOf(
   main: MainProcess,
   ports: readonly PortSpec[],
@@ -50,7 +52,7 @@ export function listeningProcessOf(
   return {
     pid,
     ports: ports.map((spec) => portInContainer(main, spec)),
-    // The engine publishes ports in the network of this machine, where this program is, too.
+    // The engine publishes ports in this machine's network, which tendril is in as well.
     proxy: gateway === '' ? undefined : { pid: process.pid, ports: published, address: gateway },
   };
 }
@@ -75,7 +77,10 @@ function publishedPort({ endpoints }: MainProcess, { name }: PortSpec): number {
   return endpoints.find((endpoint) => endpoint.name === name)?.port ?? 0;
 }
 
-/** Whether the process with this id belongs to the container. Another machine has its own ids. */
+/**
+ * Whether the local process with this pid belongs to the container. The pid of a container on
+ * another machine means nothing here.
+ */
 export function isHere({ containerId, pid }: Pick<MainProcess, 'containerId' | 'pid'>): boolean {
   try {
     return readFileSync(`/proc/${pid}/cgroup`, 'utf8').includes(containerId);

@@ -79,11 +79,11 @@ export interface ContainerRuntimeComponents {
 
 export interface ContainerRuntimeInit {
   /**
-   * Distinguishes this node's containers from those of other nodes on the same engine. It is the
-   * same after every restart.
+   * Distinguishes this node's containers from those of other nodes on the same engine. Stable
+   * across restarts.
    */
   readonly node: string;
-  /** `DOCKER_HOST`; without it /var/run/docker.sock. */
+  /** The value of `DOCKER_HOST`. Default: /var/run/docker.sock. */
   readonly dockerHost?: string | undefined;
 }
 
@@ -169,7 +169,7 @@ export class ContainerRuntime implements Runtime {
 
   async open(listener: RuntimeListener): Promise<void> {
     this.#listener = listener;
-    // A machine without an engine is no error. If one starts later, `list` or `start` finds it.
+    // A missing engine is not an error. If one starts later, `list` or `start` finds it.
     if (this.#unsupported === null) await this.#watch.ensure().catch(() => undefined);
   }
 

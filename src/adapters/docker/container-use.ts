@@ -1,4 +1,4 @@
-/** Asks the engine what a container uses (R17 of ports/runtime.ts). */
+/** Queries the engine for a container's resource usage (R17 of ports/runtime.ts). */
 
 import * as z from 'zod/mini';
 import type { InstanceUse, WritablePlace } from '../../ports/runtime.ts';
@@ -7,7 +7,7 @@ import { type EngineCalls, parseReply, succeeded } from './engine/engine-http.ts
 
 const amount = z._default(z.number(), 0);
 
-/** GET /containers/{id}/stats. An ended container has no figures. */
+/** GET /containers/{id}/stats. A container that has exited has no statistics. */
 const statsSchema = z.looseObject({
   cpu_stats: z.looseObject({ cpu_usage: z.looseObject({ total_usage: amount }) }),
   memory_stats: z.looseObject({
@@ -25,7 +25,7 @@ export async function measureContainer(
   if (reply.status === 404 || reply.status === 409 || reply.text === '') return null;
   const { cpu_stats: cpu, memory_stats: memory } = parseReply(statsSchema, succeeded(reply).text);
   if (cpu.cpu_usage.total_usage === 0) return null;
-  // As `docker stats`: without the cached files that the kernel can drop at once.
+  // Like `docker stats`, exclude the cached files that the kernel can drop immediately.
   const cachedBytes = memory.stats?.total_inactive_file || memory.stats?.inactive_file || 0;
   const memoryBytes = Math.max(0, memory.usage - cachedBytes);
   return { cpuMs: cpu.cpu_usage.total_usage / 1e6, memoryBytes };

@@ -1,7 +1,6 @@
 /**
- * The permissions of a container's user that is not root, as in path_resolution(7). They are
- * checked before the engine copies a file. A link on the way is refused, because it could lead
- * anywhere.
+ * Checks the permissions of a container's non-root user, as in path_resolution(7), before the
+ * engine copies a file. A symbolic link in the path is refused, because it could point anywhere.
  */
 
 import { accessSync, lstatSync, readFileSync } from 'node:fs';
@@ -29,7 +28,7 @@ export class ContainerUser {
     accessSync(`${this.#root}/`);
   }
 
-  /** `pid`: the first process of the container. Null: it is not on this machine. */
+  /** `pid`: the container's first process, or null if the container is not on this machine. */
   static of(pid: number | null): ContainerUser {
     try {
       if (pid !== null) return new ContainerUser(pid);
@@ -63,7 +62,7 @@ export class ContainerUser {
       if (!newFolders.has(parent)) {
         this.#checkFolder(parent, ENTER);
         const present = lstatSync(this.#root + path, { throwIfNoEntry: false });
-        // An entry would give the folder another owner and mode.
+        // Skip an existing folder, because the entry would change its owner and mode.
         if (entry.kind === 'folder' && present?.isDirectory()) continue;
         this.#checkFolder(parent, WRITE | ENTER);
         if (present && present.uid !== this.#uid) throw denied(path);

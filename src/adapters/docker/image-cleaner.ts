@@ -2,7 +2,7 @@
  * Removes images that no container has used for some time, in the background.
  *
  *  D5. An image is removed only if this node has pulled or loaded it, and if no container of the
- *      engine uses it. Containers that have ended or that tendril has not started count as well.
+ *      engine uses it. Containers that have exited or that tendril did not start count as well.
  */
 import { ClockProbation } from '../../core/base/deadlines.ts';
 import type { Clock } from '../../ports/clock.ts';
@@ -23,7 +23,7 @@ export class ImageCleaner {
   readonly #components: ImageCleanerComponents;
   readonly #engine: EngineApi;
   readonly #probation = new ClockProbation(CHECK_MS);
-  /** Null: images stay for ever. */
+  /** Null keeps images forever. */
   #retentionMs: number | null = null;
   #cancelTimer: (() => void) | null = null;
 
@@ -34,7 +34,7 @@ export class ImageCleaner {
     this.#engine = new EngineApi(socket.ok ? socket.value : ''); // else nothing is ever pulled
   }
 
-  /** How long unused images stay from now on. Null: for ever. */
+  /** Sets how long unused images are kept. Null keeps them forever. */
   keepFor(retentionMs: number | null): void {
     if (retentionMs === this.#retentionMs) return;
     this.#retentionMs = retentionMs;

@@ -1,9 +1,9 @@
 /**
- * Brings images into the engine, from registries and from archives. It is loaded with the first
+ * Pulls images from registries and loads them from archives. This module is imported on the first
  * transfer.
  *
  *  D6. Instances that wait for the same image share one transfer. An archive is loaded once.
- *  D8. An archive changes no name in the engine. Otherwise a team could call its image
+ *  D8. An archive changes no image name in the engine. Otherwise a team could call its image
  *      `postgres:16`, and the services of other teams would run it.
  */
 import { createHash } from 'node:crypto';
@@ -36,7 +36,7 @@ const LOGIN_REFUSED =
   /unauthorized|authentication required|access(?: to the resource is)? denied|denied:|no basic auth/i;
 const IMAGE_UNKNOWN =
   /manifest unknown|not found|name unknown|no matching manifest|no image found/i;
-/** Most 64-bit machines also run these programs of 32 bits. */
+/** Most 64-bit machines can also run programs for these 32-bit architectures. */
 const SMALLER_ARCHITECTURES: Readonly<Record<string, string>> = { amd64: '386', arm64: 'arm' };
 const GZIP_MAGIC = Buffer.from([0x1f, 0x8b]);
 
@@ -45,7 +45,7 @@ export class ImageTransfers {
   readonly #transfers = new Map<string, Promise<void>>();
   /** Archives that lack their image, by `archiveTag`. Loading them again would not help. */
   readonly #mismatches = new Map<string, CodedError>();
-  /** One load at a time, so each one finds the right names before it begins. */
+  /** Loads run one at a time, so that each starts with the correct image names. */
   readonly #loads = new SerialQueue();
   #loadCount = 0;
 
@@ -55,7 +55,7 @@ export class ImageTransfers {
 
   /**
    * Rejects with `image_refused` or `image_not_found` if the registry says so, and with
-   * `image_unavailable` if it gives no usable answer.
+   * `image_unavailable` if it gives no usable response.
    */
   async pull(image: string, login: ImageLogin | null, signal: AbortSignal): Promise<void> {
     const key = JSON.stringify([image, login]);
@@ -71,12 +71,14 @@ export class ImageTransfers {
     return tag;
   }
 
-  /** Resolves when the present loads have ended. During a load, names may be wrong (D8). */
+  /**
+   * Resolves when the current loads have finished. During a load, image names may be wrong (D8).
+   */
   async untilNamesAreRight(signal: AbortSignal): Promise<void> {
     if (this.#loadCount > 0) await unlessStopped(this.#loads.settled(), signal);
   }
 
-  /** `signal` ends the wait, not the transfer: other callers may need the image. */
+  /** `signal` aborts the wait but not the transfer, because other callers may need the image. */
   async #share(key: string, start: () => Promise<void>, signal: AbortSignal): Promise<void> {
     const transfer = this.#transfers.get(key) ?? start().finally(() => this.#transfers.delete(key));
     this.#transfers.set(key, transfer);
@@ -123,7 +125,9 @@ export class ImageTransfers {
     }
   }
 
-  /** `loaded`: the names in the archive. A load that fails does not report them. */
+  /**
+   * `loaded`: the image names in the archive. Undefined if the load failed and did not report them.
+   */
   async #restoreNames(
     before: ReadonlyMap<string, string>,
     archive: ImageArchive,
@@ -154,7 +158,7 @@ export class ImageTransfers {
     const { engine, images } = this.#components;
     const ids = new Set<string | undefined>();
     for (const name of names) ids.add((await engine.images.inspect(name))?.Id);
-    // An archive keeps no digest of a registry, but the id of an image is a digest too.
+    // An archive does not preserve the registry's digest, but an image id is a digest too.
     const wanted = await engine.images.inspect(parseImageReference(image).digest ?? image);
     if (wanted === null || !ids.has(wanted.Id)) {
       const what = `artifact ${archive.name} has ${names.join(', ') || 'no image'}, not ${image}`;
@@ -184,7 +188,9 @@ export class ImageTransfers {
     throw new CodedError('image_archive_invalid', `artifact ${name} (${problem})`);
   }
 
-  /** Ends a transfer that makes no progress. That, and a broken stream, become a refusal. */
+  /**
+   * Aborts a transfer that makes no progress. A stalled or broken stream is returned as a refusal.
+   */
   async #watch<T>(
     run: (transfer: ImageTransfer) => Promise<Result<T, string>>,
   ): Promise<Result<T, string>> {
@@ -227,7 +233,7 @@ function archiveTag(image: string, { sha256 }: ImageArchive): string {
   return `localhost/tendril-archive:${hash.slice(0, 32)}`;
 }
 
-/** Unpacks gzip, because Podman 4 does not. */
+/** Decompresses gzip, because Podman 4 does not. */
 async function openArchive(path: string): Promise<Readable> {
   const file = await open(path);
   const { buffer } = await file.read(Buffer.alloc(GZIP_MAGIC.length), 0, GZIP_MAGIC.length, 0);

@@ -25,7 +25,7 @@ export interface ImageVolumesComponents {
 
 export class ImageVolumes {
   readonly #components: ImageVolumesComponents;
-  /** The folder of each instance. An instance keeps it while its container is created again. */
+  /** The folder of each instance. An instance keeps its folder when its container is recreated. */
   readonly #claims = new Map<string, string>();
   readonly #queue = new KeyedQueue();
 
@@ -69,7 +69,7 @@ export class ImageVolumes {
     if (folder) this.#claims.set(id, folder);
   }
 
-  /** The data stays. The folder's modification time records the order of releases. */
+  /** Keeps the data. The folder's modification time records the order of releases. */
   async release(id: string): Promise<void> {
     const folder = this.#claims.get(id);
     if (folder === undefined) return;

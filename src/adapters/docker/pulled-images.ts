@@ -8,9 +8,9 @@ import type { Store } from '../../ports/store.ts';
 const DOCUMENT = 'pulled.json';
 
 const pulledImageSchema = z.object({
-  /** A user may give its name to another image. */
+  /** Recorded because a user may move the name to another image. */
   id: z.string(),
-  /** Null: a container used it when this was last checked. */
+  /** Null if a container was using the image at the last check. */
   unusedSinceMs: z.nullable(z.number()),
 });
 export type PulledImage = z.output<typeof pulledImageSchema>;
@@ -23,19 +23,19 @@ export class PulledImages {
     this.#store = store;
   }
 
-  /** By the names with which they were pulled. */
+  /** The images, keyed by the name under which they were pulled. */
   all(): Promise<ReadonlyMap<string, PulledImage>> {
     return this.#read();
   }
 
-  /** Writes only if that is new. */
+  /** Marks the image as in use. Writes only if it was marked as unused. */
   async noteUse(name: string): Promise<void> {
     const image = (await this.#read()).get(name);
     if (image && image.unusedSinceMs !== null)
       await this.put(name, { ...image, unusedSinceMs: null });
   }
 
-  /** An image that has just arrived. */
+  /** Records an image that was just pulled or loaded. */
   async add(name: string, id: string): Promise<void> {
     await this.put(name, { id, unusedSinceMs: null });
   }
@@ -59,14 +59,14 @@ export class PulledImages {
         const stored: unknown = JSON.parse(content ? new TextDecoder().decode(content) : '{}');
         return new Map(Object.entries(z.record(z.string(), pulledImageSchema).parse(stored)));
       })
-      // A damaged document must not keep instances from starting. Its images stay.
+      // A corrupt document must not keep instances from starting. The images it listed are kept.
       .catch(() => new Map());
     return this.#images;
   }
 
   async #write(images: ReadonlyMap<string, PulledImage>): Promise<void> {
     const content = new TextEncoder().encode(JSON.stringify(Object.fromEntries(images)));
-    // If the disk is full, images only stay for longer after a restart.
+    // If the disk is full, the only effect is that images are kept longer after a restart.
     await this.#store.write(DOCUMENT, content).catch(() => undefined);
   }
 }

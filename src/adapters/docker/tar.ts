@@ -1,4 +1,4 @@
-/** Single files in tar archives, the form in which the engine takes and returns them. */
+/** Single files in tar archives, the format in which the engine accepts and returns files. */
 import { CodedError } from '../../core/model/errors.ts';
 import { formatHeader, paddingOf, readTar, TAR_END } from '../../formats/tar.ts';
 

@@ -1,7 +1,7 @@
 /**
- * Gives an empty volume the files and the owner that the image has at its path. Engines do this
- * only for their own volumes. So the engine fills one of those, which is backed by a temporary
- * folder, for a container that never runs. That folder then replaces the empty volume.
+ * Initialises an empty volume with the files and the owner that the image has at its path. Engines
+ * do this only for their own volumes, so tendril has the engine fill such a volume, backed by a
+ * temporary folder, for a container that never runs. That folder then replaces the empty volume.
  *
  *  D10. No instance starts with a partly filled volume, and a volume with data is never filled.
  */
@@ -42,7 +42,7 @@ export async function fillVolume(
   const isOwnerNew = uid !== 0 && uid !== current.uid;
   if (isOwnerNew || (await hasFiles(copy))) {
     await removeDevices(copy).catch(ignore('EACCES'));
-    // A folder of root stays writable for all users, like any new volume (R15).
+    // A folder owned by root stays writable for all users, like any new volume (R15).
     if (uid === 0) await chmod(copy, 0o777).catch(ignore('EPERM'));
     const isReplaced = await replace(source, copy);
     if (!isReplaced)
@@ -68,7 +68,8 @@ async function copyFromImage(
   });
   if (outcome.kind !== 'created')
     throw new CodedError('runtime_failed', `the engine did not create the container ${name}`);
-  // Podman copies at the start, which then fails because /dev/null is not a program.
+  // Podman copies the files only when the container starts. The start itself then fails, because
+  // /dev/null is not a program.
   if ((await engine.version()).isPodman) await engine.startContainer(name);
 }
 

@@ -1,10 +1,10 @@
 /**
- * Measures users with an eBPF program in the kernel, which notes each connection that has changed.
- * An idle connection costs nothing.
+ * Measures users with an eBPF program in the kernel, which records each connection that has
+ * changed. An idle connection costs nothing.
  *
- * The program is attached to the root control group, not to those of the instances: a socket
- * stays in the group in which its process has created it, and an instance may run without a group
- * of version 2. The kernel removes the program and its maps when this process closes them or ends.
+ * The program is attached to the root cgroup rather than to the cgroups of the instances, because a
+ * socket stays in the cgroup in which it was created, and an instance may run without a v2 cgroup.
+ * The kernel removes the program and its maps when this process closes them or exits.
  */
 import { closeSync } from 'node:fs';
 import { limits } from '../../core/base/limits/limits.ts';
@@ -37,13 +37,16 @@ interface Watched {
   readonly changes: ConnectionMap;
   /** The addresses of the open connections that the program has seen, by their cookies. */
   readonly connected: Map<number, string>;
-  /** Open connections that it has not seen: they are older. null: they are not known yet. */
+  /**
+   * Open connections that predate the program, so it has not seen them. Null until they have been
+   * listed.
+   */
   older: ReadonlyMap<number, OpenConnection> | null;
 }
 
 export class EbpfLatencyProbe implements LatencyProbe {
   readonly #ports: PortMap;
-  /** While it is open, the kernel runs the program. */
+  /** The kernel runs the program as long as this descriptor is open. */
   readonly #link: number;
   readonly #watched = new Map<string, Watched>();
 
@@ -157,7 +160,7 @@ function readOlder(watched: Watched): readonly UserRoundTrip[] {
   );
 }
 
-/** Without a measured round trip, the kernel says 0. */
+/** The kernel reports 0 until it has measured a round trip. */
 function roundTripOf(address: string, roundTripUs: number): readonly UserRoundTrip[] {
   return roundTripUs === 0 ? [] : [{ address, latencyMs: roundTripUs / 1_000 }];
 }

@@ -1,6 +1,6 @@
 /**
- * Writes eBPF instructions, so that neither a compiler nor its output is needed. Each has 8 bytes:
- * a code, two registers, an offset and a number (RFC 9669).
+ * Assembles eBPF instructions, so that neither a compiler nor compiled output is needed. An
+ * instruction has 8 bytes: an opcode, two registers, an offset and an immediate value (RFC 9669).
  */
 import { must } from '../../core/base/assert.ts';
 
@@ -16,7 +16,7 @@ interface Instruction {
   readonly value?: number;
 }
 
-/** A string is a label of the instruction after it. */
+/** A string labels the next instruction. */
 export type Line = Instruction | string;
 
 type Size = 32 | 64;
@@ -59,7 +59,7 @@ export const jumpIfOther = (to: Register, value: number, offset: string): Line =
   offset,
 });
 
-/** Loads the address of a map, which is given by its file descriptor. It takes two instructions. */
+/** Loads the address of the map with this file descriptor, which takes two instructions. */
 export const loadMap = (to: Register, map: number): readonly Line[] => [
   { code: 0x18, to, from: 1, value: map },
   { code: 0 },

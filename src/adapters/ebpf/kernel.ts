@@ -28,7 +28,7 @@ const CREATE = 6; // FSCONFIG_CMD_CREATE
 const CLONE_NEWNET = 0x4000_0000;
 const [AF_NETLINK, SOCK_RAW, SOCK_CLOEXEC, NETLINK_SOCK_DIAG] = [16, 3, 0o2000000, 4];
 const [SOL_SOCKET, SO_NETNS_COOKIE] = [1, 71];
-/** Larger than each part of `union bpf_attr` that is used. The kernel ignores zeros at the end. */
+/** Larger than every member of `union bpf_attr` that is used. The kernel ignores trailing zeros. */
 const ATTRIBUTES_BYTES = 128;
 
 export class SystemCallError extends Error {
@@ -43,8 +43,8 @@ export class SystemCallError extends Error {
 }
 
 /**
- * A socket cookie: the kernel's unique number of a connection. Cookies are given in ascending order
- * from 1, so they stay far below 2^53.
+ * Reads a socket cookie, the kernel's unique id for a connection. Cookies count up from 1, so they
+ * stay far below 2^53.
  */
 export function cookieAt(bytes: Buffer, at: number): number {
   return bytes.readUInt32LE(at) + bytes.readUInt32LE(at + 4) * 2 ** 32;
@@ -56,7 +56,7 @@ export interface BpfAttributes {
   readonly pointers: readonly Buffer[];
 }
 
-/** Takes the fields by their offsets. */
+/** The fields are given by their offsets. */
 export function bpfAttributes(
   numbers: Readonly<Record<number, number>>,
   pointers: Readonly<Record<number, Buffer>> = {},
@@ -89,8 +89,8 @@ function checked(what: string, result: number | bigint): number {
 }
 
 /**
- * Opens the root control group of version 2, as far as this process can see. This needs no mounted
- * hierarchy, so it also works where only version 1 is mounted.
+ * Opens the root v2 cgroup that is visible to this process. This needs no mounted hierarchy, so it
+ * also works where only v1 is mounted.
  */
 export function openCgroupRoot(): number {
   const context = checked('fsopen', fsopen(FSOPEN, 'cgroup2', 0));
@@ -114,7 +114,7 @@ export interface DiagnosisSocket {
   readonly namespace: bigint;
 }
 
-/** Opens it in the network namespace of the process. */
+/** Opens a sock_diag socket in the network namespace of the process. */
 export function openDiagnosisSocket(pid: number): DiagnosisSocket {
   const own = openSync('/proc/thread-self/ns/net', 'r');
   try {
@@ -124,7 +124,8 @@ export function openDiagnosisSocket(pid: number): DiagnosisSocket {
     } finally {
       closeSync(target);
     }
-    // Only this thread has changed its namespace, and it runs no other code until it is back.
+    // Only this thread has changed its namespace, and it runs no other code until it has switched
+    // back.
     try {
       return diagnosisSocket();
     } finally {

@@ -40,7 +40,7 @@ export class ConnectionMap {
     12: limits.changedConnections,
   });
 
-  /** Empties the map. `addresses`: of connections that are known already, by their cookies. */
+  /** Empties the map. `addresses`: the addresses of already known connections, by cookie. */
   takeAll(addresses: ReadonlyMap<number, string>): readonly ConnectionChange[] {
     const taken: ConnectionChange[] = [];
     const position = Buffer.alloc(8);
@@ -94,11 +94,11 @@ function addressAt(at: number): string {
  */
 export class PortMap {
   readonly fd: number;
-  /** An instance and its successor may have the same port for a moment. The last one counts. */
+  /** An instance and its successor may briefly share a port, in which case the last entry wins. */
   readonly #instances = new Map<string, readonly ConnectionMap[]>();
 
   constructor() {
-    // The kernel wants an example of the maps that it will contain.
+    // The kernel requires a template for the inner maps.
     const example = new ConnectionMap();
     try {
       this.fd = createMap({

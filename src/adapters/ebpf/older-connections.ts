@@ -1,6 +1,6 @@
 /**
  * Asks the kernel for the open connections to a port (sock_diag(7)). The eBPF program does not see
- * connections that are older than itself.
+ * connections that were opened before it was loaded.
  */
 import { cookieAt, type DiagnosisSocket, receiveMessage, sendMessage } from './kernel.ts';
 import { userAddress } from './user-address.ts';
@@ -18,11 +18,11 @@ const ESTABLISHED = 1;
 const RECEIVE_BYTES = 64 * 1024;
 
 export interface OpenConnection {
-  /** The same as in the map of the eBPF program. */
+  /** The same cookie as in the eBPF program's map. */
   readonly cookie: number;
   readonly address: string;
   readonly roundTripUs: number;
-  /** The round trip is measured again each time that this has grown. */
+  /** Whenever this grows, the round trip has been measured again. */
   readonly bytesAcknowledged: number;
 }
 

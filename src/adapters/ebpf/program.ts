@@ -1,10 +1,10 @@
 /**
- * The eBPF program. The kernel runs it when a TCP connection to this machine has opened, when its
- * round trip time was measured, and when its state has changed (`struct bpf_sock_ops` in
- * linux/bpf.h). For connections to a watched port, it writes the newest state to a map.
+ * The eBPF program. The kernel runs it when a TCP connection to this machine opens, has its
+ * round-trip time measured, or changes state (`struct bpf_sock_ops` in linux/bpf.h). For
+ * connections to a watched port, the program writes the latest state to a map.
  *
- * It changes no connection, except for the flags that ask for these calls. It uses only functions
- * of the kernel that are open to programs under any licence.
+ * The program does not modify connections, except for the flags that request these callbacks. It
+ * uses only kernel helpers that are available to programs under any licence.
  */
 import {
   add,
@@ -63,7 +63,7 @@ export const CONNECTION_FIELD = {
   isClosed: 28,
 } as const;
 
-/** Places on the stack. */
+/** Offsets on the stack. */
 const PORT_KEY = -PORT_KEY_BYTES;
 const CONNECTION_KEY = PORT_KEY - CONNECTION_KEY_BYTES;
 const CONNECTION = CONNECTION_KEY - CONNECTION_BYTES;

@@ -12,7 +12,7 @@ export interface EtcdEndpoint {
 export interface EtcdAddress {
   readonly secure: boolean;
   readonly endpoints: readonly EtcdEndpoint[];
-  /** The name of the log; its keys are under it. */
+  /** The name of the log, which prefixes its keys. */
   readonly name: string;
 }
 

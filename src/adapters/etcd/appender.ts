@@ -1,8 +1,8 @@
 /**
- * Appends records so that each exists once, or reports that the outcome is unknown. The transaction
- * succeeds only if this replica leads, the previous record is unchanged, and the number of the
- * first record is unused. So a repeated transaction does nothing, and its answer shows who wrote
- * the record. After the leadership has ended, a delayed transaction cannot succeed.
+ * Appends each record exactly once, or reports that the outcome is unknown. The transaction
+ * succeeds only if this replica is the leader, the previous record is unchanged, and the number of
+ * the first record is unused. A retried transaction therefore does nothing, and its response shows
+ * who wrote the record. A delayed transaction cannot succeed once leadership has been lost.
  */
 
 import { sleep } from '../../async/sleep.ts';
@@ -24,13 +24,13 @@ export interface AppendComponents {
   readonly clock: Clock;
   readonly stored: StoredLog;
   readonly lease: LeaderLease;
-  /** Aborts when the log closes: there are no more retries. */
+  /** Aborts when the log closes, which stops the retries. */
   readonly closing: AbortSignal;
 }
 
 /**
- * `previousRevision` is that of the previous record; null if there has never been one. Throws
- * `etcd_damaged` if it has changed.
+ * `previousRevision` is the revision of the previous record, or null if there has never been one.
+ * Throws `etcd_damaged` if that revision has changed.
  */
 export async function append(
   { clock, stored, lease, closing }: AppendComponents,
@@ -60,7 +60,7 @@ export async function append(
       outcome = await map.transact(conditions, puts, gets, lease.expired);
     } catch (error) {
       if (!isExpected(error)) throw error;
-      // This attempt did nothing, but an earlier one may have succeeded without an answer.
+      // This attempt did nothing, but an earlier one may have succeeded and lost its response.
       if (isRefusal(error) && failures === 0)
         return { type: 'dropped', fate: 'never', reason: error.message };
       if (isRefusal(error) || lease.expired.aborted || closing.aborted) {

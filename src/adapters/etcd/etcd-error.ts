@@ -10,8 +10,8 @@ import { CodedError } from '../../core/model/errors.ts';
 
 export type EtcdTrouble =
   /**
-   * Not reached, no answer, or no leader. It may work again later. The request may have been
-   * carried out.
+   * etcd is unreachable, does not respond, or has no leader. A retry may succeed. The request may
+   * have been executed.
    */
   | 'away'
   /** The revision is no longer in etcd's history. */
@@ -44,7 +44,7 @@ export function isExpected(error: unknown): error is EtcdError | CodedError {
   return error instanceof EtcdError || error instanceof CodedError;
 }
 
-/** Whether etcd has answered and has not carried out the request. */
+/** Whether etcd responded and did not execute the request. */
 export function isRefusal(error: unknown): boolean {
   return (
     isTrouble(error, 'full') ||
@@ -74,7 +74,7 @@ const TROUBLES: readonly (readonly [RegExp, EtcdTrouble])[] = [
 
 const REFUSALS = /user name|permission denied|authentication|password|auth user|common name/i;
 
-/** For an answer that contains an error. `code` is gRPC's. */
+/** Converts an error response. `code` is the gRPC status code. */
 export function answeredError(
   host: string,
   code: number | undefined,
@@ -90,11 +90,11 @@ export function answeredError(
 
 function isAboutTls(code: string): boolean {
   if (UNTRUSTED_CERTIFICATE.has(code) || CERTIFICATE_OUT_OF_DATE.has(code)) return true;
-  // EPROTO: an alert of the other side, or an answer that is not TLS.
+  // EPROTO means a TLS alert from the peer, or a response that is not TLS.
   return code === 'EPROTO' || code.startsWith('ERR_SSL_') || code.startsWith('ERR_TLS_');
 }
 
-/** For a connection that failed. `hint`: a possible cause if the other side closed it. */
+/** Converts a connection failure. `hint`: a possible cause if the peer closed the connection. */
 export function connectionError(host: string, error: unknown, hint = ''): EtcdError | CodedError {
   if (error instanceof EtcdError || error instanceof CodedError) return error;
   const { code = '', message = '' } =

@@ -1,10 +1,11 @@
 /**
- * Requests to etcd through its JSON gateway, which has each gRPC service under /v3.
+ * Requests to etcd through its JSON gateway, which exposes each gRPC service under /v3.
  *
- *  - One member is used until it fails. Later requests go to the next one. No request is sent twice
- *    here, because only the caller knows whether that is harmless.
- *  - With a user, a token is fetched when it is needed, and again when etcd no longer accepts it.
- *  - Answers have a limit of size and time. A watch has no time limit, and ends when its signal
+ *  - One member is used until it fails, and later requests go to the next one. No request is
+ *    retried here, because only the caller knows whether that is safe.
+ *  - If a user is configured, a token is fetched on demand, and again when etcd no longer accepts
+ *    it.
+ *  - Responses have a size limit and a timeout. A watch has no timeout, and ends when its signal
  *    aborts.
  */
 
@@ -21,7 +22,10 @@ import { answeredError, connectionError, EtcdError, isTrouble } from './etcd-err
 
 export interface EtcdAccess {
   readonly endpoints: readonly EtcdEndpoint[];
-  /** null: without TLS. Otherwise PEM. Without `ca`, the authorities that Node knows. */
+  /**
+   * PEM data, or null to disable TLS. Without `ca`, Node's default certificate authorities are
+   * trusted.
+   */
   readonly tls: {
     readonly ca?: string;
     readonly certificate?: string;
@@ -158,9 +162,7 @@ export class EtcdGateway {
     return must(this.#access.endpoints[this.#current], 'a member');
   }
 
-  /**
-   * Changes to the next member, unless etcd has answered or another request has changed it already.
-   */
+  /** Switches to the next member, unless etcd responded or another request has already switched. */
   #changeMemberAfter(error: unknown, endpoint: EtcdEndpoint): void {
     const isAnswer =
       !isTrouble(error, 'away') && !(error instanceof CodedError && error.code !== 'etcd_refused');
@@ -283,7 +285,7 @@ function nameOf({ host, port }: EtcdEndpoint): string {
   return `${host.includes(':') ? `[${host}]` : host}:${port}`;
 }
 
-/** Returns the content of an answer. Throws if it contains an error. */
+/** Returns the content of a response. Throws if the response contains an error. */
 function resultOf(endpoint: EtcdEndpoint, response: IncomingMessage, text: string): unknown {
   const answer = parseJson(text);
   const failure = isFailure(answer) ? errorSchema.safeParse(answer) : null;

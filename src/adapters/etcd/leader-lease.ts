@@ -1,7 +1,7 @@
 /**
- * Leadership in etcd is a key that is attached to a lease. etcd accepts appends of this replica
- * only while the key has the revision at which this replica wrote it. So safety does not depend on
- * clocks: this replica's clock only decides when it stops to consider itself the leader.
+ * Leadership in etcd is a key that is attached to a lease. etcd accepts this replica's appends only
+ * while the key has the revision at which this replica wrote it. Safety therefore does not depend
+ * on clocks: the local clock only decides when this replica stops considering itself the leader.
  */
 
 import { sleep } from '../../async/sleep.ts';
@@ -44,7 +44,7 @@ export class LeaderLease {
       signal,
     );
     const leader = readLeader(found[0]?.items[0]);
-    // The request was sent twice, because the first answer was lost.
+    // The claim can also have succeeded in an earlier attempt whose response was lost.
     const term = succeeded ? revision : leader?.lease === lease.id ? leader.term : null;
     if (term !== null)
       return new LeaderLease(clock, stored, term, lease.id, sentMs + lease.seconds * 1_000);
@@ -67,13 +67,14 @@ export class LeaderLease {
     this.#renewing = Promise.all([this.#renew(), this.#watchKey()]);
   }
 
-  /** Aborts when this replica no longer leads. The reason is a text. */
+  /** Aborts when this replica loses leadership. The abort reason is a string. */
   get over(): AbortSignal {
     return this.#over.signal;
   }
 
   /**
-   * Aborts when etcd has not renewed the lease in time. Waiting for more answers is useless then.
+   * Aborts when etcd has not renewed the lease in time, after which waiting for responses is
+   * pointless.
    */
   get expired(): AbortSignal {
     return this.#expired.signal;
@@ -107,7 +108,7 @@ export class LeaderLease {
     try {
       await this.#stored.map.revokeLease(this.#leaseId);
     } catch (error) {
-      // Then the lease expires.
+      // If this fails, the lease expires on its own.
       if (!isExpected(error)) throw error;
     }
   }
@@ -141,8 +142,8 @@ export class LeaderLease {
   }
 
   /**
-   * An operator may delete the key. etcd deletes it when the lease expires while this process is
-   * stopped.
+   * Watches the leader key, which an operator may delete. etcd also deletes it if the lease expires
+   * while this process is suspended.
    */
   async #watchKey(): Promise<void> {
     const { map, keys } = this.#stored;

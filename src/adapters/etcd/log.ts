@@ -1,14 +1,14 @@
 /**
  * A log in etcd, shared by all replicas of an orchestrator (ADR 0011). Each replica runs one loop:
- * it follows the log while another replica leads. When there is no leader, it tries to become
- * leader. It appends while it leads, and follows again afterwards.
+ * it follows the log while another replica leads, tries to become leader when there is none,
+ * appends while it leads, and then follows again.
  *
  *   propose -> queue -> one transaction, while this replica leads -> committed
  *
- *  - Appends run one at a time, and each contains all proposals that are waiting. So entries keep
- *    their order, and a lost answer leaves the outcome of only one transaction unknown.
- *  - etcd may be unavailable. A leader retries until its lease expires, then reports that it does
- *    not lead, and continues to retry. The log fails only if etcd comes back without entries that
+ *  - Appends run one at a time, and each contains all waiting proposals. Entries therefore keep
+ *    their order, and a lost response leaves the outcome of only one transaction unknown.
+ *  - etcd may be unavailable. A leader retries until its lease expires, then reports that it no
+ *    longer leads, and keeps retrying. The log fails only if etcd comes back without entries that
  *    it had acknowledged.
  *  - Only the leader writes snapshots.
  */
@@ -55,7 +55,7 @@ export interface EtcdLogInit {
   readonly access: EtcdAccess;
   /** The name of the log. Its keys are under `tendril/NAME/`. */
   readonly name: string;
-  /** The id is that of the data directory. No two running processes have the same. */
+  /** The id comes from the data directory, so no two running processes share it. */
   readonly replica: { readonly id: string; readonly name: string };
   /** How long the log waits for etcd when it opens. Default: `limits.etcdOpenMs`. */
   readonly openMs?: number;
@@ -80,14 +80,14 @@ export class EtcdLog implements Log {
   #replica: EtcdReplica | null = null;
   #lease: LeaderLease | null = null;
   #reported: Leadership | null = null;
-  /** Why the log accepts nothing more. Null while it works. */
+  /** Why the log is closed, or null while it is open. */
   #closedReason: string | null = null;
   readonly #closing = new AbortController();
   #wake: () => void = () => undefined;
   #opening: Promise<void> = Promise.resolve();
   #running: Promise<void> = Promise.resolve();
   readonly #compactions = new SerialQueue();
-  /** The present check of the leadership, for reads. */
+  /** The current leadership check, which reads wait for. */
   #leaderCheck: Promise<unknown> = Promise.resolve();
   #nextLeaderCheck: Promise<boolean> | null = null;
 
@@ -120,8 +120,8 @@ export class EtcdLog implements Log {
   }
 
   /**
-   * Does nothing on a replica that does not lead, or whose leadership ends meanwhile: the entries
-   * stay.
+   * Does nothing, and keeps the entries, if this replica is not the leader or loses leadership
+   * meanwhile.
    */
   compact(snapshot: Uint8Array, index: number): Promise<void> {
     const replica = must(this.#replica, 'an open log');
@@ -144,8 +144,8 @@ export class EtcdLog implements Log {
    */
   confirmRead(): Promise<boolean> {
     if (this.#nextLeaderCheck === null) {
-      // All calls until the next check starts share that check. The present check may have started
-      // before this call, so it proves nothing.
+      // All calls share the next check. The current check proves nothing, because it may have
+      // started before this call.
       const check = this.#leaderCheck.then(() => {
         this.#leaderCheck = check;
         this.#nextLeaderCheck = null;
@@ -209,7 +209,7 @@ export class EtcdLog implements Log {
     return id;
   }
 
-  /** Retries while etcd is unavailable, but at most until the log must be open. */
+  /** Retries while etcd is unavailable, until the deadline for opening the log. */
   async #retryUntilOpen<T>(work: () => Promise<T>): Promise<T> {
     const { clock, warn } = this.#components;
     const untilMs = clock.elapsedMs() + this.#openMs;
@@ -217,7 +217,7 @@ export class EtcdLog implements Log {
       try {
         return await work();
       } catch (error) {
-        // With several members, an untrusted one is no reason not to try the others.
+        // If one of several members is untrusted, the others are still worth trying.
         const isOneMember = isExpected(error) && !isRefusal(error) && !isFatal(error);
         const isTried = error instanceof CodedError && failures + 1 >= this.#members;
         if (!isOneMember || isTried || this.#closedReason !== null) throw error;
@@ -229,7 +229,10 @@ export class EtcdLog implements Log {
     }
   }
 
-  /** An error of the listener is a broken invariant. The rejection is meant to end the process. */
+  /**
+   * An error thrown by the listener is a broken invariant, so the rejection is meant to crash the
+   * process.
+   */
   async #run(replica: EtcdReplica): Promise<void> {
     const { clock, warn } = this.#components;
     let failures = 0;

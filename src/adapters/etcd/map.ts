@@ -37,7 +37,7 @@ export type MapOperation =
 
 export interface TransactionOutcome {
   readonly succeeded: boolean;
-  /** The revision of etcd at which this was carried out. */
+  /** The etcd revision at which the request was executed. */
   readonly revision: number;
   /** The result of each operation, in order; empty for puts and deletes. */
   readonly found: readonly Page[];
@@ -50,12 +50,12 @@ export interface Page {
 
 export interface KeyChange {
   readonly key: string;
-  /** null if it was deleted. */
+  /** Null if the key was deleted. */
   readonly item: KeyValue | null;
   readonly revision: number;
 }
 
-/** The gateway sends 64-bit numbers as text. */
+/** The gateway sends 64-bit numbers as strings. */
 const int64Schema = z.pipe(z._default(z.string(), '0'), z.transform(Number));
 const bytesSchema = z.pipe(
   z._default(z.string(), ''),
@@ -104,7 +104,7 @@ export class EtcdMap {
     this.#gateway = gateway;
   }
 
-  /** Carries out `operations` if all conditions hold, and `otherwise` if not. Both are atomic. */
+  /** Atomically executes `operations` if all conditions hold, and `otherwise` if not. */
   async transact(
     conditions: readonly KeyCondition[],
     operations: readonly MapOperation[],
@@ -195,7 +195,7 @@ export class EtcdMap {
       key: base64(range.key),
       ...('end' in range ? { range_end: base64(range.end) } : {}),
       start_revision: String(fromRevision),
-      // Lets etcd split a large answer. Otherwise its size has no limit.
+      // Lets etcd split a large response, whose size would otherwise be unbounded.
       fragment: true,
     };
     await this.#gateway.stream(

@@ -37,7 +37,7 @@ const CONTENT_BYTES = limits.etcdRecordBytes - HEADER_BYTES;
 const PIECE_BYTES = CONTENT_BYTES - LENGTH_BYTES;
 const PIECES_MAX = Math.ceil(limits.logEntryBytes / PIECE_BYTES);
 
-/** Entries that begin in the same record, up to `lastIndex`. */
+/** A group of entries that begin in the same record, ending at `lastIndex`. */
 interface Unit {
   readonly record: number;
   readonly lastIndex: number;
@@ -64,8 +64,8 @@ interface Draft {
 }
 
 /**
- * Packs proposals into records from `firstRecord` on, with entries from `firstIndex` on. Each
- * returned element fits into one transaction.
+ * Packs proposals into records numbered from `firstRecord`, with entries numbered from
+ * `firstIndex`. Each returned element fits into one transaction.
  */
 export function packAppends(
   proposals: readonly Proposal[],
@@ -159,7 +159,7 @@ export class RecordReader {
   } | null = null;
   #units: Unit[] = [];
 
-  /** Continues after a snapshot up to `index`. */
+  /** Resumes reading after a snapshot that covers the entries up to `index`. */
   restore(index: number, nextRecord: number): void {
     this.index = index;
     this.nextRecord = nextRecord;
@@ -189,7 +189,7 @@ export class RecordReader {
       this.#begun = isWhole ? null : begun;
     }
     this.nextRecord += 1;
-    // After a snapshot, the first record may begin with entries that it contains.
+    // After a snapshot, the first record may begin with entries that the snapshot already contains.
     const fresh = entries.filter((entry) => entry.index > this.index);
     const [first] = fresh;
     if (first === undefined) return fresh;
@@ -235,8 +235,9 @@ export class RecordReader {
   }
 
   /**
-   * Chooses the records to keep of the entries up to `index`: the newest, at most `entries` of them
-   * and `bytes` in size. Returns the first record to keep, and forgets the others.
+   * Chooses which records to keep for the entries up to `index`: the newest ones, limited to
+   * `entries` entries and `bytes` bytes. Returns the first record to keep, and forgets the earlier
+   * ones.
    */
   cutTail(index: number, entries: number, bytes: number): number {
     const behind = this.#units.filter(({ lastIndex }) => lastIndex > index);
@@ -302,7 +303,10 @@ function isRecord(number: number, value: Buffer): boolean {
   );
 }
 
-/** The version is not included, so that a record of a later version is not taken for damaged. */
+/**
+ * The checksum excludes the version, so that a record of a later version is not mistaken for a
+ * damaged one.
+ */
 function checksum(number: number, record: Buffer): number {
   return crc32(record.subarray(KIND_AT), crc32(String(number)));
 }

@@ -64,7 +64,7 @@ export class EtcdReplica {
     return this.#previousRevision;
   }
 
-  /** Delivers everything up to the present revision, and returns the state at that revision. */
+  /** Delivers everything up to the current revision, and returns the state at that revision. */
   async catchUp(signal: AbortSignal): Promise<LogPage> {
     for (;;) {
       const state = await this.#stored.readState(this.nextRecord, signal);
@@ -121,15 +121,16 @@ export class EtcdReplica {
     if (failure !== null && !signal.aborted) throw failure;
   }
 
-  /** To be called after this replica has appended records, at `revision`. */
+  /** Call this after this replica has appended records at `revision`. */
   appended(append: Append, revision: number): void {
     this.#reader.appended(append);
     this.#previousRevision = revision;
   }
 
   /**
-   * For a snapshot up to `index`: the first record after it, and the oldest record to keep.
-   * Followers that are a little behind then need no snapshot.
+   * For a snapshot up to `index`, returns the first record after the snapshot and the oldest record
+   * to keep. Keeping some older records lets slightly lagging followers catch up without a
+   * snapshot.
    */
   recordsAround(index: number): { readonly nextRecord: number; readonly oldestRecord: number } {
     const nextRecord = this.#reader.recordAfter(index);
@@ -138,8 +139,8 @@ export class EtcdReplica {
   }
 
   /**
-   * Throws if etcd has lost entries that it had shown before: it is another etcd, or was restored
-   * from a backup.
+   * Throws if etcd has lost entries that it returned earlier, which means that it is a different
+   * etcd or was restored from a backup.
    */
   #assertSameLog({ id, head, previousRevision }: LogPage): void {
     if (id !== this.logId)

@@ -1,7 +1,7 @@
 /**
- * Replaces entries by a snapshot. It first writes the pieces of the snapshot. One transaction then
- * makes it the present snapshot, and deletes the earlier one, unfinished ones, and records that are
- * no longer needed.
+ * Replaces entries with a snapshot. The snapshot's pieces are written first. One transaction then
+ * makes it the current snapshot and deletes the previous snapshot, unfinished snapshots, and
+ * records that are no longer needed.
  */
 import { crc32 } from 'node:zlib';
 import { sleep } from '../../async/sleep.ts';
@@ -18,7 +18,7 @@ export interface SnapshotTask {
   readonly index: number;
   readonly nextRecord: number;
   readonly oldestRecord: number;
-  /** The head that it replaces. */
+  /** The head that the new snapshot replaces. */
   readonly before: StoredHead | null;
 }
 
@@ -64,8 +64,8 @@ export async function writeSnapshot(
 }
 
 /**
- * Retries until etcd answers. All these transactions may be repeated. Returns null if the
- * leadership ends or the log closes.
+ * Retries until etcd responds; all these transactions are safe to repeat. Returns null if
+ * leadership is lost or the log closes.
  */
 async function retryTransaction(
   {

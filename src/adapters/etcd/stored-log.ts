@@ -1,5 +1,6 @@
 /**
- * Reads the parts of a log in etcd: format, leader, snapshot and records. keys.ts has their keys.
+ * Reads the parts of a log in etcd: format, leader, snapshot and records. Their keys are defined in
+ * keys.ts.
  */
 import { crc32 } from 'node:zlib';
 import * as z from 'zod/mini';
@@ -31,7 +32,7 @@ export interface LeaderCandidate {
 }
 
 export interface LogLeader extends LeaderCandidate {
-  /** The revision at which it became leader. */
+  /** The revision at which the replica became leader. */
   readonly term: number;
   readonly lease: string;
 }

@@ -1,4 +1,6 @@
-/** Chooses the data directory. The launcher loads this, so it imports nothing else of tendril. */
+/**
+ * Chooses the data directory. The launcher loads this file, so it imports no other tendril module.
+ */
 import { constants } from 'node:fs';
 import { access } from 'node:fs/promises';
 import { homedir } from 'node:os';
@@ -10,7 +12,7 @@ export interface DirectoryOptions {
   readonly environment: Readonly<Record<string, string | undefined>>;
 }
 
-/** The surroundings on which the choice depends. Tests provide their own. */
+/** The parts of the host environment on which the choice depends. Tests provide their own. */
 export interface HostEnvironment {
   readonly isRoot: boolean;
   readonly systemDirectory: string;

@@ -1,7 +1,7 @@
 /**
- * Notices that a directory is a copy, for example a restored backup. The kernel sets the change
- * time of a file, and no tool that copies files can preserve it. So one file is never changed, and
- * a second one records its change time. A snapshot of the whole disk is not noticed.
+ * Detects that a directory is a copy, for example a restored backup. The kernel sets a file's
+ * change time, and no copying tool can preserve it. One marker file is therefore never modified,
+ * and a second file records the marker's change time. A snapshot of the whole disk is not detected.
  */
 import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -12,8 +12,8 @@ const RECORD = 'copy-marker-time';
 const RECORD_BYTES = 64;
 
 /**
- * Calls `onCopy` if the directory was copied since the last call. After a crash or a rejection, the
- * next call repeats it. Rejects with a CodedError.
+ * Calls `onCopy` if the directory was copied since the last call. If `onCopy` rejects or the
+ * process crashes, the next call runs it again. Rejects with a CodedError.
  */
 export async function onceForEachCopy(
   directory: string,

@@ -1,6 +1,6 @@
 /**
- * Opens the directory with all data of a node. It creates the directory, locks it for this
- * process, and checks its format. Other modules define its content.
+ * Opens the directory that holds all data of a node: creates it, locks it for this process, and
+ * checks its format. Other modules define its content.
  */
 
 import { constants } from 'node:fs';
@@ -13,29 +13,29 @@ import { draftName } from '../../io/replace-file.ts';
 import { isLockFile, lockDirectory } from './directory-lock.ts';
 import { codedFileError, makePrivateDirectory, readWhole, writeWhole } from './files.ts';
 
-/** Increase it for each change to stored files that a program without the change would misread. */
+/** Increase this for each change to stored files that an older version would misread. */
 const FORMAT_VERSION = 3;
 const FORMAT_FILE = 'format.json';
 const FORMAT_FILE_BYTES = 4096;
 /** Later versions may add fields. */
 const formatSchema = z.looseObject({ format: z.int().check(z.minimum(1)) });
 /**
- * The files that an unused directory may contain: from an interrupted first start, or from the file
- * system.
+ * The files that an unused directory may contain, left by an interrupted first start or created by
+ * the file system.
  */
 const NAMES_IN_UNUSED = [draftName(FORMAT_FILE), 'lost+found'];
 
 export interface DataDirectory {
   /** An absolute path. */
   readonly path: string;
-  /** Releases the lock. The end of the process does the same. */
+  /** Releases the lock, which also happens when the process exits. */
   release(): Promise<void>;
 }
 
 /**
- * Creates the directory if it is missing. Rejects with data_dir_locked, _format, _corrupt,
- * _read_only, _shared (other users can write to it), _foreign (it has other content) or disk_full.
- * It has changed nothing then.
+ * Creates the directory if it is missing. Rejects, without changing anything, with data_dir_locked,
+ * _format, _corrupt, _read_only, _shared (other users can write to it), _foreign (it has other
+ * content) or disk_full.
  */
 export async function openDataDirectory(directory: string): Promise<DataDirectory> {
   const path = resolve(directory);
@@ -65,8 +65,8 @@ async function checkOwner(path: string): Promise<void> {
       `${path} belongs to user ${uid}, and tendril runs as ${own}`,
       [{ field: '', message: `change its owner: chown -R ${own} ${path}` }],
     );
-  // A group with the same number as its user usually has no other members, and directories are
-  // often writable for it.
+  // Allow a group whose id equals the user's: such a group usually has no other members, and often
+  // has write access to directories.
   const isForGroup = (mode & 0o020) !== 0 && gid !== uid;
   if ((mode & 0o002) !== 0 || isForGroup)
     throw new CodedError(

@@ -1,19 +1,19 @@
 /**
- * Locks a directory for one process. The lock is a listening Unix socket in the directory. The
- * kernel closes it when the process ends, for any reason. Only a user who can write to the
+ * Locks a directory for one process. The lock is a listening Unix socket in the directory, which
+ * the kernel closes when the process exits for any reason. Only a user who can write to the
  * directory can take the lock.
  *
- * Each process first listens on a socket file with a unique name, and then looks for others. So of
- * two processes that start together, at least one sees the other. If no process listens on a file,
- * its process has ended. The name is never used again, so the file can be removed. The name shows
- * the state of its process:
+ * Each process first listens on a socket file with a unique name and then looks for others, so of
+ * two processes that start together, at least one sees the other. A file on which no process
+ * listens belongs to a process that has exited, and can be removed because names are never reused.
+ * The name shows the state of its process:
  *
  *  - held: the process has the lock. Processes that start later give up.
- *  - claimed: the process is still looking for others. The one with the first name continues, and
- *    the others try again a moment later.
+ *  - claimed: the process is still looking for others. The one whose name sorts first continues,
+ *    and the others retry a moment later.
  *
- * A socket file has a temporary name until its process listens. A crash before that leaves the
- * file, so the next process that holds the lock removes all files with temporary names. A starting
+ * A socket file has a temporary name until its process listens. A crash before that leaves the file
+ * behind, so the next process to hold the lock removes all files with temporary names. A starting
  * process that loses its file gives up.
  */
 import { randomBytes } from 'node:crypto';
@@ -29,7 +29,7 @@ const PREFIX = '.lock-';
 const UNFINISHED = '.lock.new-';
 const HELD = 'held';
 /**
- * A process that is stopped by a signal accepts connections and does not answer. It counts as
+ * A process that is suspended by a signal accepts connections but does not respond. It counts as
  * holding the lock.
  */
 const ANSWER_TIMEOUT_MS = 1_000;
@@ -61,8 +61,8 @@ export async function lockDirectory(directory: string): Promise<() => Promise<vo
 }
 
 /**
- * The path of a socket has a limit of about a hundred characters. On Linux an open directory also
- * has a short path.
+ * A socket path is limited to about a hundred characters. On Linux, an open directory can also be
+ * reached by a short path.
  */
 function shortPathOf(directory: string, { fd }: FileHandle): string {
   return process.platform === 'linux' ? `/proc/self/fd/${fd}` : directory;
@@ -115,8 +115,8 @@ class Claim {
   }
 
   /**
-   * The file gets its name once the process listens. Otherwise it would look like the file of an
-   * ended process. Returns null if another process has the lock and has removed the file.
+   * The file gets its final name only once the process listens, or it would look like the file of a
+   * process that has exited. Returns null if another process has the lock and has removed the file.
    */
   static async open(place: string): Promise<Claim | null> {
     const id = randomBytes(8).toString('hex');

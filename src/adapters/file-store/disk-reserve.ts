@@ -1,10 +1,10 @@
 /**
- * Disk space that an orchestrator sets aside, so that it starts and accepts deletions on a full
+ * Disk space that an orchestrator sets aside, so that it can start and accept deletions on a full
  * disk (ADR 0050). The reserve is a folder of small files, so it also holds inodes.
  *
  *  DK1. Space is released just before a write, and only as much as the write lacks. A program that
  *       takes every free block therefore cannot take the whole reserve at once.
- *  DK2. The reserve grows back when the disk has room again.
+ *  DK2. The reserve grows back when the disk has free space again.
  */
 import { randomBytes } from 'node:crypto';
 import { readdirSync, statfsSync, statSync } from 'node:fs';
@@ -18,14 +18,19 @@ import type { Clock } from '../../ports/clock.ts';
 const PIECE_BYTES = 256 * 1024;
 /** For metadata, and for the small documents that a change writes besides the log. */
 const WRITE_MARGIN_BYTES = 128 * 1024;
-/** What a start needs besides a copy of the log, which LevelDB may compact when it opens. */
+/**
+ * The space that a start needs in addition to a copy of the log, which LevelDB may compact when it
+ * opens.
+ */
 const START_BYTES = 2 * 1024 * 1024;
 /** The reserve takes at most this share of a small disk. */
 const DISK_SHARE = 1 / 8;
 /** With this much free space, requests do not wait for the log to be measured. */
 const ROOMY_BYTES = 1024 ** 3;
 const REFILL_MS = 5_000;
-/** A complete reserve only has to follow the size of the log. */
+/**
+ * A full reserve is resized only this often, because it merely has to track the size of the log.
+ */
 const RESIZE_MS = 600_000;
 
 export class DiskReserve {
@@ -72,14 +77,17 @@ export class DiskReserve {
     await this.#queue.settled();
   }
 
-  /** Call this before a write of that size (DK1). Never rejects: the write reports a full disk. */
+  /**
+   * Call this before writing `bytes` bytes (DK1). Never rejects, because the write itself reports a
+   * full disk.
+   */
   async makeRoom(bytes: number): Promise<void> {
     const neededBytes = bytes + WRITE_MARGIN_BYTES;
     if (this.#freeBytes() >= neededBytes) return;
     const count = Math.ceil(neededBytes / PIECE_BYTES);
     await this.#run(async () => {
-      // The free space does not show the blocks that only root may use, so try to write. Whatever
-      // succeeds is released again in place of the reserve.
+      // The reported free space excludes the blocks that only root may use, so try to grow the
+      // reserve first. Whatever that gains is released instead of the existing reserve.
       await this.#growTo(this.#pieces + count);
       await this.#shrinkTo(this.#pieces - count);
     });
@@ -94,7 +102,10 @@ export class DiskReserve {
     });
   }
 
-  /** DK2. It leaves the room for a start, which the log also needs while it runs. */
+  /**
+   * Refills the reserve (DK2), but leaves free the space for a start, which the log also needs
+   * while it runs.
+   */
   #refill(): Promise<void> {
     return this.#run(async () => {
       const { blocks, bsize } = statfsSync(this.#directory);

@@ -1,7 +1,7 @@
 /**
- * Keeps the events of an orchestrator across its restarts, as one line of JSON each. Only a new
- * event causes a write. Appends are not synced: they survive a crash of the program, but a power
- * cut may cost the newest events.
+ * Persists the events of an orchestrator across restarts, as one line of JSON each. Only a new
+ * event causes a write. Appends are not synced, so they survive a crash of the program, but a power
+ * cut may lose the newest events.
  */
 import { appendFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -20,7 +20,10 @@ export class EventFile {
   readonly #queue = new SerialQueue();
   #unwritten: EventView[] = [];
   #lines = 0;
-  /** The file may end within a line, or lack events. The next write replaces it. */
+  /**
+   * Set if the file may end in the middle of a line or lack events. The next write replaces the
+   * file.
+   */
   #isDamaged = false;
 
   constructor(directory: string, present: () => readonly EventView[]) {

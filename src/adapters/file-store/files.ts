@@ -32,8 +32,8 @@ export function codedFileError(error: unknown): CodedError {
 }
 
 /**
- * Returns the content, or null if there is no such file. A file over `maxBytes` is damaged: such a
- * size is never written.
+ * Returns the content, or null if there is no such file. A file over `maxBytes` counts as damaged,
+ * because tendril never writes one that large.
  */
 export async function readWhole(path: string, maxBytes: number): Promise<Uint8Array | null> {
   try {
@@ -55,7 +55,10 @@ export async function readWhole(path: string, maxBytes: number): Promise<Uint8Ar
   }
 }
 
-/** Replaces the file atomically and durably. Only the owner can read it: documents contain keys. */
+/**
+ * Replaces the file atomically and durably. Only the owner can read it, because documents contain
+ * keys.
+ */
 export async function writeWhole(
   directory: string,
   name: string,
@@ -78,8 +81,8 @@ export async function removeFile(directory: string, name: string): Promise<void>
 }
 
 /**
- * Creates the directory and its missing parents, and makes them durable. Only their owner has
- * access. `directory` is absolute. It proceeds step by step, because Node's `recursive` reports
+ * Creates the directory and its missing parents durably, with access for the owner only.
+ * `directory` is absolute. Works one level at a time, because Node's `recursive` option reports
  * ENOENT for a read-only parent.
  */
 export async function makePrivateDirectory(directory: string): Promise<void> {
@@ -99,7 +102,7 @@ export async function makePrivateDirectory(directory: string): Promise<void> {
   }
 }
 
-/** Returns false if its parent is missing. */
+/** Returns false if the parent directory is missing. */
 async function makeOne(directory: string): Promise<boolean> {
   try {
     await mkdir(directory, { mode: 0o700 });

@@ -24,7 +24,7 @@ export class FileNodeFiles implements NodeFiles {
   readonly #directory: string;
   readonly #secrets: SecretFiles;
 
-  /** `secrets`: of this object alone. */
+  /** `secrets` must not be shared with any other object. */
   constructor(directory: string, secrets: SecretFiles) {
     this.#directory = directory;
     this.#secrets = secrets;

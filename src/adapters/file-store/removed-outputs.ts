@@ -1,6 +1,7 @@
 /**
- * Keeps the output of removed instances, each in a file with its id. The files are never synced: a
- * power cut may cost the newest ones. A timer runs only while there are files.
+ * Keeps the output of removed instances, each in a file named after the instance's id. The files
+ * are never synced, so a power cut may lose the newest ones. A timer runs only while there are
+ * files.
  */
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { mkdir, rm, writeFile } from 'node:fs/promises';
@@ -24,7 +25,7 @@ export class FileRemovedOutputs implements RemovedOutputs {
   #cancelTimer = () => {};
   #isClosed = false;
 
-  /** It needs a directory of its own. */
+  /** `directory` must not be used for anything else. */
   constructor(clock: Clock, directory: string) {
     this.#clock = clock;
     this.#directory = directory;
@@ -35,7 +36,7 @@ export class FileRemovedOutputs implements RemovedOutputs {
   keep(id: string, output: Uint8Array): Promise<void> {
     const path = this.#pathOf(id);
     return this.#queue.run(async () => {
-      // An orchestrator that has lost its state uses ids again.
+      // An orchestrator that has lost its state reuses ids.
       if (this.#files.has(path)) await this.#remove(path);
       if (output.length === 0) return;
       this.#files.set(path, { bytes: output.length, keptMs: this.#clock.nowMs() });
@@ -44,7 +45,7 @@ export class FileRemovedOutputs implements RemovedOutputs {
         await mkdir(this.#directory, { recursive: true, mode: 0o700 });
         await writeFile(path, output, { mode: 0o600 });
       } catch {
-        // Probably the disk is full. Half of a file would be worse than none.
+        // The disk is probably full, and a partial file would be worse than none.
         await this.#remove(path);
       }
     });

@@ -1,7 +1,7 @@
 /**
  * Keeps the notes on starts in one small file, which is overwritten in place. That takes about ten
- * microseconds, and the kernel writes it to the disk later. The write is synchronous, so that it
- * ends before the start that it describes.
+ * microseconds, and the kernel flushes it to disk later. The write is synchronous, so that it
+ * completes before the start that it describes.
  */
 import { closeSync, constants, openSync, readFileSync, writeSync } from 'node:fs';
 import * as z from 'zod/mini';
@@ -18,8 +18,8 @@ export class FileStartNotes implements StartNotes {
   readonly #writer: string;
 
   /**
-   * `software` is its version. Crashes of another version or another boot do not count: the start
-   * may succeed now.
+   * `software` is tendril's version. Crashes under another version or in another boot do not count,
+   * because the start may succeed now.
    */
   constructor(path: string, software: string) {
     this.#path = path;
@@ -28,7 +28,7 @@ export class FileStartNotes implements StartNotes {
 
   read(): NotedStarts {
     try {
-      // The rest after the first line belongs to earlier, longer notes.
+      // Anything after the first line is left over from earlier, longer notes.
       const [line = ''] = readFileSync(this.#path, 'utf8').split('\n', 1);
       const { life, starts, unready } = notesSchema.parse(JSON.parse(line));
       const crashes = new Map(life === this.#writer ? Object.entries(starts) : []);
@@ -45,7 +45,7 @@ export class FileStartNotes implements StartNotes {
       unready: [...unready],
     };
     try {
-      // Not truncated: file systems write a file to the disk early if all of its content is
+      // Do not truncate, because file systems flush a file early when all of its content is
       // replaced.
       const file = openSync(
         this.#path,

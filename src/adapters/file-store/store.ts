@@ -8,12 +8,12 @@ import { makePrivateDirectory, readWhole, removeFile, writeWhole } from './files
 export class FileStore implements Store {
   readonly #directory: string;
   /**
-   * Changes run one at a time. Two writes to one name use the same temporary file, and the later
-   * one must win.
+   * Changes run one at a time, because two writes to one name share a temporary file, and the later
+   * write must win.
    */
   readonly #changes = new SerialQueue();
 
-  /** The store needs a directory of its own. It is created when it is first needed. */
+  /** The store needs a directory of its own, which is created on first use. */
   constructor(directory: string) {
     this.#directory = resolve(directory);
   }

@@ -1,6 +1,6 @@
 /** The checksums in LevelDB's files. */
 
-/** For four bytes at a time: table k is for a byte with k more behind it. */
+/** Tables for processing four bytes at a time: table k is for a byte that is followed by k more. */
 const TABLES = [0, 1, 2, 3].map(() => new Uint32Array(256)) as [
   Uint32Array,
   Uint32Array,
@@ -15,7 +15,10 @@ for (let byte = 0; byte < 256; byte += 1) {
   }
 }
 
-/** CRC-32C, of RFC 3720, appendix B.4. Node's zlib has only the other polynomial. */
+/**
+ * CRC-32C (RFC 3720, appendix B.4). Node's zlib only offers CRC-32, which has a different
+ * polynomial.
+ */
 export function crc32c(bytes: Buffer, start: number, end: number): number {
   const [one, two, three, four] = TABLES;
   let crc = 0xffffffff;
@@ -33,7 +36,10 @@ export function crc32c(bytes: Buffer, start: number, end: number): number {
   return ~crc >>> 0;
 }
 
-/** As LevelDB stores a checksum: rotated, so that no checksum covers another one. */
+/**
+ * Masks a checksum as LevelDB stores it: rotated, so that no checksum is computed over another
+ * plain checksum.
+ */
 export function masked(crc: number): number {
   return (((crc >>> 15) | (crc << 17)) + 0xa282ead8) >>> 0;
 }

@@ -47,7 +47,10 @@ function hasWriteAfter(log: Buffer, start: number): boolean {
   return false;
 }
 
-/** The length of the record at this position with its header. Null if there is no valid one. */
+/**
+ * The length of the record at this position, including its header. Null if there is no valid
+ * record.
+ */
 function recordLength(log: Buffer, at: number): number | null {
   const blockEnd = at - (at % BLOCK_BYTES) + BLOCK_BYTES;
   if (at + HEADER_BYTES > Math.min(blockEnd, log.length)) return null;

@@ -1,11 +1,10 @@
 /**
- * Finds damaged tables before LevelDB reads them. LevelDB checks its manifest, but not
- * the blocks of tables unless `verify_checksums` is set, which classic-level does not offer. A
- * damaged block then fails an assertion in C++, which ends the process without a word about the
- * disk.
+ * Finds damaged tables before LevelDB reads them. LevelDB checks its manifest, but checks table
+ * blocks only with `verify_checksums`, which classic-level does not offer. A damaged block then
+ * fails a C++ assertion, which aborts the process without any hint about the disk.
  *
- * The format is described in LevelDB's doc/table_format.md: blocks, then two of them that list the
- * others, then a footer.
+ * The format is described in LevelDB's doc/table_format.md: blocks, then two index blocks that list
+ * the others, then a footer.
  */
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -14,7 +13,7 @@ import { crc32c, masked } from './checksum.ts';
 const TABLE = /^\d+\.(ldb|sst)$/;
 const FOOTER_BYTES = 48;
 const MAGIC = Buffer.from('57fb808b247547db', 'hex');
-/** After each block: its compression, and a checksum of both. */
+/** Each block is followed by its compression type and a checksum of both. */
 const TRAILER_BYTES = 5;
 const NOT_COMPRESSED = 0;
 const SNAPPY = 1;
@@ -43,7 +42,9 @@ function isIntact(table: Buffer): boolean {
   }
 }
 
-/** The content of the block that `handle` names. Throws a RangeError if the block is damaged. */
+/**
+ * The content of the block that `handle` points to. Throws a RangeError if the block is damaged.
+ */
 function contentOf(table: Buffer, handle: BlockReader, isUsed = true): Buffer {
   const [offset, size] = [handle.varint(), handle.varint()];
   const end = offset + size;
@@ -58,7 +59,7 @@ function contentOf(table: Buffer, handle: BlockReader, isUsed = true): Buffer {
   return uncompress(content);
 }
 
-/** The values of an index block. Each one names a block. */
+/** The values of an index block, each of which points to a block. */
 function listedBlocks(index: Buffer): readonly Buffer[] {
   const restarts = index.readUInt32LE(index.length - 4);
   const reader = new BlockReader(index.subarray(0, index.length - 4 * (restarts + 1)));
@@ -96,7 +97,7 @@ class BlockReader {
     return this.#bytes.subarray(this.#at - count, this.#at);
   }
 
-  /** Seven bits a byte, the lowest first. Offsets and sizes here stay far below 2^53. */
+  /** Seven bits per byte, least significant first. Offsets and sizes here stay far below 2^53. */
   varint(): number {
     let value = 0;
     for (let scale = 1; ; scale *= 128) {
@@ -107,7 +108,10 @@ class BlockReader {
   }
 }
 
-/** Snappy's format_description.txt: literals, and copies of what has been written already. */
+/**
+ * Decompresses Snappy (format_description.txt), which consists of literals and copies of earlier
+ * output.
+ */
 function uncompress(content: Buffer): Buffer {
   const reader = new BlockReader(content);
   const output = Buffer.alloc(reader.varint());

@@ -11,7 +11,7 @@ export function corrupt(what: string): CodedError {
   return new CodedError('data_dir_corrupt', `the log: ${what}`);
 }
 
-/** Whether the database is empty. Throws if its log has another format than this version. */
+/** Whether the database is empty. Throws if its log has a different format from this version's. */
 export async function isNew(database: LogDatabase): Promise<boolean> {
   const value = await database.get(FORMAT_KEY);
   if (value === undefined) {

@@ -7,9 +7,9 @@ import { codedLevelError } from './level-errors.ts';
 import { corrupt, type LogDatabase } from './load.ts';
 
 /**
- * Sized for small machines. Over 20,000 entries of 500 bytes with a snapshot every 4,096, resident
- * memory grows by 13 MB less than with the defaults (4 MB write buffer, 8 MB cache), and a tenth
- * more is written. A smaller buffer saves nothing more.
+ * Sized for small machines. Measured over 20,000 entries of 500 bytes with a snapshot every 4,096:
+ * resident memory grows by 13 MB less than with the defaults (4 MB write buffer, 8 MB cache), and
+ * 10 % more is written. A smaller buffer saves no more memory.
  */
 const LEVEL_OPTIONS = {
   keyEncoding: 'buffer',
@@ -38,9 +38,9 @@ export async function openDatabase(directory: string): Promise<LogDatabase> {
 }
 
 /**
- * Opens the database while its damaged tables have other names. If LevelDB needs one of them, it
- * reports that the file is missing. If not, the table is left over from a write that a crash has
- * interrupted, and LevelDB would delete it too.
+ * Opens the database with its damaged tables renamed. If LevelDB needs one of them, it reports a
+ * missing file. Otherwise the table is left over from a write that a crash interrupted, and LevelDB
+ * would have deleted it too.
  */
 async function withoutDamagedTables(
   directory: string,
@@ -65,7 +65,7 @@ function aside(path: string): string {
   return `${path}.damaged`;
 }
 
-/** A crash has left tables under their other names. */
+/** Restores the names of tables that were still renamed at the time of a crash. */
 async function restoreSetAside(directory: string): Promise<void> {
   for (const name of await readdir(directory))
     if (name.endsWith(aside('.ldb')))

@@ -1,6 +1,6 @@
 /**
- * The values behind the keys of records.ts. An entry is its kind (1 byte), its term (6 bytes) and
- * its data; others are JSON.
+ * The values stored under the keys of records.ts. An entry consists of its kind (1 byte), its term
+ * (6 bytes) and its data. All other values are JSON.
  */
 import * as z from 'zod/mini';
 import { REPLICA_ROLES } from '../../core/model/views/replicas.ts';
@@ -30,7 +30,7 @@ const snapshotSchema = z.strictObject({
   term: z.int().check(z.minimum(0)),
   membership: z.array(replica),
   bytes: z.int().check(z.minimum(0)),
-  /** The number in the keys of its pieces. */
+  /** The slot number in the keys of the snapshot's pieces. */
   slot: z.int().check(z.minimum(1)),
   /** The first entry in the log; at most `index + 1`. */
   firstIndex: z.int().check(z.minimum(1)),

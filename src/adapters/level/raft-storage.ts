@@ -1,13 +1,12 @@
 /**
- * Stores what a replica of the log must not forget, on LevelDB: T1 to T3 of
- * src/ports/raft-storage.ts.
+ * Stores the durable state of a log replica in LevelDB: T1 to T3 of src/ports/raft-storage.ts.
  *
  *  - Group commit: one synced batch at a time. Writes that are requested meanwhile share the next
- *    batch, in their order.
- *  - No write follows one that has failed. Otherwise it could be acknowledged and then be lost with
- *    the torn record before it at the next start.
- *  - Each snapshot has a slot of its own for its pieces. So the pieces of a new one can arrive
- *    while the present one is in use, and one batch replaces the old by the new. Pieces of an
+ *    batch, in order.
+ *  - Nothing is written after a failed write. A later write could be acknowledged and then be lost
+ *    at the next start, together with the torn record before it.
+ *  - Each snapshot has its own slot for its pieces, so the pieces of a new snapshot can arrive
+ *    while the current one is in use, and one batch switches from old to new. The pieces of an
  *    unfinished snapshot are removed at the next start, after which the leader sends the first
  *    piece again.
  */
@@ -71,8 +70,8 @@ export class LevelRaftStorage implements RaftStorage {
   #writing: Promise<void> | null = null;
 
   /**
-   * The log needs a directory of its own. A missing one is created in its parent. `makeRoom` is
-   * awaited before each write, with its size.
+   * The log needs a directory of its own, which is created in its parent if it is missing.
+   * `makeRoom` is awaited before each write, with the size of the write.
    */
   constructor(directory: string, makeRoom?: (bytes: number) => Promise<void>) {
     this.#makeRoom = makeRoom;
@@ -295,8 +294,8 @@ export class LevelRaftStorage implements RaftStorage {
   }
 
   /**
-   * Adds operations one by one. A list of 4,096 would block the thread for 50 ms, single calls for
-   * 4 ms (classic-level 3).
+   * Adds operations one at a time, because a list of 4,096 would block the thread for 50 ms, while
+   * single calls take 4 ms (classic-level 3).
    */
   async #commit(operations: readonly Operation[]): Promise<void> {
     let bytes = 0;
@@ -330,7 +329,7 @@ export class LevelRaftStorage implements RaftStorage {
   }
 }
 
-/** Gives errors of LevelDB a code. Broken invariants stay as they are. */
+/** Converts LevelDB errors to coded errors. Broken invariants pass through unchanged. */
 function coded(error: unknown): unknown {
   return isLevelError(error) ? codedLevelError(error) : error;
 }

@@ -1,24 +1,23 @@
 /**
- * The keys of a replica's log in LevelDB. A key is a letter for its kind, followed by numbers of
- * fixed width with the most significant byte first. So LevelDB keeps entries in the order of the
- * log.
+ * The keys of a replica's log in LevelDB. A key is a letter for its kind, followed by fixed-width
+ * big-endian numbers, so that LevelDB keeps entries in log order.
  *
- *   f                   the format, as text
+ *   f                   the format, as a string
  *   h                   the hard state: term, vote and commit index
- *   s                   the present snapshot: description, slot of its pieces, first entry in the
- *   log p <slot> <piece>    a piece of a snapshot, of limits.snapshotPieceBytes
+ *   s                   the current snapshot: description, slot of its pieces, first log entry
+ *   p <slot> <piece>    a piece of a snapshot, of limits.snapshotPieceBytes
  *   e <index>           an entry
  *
- * Every value starts with a CRC-32 of key and content. LevelDB has checksums as well, but does not
- * verify them when it reads tables (`verify_checksums` is off and cannot be set). The key is
- * included, so that a record in a wrong place is found too.
+ * Every value starts with a CRC-32 of its key and content. LevelDB has checksums as well, but does
+ * not verify them when it reads tables (`verify_checksums` is off and cannot be set). Including the
+ * key also detects a record that is in the wrong place.
  */
 import { crc32 } from 'node:zlib';
 
 export const FORMAT_VERSION = 2;
 
 const CHECKSUM_BYTES = 4;
-/** For up to 2^48 entries or snapshots, which a number represents exactly. */
+/** Enough for 2^48 entries or snapshots, which a JavaScript number represents exactly. */
 const INDEX_BYTES = 6;
 const PIECE_BYTES = 4;
 

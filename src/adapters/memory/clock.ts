@@ -1,7 +1,7 @@
 /**
- * A virtual clock for tests and simulation. Its time passes only in `advance` and `runNext`. Timers
- * fire in the order of their times; timers with equal times fire in the order of their start. So a
- * run can be repeated exactly.
+ * A virtual clock for tests and simulation. Time passes only in `advance` and `runNext`. Timers
+ * fire in order of their due times, and in order of creation if those are equal, so a run is
+ * exactly reproducible.
  */
 import { assert } from '../../core/base/assert.ts';
 import type { Clock } from '../../ports/clock.ts';

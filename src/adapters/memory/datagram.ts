@@ -1,6 +1,7 @@
 /**
  * Datagrams over a simulated network, on any clock. With a virtual clock, a run depends only on its
- * seed. The network loses datagrams, delays each by another time, and can be cut between members.
+ * seed. The network loses datagrams, delays each by a different amount, and can be cut between
+ * members.
  */
 import { assert } from '../../core/base/assert.ts';
 import { limits } from '../../core/base/limits/limits.ts';
@@ -15,10 +16,10 @@ export interface DatagramNetworkComponents {
 }
 
 export interface DatagramNetworkInit {
-  /** The time of a datagram. Each takes up to `jitterMs` longer. */
+  /** The base latency of a datagram. Each takes up to `jitterMs` longer. */
   readonly latencyMs: number;
   readonly jitterMs: number;
-  /** The part of the datagrams that is lost. */
+  /** The fraction of datagrams that is lost. */
   lossRate: number;
 }
 
@@ -26,9 +27,9 @@ export class DatagramNetwork {
   readonly init: DatagramNetworkInit;
   readonly #components: DatagramNetworkComponents;
   readonly #ends = new Map<string, DatagramEnd>();
-  /** From one member to another. */
+  /** The directions that are cut, each from one member to another. */
   readonly #cuts = new Set<string>();
-  /** The datagrams so far. */
+  /** The number of datagrams sent so far. */
   sent = 0;
 
   constructor(components: DatagramNetworkComponents, init: DatagramNetworkInit) {
@@ -36,7 +37,7 @@ export class DatagramNetwork {
     this.init = init;
   }
 
-  /** Starts a member. Its earlier process is over. */
+  /** Starts a member, terminating its previous process if there is one. */
   link(name: string): DatagramLink {
     this.#ends.get(name)?.end();
     const end = new DatagramEnd(this, name);
@@ -44,7 +45,7 @@ export class DatagramNetwork {
     return end;
   }
 
-  /** Ends a process. */
+  /** Terminates a member's process. */
   crash(name: string): void {
     this.#ends.get(name)?.end();
   }

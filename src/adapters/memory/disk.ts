@@ -1,7 +1,7 @@
 /**
- * The disk of a simulated machine. The log and the store of the machine share it, and it survives
- * their crashes. A write becomes durable when its sync ends, after `syncMs`. Syncs run one after
- * another. A crash before that loses the write. As on a real disk, it may also keep the first few
+ * The disk of a simulated machine, which the machine's log and store share and which survives their
+ * crashes. A write becomes durable when its sync completes, after `syncMs`, and syncs run one at a
+ * time. A crash before that loses the write. As on a real disk, a crash may also keep the first few
  * unfinished writes, or tear one of them.
  */
 import { chance, integerBetween, type Random } from '../../core/base/prng.ts';
@@ -35,13 +35,13 @@ export class MemoryDisk {
   };
   /** The duration of one sync. */
   syncMs = 0;
-  /** While it is set, every write fails with this error and changes nothing. */
+  /** While set, every write fails with this error and changes nothing. */
   failure: CodedError | null = null;
   /** The number of writes that became durable. An idle machine adds none. */
   syncs = 0;
   /** The number of torn writes that were detected. */
   tornWrites = 0;
-  /** The log that uses the disk. A second one is refused. */
+  /** The log that uses the disk. A second log is refused. */
   logOwner: object | null = null;
 
   readonly #clock: Clock;
@@ -61,8 +61,8 @@ export class MemoryDisk {
   }
 
   /**
-   * Kills the processes of the machine: none of their callbacks is called any more. With `random`,
-   * a random first part of the unfinished writes survives; without it, none. `tearRate` is the
+   * Kills the machine's processes, so that none of their callbacks runs again. With `random`, a
+   * random prefix of the unfinished writes survives; without it, none do. `tearRate` is the
    * probability that the next write is torn.
    */
   crash(random?: Random, tearRate = 0): void {
@@ -83,8 +83,8 @@ export class MemoryDisk {
   }
 
   /**
-   * To be called at the start. Detects a torn write by its checksum and restores the content before
-   * it. Returns the description of any other damage; null if there is none.
+   * Call this at startup. Detects a torn write by its checksum and restores the earlier content.
+   * Returns a description of any other damage, or null if there is none.
    */
   recover(): string | null {
     const { raft } = this.content;
@@ -137,7 +137,7 @@ export class DiskAttachment {
     this.#generation = generation;
   }
 
-  /** Calls back later, unless the machine crashes before. */
+  /** Runs `callback` later, unless the machine crashes first. */
   defer(callback: () => void): void {
     this.disk.defer(this.#generation, callback);
   }

@@ -1,4 +1,4 @@
-/** Reports the users that a test or a simulation has invented. */
+/** Reports the fictitious users of a test or a simulation. */
 import type { LatencyProbe, UserConnections, WatchedInstance } from '../../ports/latency-probe.ts';
 
 export class MemoryLatencyProbe implements LatencyProbe {

@@ -1,7 +1,7 @@
 /**
  * The log of one replica on a simulated disk, for tests and simulation. Like the real log, it
- * groups commits, and delivers nothing before its sync has ended. It uses only the clock of its
- * disk, so a run can be repeated exactly. After a crash it makes no more calls.
+ * groups commits and delivers nothing before the sync has completed. It uses only its disk's clock,
+ * so a run is exactly reproducible. After a crash it makes no more calls.
  */
 import { assert } from '../../core/base/assert.ts';
 import { type Proposal, ProposalQueue } from '../../core/log/proposal-queue.ts';
@@ -20,7 +20,7 @@ export class MemoryLog implements Log {
   #isAppending = false;
   /** Unfinished writes. The log releases the disk when there are none. */
   #writes = 0;
-  /** Why the log accepts nothing more. Null while it works. */
+  /** Why the log is closed, or null while it is open. */
   #closedReason: string | null = null;
   /** The last index delivered. */
   #index = 0;

@@ -17,11 +17,14 @@ export class PeerEnd implements PeerLink {
   #listener: PeerListener | null = null;
   #isOver = false;
   #peers: readonly ReplicaId[] = [];
-  /** For each unconnected peer: how many connections in a row have failed or were short. */
+  /**
+   * For each unconnected peer, the number of consecutive connections that failed or were
+   * short-lived.
+   */
   readonly #failures = new Map<ReplicaId, number>();
   readonly #dialling = new Set<ReplicaId>();
   readonly #ways = new Map<ReplicaId, NextWay>();
-  /** Ended connections that were not reported to the listener yet. */
+  /** Connections whose end has not been reported to the listener yet. */
   readonly #unreported = new Map<PeerNetworkConnection, ReplicaId>();
 
   constructor(network: PeerNetwork, id: ReplicaId, isReachable: boolean) {
@@ -72,7 +75,7 @@ export class PeerEnd implements PeerLink {
   }
 
   began(connection: PeerNetworkConnection, peer: ReplicaId): void {
-    // The earlier connection has ended on the other side, and this side did not know.
+    // The peer has closed the previous connection without this side noticing.
     for (const [old, other] of [...this.#unreported]) if (other === peer) this.ended(old);
     this.#unreported.set(connection, peer);
     this.#listener?.connected(peer);

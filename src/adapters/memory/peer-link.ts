@@ -22,7 +22,7 @@ import type { Clock } from '../../ports/clock.ts';
 import type { PeerLink } from '../../ports/peer-link.ts';
 import { PeerEnd } from './peer-end.ts';
 
-/** One-way latencies for TCP, TLS 1.3 and the upgrade. */
+/** A dial takes this many one-way latencies for TCP, TLS 1.3 and the upgrade. */
 const LATENCIES_PER_DIAL = 6;
 
 export interface PeerNetworkComponents {
@@ -37,9 +37,7 @@ export interface PeerNetworkInit {
    */
   readonly latencyMs: number;
   readonly jitterMs: number;
-  /**
-   * A side closes the connection after this time without an answer, or up to half as much later.
-   */
+  /** A side closes the connection after this long without a response, or up to 50 % later. */
   readonly silenceMs: number;
 }
 
@@ -53,7 +51,7 @@ interface Wire {
   connection: PeerNetworkConnection | null;
 }
 
-/** One step of a frame: from this replica over this wire. */
+/** One hop of a frame's route: the sending replica and the wire that it uses. */
 interface Hop {
   readonly wire: Wire;
   readonly from: ReplicaId;
@@ -64,9 +62,12 @@ interface Flow {
   readonly from: PeerEnd;
   readonly to: PeerEnd;
   readonly hops: readonly Hop[];
-  /** Sent frames that cannot pass. Null is the end of the stream. */
+  /** Frames that were sent but are blocked. Null marks the end of the stream. */
   held: (Uint8Array | null)[];
-  /** Frames in transit, in the order of sending. The clock's timers may have another order. */
+  /**
+   * Frames in transit, in the order in which they were sent. The clock's timers may fire in a
+   * different order.
+   */
   readonly inTransit: (Uint8Array | null)[];
   /** The size of all frames that are held or in transit. */
   waitingBytes: number;
@@ -79,7 +80,7 @@ export interface PeerNetworkConnection {
   /** The sides that still use the connection. */
   readonly open: Set<PeerEnd>;
   isSilenceWatched: boolean;
-  /** Null: it is direct. */
+  /** Null for a direct connection. */
   readonly relay: PeerEnd | null;
 }
 
@@ -139,7 +140,7 @@ export class PeerNetwork {
         for (const flow of connection.flows) this.#flush(flow, connection);
   }
 
-  /** Ends the process; with `isPowerCut` the whole machine. */
+  /** Terminates the process, or with `isPowerCut` the whole machine. */
   crash(id: ReplicaId, { isPowerCut = false } = {}): void {
     const end = this.#ends.get(id);
     if (!end) return;
@@ -191,7 +192,7 @@ export class PeerNetwork {
     forgetIfOver(connection);
   }
 
-  /** The replicas that can pass a connection of `end` on. Empty if it needs none. */
+  /** The replicas that can relay a connection from `end`. Empty if no relay is needed. */
   relaysOf(end: PeerEnd, to: ReplicaId): readonly ReplicaId[] {
     if (!this.wire(end.id, to).isSevered) return [];
     return [...this.#ends.keys()].filter((id) => this.#isDirect(end.id, id));
@@ -301,7 +302,7 @@ export class PeerNetwork {
   }
 }
 
-/** In at least one direction. */
+/** Whether the connection is blocked in at least one direction. */
 function isBlocked({ flows }: PeerNetworkConnection): boolean {
   return flows[0].hops.some(({ wire }) => wire.blocked.size > 0);
 }

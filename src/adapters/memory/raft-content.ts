@@ -1,6 +1,6 @@
 /**
  * The content of a Raft replica on a simulated disk (raft-storage.ts). Every record has a checksum.
- * Functions here damage records as a disk may do.
+ * The functions here corrupt records in the ways that a real disk can.
  */
 import { crc32 } from 'node:zlib';
 import { flipped, pick, type Random } from '../../core/base/prng.ts';

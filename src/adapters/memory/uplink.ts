@@ -1,12 +1,12 @@
 /**
  * An uplink without a network, for an orchestrator and an agent in one process, and for simulation.
- * Messages are passed without a copy, so neither side may change them afterwards.
+ * Messages are not copied, so neither side may modify them after sending.
  */
 import type { DownMessage, UpMessage } from '../../core/model/messages/messages.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Downlink, DownlinkListener, Uplink, UplinkListener } from '../../ports/uplink.ts';
 
-/** A disconnected or refused child connects again after this time. */
+/** How long a disconnected or refused child waits before it reconnects. */
 const REDIAL_MS = 200;
 
 export interface MemoryUplinkComponents {
@@ -31,7 +31,7 @@ interface Session {
   hasSentHello: boolean;
 }
 
-/** The parent's side. It also creates the children's sides. */
+/** The parent's side of the uplink, which also creates the children's sides. */
 export class MemoryDownlink implements Downlink {
   readonly #components: MemoryUplinkComponents;
   readonly #sessions = new Map<string, Session>();
@@ -140,7 +140,9 @@ export class MemoryDownlink implements Downlink {
     session.listener.closed(reason);
   }
 
-  /** Closes the link. Earlier messages still arrive, then the parent learns of the end. */
+  /**
+   * Closes the link. Messages already sent still arrive before the parent is notified of the close.
+   */
   async #hangUp(child: string): Promise<void> {
     this.#waiting.delete(child);
     const session = this.#sessions.get(child);

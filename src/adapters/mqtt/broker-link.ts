@@ -1,18 +1,18 @@
 /**
- * The link of one client to an MQTT broker. It reconnects until it is closed. A child uses it, and
- * so does an orchestrator with an external broker.
+ * One client's link to an MQTT broker, which reconnects until it is closed. It is used by children,
+ * and by an orchestrator with an external broker.
  *
  *  B1. The link counts as open once the broker has acknowledged the subscriptions. With TLS 1.3 a
  *      refused client sees a successful handshake, followed by a close.
  *  B2. Each session is a clean session on a new connection: no message of an earlier session is
  *      sent or received again. Messages in transit are lost when a session ends, and the listener
- *      is told that it has ended (U2).
- *  B3. All messages have QoS 1, so that their order is kept: MQTT orders messages only within one
- *      QoS (MQTT 3.1.1, section 4.6). Also, full brokers drop QoS 0 first.
- *  B4. After a long session the same address is tried again at once. The next address follows after
- *      a failed attempt, a short session, or a session that ended by silence. After all addresses
- *      there is a growing delay (core/base/addresses.ts). Failures are reported once for each
- *      round, not for each attempt.
+ *      is notified that it has ended (U2).
+ *  B3. All messages have QoS 1 to preserve their order, because MQTT orders messages only within
+ *      one QoS (MQTT 3.1.1, section 4.6). Overloaded brokers also drop QoS 0 first.
+ *  B4. After a long session, the same address is retried immediately. The link moves to the next
+ *      address after a failed attempt, a short session, or a session that timed out in silence.
+ *      Once all addresses have been tried, it backs off (core/base/addresses.ts). Failures are
+ *      reported once per round, not per attempt.
  */
 import { MqttClient } from 'mqtt';
 import type { Addresses, NextAddress } from '../../core/base/addresses.ts';
@@ -20,7 +20,7 @@ import { limits } from '../../core/base/limits/limits.ts';
 import type { Clock } from '../../ports/clock.ts';
 import { type BrokerTransport, openTransport, parseAddress, type TlsOptions } from './transport.ts';
 
-/** A session of this length counts as successful. */
+/** A session that lasts this long counts as successful. */
 const LASTING_MS = 20_000;
 const DIAL_TIMEOUT_MS = 15_000;
 const CLOSE_TIMEOUT_MS = 2_000;
@@ -31,8 +31,8 @@ const KEEPALIVE_S = 30;
  */
 const SILENCE_MS = 10_000;
 /**
- * The same if there are other addresses. The child then leaves a frozen parent before others take
- * over its work.
+ * The silence limit when there are other addresses. It is shorter, so that the child leaves a
+ * frozen parent before others take over its work.
  */
 const SILENCE_OF_SEVERAL_MS = 5_000;
 /** How many round trips are remembered. */
@@ -47,14 +47,15 @@ export interface BrokerLinkOptions {
   readonly clientId: string;
   readonly subscriptions: readonly string[];
   /**
-   * The broker publishes it when the link breaks. The link itself publishes it when it is closed.
+   * The last will. The broker publishes it when the link breaks, and the link itself when it is
+   * closed.
    */
   readonly will: { readonly topic: string; readonly payload: string; readonly retain: boolean };
   /** Called for every connection, so that the next one uses a renewed certificate. */
   readonly tls: () => TlsOptions;
   /**
-   * After this silence MQTT sends a ping. After half as much again without an answer, the link
-   * ends.
+   * MQTT sends a ping after this many seconds of silence, and closes the link if no response
+   * arrives within half as long again.
    */
   readonly keepaliveS?: number | undefined;
 }
@@ -64,7 +65,7 @@ export interface BrokerLinkListener {
   received(topic: string, payload: Buffer): void;
   /**
    * Also called after a round of failed attempts, without an earlier `opened`. `silentMs`: how long
-   * the broker had sent nothing.
+   * the broker had been silent.
    */
   closed(reason: string, silentMs: number): void;
 }
@@ -118,8 +119,8 @@ export class BrokerLink {
   }
 
   /**
-   * In whole milliseconds, rounded up. The shortest of the last ones counts, because a busy broker
-   * answers later. Undefined: there is none yet.
+   * The shortest recent round trip, because a busy broker responds late. In whole milliseconds,
+   * rounded up. Undefined before the first measurement.
    */
   get roundTripMs(): number | undefined {
     const { roundTripsMs = [] } = this.#session ?? {};
@@ -167,12 +168,12 @@ export class BrokerLink {
     this.#fail(session, `${session.host} stopped responding`);
   }
 
-  /** Ends this session and connects again. */
+  /** Ends the current session and reconnects. */
   reopen(reason: string): void {
     if (this.#session) this.#fail(this.#session, reason);
   }
 
-  /** Calls the listener no more. */
+  /** The listener is not called again after this. */
   async close(): Promise<void> {
     this.#wanted = false;
     this.#cancelTimer();
@@ -211,7 +212,7 @@ export class BrokerLink {
       reconnectPeriod: 0,
       connectTimeout: 2 * DIAL_TIMEOUT_MS,
       will: { topic: will.topic, payload: Buffer.from(will.payload), qos: 1, retain: will.retain },
-      // The library's table of all 65,536 numbers takes 18 MB and saves only some allocations.
+      // The library's cache of all 65,536 numbers takes 18 MB and saves only a few allocations.
       writeCache: false,
       timerVariant: 'native',
     });
@@ -249,8 +250,8 @@ export class BrokerLink {
   }
 
   /**
-   * `connectMs`: the time limit for the TCP connection if there are other addresses; null if there
-   * are none.
+   * `connectMs`: the timeout for the TCP connection, or null if there are no other addresses to
+   * try.
    */
   #watchDial(session: Session, connectMs: number | null): void {
     const { clock } = this.#components;
@@ -311,9 +312,7 @@ export class BrokerLink {
     return fellSilent ? addresses.timedOut() : addresses.lost();
   }
 
-  /**
-   * Reports the failures in the order of the addresses, so that equal rounds have equal reports.
-   */
+  /** Reports the failures in address order, so that identical rounds produce identical reports. */
   #roundFailed(silentMs: number): void {
     const reasons = [...this.#problems]
       .sort(([a], [b]) => (a < b ? -1 : 1))

@@ -1,6 +1,6 @@
 /**
- * Detects messages with far more lists and objects for their length than any valid one. Parsing
- * such a message takes thirty times its size in memory.
+ * Detects messages that contain far more arrays and objects per byte than any valid message.
+ * Parsing such a message takes thirty times its size in memory.
  */
 import { limits } from '../../core/base/limits/limits.ts';
 

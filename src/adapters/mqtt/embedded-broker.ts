@@ -1,20 +1,20 @@
 /**
- * The parent's side of the uplink: an MQTT broker inside the orchestrator, at `/mqtt` of its TLS
- * port. The certificate has identified the client before.
+ * The parent's side of the uplink: an MQTT broker inside the orchestrator, at `/mqtt` on its TLS
+ * port. Clients have already been identified by their certificates.
  *
  *  E1. A client whose id is the name in its certificate is the node itself. Only this client may
  *      publish, and only on the node's own topics. Its connection is the link. A second such client
  *      replaces the first one, whose link is reported as closed (U2).
- *  E2. Clients with other ids and the same certificate only watch. They may subscribe to the node's
- *      topics and publish nothing. Ids of different certificates are separate, so no node can
- *      replace another node's client.
- *  E3. Messages of a child are handled in the order of arrival, before aedes passes them to
- *      watchers (U1, U3).
- *  E4. A client that does not read is disconnected (limits.uplinkOutgoingBytes). It does not delay
+ *  E2. Clients with other ids and the same certificate are watchers, which may subscribe to the
+ *      node's topics but not publish. Ids are scoped to their certificate, so no node can replace
+ *      another node's client.
+ *  E3. A child's messages are handled in order of arrival, before aedes passes them to watchers
+ *      (U1, U3).
+ *  E4. A client that does not read is disconnected (limits.uplinkOutgoingBytes), and does not delay
  *      others (see FanOut).
  *  E5. No state outlives a connection: no retained messages, no stored sessions, QoS 1 at most.
- *  E6. If another certificate has taken over the name, an old connection ends before it sends or
- *      receives anything more.
+ *  E6. If another certificate has taken over the name, an old connection is closed before it sends
+ *      or receives anything more.
  */
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
@@ -43,8 +43,8 @@ import { streamOf } from './web-socket-stream.ts';
 export interface EmbeddedBrokerComponents {
   readonly warn: Warn;
   /**
-   * Whether the name still belongs to this certificate. It does not if the node was removed and
-   * another one has joined under its name.
+   * Whether the name still belongs to this certificate. False if the node was removed and another
+   * one has joined under its name.
    */
   readonly keepsName: (peer: ChildPeer) => boolean;
 }
@@ -53,21 +53,20 @@ export interface EmbeddedBrokerComponents {
 const PACKET_BYTES_MAX = limits.uplinkMessageBytes + 1024;
 const CONNECT_TIMEOUT_MS = 10_000;
 /**
- * In seconds. The broker disconnects a client after one and a half times this silence (MQTT 3.1.1,
- * section 3.1.2.10).
+ * The broker disconnects a client that is silent for one and a half times its keep-alive interval
+ * (MQTT 3.1.1, section 3.1.2.10). In seconds.
  */
 const KEEPALIVE_MAX_S = 600;
 /**
- * After this silence, TCP asks the child's machine for a sign of life once a second. Without an
- * answer, the connection ends ten seconds later. With thousands of children, this is earlier than
- * the next missing heartbeats would show it.
+ * After this much silence, TCP sends a keep-alive probe to the child's machine once a second, and
+ * closes the connection after ten seconds without a response. With thousands of children, this
+ * detects a dead child sooner than missing heartbeats would.
  */
 const PROBE_AFTER_MS = 5_000;
-/** How long a child may take to accept earlier messages before it is disconnected. */
+/** How long a child may take to accept pending messages before it is disconnected. */
 const FLUSH_TIMEOUT_MS = 1_000;
 /**
- * aedes sends heartbeats to other brokers. There are none, but the heartbeats cannot be switched
- * off.
+ * aedes sends heartbeats to other brokers. There are none, but the heartbeats cannot be disabled.
  */
 const AEDES_HEARTBEAT_MS = 86_400_000;
 
@@ -95,15 +94,14 @@ export class EmbeddedBroker implements Downlink {
   }
 
   async open(listener: DownlinkListener): Promise<void> {
-    // The library's table of all 65,536 numbers takes 18 MB and saves only some allocations.
+    // The library's cache of all 65,536 numbers takes 18 MB and saves only a few allocations.
     mqttPacket.writeToStream.cacheNumbers = false;
     this.#listener = listener;
     this.#sockets = newSocketServer();
     const aedes = await Aedes.createBroker({
       mq: new FanOut(),
       concurrency: 0,
-      // A slow link that makes progress stays open. E4 and MQTT's keep-alive detect those that do
-      // not.
+      // A slow link that makes progress stays open. E4 and MQTT's keep-alive detect stalled links.
       drainTimeout: 0,
       connectTimeout: CONNECT_TIMEOUT_MS,
       keepaliveLimit: KEEPALIVE_MAX_S,
@@ -165,7 +163,7 @@ export class EmbeddedBroker implements Downlink {
     });
   }
 
-  /** Sends earlier messages first, so that a removed child learns what to stop. */
+  /** Flushes pending messages first, so that a removed child learns what to stop. */
   disconnect(child: string): void {
     const link = this.#links.get(child);
     if (!link) return;
@@ -180,8 +178,8 @@ export class EmbeddedBroker implements Downlink {
     if (aedes === null) return;
     const closed = new Promise<void>((resolve) => aedes.close(resolve));
     await Promise.race([closed, delay(FLUSH_TIMEOUT_MS, undefined, { ref: false })]);
-    // A client behind a broken link does not answer a close. It must not delay the next start of
-    // this broker.
+    // A client behind a broken link does not respond to a close, and must not delay the next start
+    // of this broker.
     for (const webSocket of this.#sockets.clients) webSocket.terminate();
     await closed;
     this.#sockets.close();
@@ -213,7 +211,7 @@ export class EmbeddedBroker implements Downlink {
     return client ? this.#peers.get(client) : undefined;
   }
 
-  /** The name of the node if this is its link (E1); null for watchers. */
+  /** The node's name if this client is its link (E1), or null for a watcher. */
   #nodeOf(client: Client | null): string | null {
     const peer = this.#peerOf(client);
     return peer !== undefined && peer.name === client?.id ? peer.name : null;

@@ -3,10 +3,10 @@
  * (docs/how-to/external-broker.md). The orchestrator is a client of that broker, and no other
  * orchestrator uses it. The broker's access rules decide which child may publish what (U3).
  *
- * A retained message and a last will show whether the orchestrator is connected. So a child does
- * not take a broker without an orchestrator for an open link. When the orchestrator's link breaks,
- * messages may be lost in both directions. After a reconnect it publishes a new id, and every child
- * begins a new session.
+ * A retained message and a last will show whether the orchestrator is connected, so that a child
+ * does not mistake a broker without an orchestrator for an open link. When the orchestrator's link
+ * breaks, messages may be lost in both directions. After reconnecting, the orchestrator publishes a
+ * new id, and every child begins a new session.
  */
 import { Addresses } from '../../core/base/addresses.ts';
 import type { Random } from '../../core/base/prng.ts';
@@ -69,8 +69,8 @@ export class ExternalDownlink implements Downlink {
   }
 
   /**
-   * Resolves after the first attempt to connect, even if it failed: an orchestrator also starts
-   * without its broker.
+   * Resolves after the first connection attempt, even if it failed, so that an orchestrator can
+   * start without its broker.
    */
   open(listener: DownlinkListener): Promise<void> {
     this.#listener = listener;

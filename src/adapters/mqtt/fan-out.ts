@@ -1,8 +1,8 @@
 /**
- * Passes messages to subscribers. It replaces the emitter of aedes for two reasons. That emitter
- * makes a publisher wait until every subscriber has taken the message, so a watcher that does not
- * read would delay the node. And it distributes the `$SYS` messages of aedes, which no client may
- * see.
+ * Passes messages to subscribers. This replaces the emitter of aedes, which has two problems: it
+ * makes a publisher wait until every subscriber has accepted the message, so a watcher that does
+ * not read would delay the node, and it distributes the `$SYS` messages of aedes, which no client
+ * may see.
  *
  * All subscriptions are below the name of one child (topics.ts), so they are stored by child.
  */

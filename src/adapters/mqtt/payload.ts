@@ -8,7 +8,7 @@ import {
 } from '../../core/model/messages/messages.ts';
 import { isTooDense } from './density.ts';
 
-/** Totals since the start, for metrics. Bytes are those of the payloads. */
+/** Totals since the start, for metrics. Byte counts cover only the payloads. */
 export interface UplinkCounters {
   messagesIn: number;
   messagesOut: number;
@@ -22,7 +22,7 @@ export function newCounters(): UplinkCounters {
   return { messagesIn: 0, messagesOut: 0, bytesIn: 0, bytesOut: 0, droppedInvalid: 0 };
 }
 
-/** Logs a warning for the operator. It must contain no secrets. */
+/** Logs a warning for the operator. The warning must not contain secrets. */
 export type Warn = (message: string, details: Readonly<Record<string, string | number>>) => void;
 
 /**

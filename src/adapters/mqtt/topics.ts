@@ -1,7 +1,7 @@
 /**
- * The topics of the uplink protocol (docs/reference/uplink.md). The topics of a child are all below
- * its name, so one rule for each certificate covers them. That holds in the embedded broker and in
- * the ACL file of Mosquitto.
+ * The topics of the uplink protocol (docs/reference/uplink.md). All of a child's topics are below
+ * its name, so one rule per certificate covers them, both in the embedded broker and in Mosquitto's
+ * ACL file.
  */
 import { isName } from '../../core/base/ids.ts';
 

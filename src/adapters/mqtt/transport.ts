@@ -1,7 +1,7 @@
 /**
- * A byte stream for MQTT over TLS. It leads to an orchestrator (`https://host:port`, with the
- * broker at `/mqtt`, or `wss://host:port/mqtt`), or to an external broker (`mqtts://host:port`). It
- * also explains failures of the connection in plain text.
+ * A byte stream for MQTT over TLS, either to an orchestrator (`https://host:port`, with the broker
+ * at `/mqtt`, or `wss://host:port/mqtt`) or to an external broker (`mqtts://host:port`). Also
+ * explains connection failures in plain language.
  */
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
@@ -22,7 +22,7 @@ export interface BrokerTransport {
   /** Whether the TCP connection was established. */
   reached(): boolean;
   /**
-   * The address of the leader, from the answer of a replica that does not lead; null if unknown.
+   * The leader's address, from the response of a replica that is not the leader. Null if unknown.
    */
   leader(): string | null;
   /** Why the connection has ended or failed, as far as is known. */
@@ -45,8 +45,8 @@ export function parseAddress(text: string): URL {
 export function openTransport(url: URL, tls: TlsOptions): BrokerTransport {
   const webSocket = url.protocol === 'wss:';
   const socket = dial(addressOf(url, webSocket ? 443 : 8883), { ...tls, minVersion: 'TLSv1.3' });
-  // Sends small messages at once. With Nagle's algorithm a message waits for the acknowledgement of
-  // the previous one, up to 40 ms.
+  // Send small messages immediately. With Nagle's algorithm, a message waits up to 40 ms for the
+  // previous one to be acknowledged.
   socket.setNoDelay();
   const faults = new ConnectionDiagnosis(url.host, socket);
   const stream = webSocket ? overWebSocket(url, socket, faults) : socket;
@@ -84,7 +84,9 @@ function overWebSocket(url: URL, socket: TLSSocket, faults: ConnectionDiagnosis)
 /** An orchestrator's refusal has a few hundred bytes. */
 const REFUSAL_BYTES = 4096;
 
-/** Calls `done` once, with the error code if the answer has one. The answer may be incomplete. */
+/**
+ * Calls `done` once, with the error code if the response has one. The response may be incomplete.
+ */
 function readRefusal(response: IncomingMessage, done: (code: ErrorCode | null) => void): void {
   let text = '';
   response.setEncoding('utf8');
@@ -144,7 +146,7 @@ class ConnectionDiagnosis {
     this.#first ??= error;
   }
 
-  /** The other side has answered and has refused the link. */
+  /** Records that the server responded and refused the link. */
   refused(status: number, code: ErrorCode | null, leader: string | null): void {
     this.leader = leader;
     const reason = code === null ? '' : ` (${code}): ${ERRORS[code].message}. ${ERRORS[code].hint}`;

@@ -37,7 +37,7 @@ export interface MqttUplinkOptions {
 
 /**
  * What an orchestrator publishes about itself on an external broker: a new id after each
- * connection, null when it has gone.
+ * connection, and null when it disconnects.
  */
 export const presenceSchema = z.object({ parent: z.nullable(boundedString(64)) });
 
@@ -79,7 +79,7 @@ export class MqttUplink implements Uplink {
     );
   }
 
-  /** To the broker and back. */
+  /** The round-trip time to the broker. */
   get roundTripMs(): number | undefined {
     return this.#link.roundTripMs;
   }

@@ -1,7 +1,7 @@
 /**
- * A byte stream over a WebSocket. The MQTT codec writes each packet in about six pieces, and each
- * piece would become a frame and a TLS record. A heartbeat of 85 bytes would take 356 bytes on the
- * wire. This stream joins the waiting pieces, and it takes 168.
+ * A byte stream over a WebSocket that coalesces pending writes. The MQTT codec writes each packet
+ * in about six pieces, each of which would become a frame and a TLS record. Coalescing reduces an
+ * 85-byte heartbeat from 356 to 168 bytes on the wire.
  */
 import type { Duplex } from 'node:stream';
 import { createWebSocketStream, WebSocket } from 'ws';

@@ -3,7 +3,7 @@ import type { Launcher } from './launcher.ts';
 import { detectProtection } from './linux/isolation.ts';
 import { probeUser } from './linux/service-user.ts';
 
-/** Whether this machine can run the instances of the launcher, and how it confines them. */
+/** Detects whether this machine can run the launcher's instances, and how it confines them. */
 export async function detectLauncher(
   launcher: Launcher,
   describeLimits: () => string,

@@ -1,6 +1,6 @@
 /**
- * The environment of an instance: a few variables of the node, those of its spec, its ports and its
- * names. Other variables of tendril may hold secrets, and do not reach it.
+ * The environment of an instance: a few of the node's variables, the variables of the spec, and the
+ * instance's ports and names. Tendril's other variables may hold secrets and are not passed on.
  */
 
 import { serviceVariables } from '../../core/base/namespaces.ts';
@@ -19,7 +19,9 @@ export function nodeMark(nodeUid: string): Record<string, string> {
   return { TENDRIL_NODE: nodeUid };
 }
 
-/** Marks the processes of an instance, so that they are found without its record. */
+/**
+ * Marks the processes of an instance, so that they can be found even without the instance's record.
+ */
 export function marks(nodeUid: string, runtime: RuntimeName, id?: string): Record<string, string> {
   return {
     ...nodeMark(nodeUid),

@@ -1,6 +1,7 @@
 /**
- * The file with the exit code of a program that ends, `<folder>/exit`. The shell around the program
- * writes it (exec-chain.ts), so it is there although tendril did not run at that time.
+ * The file `<folder>/exit`, which holds the exit code of a program that runs to completion. The
+ * shell that wraps the program writes it (exec-chain.ts), so the code is recorded even if tendril
+ * is not running at the time.
  */
 import { chmodSync, chownSync, existsSync, rmSync, writeFileSync } from 'node:fs';
 import { constants } from 'node:os';
@@ -13,14 +14,14 @@ import type { InstanceFolders, RunAs } from './launcher.ts';
 import { exitOf, type InstanceRun, killReason, unwitnessedExit } from './run.ts';
 
 export const EXIT_FILE = 'exit';
-/** Shells report the end by signal n as exit code 128 + n. */
+/** Shells report termination by signal n as exit code 128 + n. */
 const SIGNAL_BASE = 128;
-/** More than a line with a code has. */
+/** More than enough for a line with an exit code. */
 const READ_BYTES = 8;
 
 /**
- * Returns its path in the mount namespace of the instance. The instance's user may only write to
- * it.
+ * Returns the file's path in the instance's mount namespace. The instance's user may only write to
+ * the file.
  */
 export function createExitFile({ own }: InstanceFolders, runAs: RunAs): string {
   const file = join(own, EXIT_FILE);
@@ -48,7 +49,7 @@ export function leaderExit(
   return isShell ? shellExit(code, cgroups) : exitOf(code, signal, cgroups);
 }
 
-/** The exit of a leader that was not a child of tendril when it ended. */
+/** The exit of a leader that was not a child of tendril when it exited. */
 export function missedExit(
   instance: NativeInstance,
   { cgroups }: InstanceRun,
@@ -66,7 +67,7 @@ function readExit(
   return exitCode === null ? null : shellExit(exitCode, cgroups);
 }
 
-/** Null if none was written. */
+/** Returns null if no exit code was written. */
 export function readExitCode({ own }: InstanceFolders): number | null {
   const text = readStart(join(own, EXIT_FILE), READ_BYTES)?.toString() ?? '';
   return /^\d{1,3}\n$/.test(text) ? Number(text) : null;
@@ -81,7 +82,7 @@ export function writeExitCode({ own }: InstanceFolders, exitCode: number): void 
   }
 }
 
-/** Explains the exit code of a shell that stood around the program. */
+/** Explains the exit code of the shell that wrapped the program. */
 function shellExit(exitCode: number, cgroups: readonly string[]): RuntimeExit {
   const signal = Object.entries(constants.signals).find(
     ([, number]) => SIGNAL_BASE + number === exitCode,

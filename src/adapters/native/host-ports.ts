@@ -27,7 +27,7 @@ export class OsHostPorts implements HostPorts {
 }
 
 /**
- * Binds the port for a moment. Returns it, or null if it is in use. With 0 the kernel chooses one.
+ * Binds the port briefly and returns it, or null if it is in use. For 0, the kernel chooses a port.
  */
 function listenTcp(wanted: number): Promise<number | null> {
   return new Promise((resolve) => {

@@ -1,6 +1,7 @@
 /**
- * The `/etc/hosts` of an instance that uses services: their names, and then that of the machine. It
- * is in the folder of the instance, and mounted over the other one (isolation.ts).
+ * The `/etc/hosts` of an instance that uses services: the names of those services, followed by the
+ * machine's own hosts file. It is stored in the instance's folder and mounted over `/etc/hosts`
+ * (isolation.ts).
  */
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -16,13 +17,16 @@ export function writeHostsFile(
 ): void {
   const file = join(own, FILE);
   rmSync(file, { force: true });
-  // Without one, there is no place to mount it.
+  // If the machine has no `/etc/hosts`, there is nothing to mount the file over.
   if (Object.keys(hosts).length === 0 || !existsSync(OF_MACHINE)) return;
   const lines = Object.entries(hosts).map(([name, address]) => `${address}\t${name}\n`);
   writeFileSync(file, `${lines.join('')}${readFileSync(OF_MACHINE, 'utf8')}`, { mode: 0o644 });
 }
 
-/** Its path in the mount namespace of the instance. Null: it uses that of the machine. */
+/**
+ * The path of the hosts file in the instance's mount namespace. Null if the instance uses the
+ * machine's file.
+ */
 export function hostsFileOf({ own }: InstanceFolders, { folders }: RunAs): string | null {
   return existsSync(join(own, FILE)) ? join(folders.own, FILE) : null;
 }

@@ -1,6 +1,6 @@
 /**
- * Asks a program on this machine over HTTP. The request goes to the loopback address, so a lost
- * network does not look like a lost program.
+ * Probes a local program over HTTP. The request goes to the loopback address, so that a network
+ * outage does not look like a failed program.
  */
 import { limits } from '../../core/base/limits/limits.ts';
 import { ok, refused } from '../../core/base/result.ts';

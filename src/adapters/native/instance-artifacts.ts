@@ -1,8 +1,8 @@
 /**
- * Gives an instance its artifacts. They are hard links in a folder of tendril, beside the working
- * folder, which has symbolic links to them. So they take no space, and the instance cannot change
- * them, as it owns neither the files nor their folder. An instance that runs as tendril's user
- * could change them, so it gets copies.
+ * Provides an instance's artifacts as hard links in a folder that tendril owns, with symbolic links
+ * to them in the neighbouring working folder. They take no extra space, and the instance cannot
+ * change them, because it owns neither the files nor their folder. An instance that runs as
+ * tendril's user could change them, so it gets copies.
  */
 import { constants } from 'node:fs';
 import { chmod, copyFile, mkdir, readdir, rm, stat } from 'node:fs/promises';
@@ -36,10 +36,10 @@ export async function provideArtifacts(
 
 type Provide = (source: string, target: string) => Promise<void>;
 
-/** Takes no space on file systems that share the blocks of copies. */
+/** A copy takes no space on file systems with copy-on-write. */
 const copy: Provide = (source, target) => copyFile(source, target, constants.COPYFILE_FICLONE);
 
-/** A file, or a folder with all of its files. */
+/** Provides a file, or a folder with all of its files. */
 async function provideAll(source: string, target: string, provide: Provide): Promise<void> {
   if (!(await stat(source)).isDirectory()) {
     await provide(source, target);
@@ -50,7 +50,7 @@ async function provideAll(source: string, target: string, provide: Provide): Pro
     await provideAll(join(source, name), join(target, name), provide);
 }
 
-/** Readable by the instance, whatever the file mode creation mask of tendril is. */
+/** Creates a folder that the instance can read, regardless of tendril's umask. */
 async function makeFolder(path: string): Promise<void> {
   await mkdir(path);
   await chmod(path, 0o755);

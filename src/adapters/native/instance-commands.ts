@@ -63,7 +63,8 @@ export class InstanceCommands {
       this.#nodeUid,
       runAs,
     );
-    // No wait between this check and the start: a stop ends all processes that it finds.
+    // Do not await between this check and the start, because a stop terminates only the processes
+    // that it finds.
     if (this.#isClosed) throw new CodedError('unavailable', 'the runtime is closed');
     const { run } = instance;
     if (run === null || run.exit !== null || run.stopRequested)
@@ -80,7 +81,7 @@ export class InstanceCommands {
     return this.#follow(child, { ...runOf(child, run), cgroup }, signal, streams);
   }
 
-  /** Ends the commands that a crash of tendril has left. */
+  /** Terminates the commands that were left behind by a crash of tendril. */
   endOrphans(instances: Iterable<NativeInstance>): void {
     for (const { run } of instances)
       for (const group of innerGroups(run?.cgroups ?? [])) {
@@ -89,7 +90,7 @@ export class InstanceCommands {
       }
   }
 
-  /** Ends all commands. */
+  /** Terminates all commands. */
   close(): void {
     this.#isClosed = true;
     for (const tree of this.#running) killProcessTree(tree);
@@ -122,7 +123,7 @@ export class InstanceCommands {
         // A process that was not found may keep the output open.
         ended({ exitCode: null, reason: 'stopped' });
       };
-      // As in a container, the others end with the first process.
+      // As in a container, the remaining processes are terminated when the first one exits.
       child.once('exit', () => void endProcessTree(this.#clock, tree));
       child.once('close', (code, killedBy) => ended(exitOf(code, killedBy, tree.cgroups)));
       if (signal.aborted) void abort();

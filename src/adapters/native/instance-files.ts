@@ -1,7 +1,7 @@
 /**
  * Writes the files that a service declares into the working folder of an instance. The instance's
- * user owns that folder and may have put symbolic links anywhere in it. So each folder is opened
- * separately, and links are refused. Files with secrets are elsewhere, in memory, and the working
+ * user owns that folder and may have put symbolic links anywhere in it, so each folder is opened
+ * separately and links are refused. Files with secrets are kept in memory instead, and the working
  * folder has links to their folders.
  */
 import {
@@ -21,8 +21,8 @@ import type { FileOwner } from '../../ports/secret-files.ts';
 import { fileFailure, ioErrorCode } from './io-errors.ts';
 
 /**
- * Writes the files whose content has changed, also those with secrets. Gives them to `owner`, and
- * returns them.
+ * Writes the files whose content has changed, including files with secrets, and makes `owner` their
+ * owner. Returns the changed files.
  */
 export function writeInstanceFiles(
   workFolder: string,
@@ -54,7 +54,10 @@ export function linkInWorkFolder(
   );
 }
 
-/** Calls `write` with the open folder that `path` is in, and with its last name. */
+/**
+ * Opens the parent folder of `path`, and calls `write` with that folder and the last path
+ * component.
+ */
 function inFolderOf<T>(
   workFolder: string,
   path: SafePath<'relative'>,
@@ -80,7 +83,7 @@ function inFolderOf<T>(
   }
 }
 
-/** Returns false if the file has this text already. */
+/** Returns false if the file already has this content. */
 function writeFile(folder: number, name: string, text: string, owner: FileOwner | null): boolean {
   const bytes = Buffer.from(text);
   if (readStart(at(folder, name), bytes.length + 1)?.equals(bytes)) return false;
@@ -88,7 +91,7 @@ function writeFile(folder: number, name: string, text: string, owner: FileOwner 
   return true;
 }
 
-/** Replaces the last link, because the target may have moved after a reboot. */
+/** Replaces any previous link, because the target may have moved after a reboot. */
 function linkTo(target: string, folder: number, name: string): void {
   replaceWithSync(at(folder, name), (draft) => symlinkSync(target, draft), {
     isSharedFolder: true,
@@ -112,16 +115,16 @@ export function openFolder(path: string): number {
 }
 
 /**
- * The path of a name in an open folder, even if the folder was moved or replaced: openat(2), which
- * Node lacks.
+ * A path to `name` in an open folder that stays valid if the folder is moved or replaced. Stands in
+ * for openat(2), which Node lacks.
  */
 export function at(folder: number, name: string): string {
   return `/proc/self/fd/${folder}/${name}`;
 }
 
 /**
- * At most `length` bytes; null if the file cannot be read. An instance can give a file any size
- * without using its disk, so tendril never reads all of it.
+ * Reads at most `length` bytes, or returns null if the file cannot be read. An instance can make a
+ * file of any size without using disk space, so tendril never reads a whole file.
  */
 export function readStart(path: string, length: number): Buffer | null {
   try {

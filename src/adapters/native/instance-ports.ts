@@ -5,7 +5,7 @@ import type { Launcher } from './launcher.ts';
 import type { Listeners } from './linux/listeners.ts';
 import { isAlive } from './run.ts';
 
-/** The ports on which the instance does not listen. None if that cannot be seen. */
+/** The ports on which the instance is not listening. Empty if that cannot be determined. */
 export async function closedPortsOf(
   instance: NativeInstance | undefined,
   ports: readonly PortSpec[],
@@ -15,7 +15,7 @@ export async function closedPortsOf(
   if (instance?.run && launcher.closedPorts) return launcher.closedPorts(instance, ports);
   const run = instance?.run ?? null;
   const seen = run === null ? null : await listeners.portsOf(run.pid, run.uid);
-  // The ports of an ended process cannot be read. They count as closed.
+  // The ports of a process that has exited cannot be read, and count as closed.
   const listening = run === null || !isAlive(run) ? new Set<number>() : seen;
   if (listening === null) return [];
   return ports.flatMap(({ name }) => {
@@ -24,7 +24,7 @@ export async function closedPortsOf(
   });
 }
 
-/** The leader of the instance. Null if it does not run. */
+/** The leader of the instance. Null if it is not running. */
 export function listeningProcessOf(
   instance: NativeInstance | undefined,
   ports: readonly PortSpec[],

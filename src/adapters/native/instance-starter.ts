@@ -20,7 +20,7 @@ import { changeOwner, type Isolation } from './linux/isolation.ts';
 import type { ProcessKiller } from './linux/process-killer.ts';
 import { execute, type ProcessScope, startFailure } from './run.ts';
 
-/** Binding a lower port takes a capability: ip(7), ip_unprivileged_port_start. */
+/** Binding a lower port requires a capability: ip(7), ip_unprivileged_port_start. */
 const LOW_PORTS = 1024;
 
 export interface InstanceStarterComponents {
@@ -97,15 +97,15 @@ export class InstanceStarter {
   }
 
   /**
-   * Folders, control groups and `spawn` block the event loop. Many starts in one turn of it would
-   * hold back the heartbeats of a busy node, so each start gets a turn of its own.
+   * Folders, control groups and `spawn` block the event loop. Many starts in one iteration would
+   * delay the heartbeats of a busy node, so each start gets its own iteration.
    */
   #takeTurn(): Promise<void> {
     return this.#turns.run(() => new Promise((resolve) => setImmediate(resolve)));
   }
 
   /**
-   * The instance's user gets only `work`. The folder above holds the record, which the instance
+   * The instance's user owns only `work`. The parent folder holds the record, which the instance
    * must not change.
    */
   async #prepareFolders(
@@ -130,8 +130,9 @@ export class InstanceStarter {
 }
 
 /**
- * The instance opens /dev/stderr by the rights of its group. The file stays root's: its owner could
- * take a lease on it (fcntl(2), F_SETLEASE), and each open() of tendril would wait for that.
+ * Lets the instance open /dev/stderr through its group's permissions. Root remains the owner,
+ * because an owner could take a lease on the file (fcntl(2), F_SETLEASE), which would block each
+ * open() by tendril.
  */
 export function shareOutput(output: number, gid: number): void {
   fchownSync(output, process.getuid?.() ?? 0, gid);

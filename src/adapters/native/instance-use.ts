@@ -1,9 +1,11 @@
-/** Adds up what the processes of an instance use (R17 of ports/runtime.ts). */
+/** Sums the resource usage of an instance's processes (R17 of ports/runtime.ts). */
 import type { InstanceUse } from '../../ports/runtime.ts';
 import { readOrNull } from './linux/proc.ts';
 import { type InstanceRun, isAlive, membersOf } from './run.ts';
 
-/** Linux reports times in hundredths of a second (USER_HZ), whatever its own frequency is. */
+/**
+ * Linux reports times in hundredths of a second (USER_HZ), regardless of the kernel's tick rate.
+ */
 const TICK_MS = 10;
 
 export function measureRun(
@@ -16,7 +18,10 @@ export function measureRun(
   return { cpuMs: TICK_MS * sum(cpuTicksOf), memoryBytes: sum(memoryBytesOf) };
 }
 
-/** utime, stime, cutime and cstime in proc(5). So the time of ended children still counts. */
+/**
+ * The sum of utime, stime, cutime and cstime in proc(5), so the time of exited children still
+ * counts.
+ */
 function cpuTicksOf(pid: number): number {
   const stat = readOrNull(`/proc/${pid}/stat`) ?? '';
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');

@@ -14,7 +14,8 @@ export async function provideVolumes(
   for (const { path, source } of volumes) {
     await changeOwner(source, user);
     if (user !== null) {
-      // It stays root's: its owner could put a link to other folders into it.
+      // Root remains the owner of the parent folder, because an owner could put links to other
+      // folders into it.
       chownSync(dirname(source), process.getuid?.() ?? 0, user.gid);
       chmodSync(dirname(source), 0o710);
     }

@@ -15,12 +15,12 @@ export class NativeInstance {
   readonly log: LogFile;
   endpoints: readonly Endpoint[] = [];
   exitCode: number | null = null;
-  /** Of a program that ends. Its exit code is in a file. */
+  /** Set for a program that runs to completion, whose exit code is written to a file. */
   note: string | undefined;
   /** null when no process of the instance is left. */
   run: InstanceRun | null = null;
 
-  /** `directory`: the runtime's own. */
+  /** `directory`: the runtime's own directory. */
   constructor(directory: string, id: string) {
     const own = join(directory, id);
     this.id = id;
@@ -36,7 +36,7 @@ export class NativeInstance {
   }
 
   readLogs(query: LogQuery): AsyncGenerator<Uint8Array> {
-    // Without a process, all runs have ended.
+    // If no process is running, every run counts as previous.
     return this.log.read(this.run === null ? { ...query, previous: false } : query);
   }
 
@@ -51,7 +51,7 @@ export class NativeInstance {
     try {
       this.#record(run, this.endpoints, exit);
     } catch {
-      // The disk is full. The record still names the ended process, so after a restart only the
+      // The disk is full. The record still names the exited process, so after a restart only the
       // exit code is unknown.
     }
   }

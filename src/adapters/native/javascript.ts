@@ -1,4 +1,4 @@
-/** The runtime `javascript`: an ES module, which its spec carries, run by tendril's own Node. */
+/** The runtime `javascript`, which runs an ES module from the spec with tendril's own Node. */
 import { assert } from '../../core/base/assert.ts';
 import { linkInWorkFolder } from './instance-files.ts';
 import type { Launcher } from './launcher.ts';
@@ -12,8 +12,8 @@ export function prepareJavaScript(node = new OwnNode()): Launcher['prepare'] {
     assert(spec.runtime === 'javascript', `${spec.runtime} at the javascript runtime`);
     const { folders, hostPath, user } = runAs;
     const script = writeScript(FILE, spec.script, runAs);
-    // With the flags, Node goes by the names of links instead of their targets. So the module can
-    // import the files and artifacts in its working folder.
+    // The flags make Node resolve imports relative to the link instead of its target, so the module
+    // can import the files and artifacts in its working folder.
     linkInWorkFolder(hostPath(folders.work), FILE, script, user);
     return {
       executable: await node.pathFor(runAs),

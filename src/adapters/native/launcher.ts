@@ -5,14 +5,14 @@ import type { NativeInstance } from './instance.ts';
 import type { FileView } from './linux/executable.ts';
 import type { ServiceUser } from './linux/service-user.ts';
 
-/** A checked command. Its paths are absolute, and those inside the instance's mount namespace. */
+/** A validated command. Its paths are absolute and refer to the instance's mount namespace. */
 export interface Launch {
   readonly executable: string;
   readonly args: readonly string[];
   readonly workingDir: string;
   /** Replaces the environment of the spec. */
   readonly environment?: Readonly<Record<string, string>>;
-  /** Further groups of the instance's user. */
+  /** Supplementary groups for the instance's user. */
   readonly groups?: readonly number[];
   /** Replaces the memory limit of the spec. */
   readonly memoryBytes?: number;
@@ -43,23 +43,38 @@ export const NATIVE_RUNTIMES = [
 /** Turns an assignment into a command. Each native runtime has its own launcher. */
 export interface Launcher {
   readonly name: (typeof NATIVE_RUNTIMES)[number];
-  /** What the node lacks, or null. It starts no program, because nodes repeat it. */
+  /**
+   * Returns what the node lacks, or null. Must not start a program, because nodes call it
+   * repeatedly.
+   */
   findMissing?(): string | null;
-  /** For instances of `user`; null: tendril's user. */
+  /** Detects support for instances that run as `user`, or as tendril's user if it is null. */
   detect(user: ServiceUser | null): Promise<Detection>;
   /** Rejects with a CodedError when the node cannot execute the command. */
   prepare(assignment: Assignment, runAs: RunAs, request: StartRequest): Promise<Launch>;
-  /** Replaces SIGTERM. `signal` aborts when the instance has ended, or its time is over. */
+  /**
+   * Used instead of SIGTERM. `signal` aborts when the instance has exited or its grace period is
+   * over.
+   */
   askToStop?(folders: InstanceFolders, signal: AbortSignal): Promise<void>;
-  /** For a process that listens in the place of its program. The instance runs. */
+  /**
+   * For launchers whose process listens on behalf of the program. Called only while the instance is
+   * running.
+   */
   closedPorts?(instance: NativeInstance, ports: readonly PortSpec[]): Promise<readonly string[]>;
-  /** For a process whose exit code is not that of its program. */
+  /** For launchers whose process exits with a different code from the program's. */
   explainExit?(exit: RuntimeExit, folders: InstanceFolders): RuntimeExit;
-  /** For a process that writes files besides its output. Called with each check of the output. */
+  /**
+   * For launchers whose process writes files besides its output. Called with each check of the
+   * output.
+   */
   trimFiles?(folders: InstanceFolders): void;
 }
 
-/** A launcher that loads its code at the first start, so that an idle node does not hold it. */
+/**
+ * A launcher that loads its code at the first start, so that an idle node does not keep it in
+ * memory.
+ */
 export function lazyLauncher(
   name: Launcher['name'],
   detect: Launcher['detect'],

@@ -15,7 +15,7 @@ export function createJavaScriptRuntime(components: NativeComponents, init: Nati
   return new NativeRuntime(lazyLauncher('javascript', detectNode, load), components, init);
 }
 
-/** For services. Tasks have warm processes: wasm-tasks.ts. */
+/** The runtime `wasm` for services. Tasks use warm processes instead: see wasm-tasks.ts. */
 export function createWasmRuntime(components: NativeComponents, init: NativeInit): Runtime {
   const load = async () => (await import('./wasm/wasm.ts')).prepareWasm();
   return new NativeRuntime(lazyLauncher('wasm', detectNode, load), components, init);

@@ -1,6 +1,7 @@
 /**
- * The Node that runs tendril, for instances. A version manager installs it below /root, where no
- * other user can reach it. Then the instances get a copy in the directory of their runtime.
+ * Makes tendril's own Node executable available to instances. A version manager installs Node below
+ * /root, where no other user can reach it, in which case instances get a copy in their runtime's
+ * directory.
  */
 import { constants } from 'node:fs';
 import { chmod, copyFile } from 'node:fs/promises';
@@ -10,7 +11,7 @@ import { fileFailure } from './io-errors.ts';
 import type { RunAs } from './launcher.ts';
 import { findExecutable } from './linux/executable.ts';
 
-/** No instance has this id. */
+/** This name cannot collide with an instance id. */
 const COPY = '.node';
 
 export class OwnNode {
@@ -21,7 +22,7 @@ export class OwnNode {
     this.#executable = executable;
   }
 
-  /** A path at which the user of the instance can execute it. */
+  /** A path at which the instance's user can execute Node. */
   async pathFor(runAs: RunAs): Promise<string> {
     try {
       return findExecutable(this.#executable, '', '/', runAs);
@@ -33,11 +34,11 @@ export class OwnNode {
     }
   }
 
-  /** Replaces the copy of an earlier run of tendril, which instances may still execute. */
+  /** Replaces the copy from an earlier run of tendril, which instances may still be executing. */
   async #copyTo(file: string): Promise<void> {
     try {
       await replaceWith(file, async (draft) => {
-        // This link also leads to a program that was uninstalled after its start.
+        // This link works even if Node was uninstalled after tendril started.
         await copyFile('/proc/self/exe', draft, constants.COPYFILE_FICLONE);
         await chmod(draft, 0o755);
       });

@@ -1,4 +1,4 @@
-/** The runtime `python`: a script, which its spec carries, run by the node's Python 3. */
+/** The runtime `python`, which runs a script from the spec with the node's Python 3. */
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { assert } from '../../core/base/assert.ts';
@@ -22,7 +22,7 @@ export function createPythonRuntime(components: NativeComponents, init: NativeIn
   return new NativeRuntime(new PythonLauncher(nodePath(), init.nodeUid), components, init);
 }
 
-/** Detects Python for a node that runs as the present user. */
+/** Detects Python for a node that runs as the current user. */
 export async function detectPython(): Promise<Detection> {
   const { kind } = await detectProtection();
   return new PythonLauncher(nodePath(), 'none').detect(kind === 'isolated' ? probeUser() : null);
@@ -71,15 +71,15 @@ export class PythonLauncher implements Launcher {
     const search = this.#pythons.get(user?.uid) ?? findPython(this.#path, this.#nodeUid, user);
     this.#pythons.set(user?.uid, search);
     const python = await search;
-    // It may be installed later.
+    // Do not cache the failure, because Python may be installed later.
     if ('missing' in python) this.#pythons.delete(user?.uid);
     return python;
   }
 }
 
 /**
- * Asks python3 for the path of the interpreter: python3 may be a script of a version manager, which
- * is slow at every start.
+ * Asks python3 for the path of the real interpreter, because python3 may be a version manager's
+ * shim, which would slow down every start.
  */
 async function findPython(
   path: string,

@@ -1,10 +1,10 @@
 /**
- * The record of an instance, `<directory>/instance.json`. It says which process belongs to the
- * instance, so that tendril finds it after a restart.
+ * The record of an instance, `<directory>/instance.json`, which identifies the instance's process
+ * so that tendril can find it after a restart.
  *
- * It is renamed into place but not synced. The page cache keeps it when tendril crashes. A power
- * cut ends the process as well, so the record is then worthless. Without the sync, starts are fast
- * and flash cards last longer.
+ * The file is renamed into place but not synced, which keeps starts fast and reduces wear on flash
+ * cards. The page cache preserves the record if tendril crashes, and a power cut kills the process
+ * as well, which makes the record worthless anyway.
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -18,12 +18,12 @@ const recordSchema = z.object({
   pid: z.int(),
   startTicks: z.int(),
   bootId: z.string(),
-  /** Directories of its control groups; empty if it has none. */
+  /** The directories of the instance's control groups; empty if it has none. */
   cgroups: z.array(z.string()),
   endpoints: z.array(endpointSchema),
   /** See `StartRequest`. */
   note: z.optional(z.string()),
-  /** null while it runs, as far as tendril knows. */
+  /** Null while the instance is running, as far as tendril knows. */
   exit: z.nullable(z.object({ exitCode: z.nullable(z.int()), reason: z.string() })),
 });
 export type RunRecord = z.output<typeof recordSchema>;
@@ -34,7 +34,7 @@ export function writeRecord(directory: string, record: RunRecord): void {
   replaceFileSync(join(directory, FILE), JSON.stringify(record));
 }
 
-/** Returns `none` if it was never written, and `torn` if it cannot be read. */
+/** Returns `none` if the record was never written, and `torn` if it cannot be read. */
 export function readRecord(directory: string): RunRecord | 'none' | 'torn' {
   let text: string;
   try {

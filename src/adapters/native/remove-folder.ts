@@ -4,15 +4,16 @@ import { chmod, open, opendir, rename, rmdir, unlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { ioErrorCode } from './io-errors.ts';
 
-/** Names are bytes, not always text. This encoding keeps them. */
+/** File names are bytes and not always valid text. This encoding preserves them. */
 const ENCODING = 'latin1';
 
 /**
- * Removes a folder of tendril with everything that a service has put there. Subfolders move to the
- * top before their files are removed. So no path is too long for the kernel, and no path leads
- * through a folder that the service's user could replace by a link to files of others.
+ * Removes one of tendril's folders with everything that a service has put there. Subfolders are
+ * moved to the top before their files are removed, so that no path is too long for the kernel, and
+ * no path leads through a folder that the service's user could replace with a link to other users'
+ * files.
  *
- * However many files there are, memory holds only the few names that were read last, and each
+ * However many files there are, only the few most recently read names are held in memory, and each
  * removal happens in Node's thread pool.
  */
 export async function removeFolder(folder: string): Promise<void> {
@@ -30,7 +31,10 @@ export async function emptyFolder(folder: string): Promise<void> {
   });
 }
 
-/** Moves its subfolders to the top, and returns the new path of one of them, if there are any. */
+/**
+ * Moves the folder's own subfolders to `top`, and returns the new path of one of them, if there are
+ * any.
+ */
 async function removeSubfolder(path: Buffer | string, top: string): Promise<string | null> {
   let moved: string | null = null;
   const handle = await open(path, constants.O_DIRECTORY | constants.O_NOFOLLOW);
@@ -47,7 +51,9 @@ async function removeSubfolder(path: Buffer | string, top: string): Promise<stri
   return moved;
 }
 
-/** `take` must remove the entry from the folder. Entries that come meanwhile are also taken. */
+/**
+ * `take` must remove the entry from the folder. Entries that are added meanwhile are visited too.
+ */
 async function forEachEntry(folder: string, take: (path: Buffer) => Promise<void>): Promise<void> {
   const start = Buffer.from(folder);
   for (let isEmpty = false; !isEmpty; ) {
@@ -59,7 +65,7 @@ async function forEachEntry(folder: string, take: (path: Buffer) => Promise<void
   }
 }
 
-/** False for a folder, which its owner can change then. */
+/** Returns false for a folder, after making sure that its owner can modify it. */
 async function removeFile(path: Buffer): Promise<boolean> {
   try {
     await unlink(path);

@@ -23,7 +23,7 @@ export interface ProcessScope {
 export interface InstanceRun extends ProcessScope {
   readonly pid: number;
   readonly startTicks: number;
-  /** null when adopted. */
+  /** Null if the process was adopted. */
   readonly child: ChildProcess | null;
   stopRequested: boolean;
   /** null while the leader runs. */
@@ -70,7 +70,7 @@ export function runOf(child: ChildProcess, { cgroups, uid }: ProcessScope): Inst
   return { pid, startTicks, cgroups, uid, child, stopRequested: false, exit: null };
 }
 
-/** The run of a process that an earlier tendril has started. */
+/** The run of a process that an earlier tendril process started. */
 export function adoptedRun(
   { pid, startTicks, cgroups }: Pick<InstanceRun, 'pid' | 'startTicks' | 'cgroups'>,
   uid: number | null,
@@ -78,13 +78,13 @@ export function adoptedRun(
   return { pid, startTicks, cgroups, uid, child: null, stopRequested: false, exit: null };
 }
 
-/** The leader and the processes that it has started, without ended ones. */
+/** The leader and the processes that it has started, excluding those that have exited. */
 export function membersOf(
   run: InstanceRun | null,
   { cgroups, uid }: ProcessScope,
   marks: Readonly<Record<string, string>>,
 ): number[] {
-  // After the leader has ended, its id may belong to another process or session.
+  // After the leader has exited, its id may belong to another process or session.
   const leader = run !== null && isAlive(run) ? run.pid : null;
   const inGroups = cgroupMembers(cgroups);
   // An unprivileged process cannot leave its control groups, so their members are the complete
@@ -101,8 +101,8 @@ export function membersOf(
 }
 
 /**
- * An instance with a user id of its own is known by that id; marks in its environment may be
- * another instance's.
+ * An instance with its own user id is identified by that id. The marks in its environment are not
+ * trusted, because they may be another instance's.
  */
 export function isTrusted(uid: number): boolean {
   return !isInstanceId(uid);
@@ -119,7 +119,7 @@ export function exitOf(
   cgroups: readonly string[],
 ): RuntimeExit {
   if (signal === null) return { exitCode: code, reason: `exited with code ${code}` };
-  // As shells and Docker write it.
+  // The same convention as in shells and Docker.
   return { exitCode: 128 + constants.signals[signal], reason: killReason(signal, cgroups) };
 }
 
@@ -129,7 +129,7 @@ export function killReason(signal: string, cgroups: readonly string[]): string {
 }
 
 /**
- * For a process that is not a child of tendril: the kernel reports the exit code only to the
+ * The exit of a process that is not tendril's child. The kernel reports the exit code only to the
  * parent.
  */
 export function unwitnessedExit(

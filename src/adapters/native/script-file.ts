@@ -14,8 +14,8 @@ export function writeScript(name: string, text: string, runAs: RunAs): string {
   try {
     rmSync(file, { force: true });
     writeFileSync(file, text, { mode: 0o600 });
-    // Readable by its group. An owner could take a lease on it, for which the next start would
-    // wait.
+    // Make the script readable by the instance's group. As its owner, the instance could take a
+    // lease on it and block the next start.
     if (user !== null) {
       chownSync(file, process.getuid?.() ?? 0, user.gid);
       chmodSync(file, 0o640);

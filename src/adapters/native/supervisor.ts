@@ -1,20 +1,21 @@
 /**
- * Runs instances as processes of this machine. Each leads its own session and writes its output to
- * its own file, so it runs on when tendril ends. After a restart it is found by its record.
+ * Runs instances as processes on this machine. Each leads its own session and writes its output to
+ * its own file, so it keeps running when tendril exits. After a restart, tendril finds it by its
+ * record.
  *
  *  - Start: check the command, mark the environment, enter the control groups, execute, and write
  *    the record.
- *  - End: the kernel reports the end of a child at once. Adopted processes are polled.
- *  - Open: read the records and adopt the processes that still run. Kill all other marked
- *    processes; a crash between execution and record leaves such processes.
+ *  - Exit: the kernel reports the exit of a child immediately. Adopted processes are polled.
+ *  - Open: read the records and adopt the processes that are still running. Kill all other marked
+ *    processes, which a crash between executing and writing the record leaves behind.
  *
- * An instance is a process, its leader, and all processes that the leader has started. When the
- * leader ends, the others are killed, as in a container. Members are found by control group. An
- * instance that runs as root can leave its control groups, and some machines have none: then
- * members are found by session, by mark, and by the user id of the instance.
+ * An instance consists of one process, its leader, and all processes that the leader has started.
+ * When the leader exits, the others are killed, as in a container. Members are found by control
+ * group. Because an instance that runs as root can leave its control groups, and some machines have
+ * none, the fallback is to find members by session, by mark, and by the instance's user id.
  *
- * Changes of one instance run one after another (`#queue`). Exits are reported from that queue, so
- * an exit never precedes the start to which it belongs.
+ * Changes to one instance run one at a time (`#queue`). Exits are reported from that queue, so an
+ * exit never precedes the start to which it belongs.
  */
 import type { ChildProcess } from 'node:child_process';
 import { mkdirSync, readdirSync } from 'node:fs';
@@ -61,7 +62,7 @@ const POLL_MS = 500;
 
 export interface NativeComponents {
   readonly clock: Clock;
-  /** By default those that the system offers. */
+  /** Default: the control groups that the system offers. */
   readonly cgroups?: Cgroups | undefined;
 }
 
@@ -278,7 +279,7 @@ export class NativeRuntime implements Runtime {
     instance.recordStart(run, endpoints);
   }
 
-  /** Called before the stop is queued: from now on the end of the process is no failure. */
+  /** Called before the stop is queued. From then on, an exit of the process is not a failure. */
   #expectEnd(id: string): void {
     const run = this.#instances.get(id)?.run;
     if (run) run.stopRequested = run.exit === null;
@@ -292,7 +293,8 @@ export class NativeRuntime implements Runtime {
       if (instance.run === run) await this.#finish(instance, run);
     });
     clearing.catch((error: unknown) => {
-      // Some of its processes cannot be killed, or tendril ends. The next start kills them first.
+      // Some of the instance's processes cannot be killed, or tendril is exiting. The next start
+      // kills them first.
       if (!this.#closed)
         this.#listener?.exited(instance.id, {
           ...exit,
@@ -305,7 +307,7 @@ export class NativeRuntime implements Runtime {
     return this.#launcher.explainExit?.(exit, folders) ?? exit;
   }
 
-  /** Kills the other processes of an ended leader, then reports its exit. */
+  /** Kills the remaining processes after the leader has exited, then reports the exit. */
   async #finish(instance: NativeInstance, run: InstanceRun): Promise<void> {
     const exit = must(run.exit, 'exit of an ended run');
     await this.#killer.killAll(instance.id, run, run);
@@ -328,15 +330,15 @@ export class NativeRuntime implements Runtime {
   }
 
   /**
-   * Restores an instance from its record. Returns its control groups if its leader has ended
+   * Restores an instance from its record. Returns its control groups if its leader has exited
    * meanwhile.
    */
   async #recover(id: string): Promise<readonly string[]> {
     const instance = new NativeInstance(this.#init.directory, id);
     const record = readRecord(instance.folders.own);
     if (record === 'none') {
-      // Its start was not finished. If the folder cannot be removed now, `list` names the instance,
-      // so that it is removed later.
+      // The instance's start never finished. If the folder cannot be removed now, `list` reports
+      // the instance, so that it is removed later.
       await this.#removeFolder(instance).catch(() => this.#instances.set(id, instance));
       return [];
     }
@@ -365,7 +367,7 @@ export class NativeRuntime implements Runtime {
     await this.#killer.killStrays(living, cgroups, this.#isolation.strayIds(living));
   }
 
-  /** Timers run only while instances do. */
+  /** Timers are active only while instances are running. */
   #watch(): void {
     const running = [...this.#instances.values()].filter(
       ({ run }) => run !== null && run.exit === null,

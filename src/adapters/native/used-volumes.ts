@@ -20,7 +20,7 @@ const locationSchema = z.object({
 
 const usedVolumeSchema = z.object({
   id: z.string().check(z.regex(VOLUME_ID_PATTERN)),
-  /** Differs for a folder that was created again, or is on another file system. */
+  /** Changes if the folder is recreated or is on a different file system. */
   inode: z.string(),
   /** See `VolumeReport`. Host folders have no folder in the data directory, so `inode` is empty. */
   folders: z.optional(z.array(z.string())),
@@ -50,7 +50,7 @@ export class UsedVolumes {
     return this.#volumes;
   }
 
-  /** `used` undefined: forgets the volume. */
+  /** Forgets the volume if `used` is undefined. */
   async set(volume: string, used: UsedVolume | undefined): Promise<void> {
     const volumes = await this.read();
     if (isEqual(volumes.get(volume), used)) return;

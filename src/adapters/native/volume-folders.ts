@@ -1,7 +1,7 @@
 /**
  * Keeps volumes as folders in the data directory of a node: `volumes/SERVICE/VOLUME`, with the id
- * in `VOLUME.id` beside it (ADR 0057). The folder of the service protects them: only the instance
- * that has them can pass through it.
+ * in `VOLUME.id` beside it (ADR 0057). The service's folder protects them, because only the
+ * instance that uses them can traverse it.
  */
 import { randomBytes } from 'node:crypto';
 import { chmod, mkdir, open, readdir, rmdir, stat } from 'node:fs/promises';
@@ -38,10 +38,16 @@ export class FileVolumeFolders implements VolumeFolders {
   readonly #openStore: (directory: string) => Store;
   readonly #used: UsedVolumes;
   readonly #probe = new HostFolderProbe();
-  /** One action at a time for each volume. So no instance starts while its folder is deleted. */
+  /**
+   * Actions on a volume run one at a time, so that no instance starts while its folder is being
+   * deleted.
+   */
   readonly #queue = new KeyedQueue();
 
-  /** `openStore`: for durable files in a directory. `dataDirectory`: that of the node. */
+  /**
+   * `openStore`: opens a store of durable files in a directory. `dataDirectory`: the node's data
+   * directory.
+   */
   constructor(openStore: (directory: string) => Store, dataDirectory: string) {
     this.#directory = join(dataDirectory, 'volumes');
     this.#openStore = openStore;
@@ -60,7 +66,7 @@ export class FileVolumeFolders implements VolumeFolders {
 
   async place(assignment: Assignment): Promise<readonly PlacedVolume[]> {
     const owner = volumeOwner(assignment.id, assignment.service);
-    // All are checked first, so that nothing is created where a disk has yet to be mounted.
+    // Check all volumes first, so that nothing is created where a disk has yet to be mounted.
     await this.check(assignment);
     const placed: PlacedVolume[] = [];
     for (const { name, path } of assignment.spec.volumes) {
@@ -179,7 +185,7 @@ export class FileVolumeFolders implements VolumeFolders {
     return { name, id, state: problems.length > 0 ? 'missing' : 'present', folders };
   }
 
-  /** Null: an unused folder without data, such as one left by a start that has failed. */
+  /** Returns null for an unused folder without data, such as one left by a failed start. */
   async #report(name: string, used: UsedVolume | undefined): Promise<VolumeReport | null> {
     if (isHostFolders(name)) return await this.#reportHostFolders(name);
     const { folder, id } = await this.#inspect(name, used);
@@ -244,7 +250,10 @@ function namesIn(directory: string): Promise<readonly string[]> {
   return readdir(directory).catch(() => []);
 }
 
-/** With the time of creation, because file systems reuse inode numbers. Null: it is no folder. */
+/**
+ * Includes the creation time, because file systems reuse inode numbers. Null if the path is not a
+ * folder.
+ */
 async function inodeOf(path: string): Promise<string | null> {
   try {
     const found = await stat(path, { bigint: true });
@@ -255,7 +264,7 @@ async function inodeOf(path: string): Promise<string | null> {
   }
 }
 
-/** Returns false if it was there. */
+/** Returns false if the folder already existed. */
 async function makeFolder(path: string): Promise<boolean> {
   try {
     await mkdir(path);

@@ -1,6 +1,6 @@
 /**
- * Reads files that a program has left in its working folder. The program may have put links there
- * to files that only tendril may read. So links are refused, and so is a file of another user.
+ * Reads files that a program has left in its working folder. Links and files of other users are
+ * refused, because the program may have linked to files that only tendril may read.
  */
 
 import { closeSync, constants, createReadStream, fstatSync, openSync } from 'node:fs';
@@ -25,7 +25,7 @@ export async function* readWrittenFile(
   for await (const chunk of createReadStream('', { fd: file })) yield chunk as Buffer;
 }
 
-/** Null if it is not there, or is no ordinary file of the instance. */
+/** Returns null if the file does not exist, or is not a regular file owned by the instance. */
 function openWrittenFile(workFolder: string, path: SafePath<'relative'>): number | null {
   const names = partsOf(path);
   const last = names.pop();

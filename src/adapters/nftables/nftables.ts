@@ -21,7 +21,7 @@ const LISTING_BYTES = 16 * 2 ** 20;
 /** Some users have a PATH without the folders for administrators. */
 const PATH = `${process.env.PATH ?? ''}:/usr/sbin:/sbin`;
 const ENV = { LC_ALL: 'C', PATH };
-/** Rules of each kind, to ask whether the kernel accepts them. */
+/** One rule of each kind, to test whether the kernel accepts them. */
 const SAMPLE: readonly InstanceRules[] = [
   { uid: 0 },
   { address: '198.18.0.1', gateway: '198.18.0.3', startsIn: '198.18.0.0/24' },
@@ -36,7 +36,9 @@ export class Nftables implements NetworkRules {
   #isPossible = false;
   /** Whether the kernel has tables for bridges. Undefined until the first write. */
   #hasBridges: boolean | undefined;
-  /** The tables of the last write, and how the kernel listed them then. Null: the write failed. */
+  /**
+   * The tables of the last write, and how the kernel listed them then. Null if the write failed.
+   */
   #written: { readonly tables: readonly Table[]; readonly listing: Promise<string | null> } | null =
     null;
 
@@ -88,7 +90,7 @@ export class Nftables implements NetworkRules {
   }
 
   watch(listener: FirewallListener): () => void {
-    // The signal ends the monitor if this program is killed.
+    // The parent-death signal terminates the monitor if this program is killed.
     const monitor = spawn('setpriv', ['--pdeathsig', 'TERM', 'nft', 'monitor'], {
       env: ENV,
       stdio: ['ignore', 'pipe', 'ignore'],
@@ -165,7 +167,10 @@ async function isListed(program: string, args: readonly string[]): Promise<boole
   }
 }
 
-/** An engine can be set up with the router of the LAN as gateway, whose frames must pass. */
+/**
+ * An engine can be configured with the LAN's router as its gateway, and the router's frames must
+ * pass.
+ */
 async function withOwnGateway(rules: InstanceRules): Promise<InstanceRules> {
   const { client, closed } = rules;
   if ('uid' in client || !client.gateway || closed.length === 0) return rules;

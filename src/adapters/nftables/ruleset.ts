@@ -1,16 +1,16 @@
 /**
  * Writes the rules of a node in the language of nft(8). Each kind of rule has a chain:
  *
- *   lead_program     leads a process from the address of a used service to its listener
+ *   lead_program     redirects a process from the address of a used service to its listener
  *   lead_container   the same for a container, whose packets come from outside
- *   guard_sent       refuses what programs of this machine may not reach. It comes before all
- *                    chains that change addresses
- *   guard_received   refuses what containers and other machines may not reach
- *   guard_routed     refuses the same on the way to the own address of a container
- *   guard_bridged    keeps containers from posing as this machine. It is in a table for bridges
+ *   guard_sent       rejects what programs on this machine may not reach. It runs before all
+ *                    chains that rewrite addresses
+ *   guard_received   rejects what containers and other machines may not reach
+ *   guard_routed     rejects the same on the way to a container's own address
+ *   guard_bridged    keeps containers from impersonating this machine. It is in a bridge table
  *
- * Packets between containers pass these chains only with the module br_netfilter. So a container
- * with closed ports also has rules in its own network namespace (ADR 0055).
+ * Packets between containers pass through these chains only if the module br_netfilter is loaded,
+ * so a container with closed ports also has rules in its own network namespace (ADR 0055).
  */
 import type {
   Client,
@@ -30,16 +30,19 @@ const CHAINS = {
   bridge: { guard_bridged: 'type filter hook forward priority -200' },
 };
 export type Family = keyof typeof CHAINS;
-/** While nothing listens on a port, a client may have it. */
+/**
+ * Matches only packets towards a listener. While nothing listens on a port, a client may be using
+ * it as its source port.
+ */
 const TO_LISTENER = 'ct direction original';
 const PROTOCOLS = 'meta l4proto { tcp, udp }';
 type Rule = readonly [chain: keyof (typeof CHAINS.inet & typeof CHAINS.bridge), text: string];
 
 export interface Table {
   readonly family: Family;
-  /** Replaces the table in one step. Without rules, it removes the table. */
+  /** Replaces the table atomically, or removes it if there are no rules. */
   readonly text: string;
-  /** The number of its rules and chains, and the table itself. 0 if it is removed. */
+  /** The number of rules and chains, plus one for the table itself. 0 if the table is removed. */
   readonly objects: number;
 }
 
@@ -59,14 +62,17 @@ export function tableOf(family: Family, name: string, instances: readonly Instan
   return writeTable(family, name, chains);
 }
 
-/** For the network namespace of a container, which accepts only itself and this machine. */
+/**
+ * The rules for a container's network namespace, where closed ports accept only the container
+ * itself and this machine.
+ */
 export function containerRulesetOf(
   { address, gateway }: { readonly address: string; readonly gateway: string },
   closed: readonly ClosedPort[],
 ): string {
   const refusals = closed.flatMap(({ containerPort: port, protocol }) => {
     if (port === undefined) return [];
-    // Without state for TCP, so that a connection from before these rules ends too.
+    // The TCP rule is stateless, so that it also cuts connections that predate these rules.
     return protocol === 'tcp'
       ? `tcp dport ${port} reject`
       : `udp dport ${port} ${TO_LISTENER} reject`;
@@ -117,7 +123,7 @@ function closingRules(client: Client, { port, protocol, reach }: ClosedPort): Ru
   const packets = `${protocol} dport ${port} ${TO_LISTENER}`;
   const remote: Rule = ['guard_received', `iifname != "lo" ${packets} reject`];
   if (reach === 'node') return [remote];
-  // Tendril runs as root. The commands of health checks run as the instance.
+  // Allow root, which tendril runs as, and the instance's user, which health check commands run as.
   const users = 'uid' in client && client.uid !== null ? `{ 0, ${client.uid} }` : '0';
   return [remote, ['guard_sent', `oifname "lo" ${packets} meta skuid != ${users} reject`]];
 }
@@ -139,13 +145,17 @@ function startRules(client: Client, { containerPort, protocol, reach }: ClosedPo
   return reach === 'node' ? others : [...others, ['guard_sent', `${packets} meta skuid != 0 drop`]];
 }
 
-/** The container accepts the address of this machine. These rules decide who may use that. */
+/**
+ * The container accepts packets from this machine's address, so these rules decide who may use that
+ * address.
+ */
 function addressRules(client: Client, { containerPort, protocol, reach }: ClosedPort): Rule[] {
   if ('uid' in client || !client.gateway || containerPort === undefined) return [];
   const packets = `ip daddr ${client.address} ${protocol} dport ${containerPort} ${TO_LISTENER}`;
   const others: Rule[] = [
     ['guard_routed', `${packets} reject`],
-    // Frames of this machine do not pass this chain, so these are forged, with CAP_NET_RAW.
+    // This machine's own frames do not pass through this chain, so these are forged with
+    // CAP_NET_RAW.
     ['guard_bridged', `ip saddr ${client.gateway} drop`],
     ['guard_bridged', `arp saddr ip ${client.gateway} drop`],
   ];

@@ -1,6 +1,6 @@
 /**
- * Verifies ID tokens (OpenID Connect Core 1.0, section 3.1.3.7). A verification may have to wait
- * for the provider. So it runs when a request arrives, and later steps look up its result.
+ * Verifies ID tokens (OpenID Connect Core 1.0, section 3.1.3.7). Verification may have to wait for
+ * the provider, so it runs when a request arrives, and later steps look up the result.
  */
 import { createHash } from 'node:crypto';
 import { errors, type JWTPayload, jwtVerify } from 'jose';
@@ -24,7 +24,8 @@ export class IdTokens {
   readonly #components: OidcComponents;
   readonly #settings: OidcSettings;
   readonly #keys: ProviderKeys;
-  // By the hash of the token. Two maps, so that forged tokens cannot displace valid ones.
+  // Keyed by the hash of the token. There are two maps, so that forged tokens cannot evict valid
+  // ones.
   readonly #users = new Map<string, OidcUser>();
   readonly #refusals = new Map<string, RequestRefusal>();
 
@@ -34,7 +35,7 @@ export class IdTokens {
     this.#keys = new ProviderKeys(components, settings.issuer);
   }
 
-  /** Never rejects. `userOf` has the result. */
+  /** Never rejects. Get the result from `userOf`. */
   async verify(token: string): Promise<void> {
     const key = keyOf(token);
     try {
@@ -76,7 +77,10 @@ export class IdTokens {
 const EXPIRED = 'it has expired';
 const OTHER_CLIENT = 'its token is for a different client';
 
-/** Users can often choose their own user name, and an address that is not verified. */
+/**
+ * Uses only a verified email address or the subject, because users can often choose their own user
+ * name and an unverified address.
+ */
 function nameOf({ email, email_verified: isVerified, sub }: JWTPayload): string {
   const name = typeof email === 'string' && isVerified === true ? email : String(sub);
   return `oidc:${name.replace(/[^!-~]/g, '?')}`.slice(0, NAME_LENGTH);
@@ -100,7 +104,7 @@ function keyOf(token: string): string {
   return createHash('sha256').update(token).digest('base64');
 }
 
-/** Forgets the entry that was not used for the longest time. */
+/** Evicts the least recently used entry when the map is full. */
 function remember<Value>(map: Map<string, Value>, key: string, value: Value): void {
   map.delete(key);
   map.set(key, value);

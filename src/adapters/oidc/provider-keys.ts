@@ -2,9 +2,9 @@
  * The public keys of an OpenID Connect provider. They are fetched when a token needs them, so an
  * idle orchestrator sends nothing.
  *
- *  OK1. An unknown key id, or keys older than `oidcKeysMs`, lead to a new request.
+ *  OK1. An unknown key id, or keys older than `oidcKeysMs`, trigger a new request.
  *  OK2. Two requests are at least `oidcKeysPauseMs` apart.
- *  OK3. While the provider does not answer, its last keys stay valid.
+ *  OK3. While the provider does not respond, its last keys stay valid.
  */
 import { createLocalJWKSet, errors, type JWSHeaderParameters } from 'jose';
 import * as z from 'zod/mini';
@@ -28,7 +28,7 @@ export class ProviderKeys {
   #fetchedMs = Number.NEGATIVE_INFINITY;
   #askedMs = Number.NEGATIVE_INFINITY;
   #request = Promise.resolve();
-  /** Of the last request. */
+  /** The error of the last request, if it failed. */
   #failure: CodedError | null = null;
 
   constructor(components: OidcComponents, issuer: string) {

@@ -8,7 +8,7 @@ import type { Logger } from '../../ports/logger.ts';
 
 export interface ChangingFileInit<T> {
   readonly path: string;
-  /** What it contains until it is valid for the first time. */
+  /** The content that applies until the file is valid for the first time. */
   readonly initial: T;
   readonly parse: (text: string) => Result<T, string>;
 }
@@ -49,7 +49,7 @@ export class ChangingFile<T> {
   }
 }
 
-/** Another text if the file has changed. */
+/** Returns a string that changes whenever the file does. */
 function versionOf(path: string): string {
   try {
     const { ino, mtimeMs, size } = statSync(path);

@@ -20,7 +20,7 @@ export async function measurePlaces(
     if (place.isHostFolder && (found?.dev !== dev || overlaps(path, resolve(directory)))) continue;
     const bytes = place.bytes ?? (found ? await measureFolder(path) : 0);
     use.bytes += bytes;
-    // The folders of a container engine may be closed to this user.
+    // This user may not be allowed to read the folders of a container engine.
     if ((found?.dev ?? dev) === dev) use.localBytes += bytes;
   }
   return use;

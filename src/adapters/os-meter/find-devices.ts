@@ -6,7 +6,7 @@ import { readField } from '../../formats/proc-fields.ts';
 import type { Device } from '../../ports/devices.ts';
 import { namesIn, targetOf, textOf } from './system-files.ts';
 
-/** Their files may be missing in /dev, as in a container. */
+/** The returned devices may have no file in /dev, for example inside a container. */
 export function findDevices(root: string): Device[] {
   return [...findGpus(root), ...findCameras(root), ...findSerialPorts(root), ...findSticks(root)];
 }
@@ -32,7 +32,7 @@ function findGpus(root: string): Device[] {
   return [...ofNvidia, ...others];
 }
 
-/** The video encoders, decoders and image processors of a system on a chip are no cameras. */
+/** The video encoders, decoders and image processors of a system on a chip are not cameras. */
 const VIDEO_PROCESSOR = /codec|isp|dec|enc|rpivid|m2m|rga/i;
 
 /** A webcam has several files: the first for pictures, the others for their metadata. */
@@ -50,7 +50,7 @@ function findCameras(root: string): Device[] {
   return [...cameras.values()];
 }
 
-/** Adapters on USB come first: many boards have a port with nothing behind it. */
+/** USB adapters come first, because many boards have a built-in port with nothing attached. */
 function findSerialPorts(root: string): Device[] {
   const folder = join(root, 'sys/class/tty');
   const consoles = textOf(join(folder, 'console/active')).split(' ');
@@ -67,10 +67,13 @@ function findSerialPorts(root: string): Device[] {
   return [...adapters, ...builtIn];
 }
 
-/** Without a driver of the kernel, used by a program through libusb, or storage. */
+/** A stick has no kernel driver, is used by a program through libusb, or is a storage device. */
 const STICK_DRIVERS = ['', 'usbfs', 'usb-storage', 'uas'];
 
-/** Not what the machine itself uses: hubs, keyboards, network adapters and mounted disks. */
+/**
+ * Excludes the devices that the machine itself uses: hubs, keyboards, network adapters and mounted
+ * disks.
+ */
 function findSticks(root: string): Device[] {
   const folder = join(root, 'sys/bus/usb/devices');
   const names = namesIn(folder);
@@ -102,7 +105,7 @@ function isDiskInUse(path: string): boolean {
     closeSync(openSync(path, constants.O_RDONLY | constants.O_EXCL | constants.O_NONBLOCK));
     return false;
   } catch {
-    // If the node cannot check the disk, it does not give it away either.
+    // A disk that the node cannot check counts as in use.
     return true;
   }
 }

@@ -1,17 +1,17 @@
-/** Finds out from /proc and /sys whose GPU the machine has. Programs that know more are slow. */
+/** Detects the vendor of the machine's GPU from /proc and /sys. Tools that report more are slow. */
 
 import { join } from 'node:path';
 import type { GpuVendor } from '../../ports/meter.ts';
 import { namesIn, textOf } from './system-files.ts';
 
-/** By PCI vendor. If a machine has several, the first one counts. */
+/** By PCI vendor id. If a machine has GPUs of several vendors, the first one wins. */
 const VENDORS: readonly (readonly [id: string, vendor: GpuVendor])[] = [
   ['0x10de', 'nvidia'],
   ['0x1002', 'amd'],
   ['0x8086', 'intel'],
 ];
 
-/** Without a driver, programs cannot use a GPU, so only those with one count. */
+/** Only GPUs with a driver count, because programs cannot use the others. */
 export function findGpu(root = '/'): GpuVendor | null {
   const at = (...path: string[]) => join(root, ...path);
   if (namesIn(at('proc/driver/nvidia/gpus')).length > 0) return 'nvidia';

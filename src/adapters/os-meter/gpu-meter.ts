@@ -1,5 +1,5 @@
 /**
- * Asks `nvidia-smi` for the use of the GPUs. Its answer can take seconds, so nothing waits for it.
+ * Queries `nvidia-smi` for GPU utilisation. That can take seconds, so nothing waits for the result.
  */
 import { execFile } from 'node:child_process';
 
@@ -16,7 +16,7 @@ export class GpuMeter {
     this.#command = command;
   }
 
-  /** The mean use of all GPUs, from 0 to 1, as last answered; null: there is none. */
+  /** The last reported mean utilisation of all GPUs, from 0 to 1. Null if there is no reading. */
   use(): number | null {
     const nowMs = performance.now();
     if (!this.#isMissing && nowMs - this.#askedAtMs >= ASK_EACH_MS) {

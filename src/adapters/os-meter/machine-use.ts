@@ -1,9 +1,9 @@
-/** Measures the CPU and the memory of the machine for `tendril top`. */
+/** Measures the machine's CPU and memory usage for `tendril top`. */
 import { cpus, totalmem } from 'node:os';
 import type { NodeTop } from '../../features/debug/core/top.ts';
 import { loadBetween, readCpuTimes, readMemoryUse } from './os-meter.ts';
 
-/** Returns a function that gives the use since this call. */
+/** Returns a function that reports the usage since this call. */
 export function beginMachineUse(): () => NodeTop['machine'] {
   const before = readCpuTimes();
   return () => {

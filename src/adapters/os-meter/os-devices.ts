@@ -15,10 +15,12 @@ export interface NamedDevice {
 export class OsDevices implements MachineDevices {
   readonly #named: readonly NamedDevice[];
   readonly #root: string;
-  /** The paths that change when a device comes or goes. */
+  /** The paths that change when a device is added or removed. */
   #watched: readonly string[] = [];
   #stamp = '';
-  /** A new device gets its drivers a moment after its file, so each change is read twice. */
+  /**
+   * A new device gets its drivers a moment after its file appears, so each change is read twice.
+   */
   #isSettled = false;
 
   /** `root`: the folder with `dev`, `sys` and `proc`. */
@@ -43,7 +45,8 @@ export class OsDevices implements MachineDevices {
       const path = targetOf(link);
       return { path, files: [path], model: '', ...found.find((one) => one.path === path), kind };
     });
-    // A file belongs to one device. The name of the operator counts more than the detected kind.
+    // Each file belongs to one device. The kind that the operator has named takes precedence over
+    // the detected kind.
     const taken = new Set<string>();
     return [...named, ...found].filter(({ files, path }) => {
       if (this.inspect(path) === null || files.some((file) => taken.has(file))) return false;
@@ -59,7 +62,7 @@ export class OsDevices implements MachineDevices {
   }
 
   allow({ inode, mode, path }: DeviceFile, gid: number): void {
-    // Without root, the programs have the rights of tendril's user.
+    // If tendril is not root, programs already have the permissions of tendril's user.
     if (process.getuid?.() !== 0 || this.inspect(path)?.inode !== inode) return;
     try {
       chownSync(path, -1, gid);

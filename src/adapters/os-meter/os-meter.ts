@@ -40,10 +40,10 @@ const ARCHITECTURES: Readonly<Record<string, string>> = {
 };
 
 export interface OsMeterInit {
-  /** The disk is the file system that contains it. */
+  /** The measured disk is the file system that contains this directory. */
   readonly directory: string;
   readonly load?: LoadWeights | undefined;
-  /** Its figures replace those of the machine. */
+  /** If set, its figures replace the machine's own. */
   readonly loadFile?: LoadFile | undefined;
   /** Where the machine is, if it moves. */
   readonly positionFile?: PositionFile | undefined;
@@ -55,7 +55,7 @@ export class OsMeter implements Meter {
   readonly #file: LoadFile | undefined;
   readonly #positionFile: PositionFile | undefined;
   #last = readCpuTimes();
-  /** The same for `resourceUse` and `nodeUse`. */
+  /** Separate previous samples for `resourceUse` and `nodeUse`. */
   #lastResourceUse = this.#last;
   #lastNodeUse = this.#last;
   #gpu: GpuMeter | null = null;
@@ -141,8 +141,8 @@ export class OsMeter implements Meter {
 }
 
 /**
- * `constrainedBytes` is the limit of the control group: 0 if unknown, more than the machine's
- * memory if there is none.
+ * `constrainedBytes` is the control group's limit: 0 if unknown, and more than the machine's memory
+ * if there is no limit.
  */
 export function usableMemoryBytes(totalBytes: number, constrainedBytes: number): number {
   return constrainedBytes > 0 ? Math.min(totalBytes, constrainedBytes) : totalBytes;
@@ -186,7 +186,7 @@ export function readMemoryUse(): number {
   }
 }
 
-/** As `df` shows it: without the blocks that only root can use. */
+/** Disk usage as `df` shows it, excluding the blocks that only root can use. */
 function readDiskUse(directory: string): number {
   try {
     const { bavail, bfree, blocks } = statfsSync(directory);

@@ -1,4 +1,4 @@
-/** A file with the present position of a machine that moves, for example from its GPS receiver. */
+/** A file with the current position of a moving machine, for example from its GPS receiver. */
 import { parsePosition } from '../../core/base/position.ts';
 import { ok, refused } from '../../core/base/result.ts';
 import type { Position } from '../../core/model/spec/service.ts';

@@ -18,7 +18,7 @@ export function textOf(file: string): string {
   }
 }
 
-/** The path without links; empty if there is no such file. */
+/** The path with all links resolved; empty if there is no such file. */
 export function targetOf(path: string): string {
   try {
     return realpathSync.native(path);

@@ -38,7 +38,7 @@ import type {
 
 type Message<T extends RaftMessage['type']> = Extract<RaftMessage, { type: T }>;
 
-/** A type is sent as its position in this list, so new types go to the end. */
+/** A type is sent as its position in this list, so add new types at the end. */
 const TYPES = [
   'voteRequest',
   'voteResponse',
@@ -56,7 +56,7 @@ const TYPES = [
 const ENTRY_KINDS = ['data', 'membership', 'blank'] as const satisfies readonly RaftEntry['kind'][];
 
 const UTF8 = new TextDecoder('utf-8', { fatal: true });
-/** More than all fields of fixed size in any message. */
+/** An upper bound for the fixed-size fields of any message. */
 const FIELDS_BYTES = 128;
 const ENTRY_FIELDS_BYTES = 1 + 2 * INTEGER_BYTES_MAX;
 

@@ -7,14 +7,12 @@ import { createAgent } from '../../io/http-client.ts';
 import { openRelayed, RelayAgent } from './peer-relay.ts';
 
 const PATH = '/peer';
-/**
- * A change of the layout of frames needs another name here, so that replicas detect the difference.
- */
+/** Change this name whenever the frame layout changes, so that replicas detect the difference. */
 export const PROTOCOL = 'tendril-peer-1';
 export const DIAL_HEADER = 'tendril-dial';
 /** The id of the relay. */
 export const RELAY_HEADER = 'tendril-relay';
-/** The dialling replica also dials a stream back if it is asked to. */
+/** Announces that the dialling replica also dials streams back on request. */
 export const BACK_HEADER = 'tendril-dials-back';
 export const DIAL_TIMEOUT_MS = 10_000;
 
@@ -26,13 +24,13 @@ export type PeerTls = Pick<
 
 export interface PeerDialInit {
   readonly to: Replica;
-  /** Null: directly. */
+  /** Null to connect directly. */
   readonly relay: Replica | null;
   readonly number: number;
   readonly tls: (peer: ReplicaId) => PeerTls;
 }
 
-/** `onReached`: the machine of the other end, or of the relay, has answered. */
+/** `onReached` is called when the peer's machine, or the relay's, has responded. */
 export function openPeerWebSocket(
   { to, relay, number, tls }: PeerDialInit,
   onReached: () => void = () => undefined,

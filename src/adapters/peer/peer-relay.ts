@@ -1,10 +1,11 @@
 /**
- * Passes links on between two replicas that do not reach each other. A replica asks for one with an
- * upgrade at `/peer/<id>` of the relay. The relay connects it with the TLS port of replica `<id>`.
- * If that one has dialled the relay, perhaps because it is behind a NAT, it is asked to dial back.
+ * Relays links between two replicas that cannot reach each other. A replica requests a link with an
+ * upgrade at the relay's `/peer/<id>`, and the relay connects it to the TLS port of replica `<id>`.
+ * If that replica has dialled the relay, perhaps because it is behind a NAT, it is asked to dial
+ * back instead.
  *
- * The two speak TLS inside, with their own certificates, as on a direct link. So the relay reads
- * nothing and cannot pose as one of them.
+ * The two replicas speak TLS inside the relayed stream, with their own certificates, as on a direct
+ * link. The relay can therefore neither read the traffic nor impersonate either of them.
  */
 import type { ClientRequestArgs } from 'node:http';
 import { Agent } from 'node:https';
@@ -24,7 +25,7 @@ const ACCEPTED = `HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpg
 const CONNECT_TIMEOUT_MS = 5_000;
 /** Longer, because the relay has to connect first. */
 const ANSWER_TIMEOUT_MS = 8_000;
-/** A lost machine ends the link on both sides (K3 in peer-socket.ts). */
+/** If a machine is lost, the link is closed on both sides (K3 in peer-socket.ts). */
 const KEEPALIVE_MS = 20_000;
 
 export interface RelayAddress {
@@ -45,7 +46,7 @@ export async function openRelayed({ url, tls }: RelayAddress, to: ReplicaId): Pr
   throw new Error(`the relay responded with status ${response.statusCode}`);
 }
 
-/** Connects HTTP requests with a replica through a relay. `tls`: for the replica. */
+/** Sends HTTP requests to a replica through a relay. `tls`: the options for the target replica. */
 export class RelayAgent extends Agent {
   readonly #open: () => Promise<Duplex>;
   readonly #tls: ConnectionOptions;
@@ -95,7 +96,7 @@ export class PeerRelay {
     });
   }
 
-  /** Connects replica `from` with `to` when that one dials back. `ask` asks it to. */
+  /** Connects replica `from` to `to` once `to` dials back. `ask` sends it the request to do so. */
   waitFor(request: RelayRequest, from: ReplicaId, to: ReplicaId, ask: () => void): void {
     if (!this.#admit(request)) return;
     const key = `${from} ${to}`;
@@ -105,7 +106,7 @@ export class PeerRelay {
     ask();
   }
 
-  /** `to` has dialled back. */
+  /** Call this when `to` has dialled back. */
   dialledBack(answer: RelayRequest, from: ReplicaId, to: ReplicaId): void {
     const request = this.#take(`${from} ${to}`);
     if (request === undefined) {
@@ -117,7 +118,7 @@ export class PeerRelay {
     joinSockets(request.socket, answer.socket);
   }
 
-  /** A relay has asked this replica for a stream to `from`. */
+  /** Call this when a relay has asked this replica for a stream to `from`. */
   dialBack(relay: RelayAddress, from: ReplicaId, serve: (stream: Duplex) => void): void {
     if (this.#links >= limits.relayedPeerLinks) return;
     this.#links += 1;

@@ -1,13 +1,13 @@
 /**
  * One established WebSocket to a replica.
  *
- *  K1. The end is reported once, and no frame is received after it.
- *  K2. Silence counts only after something was sent. If no sign of life follows, one ping asks for
- *      it, and if that stays unanswered as well, the connection ends. TCP alone would retry for a
- *      quarter of an hour, and with a mended link would wait for up to two minutes before its next
- *      attempt. A quiesced group sends nothing, so it also exchanges no pings.
- *  K3. TCP keep-alive holds the way through a NAT open without waking the process, and detects a
- *      lost machine.
+ *  K1. The close is reported once, and no frame is received after it.
+ *  K2. Silence counts only after something was sent. If no sign of life follows, one ping is sent,
+ *      and if that gets no response either, the connection is closed. TCP alone would retry for a
+ *      quarter of an hour, and would wait up to two minutes for its next attempt after the link has
+ *      recovered. A quiesced group sends nothing, so it also exchanges no pings.
+ *  K3. TCP keep-alive keeps the NAT mapping open without waking the process, and detects a lost
+ *      machine.
  */
 import type { Socket } from 'node:net';
 import type { WebSocket } from 'ws';
@@ -22,14 +22,14 @@ import type { DialRank } from './dial-rank.ts';
  * packets a minute.
  */
 const KEEPALIVE_MS = 20_000;
-/** How long the other end may take to answer a close. */
+/** How long the peer may take to respond to a close. */
 const CLOSE_TIMEOUT_MS = 1_000;
 
 export interface PeerSocketEvents {
-  /** Returns false if the text is invalid. */
+  /** Handles a text message. Returns false if it is invalid. */
   asked(text: string): boolean;
   received(frame: Uint8Array): void;
-  /** `reason` is for the log. `silentMs`: the other end has not been heard for this time. */
+  /** `reason` is for the log. `silentMs`: how long the peer has been silent. */
   ended(reason: string, silentMs: number): void;
 }
 
@@ -37,7 +37,9 @@ export interface PeerSocketInit {
   readonly webSocket: WebSocket;
   readonly socket: Socket | null;
   readonly rank: DialRank;
-  /** After this much silence the peer is pinged, and after as much again the connection ends. */
+  /**
+   * After this much silence the peer is pinged, and after as much again the connection is closed.
+   */
   readonly patienceMs: number;
 }
 
@@ -48,7 +50,7 @@ export class PeerSocket {
   readonly #events: PeerSocketEvents;
   readonly #patienceMs: number;
   #isEnded = false;
-  /** When the first frame was sent that no sign of life has followed. */
+  /** When the oldest frame was sent that no sign of life has followed yet. */
   #unansweredSinceMs: number | null = null;
   #cancelTimer: (() => void) | null = null;
   #isPinged = false;
@@ -84,7 +86,7 @@ export class PeerSocket {
     webSocket.on('error', (error) => this.#ended(error.message));
   }
 
-  /** N3: drops the frame if too many bytes wait. */
+  /** Drops the frame if too many bytes are queued (N3). */
   send(frame: Uint8Array): void {
     const webSocket = this.#webSocket;
     if (this.#isEnded || webSocket.bufferedAmount + frame.length > limits.peerOutgoingBytes) return;
@@ -94,7 +96,7 @@ export class PeerSocket {
     if (this.#cancelTimer === null) this.#startTimer(this.#patienceMs);
   }
 
-  /** Only a replica that has announced it understands texts. */
+  /** Sends a text message. Only replicas that have announced support for these understand them. */
   ask(text: string): void {
     if (!this.#isEnded) this.#webSocket.send(text);
   }
@@ -115,8 +117,8 @@ export class PeerSocket {
   }
 
   #checkSilence(): void {
-    // Bytes that the other end's TCP accepts are a sign of life: over a slow link, the response to
-    // a large batch takes long.
+    // Bytes that the peer's TCP stack accepts count as a sign of life, because over a slow link the
+    // response to a large batch takes long.
     const acceptedBytes = this.#sentBytes - this.#webSocket.bufferedAmount;
     const isMoving = this.#webSocket.bufferedAmount > 0 && acceptedBytes > this.#acceptedBytes;
     this.#acceptedBytes = acceptedBytes;

@@ -15,16 +15,16 @@ export interface Dial {
 export interface PeerState {
   replica: Replica;
   socket: PeerSocket | null;
-  /** Null: `socket` is a direct connection. */
+  /** Null if `socket` is a direct connection. */
   relay: ReplicaId | null;
-  /** The other end has dialled `socket`, and dials streams back. */
+  /** Whether the peer dialled `socket` and dials streams back. */
   dialsBack: boolean;
   connectedAtMs: number;
   readonly nextWay: NextWay;
   dial: Dial | null;
   cancelPause: () => void;
   failures: number;
-  /** The highest number of a dial between the two. */
+  /** The highest dial number seen between the two replicas. */
   lastDialNumber: number;
   /** The last reason that was logged, so that each is logged once. */
   lastWarning: string;
@@ -46,7 +46,7 @@ export function newPeer(replica: Replica, nowMs: number): PeerState {
   };
 }
 
-/** Ends a dial whose result no longer matters. */
+/** Aborts a dial whose result no longer matters. */
 export function abandonDial(peer: PeerState): void {
   const { dial } = peer;
   peer.dial = null;

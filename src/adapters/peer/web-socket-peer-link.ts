@@ -6,10 +6,10 @@
  *  P1. A connection counts once the dialled replica has sent "welcome". With TLS 1.3 a refused
  *      replica would otherwise see a successful handshake, followed by a close.
  *  P2. If there are two connections between two replicas, both keep the same one (dial-rank.ts).
- *  P3. The pause between dials is random. It grows with every failure and every short connection up
- *      to a maximum, which is short enough for a site whose link is back.
- *  P4. If two replicas do not reach each other, their connection goes through a third one
- *      (peer-relay.ts). The direct way is tried again, and replaces it.
+ *  P3. The back-off between dials is randomised. It grows with every failure and every short-lived
+ *      connection, up to a maximum that is short enough for a site whose link has come back.
+ *  P4. If two replicas cannot reach each other, their connection goes through a third one
+ *      (peer-relay.ts). The direct route is retried, and replaces the relayed connection.
  */
 import type { IncomingMessage } from 'node:http';
 import { Socket } from 'node:net';
@@ -42,14 +42,14 @@ const PAUSES_MS = [100, 200, 400, 1_000, 2_000, 4_000, 8_000] as const;
 /** The replica with the greater id dials this much later, so two connections at once are rare. */
 const HEAD_START_MS = 250;
 /**
- * If the other machine does not answer for this time, a relay is asked. A machine that answers, but
- * slowly, has the whole time of a dial.
+ * If the peer's machine does not respond within this time, a relay is tried. A machine that
+ * responds slowly gets the full dial timeout.
  */
 const REACH_TIMEOUT_MS = 3_000;
-/** After a connection of this length the next pause is short again. */
+/** A connection that lasts this long resets the back-off. */
 const LASTING_MS = 20_000;
 const PATIENCE_MS = 15_000;
-/** The reason in the log of a replica that the others refuse. */
+/** The reason that a replica logs when the others refuse it. */
 const NOT_A_MEMBER =
   'it says that this replica is not a member of the group: it was removed, the group was recovered without it, or it has only ' +
   'just joined. If it was removed, join again with an empty data directory and a new token';
@@ -70,8 +70,8 @@ export interface WebSocketPeerLinkInit {
    */
   readonly tls: (peer: ReplicaId) => PeerTls;
   /**
-   * After this much silence a peer is pinged. It is also the pause before the direct way is tried
-   * again, while a relay passes the connection on. Default: 15 s.
+   * After this much silence a peer is pinged. Also the interval at which the direct route is
+   * retried while a connection is relayed. Default: 15 s.
    */
   readonly patienceMs?: number;
 }
@@ -170,7 +170,7 @@ export class WebSocketPeerLink implements PeerLink {
   }
 
   /**
-   * Accepts an upgrade at `/peer/<id>`: passes the connection of replica `from` on to replica
+   * Accepts an upgrade at `/peer/<id>`, and relays the connection from replica `from` to replica
    * `<id>`.
    */
   passOn(request: RelayRequest, from: ReplicaId): void {
@@ -196,14 +196,17 @@ export class WebSocketPeerLink implements PeerLink {
     return this.#init.patienceMs ?? PATIENCE_MS;
   }
 
-  /** Opens a stream to the TLS port of a replica that a relay connects with this one. */
+  /** Opens a stream to the TLS port of a replica that is connected through a relay. */
   openRelayed(to: ReplicaId): Promise<Duplex> {
     const relay = this.#peers.get(this.#peers.get(to)?.relay ?? '')?.replica;
     if (!relay) return Promise.reject(new CodedError('unreachable', to));
     return openRelayed({ url: relay.url, tls: this.#init.tls(relay.id) }, to);
   }
 
-  /** A relay asks for a stream to this replica. Returns false if the text is invalid. */
+  /**
+   * Handles a relay's request for a stream to this replica. Returns false if the message is
+   * invalid.
+   */
   #asked({ replica }: PeerState, text: string): boolean {
     if (!text.startsWith(DIAL_BACK)) return false;
     const from = text.slice(DIAL_BACK.length);
@@ -216,7 +219,7 @@ export class WebSocketPeerLink implements PeerLink {
     return socket !== null && relay === null;
   }
 
-  /** Warns once of a replica that is no member. It will dial again and again. */
+  /** Warns only once about a replica that is not a member, because it will keep dialling. */
   #warnOfNonMember(id: ReplicaId): void {
     if (this.#rejectedPeers.has(id)) return;
     if (this.#rejectedPeers.size >= limits.orchestratorReplicas) this.#rejectedPeers.clear();
@@ -227,7 +230,7 @@ export class WebSocketPeerLink implements PeerLink {
   #track(webSocket: WebSocket): void {
     this.#open.add(webSocket);
     webSocket.once('close', () => this.#open.delete(webSocket));
-    // Every error is followed by a close. Without a listener it would end the process.
+    // Every error is followed by a close. Without a listener, the error would crash the process.
     webSocket.on('error', () => undefined);
   }
 
@@ -284,7 +287,7 @@ export class WebSocketPeerLink implements PeerLink {
     this.#failed(peer, reason);
   }
 
-  /** A dial failed, or the connection was lost. `problem`: for the log. */
+  /** Handles a failed dial or a lost connection. `problem` is for the log. */
   #failed(peer: PeerState, problem: string | null): void {
     if (peer.socket !== null) {
       if (peer.relay !== null) this.#dialLater(peer, this.#patienceMs);
@@ -360,7 +363,7 @@ export class WebSocketPeerLink implements PeerLink {
       const [, seen] = /^conflict ([0-9]+)$/.exec(reason.toString()) ?? [];
       peer.lastDialNumber = Math.max(peer.lastDialNumber, parseDialNumber(seen) ?? 0);
       const text = reason.length > 0 ? `refused: ${code} ${reason}` : problem;
-      // The relay is one attempt of several. The log names the problem of the direct way.
+      // A relay is only one of several attempts, so log only the problem of the direct route.
       this.#failed(peer, relay === null ? text : null);
     };
     webSocket.once('close', failed);
@@ -371,7 +374,7 @@ export class WebSocketPeerLink implements PeerLink {
     return relay === null ? null : (this.#peers.get(relay)?.replica ?? null);
   }
 
-  /** The replicas with a direct link. */
+  /** The replicas that can act as relays, because they have a direct link to this one. */
   get #relays(): readonly ReplicaId[] {
     return [...this.#peers].flatMap(([id, peer]) => (this.#isDirect(peer) ? [id] : []));
   }

@@ -1,33 +1,34 @@
 /** Reads the output of `ss -tinHO`. */
 
 export interface Connection {
-  /** The port of this machine. */
+  /** The local port. */
   readonly port: number;
   /** The user's address. */
   readonly address: string;
-  /** Distinguishes it from other open connections. */
+  /** Distinguishes this connection from other open ones. */
   readonly id: string;
-  /** undefined: not measured yet. */
+  /** Undefined until it has been measured. */
   readonly latencyMs: number | undefined;
-  /** The round trip is measured again each time that this has grown. */
+  /** Whenever this grows, the round trip has been measured again. */
   readonly bytesAcknowledged: number;
 }
 
 /**
- * `[STATE] RECEIVED SENT LOCAL:PORT PEER:PORT DETAILS`. An IPv6 address stands in brackets, and may
- * have a zone. An IPv4 address in an IPv6 one counts as IPv4. One expression reads many lines,
- * because a string for each line would take several times as long.
+ * `[STATE] RECEIVED SENT LOCAL:PORT PEER:PORT DETAILS`. An IPv6 address is in brackets and may have
+ * a zone. An IPv4-mapped IPv6 address counts as IPv4. One expression matches many lines, because
+ * splitting them into strings would take several times as long.
  */
 const LINES =
   /^(?:[A-Z][\w-]* +)?\d+ +\d+ +\S+:(\d+) +\[?(?:::ffff:(?=\d+\.))?([^\s\]%]+)(?:[\]%]\S*)?:(\d+)\s(?:.*? rtt:([\d.e+-]+)\/)?(?:.*? bytes_acked:(\d+))?/gm;
 
-/** Other lines, for example of sockets that have listened, are left out. */
+/** Skips other lines, such as those of sockets that were listening. */
 export function readConnections(text: string): readonly Connection[] {
   return Array.from(text.matchAll(LINES), ([, port, peer = '', peerPort, latency, bytes = '0']) => {
     const id = `${peer} ${peerPort} ${port}`;
     return {
       port: Number(port),
-      // A part of the text would keep all of it in memory.
+      // Slice `id` rather than the input, because a slice of the input would keep all of it in
+      // memory.
       address: id.slice(0, peer.length),
       id,
       latencyMs: latency === undefined ? undefined : Number(latency),

@@ -1,9 +1,9 @@
 /**
  * Lists the TCP connections in one network namespace with `ss` of iproute2.
  *
- * A shell runs there, and starts `ss` once for each request. Another `ss` runs all the time and
- * prints each connection when it closes, so that short ones are seen, too. Both end with this
- * process, because then the input of the shell ends.
+ * A shell in that namespace starts `ss` once for each request. A second `ss` runs continuously and
+ * prints each connection when it closes, so that short-lived connections are seen too. Both exit
+ * with this process, because the shell's input then closes.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import type { Readable } from 'node:stream';
@@ -37,9 +37,9 @@ type ConnectionListener = (connections: readonly Connection[]) => void;
 
 interface Shell {
   readonly process: ChildProcess;
-  /** Resolves with the reason when it has ended. */
+  /** Resolves with the reason when the shell has exited. */
   readonly ended: Promise<string>;
-  /** Gets whole lines. */
+  /** Called with complete lines. */
   onAnswer(lines: string): void;
 }
 
@@ -49,15 +49,15 @@ export class SocketLister {
   readonly #queue = new SerialQueue();
   #shell: Shell | null = null;
 
-  /** `enter`: words in front of a command that runs in the namespace. */
+  /** `enter`: a command prefix that runs the command in the namespace. */
   constructor(enter: readonly string[], onClosed: ConnectionListener) {
     this.#command = [...enter, 'sh', '-c', SCRIPT];
     this.#onClosed = onClosed;
   }
 
   /**
-   * Finds the open connections to these ports, some at a time. A shell that has ended is started
-   * again.
+   * Finds the open connections to these ports, and passes them to `onFound` in batches. Restarts
+   * the shell if it has exited.
    */
   list(ports: readonly number[], onFound: ConnectionListener): Promise<void> {
     return this.#queue.run(async () => {
@@ -66,7 +66,7 @@ export class SocketLister {
       const answered = new Promise<null>((resolve) => {
         shell.onAnswer = (lines) => {
           onFound(readConnections(lines));
-          // An empty line ends the answer.
+          // An empty line ends the response.
           if (lines === '\n' || lines.endsWith('\n\n')) resolve(null);
         };
       });
@@ -79,7 +79,7 @@ export class SocketLister {
     });
   }
 
-  /** Resolves when its processes have ended. */
+  /** Resolves when the shell and its processes have exited. */
   close(): Promise<void> {
     return this.#queue.run(async () => {
       this.#shell?.process.stdin?.end();
@@ -104,11 +104,11 @@ export class SocketLister {
       }),
       onAnswer: () => undefined,
     };
-    // If only the shell was killed, the `ss` that runs all the time would keep these open.
+    // If only the shell was killed, the long-running `ss` would keep these streams open.
     child.once('exit', (_, signal) => {
       if (signal !== null) for (const stream of child.stdio) stream?.destroy();
     });
-    // It may end before it has read a request.
+    // The shell may exit before it has read a request.
     child.stdin.on('error', () => undefined);
     onLines(child.stdout, (lines) => shell.onAnswer(lines));
     onLines(child.stderr, (lines) => {

@@ -1,6 +1,7 @@
 /**
- * Measures users with `ss` of iproute2, where the kernel takes no eBPF program. Instances in the
- * same network namespace share its processes, and reads at the same time share an answer.
+ * Measures users with `ss` of iproute2, where the kernel does not accept the eBPF program.
+ * Instances in the same network namespace share the `ss` processes, and concurrent reads share one
+ * listing.
  */
 import { readlinkSync } from 'node:fs';
 import { limits } from '../../core/base/limits/limits.ts';
@@ -26,7 +27,7 @@ interface Watched {
 interface ListedConnection {
   readonly address: string;
   bytesAcknowledged: number;
-  /** The number of the last listing that contains it. */
+  /** The number of the last listing that contained this connection. */
   listing: number;
 }
 

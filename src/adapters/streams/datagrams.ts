@@ -1,6 +1,6 @@
 /**
- * UDP datagrams as a stream (ADR 0031). Two bytes before each datagram are its length. A stream
- * stands for the datagrams between one client and the program.
+ * UDP datagrams as a stream (ADR 0031). Each datagram is prefixed with its length in two bytes. One
+ * stream carries the datagrams between one client and the program.
  */
 import { createSocket, type RemoteInfo, type Socket } from 'node:dgram';
 import { once } from 'node:events';
@@ -10,7 +10,7 @@ import { listenError } from '../../core/model/listen-error.ts';
 
 const LENGTH_BYTES = 2;
 
-/** What is written to it is sent as datagrams. What is received can be read from it. */
+/** Data written to this stream is sent as datagrams, and received datagrams can be read from it. */
 class DatagramStream extends Duplex {
   readonly #send: (datagram: Uint8Array) => void;
   #incomplete: Buffer = Buffer.alloc(0);
@@ -19,11 +19,11 @@ class DatagramStream extends Duplex {
   constructor(send: (datagram: Uint8Array) => void) {
     super({ allowHalfOpen: false });
     this.#send = send;
-    // UDP has no end of a connection.
+    // UDP has no close, so the stream ends when it has been idle.
     this.#idle = setTimeout(() => this.destroy(), limits.datagramIdleMs).unref();
   }
 
-  /** A datagram is lost if too many wait, as with any full queue on its way. */
+  /** Drops the datagram if too many are queued, as any full queue on its path would. */
   received(datagram: Uint8Array): void {
     this.#idle.refresh();
     if (this.readableLength > limits.datagramQueueBytes || this.destroyed) return;
@@ -53,9 +53,10 @@ class DatagramStream extends Duplex {
   }
 }
 
-/** With a program on this machine. */
+/** Opens a datagram stream to a program on this machine. */
 export function dialUdp(port: number): Duplex {
-  // Otherwise other machines could send datagrams that look like answers of the program.
+  // Bind to loopback, or other machines could send datagrams that look like the program's
+  // responses.
   const socket = createSocket('udp4').bind(0, '127.0.0.1');
   const stream = new DatagramStream((datagram) => socket.send(datagram, port, '127.0.0.1'));
   socket.on('message', (datagram) => stream.received(datagram));
@@ -89,7 +90,7 @@ export async function listenToDatagrams(
   };
 }
 
-/** Null: there are too many clients. */
+/** Returns null if there are too many clients. */
 function open(
   socket: Socket,
   clients: Map<string, DatagramStream>,

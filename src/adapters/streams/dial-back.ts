@@ -48,14 +48,15 @@ function openStream(url: URL, tls: ConnectionOptions): Promise<Duplex> {
     perMessageDeflate: false,
     maxPayload: limits.uplinkMessageBytes,
     handshakeTimeout: DIAL_TIMEOUT_MS,
-    // Masking protects proxies that read the bytes (RFC 6455, section 10.3). Mutual TLS has none.
-    // With a key of zeros, ws skips it at both ends: it took most of a worker's time.
+    // Masking protects proxies that read the bytes (RFC 6455, section 10.3), and mutual TLS has
+    // none. With an all-zero key, ws skips masking at both ends, where it took most of a worker's
+    // time.
     generateMask: (key) => key.fill(0),
   });
   const stream = createWebSocketStream(webSocket);
   webSocket.once('close', () => stream.destroy());
   return new Promise((resolve, reject) => {
-    // Later errors end the stream. The promise is settled then.
+    // Later errors only end the stream, because the promise is already settled.
     stream.on('error', (error) => {
       stream.destroy();
       reject(new CodedError('unreachable', `${url.host} (${error.message})`, [], error));

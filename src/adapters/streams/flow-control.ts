@@ -1,6 +1,6 @@
 /**
- * The connection below one end of a tunnel. It counts the bytes that arrive. With that, it sets the
- * windows of the HTTP/2 session, and ends a session whose link is dead.
+ * The connection underneath one end of a tunnel. It counts incoming bytes, and uses that count to
+ * size the windows of the HTTP/2 session and to close a session whose link is dead.
  */
 import type { Http2Session, Http2Stream } from 'node:http2';
 import { Duplex } from 'node:stream';
@@ -15,25 +15,29 @@ import {
 /** The largest write. A WebSocket sends each as one message, and messages have a limit. */
 const WRITE_BYTES = 256 * 1024;
 const CHECK_MS = 5_000;
-/** After a write, a session needs at most so many turns of the event loop to read what waits. */
+/**
+ * After a write, a session needs at most this many turns of the event loop to read pending data.
+ */
 const READING_TURNS = 3;
 
 export class FlowControl extends Duplex {
   /** Grows as long as the other end sends anything. */
   receivedBytes = 0;
-  /** The connection has ended. Streams that have got all their data can still be read. */
+  /**
+   * Whether the connection has closed. Streams that have received all their data can still be read.
+   */
   isDisconnected = false;
   readonly #connection: Duplex;
   readonly #streams = new Set<Http2Stream>();
   #session: Http2Session | null = null;
   #writeDone: (() => void) | null = null;
   #windows = FIRST_WINDOWS;
-  /** The next ping is due when `receivedBytes` has reached it. */
+  /** The next ping is due when `receivedBytes` reaches this value. */
   #nextSampleBytes = Number.POSITIVE_INFINITY;
 
   constructor(connection: Duplex) {
     // Node.js does not read from a session while it writes to it. If both ends write more than the
-    // buffers between them hold, both wait for ever. So this buffer holds a whole window.
+    // buffers between them hold, they deadlock, so this buffer holds a whole window.
     super({ readableHighWaterMark: 2 * limits.tunnelWindowBytes });
     this.#connection = connection;
     connection.on('data', (bytes: Buffer) => this.#receive(bytes));
@@ -41,7 +45,7 @@ export class FlowControl extends Duplex {
     if (connection.destroyed) this.#disconnect();
   }
 
-  /** With empty queues. Null: the first ping has no answer yet. */
+  /** The round-trip time with empty queues. Null until the first ping has been answered. */
   get roundTripMs(): number | null {
     return this.#windows === FIRST_WINDOWS ? null : this.#windows.baseRoundTripMs;
   }
@@ -53,7 +57,9 @@ export class FlowControl extends Duplex {
     this.#endWhenSilent();
   }
 
-  /** Makes the other end send something. Unlike a ping, this also works while a session ends. */
+  /**
+   * Makes the other end send something. Unlike a ping, this also works while a session is closing.
+   */
   probe(): void {
     if (this.#session?.destroyed === false && !this.#session.pendingSettingsAck)
       this.#session.settings({});
@@ -71,11 +77,13 @@ export class FlowControl extends Duplex {
     this.#connection.resume();
   }
 
-  /** HTTP/2 writes the header and the data of each frame apart. Each would cost a system call. */
+  /**
+   * HTTP/2 writes each frame's header and data separately, and each write would cost a system call.
+   */
   override _writev(pieces: { chunk: Buffer }[], done: (error?: Error | null) => void): void {
     const bytes = Buffer.concat(pieces.map(({ chunk }) => chunk));
-    // A write to TLS can deliver received data at once. Node.js aborts the process if a session
-    // gets data inside its own write.
+    // A write to TLS can deliver received data synchronously, and Node.js aborts the process if a
+    // session receives data during its own write.
     setImmediate(() => this.#send(bytes, done));
   }
 
@@ -89,7 +97,10 @@ export class FlowControl extends Duplex {
     done(error);
   }
 
-  /** The session gets no end of its input. Node.js would throw at its next write. */
+  /**
+   * Does not signal end of input to the session, because Node.js would throw at the session's next
+   * write.
+   */
   #disconnect(): void {
     if (this.isDisconnected) return;
     this.isDisconnected = true;
@@ -99,8 +110,9 @@ export class FlowControl extends Duplex {
   }
 
   /**
-   * The other end leaves when it has sent its last stream, although a slow reader may not have that
-   * data yet. Node.js would drop it with the session. So the session ends after these streams.
+   * The other end disconnects once it has sent its last stream, although a slow reader may not have
+   * consumed that data yet. Node.js would drop the data with the session, so the session is closed
+   * only after these streams.
    */
   async #endStreams(): Promise<void> {
     for (let turns = 0; turns < READING_TURNS && !this.destroyed; ) {
@@ -112,11 +124,15 @@ export class FlowControl extends Duplex {
     if (this.#streams.size === 0) this.destroy();
   }
 
-  /** Otherwise programs would keep their connections over a dead link for ever. */
+  /**
+   * Closes a silent connection. Otherwise programs would keep their connections over a dead link
+   * forever.
+   */
   #endWhenSilent(): void {
     let [lastBytes, silentMs] = [0, 0];
     const timer = setInterval(() => {
-      // An idle tunnel may be silent, unless it has to answer a probe or the end of its session.
+      // An idle tunnel may be silent, unless it has to respond to a probe or to the close of its
+      // session.
       const isDataExpected = this.#streams.size > 0 || silentMs > 0 || this.#session?.closed;
       const newBytes = this.receivedBytes - lastBytes;
       const isSilent = isDataExpected && newBytes === 0;
@@ -145,7 +161,7 @@ export class FlowControl extends Duplex {
     this.#connection.write(rest, () => this.#written());
   }
 
-  /** A connection that has ended may never finish its last write. */
+  /** A closed connection may never finish its last write. */
   #written(): void {
     const done = this.#writeDone;
     this.#writeDone = null;

@@ -1,7 +1,10 @@
 import { Socket } from 'node:net';
 import { type Duplex, finished } from 'node:stream';
 
-/** A stream of Node.js waits after 16 KiB. Then each frame of a tunnel would be written alone. */
+/**
+ * By default a Node.js stream applies back-pressure at 16 KiB, so each frame of a tunnel would be
+ * written separately.
+ */
 const WAITING_BYTES = 256 * 1024;
 
 /** Passes data in both directions until both have ended, or one of the streams fails. */
@@ -11,7 +14,8 @@ export function join(one: Duplex, other: Duplex, ended: () => void = () => undef
     if (open === 0) return;
     open = error ? 0 : open - 1;
     if (open > 0) return;
-    // Without an error, both close by themselves. In a tunnel, `destroy` would send a reset.
+    // Without an error, both streams close by themselves. In a tunnel, `destroy` would send a
+    // reset.
     if (error) for (const stream of [one, other]) abort(stream, error);
     ended();
   };

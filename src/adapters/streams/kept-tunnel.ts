@@ -1,7 +1,7 @@
 import { CodedError } from '../../core/model/errors.ts';
 import type { Tunnel } from './tunnel.ts';
 
-/** A tunnel that is opened when it is first needed, and again after it was closed. */
+/** A tunnel that is opened on first use, and reopened after it has closed. */
 export class KeptTunnel {
   readonly #open: () => Promise<Tunnel>;
   #present: Promise<Tunnel> | null = null;
@@ -22,7 +22,7 @@ export class KeptTunnel {
     return this.#present;
   }
 
-  /** Present streams go on. */
+  /** Existing streams continue. */
   end(): void {
     this.#present?.then(
       (tunnel) => tunnel.end(),
@@ -30,7 +30,7 @@ export class KeptTunnel {
     );
   }
 
-  /** Ends its streams, and opens no further tunnel. */
+  /** Closes the tunnel's streams, and opens no further tunnel. */
   close(): void {
     this.#isClosed = true;
     this.#present?.then(

@@ -1,7 +1,7 @@
 /**
- * Many streams over one connection, as HTTP/2 with CONNECT (ADR 0031). Each stream has flow control
- * of its own, so a slow reader delays only itself. The side that asks for the tunnel opens the
- * streams.
+ * Multiplexes streams over one connection, as HTTP/2 with CONNECT (ADR 0031). Each stream has its
+ * own flow control, so a slow reader delays only itself. The side that requests the tunnel opens
+ * the streams.
  */
 import {
   type ClientHttp2Session,
@@ -25,37 +25,37 @@ const PROTOCOL = 'tendril-tunnel';
 
 /** The code of the `CodedError` with which a stream is refused. */
 const CODE_HEADER = 'tendril-error';
-/** What it concerns, URL-encoded. */
+/** The reason for the refusal, URL-encoded. */
 const PROBLEM_HEADER = 'tendril-problem';
 
-/** If a stream has no answer after this time, the link is checked. */
+/** If a stream gets no response within this time, the link is probed. */
 const PROBE_AFTER_MS = 1_000;
 
 /**
- * A server of Node.js ends its session with all streams if the client resets more than 1,000 of
- * them, plus 33 each second (CVE-2023-44487). The client stays below that.
+ * A Node.js server closes its session, with all streams, if the client resets more than 1,000
+ * streams plus 33 per second (CVE-2023-44487). The client stays below that.
  */
 const RESETS = { atOnce: 500, perMs: 0.03 };
 
 const settings = { initialWindowSize: FIRST_WINDOWS.streamBytes };
-/** Above this, Node.js would refuse streams. Their own limits are lower. */
+/** Node.js refuses streams above this limit. The limits on the streams themselves are lower. */
 const maxSessionMemory = 4_096; // MB
 
 export interface OpenedStream {
   readonly stream: Duplex;
-  /** Of the answer. */
+  /** The response headers. */
   readonly headers: IncomingHttpHeaders;
 }
 
 export class Tunnel {
   readonly #session: ClientHttp2Session;
   readonly #flow: FlowControl;
-  /** Streams without an answer. */
+  /** Streams that are still waiting for a response. */
   readonly #opening = new Set<Duplex>();
   #answerTimer: NodeJS.Timeout | null = null;
   #resets = { count: 0, atMs: 0 };
 
-  /** `connection`: the other end has called `serveTunnel` with it. */
+  /** `connection`: a connection on which the other end has called `serveTunnel`. */
   constructor(connection: Duplex) {
     const flow = new FlowControl(connection);
     this.#flow = flow;
@@ -66,8 +66,8 @@ export class Tunnel {
     });
     this.#session.once('connect', () => flow.control(this.#session));
     this.#session.on('error', () => this.#session.destroy());
-    // The other end can push a stream until it confirms the settings. An error of that stream would
-    // end the process.
+    // The other end can push a stream until it confirms the settings. An unhandled error on that
+    // stream would crash the process.
     this.#session.on('stream', (pushed) => pushed.on('error', () => undefined).destroy());
   }
 
@@ -95,7 +95,7 @@ export class Tunnel {
     return this.#session.closed || this.#session.destroyed || this.#flow.isDisconnected;
   }
 
-  /** Rejects with a `CodedError`, such as that of the other end. */
+  /** Rejects with a `CodedError`, which may come from the other end. */
   open(
     headers: OutgoingHttpHeaders,
     timeoutMs: number = limits.tunnelOpenMs,
@@ -134,7 +134,7 @@ export class Tunnel {
     });
   }
 
-  /** Takes no new streams, and ends with the last one. */
+  /** Accepts no new streams, and closes after the last one. */
   end(): void {
     this.#session.close();
   }
@@ -143,7 +143,10 @@ export class Tunnel {
     this.#session.destroy();
   }
 
-  /** A server whose session is ending accepts any number of resets. */
+  /**
+   * Counts a reset, and ends the session near the limit. A server whose session is closing accepts
+   * any number of resets.
+   */
   #countReset(): void {
     const atMs = performance.now();
     const before = this.#resets.count - (atMs - this.#resets.atMs) * RESETS.perMs;
@@ -152,8 +155,8 @@ export class Tunnel {
   }
 
   /**
-   * A link that is cut gives no sign. If the other end sends nothing, new streams need another
-   * tunnel. Present streams go on, because the link may come back.
+   * A cut link produces no error, so if the other end sends nothing, new streams must use another
+   * tunnel. Existing streams continue, because the link may come back.
    */
   #endIfSilent(): void {
     if (this.#answerTimer !== null) return;
@@ -173,7 +176,7 @@ function codeIn(headers: IncomingHttpHeaders): ErrorCode {
   return FINAL_REFUSALS.find((code) => code === headers[CODE_HEADER]) ?? 'unavailable';
 }
 
-/** The other end may be hostile, and an error here would end the process. */
+/** The other end may be hostile, and an exception here would crash the process. */
 function problemIn({ [PROBLEM_HEADER]: text = '' }: IncomingHttpHeaders): string {
   try {
     return decodeURIComponent(String(text));
@@ -185,11 +188,11 @@ function problemIn({ [PROBLEM_HEADER]: text = '' }: IncomingHttpHeaders): string
 /** A stream that the other end wants to open. */
 export interface StreamRequest {
   readonly headers: IncomingHttpHeaders;
-  /** To the other end of the tunnel. Null: it is not measured yet. */
+  /** The round-trip time to the other end of the tunnel. Null until it has been measured. */
   roundTripMs(): number | null;
   /** The stream may have ended already. */
   accept(headers?: OutgoingHttpHeaders): Duplex;
-  /** After `accept`, it ends the stream. */
+  /** If called after `accept`, ends the stream. */
   refuse(error: CodedError): void;
 }
 
@@ -207,8 +210,8 @@ export function acceptTunnel(
 }
 
 /**
- * Returns a function that ends the tunnel. Present streams go on, and the client learns that it
- * needs another tunnel for new ones.
+ * Returns a function that ends the tunnel gracefully: existing streams continue, and the client
+ * learns that it needs another tunnel for new ones.
  */
 export function serveTunnel(
   connection: Duplex,
@@ -243,7 +246,8 @@ export function serveTunnel(
           stream.destroy();
           return;
         }
-        // It can repeat what the client has sent. Headers that are too large would end the tunnel.
+        // Truncate the message, which can echo the client's input. Oversized headers would close
+        // the tunnel.
         const reason = [...withoutTitle(code, message)].slice(0, limits.reasonLength).join('');
         const problem = encodeURIComponent(reason);
         const answer = { [CODE_HEADER]: code, [PROBLEM_HEADER]: problem };

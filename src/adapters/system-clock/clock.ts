@@ -2,8 +2,8 @@
 import type { Clock } from '../../ports/clock.ts';
 
 /**
- * Node fires a longer timer at once and only prints a warning. Renewals of certificates need longer
- * timers.
+ * Node fires a longer timer immediately and only prints a warning. Certificate renewals need longer
+ * timers than this.
  */
 const LONGEST_TIMER_MS = 2 ** 31 - 1;
 

@@ -1,11 +1,12 @@
 /**
- * The certificate authority of an orchestrator. Every orchestrator has its own for its children. So
- * a cluster without a link to the root can still admit nodes and renew their certificates.
+ * The certificate authority of an orchestrator. Every orchestrator has its own authority for its
+ * children, so a cluster without a link to the root can still admit nodes and renew their
+ * certificates.
  *
- * The clock may be wrong when something is signed (ADR 0054). So every certificate is valid from
- * 1970, and the certificate of the authority, which cannot be replaced, does not expire.
+ * The clock may be wrong at signing time (ADR 0054), so every certificate is valid from 1970, and
+ * the authority's own certificate, which cannot be replaced, does not expire.
  *
- * The X.509 library is loaded when it is first used. An orchestrator that restarts with valid
+ * The X.509 library is loaded on first use, because an orchestrator that restarts with valid
  * certificates signs nothing for weeks, and a worker never signs anything.
  */
 import {
@@ -59,7 +60,7 @@ export interface ChildCertificateInput {
   readonly name: string;
   readonly kind: ChildKind;
   readonly nowMs: number;
-  /** Default 90 days; never beyond the CA's own end. */
+  /** Default: 90 days. Never extends beyond the CA's own expiry. */
   readonly lifetimeMs?: number;
 }
 
@@ -68,13 +69,13 @@ export interface ReplicaCertificateInput extends ReplicaName {
   /** The host names and addresses of the replica. */
   readonly serverNames: readonly string[];
   readonly nowMs: number;
-  /** Default 90 days; never beyond the CA's own end. */
+  /** Default: 90 days. Never extends beyond the CA's own expiry. */
   readonly lifetimeMs?: number;
 }
 
 /**
- * Not a valid name of a child (core/base/ids.ts). A broker that identifies clients by common name
- * must not take the orchestrator for a child.
+ * Deliberately not a valid child name (core/base/ids.ts), so that a broker that identifies clients
+ * by common name cannot mistake the orchestrator for a child.
  */
 const ORCHESTRATOR_SUBJECT = 'tendril.orchestrator';
 

@@ -19,7 +19,7 @@ export interface HttpsCall {
   readonly trust: Trust | ChildIdentity | null;
   readonly token?: string | undefined;
   readonly body?: unknown;
-  /** From the start of the connection to the end of the answer. Default: 10 s. */
+  /** From the start of the connection to the end of the response. Default: 10 s. */
   readonly timeoutMs?: number | undefined;
   /** Replaces `timeoutMs` once TCP has connected: the address is right, but the server is busy. */
   readonly connectedTimeoutMs?: number | undefined;
@@ -28,9 +28,9 @@ export interface HttpsCall {
 const CALL_TIMEOUT_MS = 10_000;
 
 /**
- * Returns the parsed answer; undefined if it is empty. Throws the error of the API, or one of
- * these: `unreachable` (no connection, no answer in time, or an invalid answer), `wrong_ca`,
- * `clock_skew` (its certificate is not valid at this machine's time), `too_large`.
+ * Returns the parsed response, or undefined if it is empty. Throws the API's error, or one of
+ * these: `unreachable` (no connection, a timeout, or an invalid response), `wrong_ca`, `clock_skew`
+ * (the server's certificate is not valid at this machine's time), `too_large`.
  */
 export function call(request: HttpsCall): Promise<unknown> {
   return exchange(parseUrl(request.url), request);

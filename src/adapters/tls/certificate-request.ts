@@ -1,8 +1,8 @@
 /**
  * Creates a child's key pair and its certificate request (PKCS #10, RFC 2986). The request is
- * encoded here, because the child is a small machine. The X.509 library takes 10 MB (bundled) to 23
- * MB of a worker's memory for these two hundred bytes, at each renewal. The parent uses the
- * library, because it reads requests of unknown senders.
+ * encoded by hand because the child is a small machine: the X.509 library would take 10 MB
+ * (bundled) to 23 MB of a worker's memory for these two hundred bytes, at each renewal. The parent
+ * does use the library, because it parses requests from unknown senders.
  */
 import { createPrivateKey, createPublicKey, generateKeyPair, sign } from 'node:crypto';
 import { promisify } from 'node:util';
@@ -29,7 +29,7 @@ export async function makeKey(): Promise<string> {
   return privateKey.export({ type: 'pkcs8', format: 'pem' }).toString();
 }
 
-/** The parent uses only the key of the request. It takes the name from the field beside it. */
+/** The parent uses only the key from this request, and reads the name from a separate field. */
 export function makeCertificateRequest(keyPem: string, name: string): string {
   assert(isName(name), 'a child has a name');
   const key = createPrivateKey(keyPem);

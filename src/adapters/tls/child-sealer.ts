@@ -1,7 +1,7 @@
 /**
- * Encrypts the secrets of services for nodes and clusters, as sealing.ts does. An orchestrator may
- * have a thousand children, so it is fast: one new key pair serves all of them, the key of a child
- * is computed once, and public keys are not parsed.
+ * Encrypts the secrets of services for nodes and clusters, as sealing.ts does. It is optimised for
+ * an orchestrator with a thousand children: one new key pair serves all of them, each child's key
+ * is derived once, and public keys are not parsed.
  */
 import { createECDH, createHash, createPublicKey } from 'node:crypto';
 import { CodedError } from '../../core/model/errors.ts';
@@ -15,9 +15,9 @@ export class ChildSealer {
   readonly #from = Buffer.concat([HEADER, this.#keys.generateKeys()]);
 
   /**
-   * Returns a function that seals texts for the child, each as one line. `publicKey` is what the
-   * child announces. Throws if it is not the key with this fingerprint: an external broker could
-   * have replaced it.
+   * Returns a function that seals strings for the child, each as one line. `publicKey` is the key
+   * that the child announces. Throws if it does not match `fingerprint`, because an external broker
+   * could have replaced it.
    */
   createSeal(publicKey: string, fingerprint: string | undefined): (text: string) => string {
     const bytes = Buffer.from(publicKey, 'base64');

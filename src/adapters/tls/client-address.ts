@@ -1,9 +1,12 @@
-/** The address of the client of a request, also if other replicas have forwarded it. */
+/** Determines the client address of a request, even if other replicas have forwarded it. */
 import type { IncomingMessage } from 'node:http';
 import { TLSSocket } from 'node:tls';
 import { replicaOf } from './identity-name.ts';
 
-/** A replica names its client here when it forwards a request. Others are not believed. */
+/**
+ * A replica puts its client's address here when it forwards a request. The header is trusted only
+ * from replicas.
+ */
 export const CLIENT_HEADER = 'tendril-client';
 
 export function clientAddressOf({ headers, socket }: IncomingMessage): string {

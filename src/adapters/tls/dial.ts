@@ -1,7 +1,7 @@
 /**
- * The TLS options for connections of children and of the CLI to an orchestrator: TLS 1.3, and no
- * other authority than the one it has joined. HTTPS calls, MQTT over WebSocket and streams use them
- * (`ws` accepts them as options of an https.Agent). This module loads only Node's own TLS.
+ * The TLS options with which children and the CLI connect to an orchestrator: TLS 1.3, trusting
+ * only the authority that they have joined. HTTPS calls, MQTT over WebSocket and streams all use
+ * them (`ws` accepts them as options of an https.Agent). This module loads only Node's own TLS.
  */
 import { type ConnectionOptions, checkServerIdentity, type PeerCertificate } from 'node:tls';
 import type { ReplicaId } from '../../core/raft/membership.ts';
@@ -40,8 +40,8 @@ export function dialOptions(trust: Trust | ChildIdentity): DialOptions {
 }
 
 /**
- * For a connection to another replica. The server must prove that it is this replica, not only that
- * it has its address.
+ * The options for a connection to another replica. The server must prove that it is that replica,
+ * not merely that it has the replica's address.
  */
 export function dialReplicaOptions(identity: ChildIdentity, id: ReplicaId): DialOptions {
   return {
@@ -56,9 +56,9 @@ export function dialReplicaOptions(identity: ChildIdentity, id: ReplicaId): Dial
 }
 
 /**
- * The authority signs `tendril://orchestrator` only for orchestrators. So the name proves the
- * identity of the server at any address and behind any NAT. An external broker is identified by its
- * host name instead.
+ * The authority signs `tendril://orchestrator` only for orchestrators, so that name proves the
+ * server's identity at any address and behind any NAT. An external broker is identified by its host
+ * name instead.
  */
 function checkOrchestrator(host: string, certificate: PeerCertificate): Error | undefined {
   return isOrchestrator(certificate.subjectaltname)

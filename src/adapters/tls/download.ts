@@ -1,15 +1,15 @@
-/** Reads a large answer over HTTPS while it arrives. All failures are `CodedError`s. */
+/** Streams a large response over HTTPS. All failures are `CodedError`s. */
 import { limits } from '../../core/base/limits/limits.ts';
 import { asCoded, chunksOf, readResponse } from '../../io/api-responses.ts';
 import { createAgent, sendRequest } from '../../io/http-client.ts';
 import { type HttpsCall, parseUrl, tlsOf } from './call.ts';
 
-/** Connections are used again, because a folder can have thousands of small files. */
+/** Connections are reused, because a folder can have thousands of small files. */
 const agent = createAgent('https:', { keepAlive: true });
 
 export type Download = Pick<HttpsCall, 'url' | 'path' | 'trust'>;
 
-/** Resolves when the answer begins. Throws the error of the API, or `unreachable`. */
+/** Resolves when the response begins. Throws the API's error, or `unreachable`. */
 export async function download(wanted: Download): Promise<AsyncIterable<Uint8Array>> {
   const to = parseUrl(wanted.url);
   const { host } = to;

@@ -32,7 +32,10 @@ export const VALID_FROM_MS = 0;
 const SERIAL_PREFIX = '01';
 const SERIAL_TIME_DIGITS = 12;
 
-/** In hex. It records the time of issue, which `notBefore` does not, followed by 96 random bits. */
+/**
+ * Returns a serial number in hex: the time of issue, which `notBefore` does not record, followed by
+ * 96 random bits.
+ */
 export function makeSerialNumber(nowMs: number): string {
   const time = Math.floor(Math.max(0, nowMs)).toString(16).padStart(SERIAL_TIME_DIGITS, '0');
   return `${SERIAL_PREFIX}${time}${randomBytes(12).toString('hex')}`;
@@ -49,8 +52,8 @@ export function validityOf(certificatePem: string): Validity {
 }
 
 /**
- * Throws `clock_skew` if a certificate that was just issued has already expired. The clock of its
- * issuer is behind, and the current certificate is probably the better one.
+ * Throws `clock_skew` if a certificate that was just issued has already expired. The issuer's clock
+ * is then behind, and the current certificate is probably the better one.
  */
 export function checkNotExpired(certificatePem: string, nowMs: number): void {
   const { issuedAtMs, notAfterMs } = validityOf(certificatePem);

@@ -1,7 +1,8 @@
 /**
  * The child's side of joining and renewing. It writes no files: the caller stores the result once
  * everything is checked, so no child is left with half an identity. The caller must store the key
- * before it joins. If the answer is lost, only the same key may ask for the same name again.
+ * before joining, because if the response is lost, only the same key may request the same name
+ * again.
  */
 
 import { createPrivateKey, X509Certificate } from 'node:crypto';
@@ -30,12 +31,13 @@ import { childOf, replicaOf } from './identity-name.ts';
 const LEADERLESS: readonly ErrorCode[] = ['unavailable', 'not_leading', 'no_quorum'];
 const JOIN_TRIES = 20;
 const JOIN_PAUSE_MS = 500;
-/** The pauses between these take about a minute together. */
+/** Attempts after a dropped connection. With back-off, they take about one minute in total. */
 const DROPPED_TRIES = 12;
 const DROPPED_PAUSE_MS_MAX = 16_000;
 /**
- * In a storm of joins, connections wait until the orchestrator accepts them. If their nodes gave up
- * sooner, it would spend all its time on handshakes with nodes that have left.
+ * During a storm of joins, connections queue until the orchestrator accepts them. If nodes gave up
+ * sooner, the orchestrator would spend all its time on handshakes with nodes that have already
+ * left.
  */
 const QUEUED_TIMEOUT_MS = 120_000;
 
@@ -44,7 +46,10 @@ export interface JoinInput {
   readonly url: string;
   /** Empty for a member of a formation, whose key the parent knows. */
   readonly token: string;
-  /** Of the parent's authority. Only without a token, which contains it. */
+  /**
+   * The fingerprint of the parent's authority. Needed only without a token, because a token
+   * contains it.
+   */
   readonly caFingerprint?: string | undefined;
   readonly name: string;
   readonly kind: ChildKind;
@@ -135,7 +140,7 @@ async function callPatiently(request: HttpsCall, token: string): Promise<unknown
     } catch (error) {
       if (!(error instanceof CodedError)) throw error;
       if (LEADERLESS.includes(error.code) && ++elections < JOIN_TRIES) await delay(JOIN_PAUSE_MS);
-      // A random pause, so that the dropped nodes do not return together.
+      // Random back-off, so that the dropped nodes do not all return at once.
       else if (waits && isDropped(error) && ++drops < DROPPED_TRIES)
         await delay(Math.random() * Math.min(JOIN_PAUSE_MS * 2 ** drops, DROPPED_PAUSE_MS_MAX));
       else throw error;
@@ -143,7 +148,7 @@ async function callPatiently(request: HttpsCall, token: string): Promise<unknown
   }
 }
 
-/** A wrong address fails in another way: the connection is refused, or nothing answers. */
+/** A wrong address fails differently: the connection is refused, or there is no response. */
 function isDropped({ cause }: CodedError): boolean {
   const code = cause instanceof Error ? (cause as NodeJS.ErrnoException).code : undefined;
   return code === 'ECONNRESET' || code === 'EPIPE';

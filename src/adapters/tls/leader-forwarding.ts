@@ -1,10 +1,11 @@
 /**
- * Forwards requests to the leader, and its answers back, including streams. The leader checks the
- * user's token. The number of hops is limited, so a request never runs in a circle. A learner's
- * voter may have to forward once more.
+ * Forwards requests to the leader and relays its responses, including streams. The leader checks
+ * the user's token. The number of hops is limited, so a request never loops. A learner's voter may
+ * have to forward once more.
  *
- * The connection to the leader shows the certificate of this replica, and any stranger can send a
- * request over it. So each request on it has to arrive with `FORWARDED_HEADER`.
+ * The connection to the leader presents this replica's certificate, yet any unauthenticated client
+ * can have a request sent over it. Every request on that connection must therefore carry
+ * `FORWARDED_HEADER`.
  */
 
 import type { Agent, IncomingMessage, ServerResponse } from 'node:http';
@@ -18,8 +19,7 @@ import { CLIENT_HEADER, clientAddressOf } from './client-address.ts';
 import { type ChildIdentity, dialReplicaOptions } from './dial.ts';
 
 /**
- * The headers of a single connection, besides those that `connection` names (RFC 9110, section
- * 7.6.1).
+ * The hop-by-hop headers, in addition to those that `connection` names (RFC 9110, section 7.6.1).
  */
 const HOP_BY_HOP = new Set([
   'connection',
@@ -31,7 +31,7 @@ const HOP_BY_HOP = new Set([
   'upgrade',
 ]);
 const HOPS_MAX = 2;
-/** The longest time until a valid answer begins. A change of leaders ends the request earlier. */
+/** The longest time until a valid response begins. A leader change aborts the request earlier. */
 const ANSWER_TIMEOUT_MS = 35_000;
 
 export interface LeaderAddress {
@@ -43,7 +43,7 @@ export interface LeaderAddress {
 export class LeaderForwarding {
   readonly #self: string;
   readonly #identity: () => ChildIdentity;
-  /** By replica, whose certificate was checked. */
+  /** One agent per replica, because each agent has verified that replica's certificate. */
   readonly #agents = new Map<string, Agent>();
 
   constructor(self: string, identity: () => ChildIdentity) {
@@ -101,7 +101,7 @@ export class LeaderForwarding {
       });
   }
 
-  /** Ends all forwarded requests: the leader has changed, or this replica stops. */
+  /** Aborts all forwarded requests, because the leader has changed or this replica is stopping. */
   reset(): void {
     for (const agent of this.#agents.values()) agent.destroy();
     this.#agents.clear();
@@ -109,8 +109,8 @@ export class LeaderForwarding {
 
   #agentTo(id: ReplicaId, dialUrl: string): Agent {
     const key = `${id} ${dialUrl}`;
-    // The number of connections has no limit here: each watch needs one, and the port limits the
-    // requests.
+    // The number of connections is not limited here, because each watch needs one and the port
+    // already limits the requests.
     const agent = this.#agents.get(key) ?? createAgent('https:', { keepAlive: true });
     this.#agents.set(key, agent);
     return agent;

@@ -1,7 +1,7 @@
 /**
- * TLS between two nodes inside a stream that orchestrators pass on (ADR 0031). Their certificates
- * come from different authorities, so each side compares the key of the other one with the
- * fingerprint that it got from its orchestrator.
+ * TLS between two nodes, inside a stream that orchestrators relay (ADR 0031). The nodes'
+ * certificates come from different authorities, so each side compares the other's key with the
+ * fingerprint that it received from its own orchestrator.
  */
 import { X509Certificate } from 'node:crypto';
 import type { Duplex } from 'node:stream';
@@ -41,7 +41,7 @@ export function secureAsClient(
   });
 }
 
-/** `key`: null for any node, which shows later that it may connect. */
+/** If `key` is null, any node is accepted and must prove later that it may connect. */
 export function secureAsServer(
   stream: Duplex,
   identity: ChildIdentity,
@@ -63,7 +63,7 @@ export function secureAsServer(
   });
 }
 
-/** Null: the other node has the expected key. */
+/** Returns null if the other node has the expected key. */
 function problemOf(socket: TLSSocket, key: string | null): string | null {
   if (key === null) return null;
   const { raw } = socket.getPeerCertificate();

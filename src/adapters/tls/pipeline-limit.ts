@@ -3,8 +3,8 @@ import type { Socket } from 'node:net';
 import { limits } from '../../core/base/limits/limits.ts';
 
 /**
- * Closes the connections of HTTP clients that send requests without waiting for answers, because
- * one packet can contain hundreds.
+ * Closes the connections of HTTP clients that pipeline requests without waiting for responses,
+ * because one packet can contain hundreds of requests.
  */
 export class PipelineLimit {
   readonly #closed: (socket: Socket) => void;
@@ -16,12 +16,12 @@ export class PipelineLimit {
     this.#closed = closed;
   }
 
-  /** False: the connection is closed, so the request needs no answer. */
+  /** Returns false if the connection is closed, in which case the request needs no response. */
   admits(request: IncomingMessage, response: ServerResponse): boolean {
     const { socket } = request;
     if (socket.destroyed) {
-      // The request was in the same packet as an excess one. Node would create an error for each of
-      // them.
+      // This request arrived in the same packet as one over the limit. Node would create an error
+      // for each such request.
       request.destroy();
       return false;
     }

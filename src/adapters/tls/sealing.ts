@@ -35,7 +35,9 @@ export function encrypt(text: string, key: Buffer, from: Buffer): SealedSecrets 
   };
 }
 
-/** Throws `data_dir_corrupt` if the secret was encrypted for another key, or was changed. */
+/**
+ * Throws `data_dir_corrupt` if the secret was encrypted for a different key or has been modified.
+ */
 export function openSealed(keyPem: string, sealed: SealedSecrets): string {
   try {
     const from = Buffer.from(sealed.from, 'base64');

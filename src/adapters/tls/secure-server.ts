@@ -1,21 +1,22 @@
 /**
  * The HTTPS server for everything: REST API, joining, `/mqtt`, `/peer` and streams. Children have a
- * certificate, and users a bearer token. A client that wants to join has neither. So the handshake
- * requests a certificate but does not require one, and routes identify the client with `peerOf`. A
- * client without a valid certificate or token is called a stranger.
+ * certificate, users have a bearer token, and a client that wants to join has neither. The
+ * handshake therefore requests a certificate without requiring one, and routes identify the client
+ * with `peerOf`. The code calls a client without a valid certificate or token a stranger.
  *
  *  S1. Only TLS 1.3, without session resumption, so that every connection has its certificate
  *      checked.
- *  S2. The chain contains the CA, so that clients that join can check its hash.
+ *  S2. The chain contains the CA, so that joining clients can check its hash.
  *  S3. A new certificate applies to new connections. Open ones continue.
- *  S4. Strangers have a limited number of connections, each for a limited time. At the limit, a new
- *      connection replaces the oldest one of the address with the most connections. So members and
- *      users can connect during an attack.
- *  S5. Handshakes begin one at a time, and addresses take turns. So a thousand simultaneous
+ *  S4. Unauthenticated clients get a limited number of connections, each for a limited time. At the
+ *      limit, a new connection replaces the oldest one of the address with the most connections, so
+ *      members and users can still connect during an attack.
+ *  S5. Handshakes begin one at a time, and addresses take turns, so a thousand simultaneous
  *      handshakes do not delay members and users.
- *  S6. A client that sends requests without waiting for answers is disconnected.
- *  S7. A certificate of this authority identifies its owner whatever its dates are, because either
- *      clock may be wrong (ADR 0054). The log decides whether the owner is still a member.
+ *  S6. A client that sends requests without waiting for responses is disconnected.
+ *  S7. A certificate of this authority identifies its owner regardless of its validity dates,
+ *      because either clock may be wrong (ADR 0054). The log decides whether the owner is still a
+ *      member.
  */
 import { constants, X509Certificate } from 'node:crypto';
 import type { IncomingMessage, RequestListener } from 'node:http';
@@ -39,15 +40,15 @@ import { PipelineLimit } from './pipeline-limit.ts';
 
 export interface SecureServerOptions {
   readonly host: string;
-  /** 0: any free port. */
+  /** 0 selects any free port. */
   readonly port: number;
   readonly identity: ServerIdentity;
   readonly request: RequestListener;
-  /** Gets the upgrades at `DEBUG_PATH`, which come from users. */
+  /** Handles the upgrades at `DEBUG_PATH`, which come from users. */
   readonly debugUpgrade?: UpgradeHandler;
-  /** For the log: a connection was refused before its first request. */
+  /** Called, for logging, when a connection is refused before its first request. */
   readonly turnedAway: (reason: string, address: string) => void;
-  /** The limits for strangers. The defaults are in `limits`. */
+  /** The limits for unauthenticated clients. The defaults are in `limits`. */
   readonly patience?: ServerLimits;
 }
 
@@ -95,7 +96,8 @@ export function replicaPeerOf(socket: unknown): ReplicaName | { readonly refused
 
 /** Whether the client has a valid certificate of this authority, for a child or a replica. */
 export function isCertified(socket: unknown): boolean {
-  // Nothing here checks membership, so a former member loses this standing at the expiry.
+  // Membership is not checked here, so a former member counts as certified until its certificate
+  // expires.
   if (!(socket instanceof TLSSocket && socket.authorized)) return false;
   return [peerOf(socket), replicaPeerOf(socket)].some(
     (peer) => peer !== null && !('refused' in peer),
@@ -125,7 +127,7 @@ export class SecureServer {
   readonly server: Server;
   readonly #options: SecureServerOptions;
   readonly #upgrades = new Map<string, UpgradeHandler>();
-  /** All connections, including upgraded ones. `close` ends them. */
+  /** All connections, including upgraded ones, so that `close` can close them. */
   readonly #sockets = new Set<Socket>();
   readonly #strangers: FairLimit;
   readonly #admit = shareConnections(limits.connections);
@@ -201,7 +203,7 @@ export class SecureServer {
     });
   }
 
-  /** The number of open connections of strangers. */
+  /** The number of open connections from unauthenticated clients. */
   get strangers(): number {
     return this.#strangers.count;
   }
@@ -210,7 +212,7 @@ export class SecureServer {
     return this.#strangers.has(remoteAddress, remotePort);
   }
 
-  /** To be called when the client has shown a valid certificate or token. */
+  /** Call this when the client has presented a valid certificate or token. */
   noteKnown({ remoteAddress = 'unknown', remotePort = 0 }: Socket): void {
     this.#strangers.release(remoteAddress, remotePort);
   }
@@ -222,8 +224,8 @@ export class SecureServer {
   }
 
   /**
-   * `path` matches exactly. If it ends in `/`, it matches with one more segment. The handler
-   * identifies the client with `peerOf`, and accepts the upgrade or calls `refuseUpgrade`.
+   * `path` must match exactly or, if it ends in `/`, with one more segment. The handler identifies
+   * the client with `peerOf`, and accepts the upgrade or calls `refuseUpgrade`.
    */
   onUpgrade(path: string, handler: UpgradeHandler): void {
     this.#upgrades.set(path, handler);
@@ -239,7 +241,7 @@ export class SecureServer {
     this.server.setSecureContext(contextOf(identity));
   }
 
-  /** Ends every connection, upgraded ones included. */
+  /** Closes every connection, including upgraded ones. */
   async close(): Promise<void> {
     const closed = new Promise<void>((resolve) => {
       this.server.close(() => resolve());
@@ -268,7 +270,7 @@ export class SecureServer {
   }
 
   #handshakeDone(socket: TLSSocket): void {
-    // Without this listener, an error of an upgraded or broken connection would end the process.
+    // Without this listener, an error on an upgraded or broken connection would crash the process.
     socket.on('error', () => socket.destroy());
     noteOutOfDate(socket, this.#options.identity.caPem);
     if (isCertified(socket)) this.noteKnown(socket);
@@ -302,8 +304,8 @@ function refuseRequest(error: NodeJS.ErrnoException, socket: Duplex): void {
 }
 
 /**
- * Refuses an upgrade. The connection ends even if the client does not read the answer. `headers`:
- * additional ones, such as `LEADER_HEADER`.
+ * Refuses an upgrade, and closes the connection even if the client does not read the response.
+ * `headers`: additional headers, such as `LEADER_HEADER`.
  */
 export function refuseUpgrade(
   socket: Duplex,

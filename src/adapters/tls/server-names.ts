@@ -7,16 +7,14 @@ import { limits } from '../../core/base/limits/limits.ts';
 const HOST_NAME = /^[A-Za-z0-9]([A-Za-z0-9._-]{0,251}[A-Za-z0-9])?$/;
 
 /**
- * Whether the text is a host name or an address. Anything else could have another meaning in a
- * certificate.
+ * Whether the string is a host name or an address. Anything else could have a different meaning in
+ * a certificate.
  */
 export function isServerName(text: string): boolean {
   return isIP(text) !== 0 || HOST_NAME.test(text);
 }
 
-/**
- * `advertised` comes first, so that the names of the operator are included if there are too many.
- */
+/** `advertised` comes first, so that the operator's names are kept if there are too many. */
 export function serverNames(advertised: readonly string[] = []): readonly string[] {
   const addresses = Object.values(networkInterfaces()).flatMap((list) =>
     (list ?? []).map(({ address }) => address),
@@ -25,7 +23,9 @@ export function serverNames(advertised: readonly string[] = []): readonly string
   return [...new Set(all.filter(isServerName))].slice(0, limits.certificateNames);
 }
 
-/** Whether the present certificate lists all names. If so, a restart needs no new one. */
+/**
+ * Whether the current certificate lists all the names, in which case a restart needs no new one.
+ */
 export function coversNames(certificatePem: string, names: readonly string[]): boolean {
   const certificate = new X509Certificate(certificatePem);
   return names.every(

@@ -5,7 +5,7 @@ import { formatToken, USER_TOKEN_PREFIX } from '../../core/model/token.ts';
 import { siteKeyOf } from '../../formats/site-tokens.ts';
 
 export interface GeneratedToken {
-  /** The only copy, for the user who has requested the token. */
+  /** The only copy of the token, for the user who requested it. */
   readonly text: string;
   readonly id: string;
   readonly secretHash: string;

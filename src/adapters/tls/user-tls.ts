@@ -1,6 +1,6 @@
 /**
- * Ends the TLS connections of users on the node of an instance (ADR 0031). The orchestrators pass
- * them on unread.
+ * Terminates users' TLS connections on the instance's node (ADR 0031). The orchestrators forward
+ * them without decrypting them.
  */
 import { Duplex } from 'node:stream';
 import { createSecureContext, type SecureContext, TLSSocket } from 'node:tls';
@@ -13,7 +13,7 @@ import {
 
 const contexts = new WeakMap<HostCertificate, SecureContext>();
 
-/** `header`: of the PROXY protocol, for the program. Empty: there is none. */
+/** `header`: the PROXY protocol header for the program, or empty for none. */
 export async function acceptUser(
   connection: Duplex,
   identity: HostCertificate,
@@ -22,7 +22,8 @@ export async function acceptUser(
   const { certificate: cert, key } = identity;
   const secureContext = contexts.get(identity) ?? createSecureContext({ cert, key });
   contexts.set(identity, secureContext);
-  // Node would read from the socket itself, and miss what was read here.
+  // Wrap the connection, or Node would read from the socket directly and miss the bytes that were
+  // already read here.
   const rest = Duplex.from({ readable: connection, writable: connection });
   const user = new TLSSocket(rest as never, { isServer: true, secureContext });
   await new Promise<void>((resolve, reject) => {
@@ -48,7 +49,7 @@ async function takeProxyHeader(connection: Duplex): Promise<Uint8Array> {
   return length === 0 ? fixed : Buffer.concat([fixed, await read(connection, length)]);
 }
 
-/** Rejects if the connection ends before. */
+/** Rejects if the connection closes before `length` bytes have arrived. */
 async function read(connection: Duplex, length: number): Promise<Buffer> {
   for (;;) {
     const bytes: Buffer | null = connection.read(length);

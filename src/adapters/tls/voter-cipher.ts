@@ -1,7 +1,6 @@
 /**
  * Encrypts the secrets of services for the log, with a key that the voters of an orchestrator
- * share. The key is derived from that of the authority by HKDF (RFC 5869), because only voters hold
- * it.
+ * share. The key is derived by HKDF (RFC 5869) from the authority's key, which only voters hold.
  */
 import { createHmac, createPrivateKey, hkdfSync } from 'node:crypto';
 import { CodedError } from '../../core/model/errors.ts';

@@ -3,8 +3,8 @@
  *
  *   /run/tendril/sockets/NODE/HASH/socket/tendril.sock
  *
- * HASH stands for the id of the instance, because the path of a socket has at most 108 bytes,
- * unix(7). The instance may enter the folder HASH, so it needs no rights on the socket itself.
+ * HASH stands in for the instance's id, because a socket path is limited to 108 bytes (unix(7)).
+ * The instance may enter the folder HASH, so it needs no permissions on the socket itself.
  */
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
@@ -19,7 +19,7 @@ import { createHome, makeFolder, memoryFolders, removeFolders } from './memory-f
 const SOCKET_NAME = 'tendril.sock';
 
 export interface InstanceSocket {
-  /** It has nothing but the socket. Only this program's user can enter it. */
+  /** The folder that contains only the socket. Only this program's user can enter it. */
   readonly folder: string;
   readonly name: string;
   /** Lets another user enter the folder. */
@@ -31,15 +31,15 @@ export class InstanceSockets {
   readonly #candidates: readonly string[];
   readonly #servers = new Map<string, Server>();
 
-  /** `node`: several nodes on one machine have folders of their own. */
+  /** `node` keeps the folders of several nodes on one machine separate. */
   constructor(node: string, candidates = memoryFolders('sockets')) {
     this.#node = node;
     this.#candidates = candidates;
   }
 
   /**
-   * The folder stays the same as long as the instance exists, also while this program does not run.
-   * Rejects with `node_unsuitable` if the machine has no place for it.
+   * The folder stays the same as long as the instance exists, even while this program is not
+   * running. Rejects with `node_unsuitable` if the machine has no suitable location.
    */
   async open(instance: string, accept: (connection: Duplex) => void): Promise<InstanceSocket> {
     const guarded = join(createHome(this.#candidates, this.#node), hashOf(instance));
@@ -63,7 +63,7 @@ export class InstanceSockets {
       removeFolders(this.#candidates, this.#node, (hash) => hash === hashOf(instance));
   }
 
-  /** The folders stay. */
+  /** Leaves the folders in place. */
   close(): void {
     for (const server of this.#servers.values()) server.close();
   }

@@ -20,7 +20,7 @@ import type { FileOwner } from '../../ports/secret-files.ts';
 /** statfs(2) */
 const TMPFS = 0x0102_1994;
 
-/** The second one is for machines where /run is on a disk, as in many containers. */
+/** The second candidate is for machines where /run is on a disk, as in many containers. */
 export function memoryFolders(content: 'secrets' | 'sockets'): readonly string[] {
   const suffix = content === 'secrets' ? '' : `-${content}`;
   return [`/run/tendril/${content}`, `/dev/shm/tendril-${ownUser().uid}${suffix}`];
@@ -39,7 +39,7 @@ export function createHome(candidates: readonly string[], node: string): string 
   return home;
 }
 
-/** Removes these folders of the node, and its home if that is empty then. */
+/** Removes these folders of the node, and the node's home folder if that leaves it empty. */
 export function removeFolders(
   candidates: readonly string[],
   node: string,
@@ -53,7 +53,7 @@ export function removeFolders(
   }
 }
 
-/** Creates the folder if it is in memory. Another user may have created it before. */
+/** Creates the folder if its location is in memory. Another user may already have created it. */
 function isUsable(folder: string): boolean {
   try {
     if (!isInMemory(folder)) return false;
@@ -75,7 +75,7 @@ function isOurs(folder: string): boolean {
   return found?.isDirectory() === true && found.uid === ownUser().uid;
 }
 
-/** The group of the owner may enter it. */
+/** Creates a folder that the owner's group may enter. */
 export function makeFolder(path: string, owner: FileOwner | null, mode: number): void {
   mkdirSync(path, { recursive: true, mode: 0o700 });
   chownSync(path, ownUser().uid, owner?.gid ?? ownUser().gid);

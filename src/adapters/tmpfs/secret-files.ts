@@ -26,7 +26,7 @@ export class TmpfsSecretFiles implements SecretFiles {
   readonly #node: string;
   readonly #candidates: readonly string[];
 
-  /** `node`: several nodes on one machine have folders of their own. */
+  /** `node` keeps the folders of several nodes on one machine separate. */
   constructor(node: string, candidates = memoryFolders('secrets')) {
     this.#node = node;
     this.#candidates = candidates;
@@ -70,17 +70,20 @@ function writeFile(folder: string, { path, text }: InstanceFile, owner: FileOwne
   const target = join(folder, basename(path));
   if (hasContent(target, text, uid)) return false;
   const mode = owner ? 0o400 : 0o444;
-  // The name of a secret's key may be that of a fixed draft.
+  // A fixed name for the temporary file could collide with the name of a secret's key.
   replaceFileSync(target, text, { mode, owner: { uid, gid }, isSharedFolder: true });
   return true;
 }
 
-/** O_NONBLOCK: the owner of a file can take a lease on it, fcntl(2), for which open() waits. */
+/**
+ * Opens with O_NONBLOCK, because the file's owner can take a lease on it (fcntl(2)), which would
+ * block open().
+ */
 function hasContent(path: string, text: string, uid: number): boolean {
   try {
     const file = openSync(path, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);
     try {
-      // Its owner can also give it any size.
+      // The owner can also make the file arbitrarily large.
       const expected = Buffer.from(text);
       const found = Buffer.alloc(expected.length + 1);
       const length = readSync(file, found, 0, found.length, 0);
@@ -93,7 +96,9 @@ function hasContent(path: string, text: string, uid: number): boolean {
   }
 }
 
-/** The name of a folder here. It depends on nothing else, so a mount of it stays valid. */
+/**
+ * The folder name for a path. It depends only on the path, so a mount of the folder stays valid.
+ */
 function idOf(path: string): string {
   return createHash('sha256').update(path).digest('hex').slice(0, 16);
 }

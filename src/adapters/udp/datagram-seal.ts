@@ -1,15 +1,15 @@
 /**
- * Seals datagrams with the key of the cluster, by AES-256-GCM (NIST SP 800-38D).
+ * Seals datagrams with the cluster key, using AES-256-GCM (NIST SP 800-38D).
  *
- * A datagram consists of the version (1 byte), the number of the key (4), the session (12), a count
- * (6), the encrypted part and its tag (16). Encrypted are the number of the sender's newest key
- * (4), its name after the length (1), and the content. The name of the receiver is authenticated,
- * but not sent.
+ * A datagram consists of the version (1 byte), the key number (4), the session (12), a counter (6),
+ * the encrypted part and its tag (16). The encrypted part holds the number of the sender's newest
+ * key (4), the sender's name prefixed with its length (1), and the content. The receiver's name is
+ * authenticated but not sent.
  *
- * Each process has a session, which is a random number. It derives its own key from that of the
- * cluster and the session (HKDF, RFC 5869), and its nonces count the datagrams. So no nonce is used
- * twice with a key, also after a restart. Random nonces with one key for all would be safe for 2^32
- * datagrams (section 8.3), and ten thousand members send these within days.
+ * Each process has a session, which is a random number. The process derives its own key from the
+ * cluster key and the session (HKDF, RFC 5869), and uses the datagram counter as the nonce, so no
+ * nonce is used twice with a key, even after a restart. Random nonces under one shared key would be
+ * safe for only 2^32 datagrams (section 8.3), which ten thousand members send within days.
  */
 import {
   createCipheriv,
@@ -59,9 +59,9 @@ export class DatagramSeal {
   /** The newest first. */
   #keys: readonly OwnKey[] = [];
   #members = new MemberList([]);
-  /** By member: the newest key that it has. Used only while there are several keys. */
+  /** The newest key that each member has. Used only while there are several keys. */
   #newestOf = new Map<string, number>();
-  /** By the number of the key and the session. Those that were heard last are at the end. */
+  /** Keyed by key number and session, with the most recently heard sessions last. */
   readonly #sessions = new Map<string, Session>();
 
   constructor(name: string) {
@@ -160,7 +160,7 @@ function deriveKey({ secret }: GossipKey, session: Uint8Array): KeyObject {
   return createSecretKey(Buffer.from(hkdfSync('sha256', secret, session, PURPOSE, KEY_BYTES)));
 }
 
-/** The count, after zeros. */
+/** The nonce is the counter, padded with leading zeros. */
 function nonceOf(header: Buffer): Buffer {
   return Buffer.concat([Buffer.alloc(SESSION_BYTES - COUNT_BYTES), header.subarray(COUNT_AT)]);
 }

@@ -1,6 +1,6 @@
 /**
- * Accepts each number once (RFC 4303, section 3.4.3). Numbers may arrive in another order, but not
- * much later than higher ones.
+ * Accepts each number once (RFC 4303, section 3.4.3). Numbers may arrive out of order, but not long
+ * after higher ones.
  */
 
 const NUMBERS = 32;

@@ -9,7 +9,10 @@ import type { DatagramLink, DatagramListener, GossipKey } from '../../ports/data
 import { DatagramSeal } from './datagram-seal.ts';
 
 export interface UdpLinkComponents {
-  /** A datagram was refused. Strangers can cause any number of them. */
+  /**
+   * Called when a datagram is refused. Unauthenticated senders can trigger this any number of
+   * times.
+   */
   readonly onProblem: (problem: string, address: string) => void;
 }
 
@@ -59,7 +62,7 @@ export class UdpLink implements DatagramLink {
     this.#seal.setKeys(keys);
   }
 
-  /** X3: the address is always that of the list. */
+  /** Always sends to the address in the member list (X3). */
   send(to: string, content: Uint8Array): void {
     assert(content.length <= limits.datagramContentBytes, `a datagram of ${content.length} bytes`);
     const [, host = '', port] =

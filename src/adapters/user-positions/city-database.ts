@@ -7,7 +7,7 @@ import type { UserPositions } from '../../ports/user-positions.ts';
 export class CityDatabase implements UserPositions {
   readonly #reader: Reader<Response>;
 
-  /** Throws if the content is no such database. */
+  /** Throws if the content is not such a database. */
   constructor(content: Buffer) {
     this.#reader = new Reader(content);
   }
@@ -15,7 +15,7 @@ export class CityDatabase implements UserPositions {
   positionOf(network: string): Position | null {
     const address = network.replace(/\/.*/, '');
     const bytes = addressBytes(address);
-    // A database of IPv4 addresses would answer with the position of another network.
+    // An IPv4-only database would return the position of a different network for an IPv6 address.
     const isCovered = bytes?.length === 4 || this.#reader.metadata.ipVersion === 6;
     if (bytes === null || !isCovered) return null;
     try {

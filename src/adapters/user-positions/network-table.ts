@@ -13,11 +13,11 @@ import { type Result, refused } from '../../core/base/result.ts';
 import type { Position } from '../../core/model/spec/service.ts';
 import type { UserPositions } from '../../ports/user-positions.ts';
 
-/** Users are known by these networks only (core/base/networks.ts). */
+/** Users are identified only by networks of these prefix lengths (core/base/networks.ts). */
 const USER_BITS = { 4: 24, 16: 56 } as const;
 
 export interface FileProblem {
-  /** Null: it is not in one line. */
+  /** Null if the problem is not in a particular line. */
   readonly line: number | null;
   readonly problem: string;
 }
@@ -58,7 +58,7 @@ export class NetworkTable implements UserPositions {
     return null;
   }
 
-  /** Returns what is wrong with the line; null: nothing. */
+  /** Returns what is wrong with the line, or null if it is valid. */
   #add(line: string): string | null {
     const fields = line.split(',').map((field) => field.trim());
     const [network = '', latitude = '', longitude = ''] = fields;
@@ -75,7 +75,10 @@ export class NetworkTable implements UserPositions {
     return null;
   }
 
-  /** A smaller network counts for all users that cannot be distinguished. The first line wins. */
+  /**
+   * A network that is smaller than a user's network applies to that whole network. The first line
+   * wins.
+   */
   #put(bytes: readonly number[], bits: number, position: Position): void {
     const family = familyOf(bytes);
     const counted = Math.min(bits, USER_BITS[family]);
@@ -92,7 +95,7 @@ function familyOf(bytes: readonly number[]): 4 | 16 {
   return bytes.length === 4 ? 4 : 16;
 }
 
-/** The first `bits` of the address, with their number. */
+/** The first `bits` bits of the address, together with the prefix length. */
 function keyOf(bytes: readonly number[], bits: number): string {
   const whole = bytes.slice(0, bits >> 3);
   const rest = bits & 7;
@@ -104,7 +107,7 @@ function wholeNumber(text: string): number {
   return /^\d{1,3}$/.test(text) ? Number(text) : Number.NaN;
 }
 
-/** NaN: it is no number, or too large. */
+/** Returns NaN if the string is not a number or is out of range. */
 function degrees(text: string, max: number): number {
   const value = /^[+-]?\d+(\.\d+)?$/.test(text) ? Number(text) : Number.NaN;
   return Math.abs(value) <= max ? value : Number.NaN;

@@ -1,6 +1,6 @@
 /**
- * The positions of users from a file of the operator: `.mmdb`, or CSV. The file is read again when
- * it has changed. If it is broken, the positions from its last valid content stay.
+ * Reads the positions of users from an operator's `.mmdb` or CSV file, and rereads the file when it
+ * changes. If the file is broken, its last valid positions stay in use.
  */
 import { readFile, stat } from 'node:fs/promises';
 import { limits } from '../../core/base/limits/limits.ts';
@@ -24,7 +24,9 @@ export class PositionsFile implements UserPositions {
   readonly #components: PositionsFileComponents;
   readonly #path: string;
   #positions: UserPositions | null = null;
-  /** Tells the present content from others, or says why the file cannot be found. */
+  /**
+   * Identifies the version of the file that was last seen, or says why the file cannot be found.
+   */
   #seen = '';
   #cancelCheck: () => void = () => undefined;
   #isStopped = false;

@@ -1,6 +1,6 @@
 /**
- * What the launcher and a version of tendril tell each other, in the environment. A launcher stays
- * installed for years, so the meaning of these names never changes (ADR 0035).
+ * The environment variables through which the launcher and a version of tendril communicate. A
+ * launcher stays installed for years, so the meaning of these names never changes (ADR 0035).
  */
 export const LAUNCH = {
   /** From the launcher: the version that was installed with it. */
@@ -13,7 +13,7 @@ export const LAUNCH = {
   previous: 'TENDRIL_LAUNCH_PREVIOUS',
 } as const;
 
-/** The message of a version on trial to the launcher, when the operator has reached it. */
+/** The message that a version on trial sends to the launcher once the operator has reached it. */
 export const CONFIRMED = 'confirmed';
 
 export type LaunchVariables = { readonly [Name in keyof typeof LAUNCH]?: string | undefined };
@@ -26,8 +26,8 @@ export function takeLaunch(): LaunchVariables {
 }
 
 /**
- * The launcher does not know the other flags of later versions, so it cannot parse the command
- * line. Words after `--` belong to another program.
+ * Scans for the flag instead of parsing the command line, because the launcher does not know the
+ * flags of later versions. Arguments after `--` belong to another program.
  */
 export function dataDirectoryFlag(all: readonly string[]): string | undefined {
   const words = all.includes('--') ? all.slice(0, all.indexOf('--')) : all;

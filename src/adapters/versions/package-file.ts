@@ -13,7 +13,7 @@ import { readTar, segmentsOf } from '../../formats/tar.ts';
 import { PROGRAM_PATH } from './version-folders.ts';
 
 export interface PackageContents extends PackageFacts {
-  /** By their paths in the package. */
+  /** The files, keyed by their path in the package. */
   readonly files: ReadonlyMap<string, Uint8Array>;
 }
 

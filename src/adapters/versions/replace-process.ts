@@ -9,7 +9,10 @@ const execve = libc.func('int execve(const char *, const char **, const char **)
 const fcntl = libc.func('int fcntl(int, int, ...)');
 const F_SETFD = 2;
 
-/** A process outlives the files that have started it. Without them, no version could start. */
+/**
+ * Checks that the files from which this process started still exist. A process can outlive them,
+ * and without them no version could start.
+ */
 export async function checkReplaceable(): Promise<void> {
   const [, launcher = ''] = process.argv;
   for (const path of [process.execPath, launcher, '.'])
@@ -25,7 +28,7 @@ export async function checkReplaceable(): Promise<void> {
  * container engine and a shell notice nothing.
  */
 export function replaceProcess(env: NodeJS.ProcessEnv): never {
-  // Node has marked the standard streams to be closed.
+  // Node has marked the standard streams close-on-exec.
   for (const descriptor of [0, 1, 2]) fcntl(descriptor, F_SETFD, 'int', 0);
   const words = [process.execPath, ...process.execArgv, ...process.argv.slice(1)];
   const variables = Object.entries(env).map(([name, value]) => `${name}=${value}`);

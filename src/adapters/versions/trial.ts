@@ -1,13 +1,14 @@
 /**
  * Runs a new version as a child process, and watches it (ADR 0035).
  *
- *  UP4. A version stays only if it is confirmed in time. Its process has ended when the trial ends.
+ *  UP4. A version is kept only if it is confirmed in time. Its process has exited by the time the
+ *       trial ends.
  */
 import { spawn } from 'node:child_process';
 import { CONFIRMED } from './launch.ts';
 
 export interface TrialInit {
-  /** Arguments of Node. */
+  /** The arguments for Node. */
   readonly words: readonly string[];
   readonly env: NodeJS.ProcessEnv;
   readonly timeoutMs: number;
@@ -17,10 +18,10 @@ export interface TrialInit {
   readonly accept: () => Promise<void>;
 }
 
-/** An orchestrator hands its leadership over before it ends. */
+/** Long enough for an orchestrator to hand over its leadership before it exits. */
 const STOP_TIMEOUT_MS = 10_000;
 
-/** Resolves with the reason if the version has failed, and else with null. */
+/** Resolves with the reason if the version has failed, and otherwise with null. */
 export async function runTrial(init: TrialInit): Promise<string | null> {
   const { accept, env, stopped, timeoutMs, words } = init;
   const child = spawn(process.execPath, words, {

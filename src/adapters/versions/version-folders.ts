@@ -1,9 +1,9 @@
 /**
- * The versions that upgrades have brought to a node, in `versions/` of its data directory. The
+ * The versions that upgrades have installed on a node, in `versions/` of its data directory. The
  * file `current` names the last version that has passed its trial.
  *
- *  UP3. `current` changes atomically, and only after the whole version is on the disk. So a node
- *      starts a version that has worked, whenever its power is cut.
+ *  UP3. `current` changes atomically, and only after the whole version is on disk. After a power
+ *       cut at any moment, a node therefore starts a version that has worked.
  */
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { mkdir, open, readdir, rm } from 'node:fs/promises';
@@ -11,7 +11,9 @@ import { dirname, join } from 'node:path';
 import { VERSION_PATTERN } from '../../core/base/versions.ts';
 import { replaceFile, syncFolder } from '../../io/replace-file.ts';
 
-/** In a package. Installed launchers start it, so it never changes. */
+/**
+ * The program's path within a package. It must never change, because installed launchers start it.
+ */
 export const PROGRAM_PATH = 'dist/tendril.js';
 const CURRENT = 'current';
 
@@ -28,7 +30,7 @@ export class VersionFolders {
     return join(this.#directory, version, PROGRAM_PATH);
   }
 
-  /** Null if there is none, or if another user could have written it. */
+  /** The current version. Null if there is none, or if another user could have written it. */
   current(): string | null {
     try {
       const { gid, mode, uid } = statSync(this.#dataDirectory);
@@ -59,7 +61,8 @@ export class VersionFolders {
   /** Removes all other versions. */
   async keepOnly(version: string): Promise<void> {
     if (!existsSync(this.#directory)) return;
-    // An installed version may have superseded it. It must not name a version before its trial.
+    // An installed version may have superseded `current`, which must not name a version that has
+    // not passed its trial.
     if (this.current() !== version) await rm(join(this.#directory, CURRENT), { force: true });
     for (const name of await readdir(this.#directory))
       if (name !== version && name !== CURRENT)

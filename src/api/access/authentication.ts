@@ -1,14 +1,14 @@
 /**
- * Who sends a request, and whether its route accepts the sender (ADR 0041). Each route names one of
- * these in its `config`. Otherwise the API does not start.
+ * Identifies the sender of a request, and checks whether the route accepts that sender (ADR 0041).
+ * Each route must name one of the following in its `config`, or the API does not start.
  *
  *   permission: 'logs.read'  a user with this permission in at least one namespace
  *   permission: 'any'        any user; the permission depends on the request
  *   access: 'certificate'    a member; the route checks its certificate
  *   access: 'stranger'       no authentication
  *
- * Unknown routes count as `any`, so that a stranger cannot find out which routes exist.
- * `UserBackend` then checks the namespace of each thing that the route reads or changes.
+ * Unknown routes count as `any`, so that an unauthenticated client cannot find out which routes
+ * exist. `UserBackend` then checks the namespace of everything that the route reads or changes.
  */
 import type { FastifyContextConfig, RouteOptions } from 'fastify';
 import { isAllowedSomewhere, type Principal } from '../../core/access/principal.ts';
@@ -18,7 +18,9 @@ import type { Backend } from '../backend.ts';
 import { refusalError } from '../errors.ts';
 import { checkPermission } from './needs.ts';
 
-/** What routes do for children and replicas. They check the certificate before. */
+/**
+ * The principal as which routes act for children and replicas, after checking their certificate.
+ */
 export const MEMBER: Principal = {
   name: '',
   grants: [
@@ -42,7 +44,7 @@ export function isBeforeToken({ access }: FastifyContextConfig): boolean {
   return access !== undefined;
 }
 
-/** Throws `unauthenticated`, or what the backend refuses with. */
+/** Throws `unauthenticated`, or the error with which the backend refuses the token. */
 export function authenticateUser(
   backend: Pick<Backend, 'authenticate'>,
   authorization: string | undefined,

@@ -1,6 +1,6 @@
 /**
- * How a request names its user on the way to a cluster. The cluster believes these headers only on
- * a connection that it has opened to its parent.
+ * The headers that identify the user of a request that is forwarded to a cluster. The cluster
+ * trusts them only on a connection that it has opened to its parent.
  *
  *  AC10. A cluster computes the grants of a forwarded user from its own copy of the bindings.
  */
@@ -13,9 +13,9 @@ import { parseJson } from '../../core/base/parse-json.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type { Backend } from '../backend.ts';
 
-/** The identity of the user as JSON, URL-encoded. It counts more than the other two headers. */
+/** The identity of the user as URL-encoded JSON. Takes precedence over the other two headers. */
 const USER_HEADER = 'tendril-user';
-/** `admin` or `viewer`. Without it, the parent asks for itself. */
+/** `admin` or `viewer`. Without this header, the parent makes the request on its own behalf. */
 const ROLE_HEADER = 'tendril-role';
 /** The name of the sender. */
 const ACTOR_HEADER = 'tendril-actor';

@@ -14,10 +14,14 @@ import {
 } from './visibility.ts';
 
 export interface Listing<View> {
-  /** Also those that the user must not see. Send only names for which `includes` holds. */
+  /**
+   * Includes names that the user must not see. Send only those for which `includes` returns true.
+   */
   readonly names: readonly string[];
   readonly includes: (name: string) => boolean;
-  /** Null if the list does not include it, or if it has been deleted meanwhile. */
+  /**
+   * Returns null if the list does not include the name, or if the item has been deleted meanwhile.
+   */
   readonly viewOf: (name: string) => View | null;
 }
 

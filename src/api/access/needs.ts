@@ -1,4 +1,4 @@
-/** Checks a permission, and words the refusal (ADR 0041). */
+/** Checks a permission, and builds the error message if it is missing (ADR 0041). */
 
 import { isAllowed, type Principal, type Scope } from '../../core/access/principal.ts';
 import { scopeOfName } from '../../core/access/scopes.ts';
@@ -7,7 +7,7 @@ import { namespaceKind } from '../../core/kinds/namespace/kind.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type { RequiredPermission } from '../../core/orchestrator/requests/definition.ts';
 
-/** Throws `forbidden`. The text depends only on the request, never on what exists. */
+/** Throws `forbidden`. The message depends only on the request, never on what exists. */
 export function checkPermission(
   principal: Principal,
   ...[permission, scope]: RequiredPermission
@@ -21,7 +21,7 @@ export function checkPermission(
   throw new CodedError('forbidden', `${principal.name} lacks the permission ${permission}${place}`);
 }
 
-/** Undefined: the resource belongs to the whole orchestrator. */
+/** Returns undefined if the resource belongs to the whole orchestrator. */
 export function scopeOfResource(kind: ResourceKind, name: string): Scope | undefined {
   if (kind.kind === namespaceKind.kind) return { namespace: name, level: 0 };
   return kind.isNamespaced ? scopeOfName(name) : undefined;

@@ -1,9 +1,9 @@
 /**
- * The orchestrator as one user sees it. Routes get no other backend, and the compiler asks for each
- * new method of `Backend` here.
+ * The orchestrator as one user sees it. Routes get no other backend, and the compiler requires each
+ * new method of `Backend` to be added here.
  *
- *  AC9. A list contains only what the user may read. A name outside of the user's namespaces is
- *       refused before it is looked up, so the answer does not show whether it exists.
+ *  AC9. A list contains only what the user may read. A name outside the user's namespaces is
+ *       refused before it is looked up, so the response does not reveal whether it exists.
  */
 
 import type { IncomingMessage } from 'node:http';
@@ -176,7 +176,7 @@ export class UserBackend implements Omit<Backend, Internal> {
   instanceLogs(id: string, options: LogQuery, node?: string) {
     const backend = this.#with('logs.read', { namespace: namespaceOfId(id), level: 0 });
     const isReadable = (scope: Scope) => this.#may('logs.read', scope);
-    // A node answers for any id, so the user must not choose it freely.
+    // A node serves logs for any id, so the user must not be free to choose the node.
     const isPossible = this.#may('logs.read') || this.#hasRunOn(id, node);
     return backend.instanceLogs(id, options, isPossible ? node : undefined, isReadable);
   }
@@ -306,7 +306,7 @@ export class UserBackend implements Omit<Backend, Internal> {
     this.checkRequest(request);
     const refusal = await this.#blobAccess?.refuseNamed(this, request);
     if (refusal) return refused(refusal);
-    // Otherwise a user could read the answer to another user's request, or suppress the request.
+    // Otherwise a user could read the response to another user's request, or suppress that request.
     const isShared = idempotencyKey === undefined || this.#may('system.write');
     const key = isShared ? idempotencyKey : `${this.principal.name} ${idempotencyKey}`;
     const outcome = await this.#backend.submit(request, key, this.#init.sender());

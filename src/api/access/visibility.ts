@@ -22,7 +22,7 @@ import { scopeOfResource } from './needs.ts';
 
 const KIND_BY_SINGULAR = new Map(KINDS.map((kind) => [kind.singular, kind]));
 
-/** Null: the user does not see it. */
+/** Returns null if the user may not see the change. */
 export function visibleChange(principal: Principal, change: ViewChange): ViewChange | null {
   switch (change.kind) {
     case 'service':
@@ -81,14 +81,17 @@ export function seesEvent(principal: Principal, event: EventView): boolean {
   return isAllowed(principal, permission, scope);
 }
 
-/** Services of other namespaces can use a shared artifact. */
+/**
+ * Hides the services that the user may not see, because services of other namespaces can use a
+ * shared artifact.
+ */
 export function visibleResource(principal: Principal, view: ResourceView): ResourceView {
   if (!('usedBy' in view) || !Array.isArray(view.usedBy)) return view;
   const visible = { ...view, usedBy: view.usedBy.filter((name) => seesService(principal, name)) };
   return visible;
 }
 
-/** A device names the instance that has it. */
+/** Filters a child's view, in which each device names the instance that holds it. */
 export function visibleChild(principal: Principal, view: ChildView): ChildView {
   const { summary } = view;
   if (!summary?.devices) return view;
@@ -100,7 +103,7 @@ export function visibleChild(principal: Principal, view: ChildView): ChildView {
   return { ...view, summary: { ...summary, devices } };
 }
 
-/** Users see their own tokens, and providers those for machines. */
+/** Users see their own tokens, and providers see the tokens for machines. */
 export function seesToken(principal: Principal, { user }: TokenView): boolean {
   if (isAllowed(principal, 'users.read')) return true;
   if (user === undefined) return isAllowed(principal, 'system.read');

@@ -124,7 +124,7 @@ interface ChildRouteParts {
   readonly path: string;
   readonly tags: readonly string[];
   readonly params: typeof nodeParamsSchema | typeof nameParamsSchema;
-  /** The end of the operation ids. */
+  /** The suffix of the operation ids. */
   readonly operation: 'Node' | 'Cluster';
 }
 
@@ -295,7 +295,10 @@ function ownChild(request: FastifyRequest, kind: Kind, name: string): ChildView 
   return child;
 }
 
-/** The answer of the cluster that contains the node; null: a child of this orchestrator. */
+/**
+ * Returns the response of the cluster that contains the node, or null for a direct child of this
+ * orchestrator.
+ */
 async function forward(
   context: RouteContext,
   request: FastifyRequest,

@@ -18,12 +18,12 @@ import { sendStream } from '../streams.ts';
 import { superviseWebSocket } from '../web-sockets.ts';
 
 /**
- * The cluster may need long before its answer begins: it receives a body over a slow link, or waits
- * up to 30 s for the end of a run. A client that stops waiting earlier ends the call.
+ * The cluster may take long to begin its response, because it receives a body over a slow link or
+ * waits up to 30 s for a run to finish. A client that gives up earlier aborts the call.
  */
 const ANSWER_TIMEOUT_MS = 60_000;
 
-/** Never the token, and no headers of the connection (RFC 9110, 7.6.1). */
+/** Excludes the token and hop-by-hop headers (RFC 9110, 7.6.1). */
 const FORWARDED_REQUEST_HEADERS = [
   'accept',
   'content-type',
@@ -40,7 +40,7 @@ const FORWARDED_ANSWER_HEADERS = [
   'x-accel-buffering',
 ] as const;
 
-/** Of the cluster, or of one below it. */
+/** Matches the upgrade route of the cluster, or of a cluster below it. */
 const UPGRADE_ROUTE = /(?:^|\/api\/)upgrades\/[^/]+$/;
 
 /** Needs a separate Fastify scope, because it forwards bodies without parsing them. */
@@ -106,8 +106,8 @@ export function clusterApiRoutes(api: Api, context: RouteContext): void {
 }
 
 /**
- * Returns the body as text. The cluster will fetch the package from here, so it gets access to that
- * blob (CA1), unless the user may only upgrade inside the cluster.
+ * Returns the body as a string. The cluster will fetch the package from here, so it gets access to
+ * that blob (CA1), unless the user may only upgrade inside the cluster.
  */
 async function readUpgradeOrder(
   { blobs, limits }: RouteContext,

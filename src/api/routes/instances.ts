@@ -35,7 +35,7 @@ const logsQuerySchema = z.strictObject({
   sinceMs: z.optional(integerText(10 ** 13)),
   timestamps: z.optional(flag),
   previous: z.optional(flag),
-  /** Of an ended task: the path to its node. */
+  /** For a finished task, the path to its node. */
   node: z.optional(boundedString(1024)),
 });
 

@@ -54,7 +54,8 @@ export function joiningRoutes(api: Api, context: RouteContext, admission: JoinSe
   api.post(
     '/v1/renew',
     {
-      // Checked before the body, so that an unauthenticated client gets no details about it.
+      // Authenticate before validating the body, so that an unauthenticated client gets no
+      // validation details.
       onRequest: async (request) => void certified(request),
       schema: {
         operationId: 'renew',

@@ -1,4 +1,4 @@
-/** What nodes, clusters and services have used, by the minute (docs/how-to/dashboard.md). */
+/** The resource usage of nodes, clusters and services, by the minute (docs/how-to/dashboard.md). */
 import { CodedError } from '../../core/model/errors.ts';
 import { READINGS_PATH, readingsViewSchema } from '../../core/model/views/readings-view.ts';
 import type { Api } from '../context.ts';

@@ -1,6 +1,6 @@
 /**
- * The replicas of this orchestrator. Each replica answers with its own view, also without a leader.
- * Replicas authenticate each other with their certificates.
+ * The replicas of this orchestrator. Each replica responds with its own view, even without a
+ * leader. Replicas authenticate each other with their certificates.
  */
 import type { FastifyRequest } from 'fastify';
 import {
@@ -86,7 +86,8 @@ function joinRoute(api: Api, group: ReplicaGroup): void {
 /** For replicas, which authenticate with their certificates. */
 function memberRoutes(api: Api, group: ReplicaGroup): void {
   const certified = (request: FastifyRequest) => authenticatedPeer(request, group);
-  // Checked before the body, so that an unauthenticated client gets no details about it.
+  // Authenticate before validating the body, so that an unauthenticated client gets no validation
+  // details.
   const onRequest = async (request: FastifyRequest) => void certified(request);
   const config = {
     access: 'certificate',

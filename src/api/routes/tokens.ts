@@ -56,7 +56,8 @@ export function tokenRoutes(api: Api, context: RouteContext): void {
       const terms = termsOf(request.principal, request.body, context.clock.nowMs());
       const write = { type: 'createToken', id, secretHash, siteKey, ...terms } as const;
       const outcome = await submit(request, write);
-      // The first answer was lost. The token exists, but its secret is lost.
+      // This is a retry after the first response was lost. The token exists, but its secret cannot
+      // be recovered.
       if (outcome.name !== id)
         throw new CodedError(
           'conflict',
@@ -103,7 +104,7 @@ function termsForUser(principal: Principal, body: TokenBody, nowMs: number) {
   if (ttl !== undefined && ttl > limits.userTokenLifeMs)
     throw invalid('ttl', `at most ${formatDuration(limits.userTokenLifeMs)} for a user`);
   const wantedMs = nowMs + (ttl ?? USER_TTL_MS);
-  // Otherwise the thief of a token could renew it for ever.
+  // Otherwise a stolen token could be renewed forever.
   const latestMs = isAllowed(principal, 'users.write') ? null : principal.token?.expiresAtMs;
   const expiresAtMs = Math.min(wantedMs, latestMs ?? wantedMs);
   if (ttl !== undefined && expiresAtMs < wantedMs)

@@ -1,4 +1,4 @@
-/** Events and changes of all other things, as lists and streams. */
+/** Events, and changes to everything else, as lists and streams. */
 
 import { KINDS } from '../../core/kinds/registry.ts';
 import type { EventView, ViewChange } from '../../core/model/views/views.ts';
@@ -83,7 +83,7 @@ function follow(
   signal.addEventListener('abort', unsubscribe, { once: true });
 }
 
-/** Reads the names at once, and builds each view when it is sent. Later changes follow. */
+/** Reads the names immediately, but builds each view only when it is sent. Later changes follow. */
 function presentState(backend: UserBackend, kinds: ReadonlySet<string>): Iterable<OutgoingEvent> {
   const { listings } = backend;
   const resources = KINDS.filter(({ singular }) => kinds.has(singular)).map((kind) => ({

@@ -33,7 +33,7 @@ export function whoamiRoute(api: Api): void {
   );
 }
 
-/** Without the permissions that a grant for namespaces cannot give (AC3). */
+/** Omits the permissions that a grant limited to namespaces cannot give (AC3). */
 function effectiveGrant(grant: Grant): Whoami['grants'][number] {
   const scope = { namespace: grant.namespaces?.[0] ?? '', level: 0 };
   const holder = { name: '', grants: [grant] };

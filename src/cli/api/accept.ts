@@ -3,7 +3,7 @@ import { tolerant } from '../../core/model/compatibility.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { validate } from '../../core/model/validation.ts';
 
-/** Checks an answer of the orchestrator, which may be of a newer release. */
+/** Validates a response from the orchestrator, which may run a newer release. */
 export function accept<S extends z.core.$ZodType>(schema: S, value: unknown): z.output<S> {
   const outcome = validate(tolerant(schema), value);
   if (outcome.ok) return outcome.value;

@@ -89,7 +89,7 @@ export interface PoolRequest {
   readonly selector?: string;
   /** LATITUDE,LONGITUDE */
   readonly near?: string;
-  /** With the pools of all clusters below. */
+  /** Include the pools of all clusters below. */
   readonly all?: boolean;
   readonly exact?: boolean;
   readonly limit?: number;
@@ -124,7 +124,7 @@ export class ApiClient {
     return this.#get(kind.viewSchema, `/v1/${kind.plural}/${encodeURIComponent(name)}`);
   }
 
-  /** `project`: only if the resource belongs to this Compose project. */
+  /** With `project`, deletes the resource only if it belongs to that Compose project. */
   deleteResource(kind: ResourceKind, name: string, project?: string): Promise<ApplyOutcome> {
     const query = project === undefined ? '' : `?project=${encodeURIComponent(project)}`;
     const path = `/v1/${kind.plural}/${encodeURIComponent(name)}${query}`;
@@ -140,7 +140,8 @@ export class ApiClient {
   }
 
   /**
-   * One result a resource, in their order; those refused do not keep the others from being done.
+   * Returns one result per resource, in order. A refused resource does not keep the others from
+   * being applied.
    */
   async apply(
     resources: readonly Resource[],
@@ -175,7 +176,7 @@ export class ApiClient {
     return this.#get(chosenInstanceSchema, `${servicePath(service)}/resolve?${query}`);
   }
 
-  /** Without `to`, to the last version that worked. */
+  /** Without `to`, rolls back to the last version that worked. */
   rollback(service: string, to?: number): Promise<ApplyOutcome> {
     return this.#write(outcomeSchema, 'POST', `${servicePath(service)}/rollback`, { to });
   }
@@ -217,12 +218,12 @@ export class ApiClient {
     return this.#write(rebalancePlanSchema, 'POST', path, request);
   }
 
-  /** What the instance writes, as it wrote it. */
+  /** The instance's raw output. */
   logs(id: string, options: LogOptions & StreamOptions): AsyncGenerator<Uint8Array> {
     return this.transport.stream(logsPath(id, options), 'text/plain', options);
   }
 
-  /** All nodes, those below clusters included as far as the clusters answer. */
+  /** All nodes, including those in the clusters that respond. */
   async nodes(): Promise<NodeList> {
     const get = (path: string) => this.#get(nodeListSchema, path);
     return joinNodePages(await readPages('/v1/nodes?recursive=true', get));
@@ -289,7 +290,7 @@ export class ApiClient {
     return this.#write(outcomeSchema, 'DELETE', `/v1/volumes/${encodeURIComponent(name)}`);
   }
 
-  /** The replicas as the one that is asked sees them; answered with or without a leader. */
+  /** The replicas as seen by the replica that responds. Works with or without a leader. */
   group(): Promise<GroupView> {
     return this.#get(groupViewSchema, '/v1/replicas');
   }
@@ -300,7 +301,10 @@ export class ApiClient {
     });
   }
 
-  /** `promote`, `revert`: its canaries. `orphan`: deletes it, and keeps its clusters. */
+  /**
+   * `promote` and `revert` act on the topology's canaries. `orphan` deletes the topology but keeps
+   * its clusters.
+   */
   decideOnTopology(
     topology: string,
     decision: 'promote' | 'revert' | 'orphan',
@@ -342,7 +346,7 @@ export class ApiClient {
     return (await this.#get(eventListSchema, `/v1/events?after=${after}`)).items;
   }
 
-  /** Records of placements, oldest first: the newest, or those after a number. */
+  /** Placement records, oldest first: the newest ones, or those after the number `after`. */
   async decisions(limit: number, after?: number): Promise<readonly DecisionRecord[]> {
     const query = after === undefined ? '' : `&after=${after}`;
     return (await this.#get(decisionListSchema, `/v1/decisions?limit=${limit}${query}`)).items;
@@ -396,7 +400,9 @@ export class ApiClient {
   }
 }
 
-/** `garching/n2` is one name. */
+/**
+ * Encodes the name, so that one with a slash, such as `garching/n2`, stays a single path segment.
+ */
 function servicePath(name: string): string {
   return `/v1/services/${encodeURIComponent(name)}`;
 }

@@ -6,8 +6,9 @@ import type { ClusterPath } from '../context/cluster-path.ts';
 import { isRecord } from './failures.ts';
 
 /**
- * The CA in the server's answer to `/v1/ca`, if it has the fingerprint in the token. With `site`,
- * it must be the CA of this cluster below. Null: the server must not get the token.
+ * Returns the CA from the server's response to `/v1/ca`, if it matches the fingerprint in the
+ * token. With `site`, it must be the CA of that cluster below. Returns null if the server must not
+ * get the token.
  */
 export function caOfToken(
   { site = [], token }: { readonly site?: ClusterPath | undefined; readonly token: string },

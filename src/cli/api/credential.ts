@@ -17,13 +17,14 @@ export interface Credential {
 const CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g;
 
 /**
- * For the server with this CA: the token itself if that CA has issued it, or else a site token.
- * Null: the server must get nothing. An ID token names no CA, and is returned as it is.
+ * The credential for the server with this CA: the token itself if that CA issued it, and otherwise
+ * a site token. Null if the server must not get any. An ID token names no CA and is returned
+ * unchanged.
  */
 export function credentialFor(token: string, caPem: string): Credential | null {
   const parsed = parseToken(token);
   if (!parsed.ok) return { token, caPem };
-  // A site could otherwise list its own CA behind that of the root or of another site.
+  // Otherwise a site could append its own CA to that of the root or of another site.
   const certificates = (caPem.match(CERTIFICATE) ?? []).map((pem) => `${pem}\n`);
   const issuer = certificates.find((pem) => isPinnedCa(pem, parsed.value.caFingerprint));
   if (issuer !== undefined) return { token, caPem: issuer };

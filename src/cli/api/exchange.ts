@@ -1,6 +1,6 @@
 /**
- * One request to one replica of an orchestrator, and its answer: over TLS 1.3, with a pinned CA, a
- * size limit and timeouts.
+ * One request to one replica of an orchestrator, and its response: over TLS 1.3, with a pinned CA,
+ * a size limit and timeouts.
  */
 import type { Agent, IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
@@ -21,7 +21,7 @@ export interface RequestOptions {
   readonly headers?: Readonly<Record<string, string>>;
 }
 
-/** Of one attempt, from its start. */
+/** The timeouts of one attempt, measured from its start. */
 export interface RequestTimeouts {
   readonly connectMs: number;
   readonly answerMs: number;
@@ -34,9 +34,9 @@ export interface ServerTrust {
   readonly token: string;
   readonly freshToken?: (() => Promise<string>) | undefined;
   readonly caFingerprint?: string | undefined;
-  /** For `caPem` null: the server must prove that it is this cluster below the token's CA. */
+  /** If `caPem` is null, the server must prove that it is this cluster below the token's CA. */
   readonly site?: ClusterPath | undefined;
-  /** null: the client asks the server for its CA, and compares it with the hash in the token. */
+  /** If null, the client fetches the server's CA and compares it with the hash in the token. */
   readonly caPem: string | null;
 }
 
@@ -46,8 +46,8 @@ export interface ServerCertificate {
 }
 
 /**
- * The identity in an orchestrator's certificate. Its address proves nothing: at the edge it
- * changes, and behind NAT the orchestrator does not know it.
+ * The identity in an orchestrator's certificate. The address proves nothing, because it changes at
+ * the edge, and an orchestrator behind NAT does not know it.
  */
 const ORCHESTRATOR_URI = 'URI:tendril://orchestrator';
 
@@ -76,7 +76,7 @@ export class Exchange {
     this.#ended = ended;
   }
 
-  /** Resolves to the headers and the parsed JSON of a 2xx answer. Rejects with a `Failure`. */
+  /** Resolves to the headers and the parsed JSON of a 2xx response. Rejects with a `Failure`. */
   async json(
     server: string,
     method: string,
@@ -88,7 +88,7 @@ export class Exchange {
     return { head, body: await this.#readJson(server, head) };
   }
 
-  /** Resolves to a 2xx answer; the caller reads its body. Rejects with a `Failure`. */
+  /** Resolves to a 2xx response, whose body the caller reads. Rejects with a `Failure`. */
   async open(
     server: string,
     method: string,
@@ -179,8 +179,8 @@ export class Exchange {
   }
 
   /**
-   * An orchestrator gives its CA to every client. The token contains the CA's hash. The token
-   * itself is sent only after the two have been compared.
+   * Fetches the CA, which an orchestrator gives to every client, and compares it with the hash in
+   * the token. The token itself is sent only after that check.
    */
   async #fetchPinnedCa(server: string, timeouts: RequestTimeouts): Promise<string | null> {
     const token = parseToken(this.#trust.token);
@@ -281,8 +281,8 @@ function bytesOf(body: unknown): Buffer {
 }
 
 function onceConnected(socket: Socket, isReused: boolean, listener: () => void): void {
-  // After its answer, a request stops listening to the socket. An error then, for example by
-  // Ctrl-C, would end the process.
+  // A request stops listening to the socket once it has its response. A later error, for example
+  // from Ctrl-C, would crash the process.
   if (!isReused) socket.on('error', () => undefined);
   if (socket.connecting || !isReused) socket.once('secureConnect', listener);
   else listener();

@@ -1,4 +1,6 @@
-/** Why a request to a replica failed: from Node's error, or from the answer, to a CodedError. */
+/**
+ * Converts a failed request to a replica into a CodedError, from Node's error or from the response.
+ */
 import type { IncomingMessage } from 'node:http';
 import {
   CERTIFICATE_OUT_OF_DATE,
@@ -13,11 +15,11 @@ import {
 } from '../../core/model/errors.ts';
 import { LEADER_HEADER } from '../../core/model/messages/leadership.ts';
 
-/** A request that was not answered with 2xx. */
+/** A request that did not get a 2xx response. */
 export class Failure extends Error {
   /**
    * `unsent`: the right server did not receive the request. `lost`: the server may have received
-   * it, but no answer arrived. `refused`: the server answered with an error.
+   * it, but no response arrived. `refused`: the server responded with an error.
    */
   readonly kind: 'unsent' | 'lost' | 'refused';
   readonly error: CodedError;
@@ -34,13 +36,13 @@ export class Failure extends Error {
 
 /** The connection of an open stream broke. The stream can be opened again. */
 export class StreamBroken extends CodedError {
-  /** `server`: as messages name it, here and in the functions below. */
+  /** `server` is the server's name as shown in messages, here and in the functions below. */
   constructor(server: string, cause: unknown) {
     super('unreachable', `${server}: the connection was lost`, [], cause);
   }
 }
 
-/** The answer 429. */
+/** A 429 response. */
 export class RateLimited extends CodedError {
   readonly waitMs: number;
 
@@ -50,11 +52,11 @@ export class RateLimited extends CodedError {
   }
 }
 
-/** What is known about a request that failed before its answer arrived. */
+/** What is known about a request that failed before its response arrived. */
 export interface RequestProgress {
   /** Whether TLS was established, so that the server may have received the request. */
   readonly connected: boolean;
-  /** The timeout that ended the request, in words; empty: none did. */
+  /** A description of the timeout that aborted the request; empty if none did. */
   readonly timeout: string;
 }
 
@@ -106,7 +108,7 @@ const REASONS: Readonly<Record<string, string>> = {
   ECONNRESET: 'the server closed the connection during the TLS handshake',
 };
 
-/** The error in the API's answer: `{error: {code, message, hint, details}}`. */
+/** Parses the error in an API response: `{error: {code, message, hint, details}}`. */
 export function refusal(server: string, response: IncomingMessage, text: string): Failure {
   try {
     const answer: unknown = JSON.parse(text);
@@ -125,7 +127,7 @@ export function refusal(server: string, response: IncomingMessage, text: string)
       );
     }
   } catch {
-    // Not JSON: the error page of a proxy, for example. Its status says more than its text.
+    // The body is not JSON, for example a proxy's error page, so the status is more informative.
   }
   return notTendril(server, `HTTP ${response.statusCode}`);
 }
@@ -163,8 +165,8 @@ function codeOfStatus(status: number): ErrorCode {
 }
 
 /**
- * The most useful error of all replicas: first that of an answer, then that of a lost connection,
- * then that of a failed one.
+ * The most useful error across all replicas. An error response ranks first, then a lost connection,
+ * then a failed connection.
  */
 export function reasonOf(failures: ReadonlyMap<string, Failure>): CodedError | null {
   const all = [...failures.values()];

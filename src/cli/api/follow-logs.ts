@@ -1,10 +1,10 @@
 /**
- * Follows the output of an instance, also after its connection breaks. The node stores the output,
- * so this client reads it again and searches for the last bytes that it has already yielded.
- * Nothing is repeated or missing, with two exceptions:
- *  - The instance has written more than the node stores. Then `missing` is called.
- *  - The program has repeated the same text for REMEMBERED_BYTES. Then some repetitions may be
- *    missing.
+ * Follows the output of an instance across broken connections. The node stores the output, so this
+ * client reads it again and searches for the last bytes that it has already yielded. Nothing is
+ * repeated or missing, with two exceptions:
+ *  - The instance has written more than the node stores, in which case `missing` is called.
+ *  - The program has repeated the same text for REMEMBERED_BYTES, in which case some repetitions
+ *    may be missing.
  */
 import type { LogOptions } from '../../core/model/views/log-options.ts';
 import type { ApiClient } from './api-client.ts';
@@ -92,7 +92,8 @@ async function* after(
     head = Buffer.concat([head, bytes]);
     const count = countLines(head);
     const from: number | null = count < lines ? null : shown.endIn(head);
-    // After so many lines without a match, the shown lines are no longer stored: all of it is new.
+    // If this many lines have no match, the shown lines are no longer stored, and everything is
+    // new.
     if (from === null && count < lines + TAIL_LINES) continue;
     yield head.subarray(from ?? 0);
     head = null;
@@ -114,11 +115,11 @@ class LastShownBytes {
       joined.length <= REMEMBERED_BYTES ? joined : Buffer.from(joined.subarray(-REMEMBERED_BYTES));
   }
 
-  /** The position in `text` where these bytes end; null: `text` does not contain them. */
+  /** The position in `text` where these bytes end, or null if `text` does not contain them. */
   endIn(text: Buffer): number | null {
     const whole = text.lastIndexOf(this.#bytes);
     if (whole >= 0) return whole + this.#bytes.length;
-    // `text` may contain only their last lines.
+    // `text` may contain only the last lines of these bytes.
     for (
       let at = this.#bytes.indexOf(NEWLINE) + 1;
       at > 0 && at < this.#bytes.length;

@@ -1,8 +1,8 @@
 /**
- * A watch that continues after its connection breaks, for example when the orchestrator restarts or
- * changes its leader. Then it yields only the differences since: changed and deleted things. It
- * misses things that were created and deleted in between. Events are not missed, because the
- * orchestrator stores them.
+ * A watch that resumes after its connection breaks, for example when the orchestrator restarts or
+ * changes its leader. It then yields only what was changed or deleted since, and misses anything
+ * that was both created and deleted in between. Events are not missed, because the orchestrator
+ * stores them.
  */
 import type { ViewChange } from '../../core/model/views/views.ts';
 import type { ApiClient } from './api-client.ts';
@@ -63,7 +63,7 @@ export async function* follow(
   }
 }
 
-/** The same for a command that waits: the watch ends after `timeoutMs`. */
+/** The same watch for a command that waits. It ends after `timeoutMs`. */
 export async function* followFor(
   client: ApiClient,
   kinds: readonly string[],

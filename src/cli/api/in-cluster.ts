@@ -1,4 +1,4 @@
-/** Requests to another cluster than that of the command. */
+/** Requests to a cluster other than the one that the command targets. */
 import type { ClusterPath } from '../context/cluster-path.ts';
 import { ApiClient } from './api-client.ts';
 import type { TransportOptions } from './transport.ts';

@@ -14,7 +14,7 @@ export async function readPages<Page extends ListPage>(
   const first = `${path}${path.includes('?') ? '&' : '?'}limit=${PAGE_ITEMS}`;
   let page = await get(first);
   const pages = [page];
-  // A cursor that does not advance would never end.
+  // A cursor that does not advance would loop forever.
   for (let after = ''; page.next !== undefined && page.next > after; pages.push(page)) {
     after = page.next;
     page = await get(`${first}&after=${encodeURIComponent(after)}`);
@@ -24,7 +24,7 @@ export async function readPages<Page extends ListPage>(
 
 export type NamedItem = { readonly name: string } | { readonly id: string };
 
-/** In pages, `web-10` comes before `web-2`. People expect the order of the numbers. */
+/** Pages sort `web-10` before `web-2`, but people expect numeric order. */
 export function joinPages<Item extends NamedItem>(
   pages: readonly { readonly items: Item[] }[],
 ): Item[] {

@@ -1,4 +1,4 @@
-/** Finds out whether a stream is only quiet, or its replica has lost power. */
+/** Detects whether a stream is merely quiet, or its replica has lost power. */
 import type { IncomingMessage } from 'node:http';
 import type { Exchange } from './exchange.ts';
 import { Failure } from './failures.ts';
@@ -9,7 +9,10 @@ const HEALTH_TIMEOUT_MS = 3_000;
 /** Keeps the connection open in NAT routers. */
 const KEEPALIVE_MS = 30_000;
 
-/** Ends a quiet stream if its replica does not answer a health check either. Returns `stop`. */
+/**
+ * Closes a quiet stream if its replica does not respond to a health check either. Returns a
+ * function that stops the checks.
+ */
 export function checkWhileQuiet(
   exchange: Exchange,
   server: string,

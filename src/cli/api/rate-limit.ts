@@ -1,13 +1,16 @@
-/** Sends a request again after the time that the answer 429 names. */
+/** Retries a request after the delay that a 429 response specifies. */
 import { setTimeout as delay } from 'node:timers/promises';
 import { Exit } from '../exit-codes.ts';
 import { RateLimited } from './failures.ts';
 
-/** Other clients of the namespace may get the tokens first. So the wait has a limit. */
+/**
+ * The wait is limited, because other clients of the namespace may keep getting the rate limit's
+ * tokens first.
+ */
 const WAIT_MAX_MS = 60_000;
 
 interface Patience {
-  /** A limit of the user. */
+  /** A time limit that the user has set. */
   readonly retryMs?: number | undefined;
   readonly waiting?: (reason: string) => void;
 }
@@ -15,7 +18,7 @@ interface Patience {
 export class RateLimitWaiter {
   readonly #patience: Patience;
   readonly #ended: AbortSignal;
-  /** A command with many requests says it once. */
+  /** A command with many requests announces the wait only once. */
   #hasAnnounced = false;
 
   constructor(patience: Patience, ended: AbortSignal) {

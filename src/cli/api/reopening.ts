@@ -4,10 +4,12 @@ import { CodedError, type ErrorCode } from '../../core/model/errors.ts';
 import { Exit } from '../exit-codes.ts';
 import { StreamBroken } from './failures.ts';
 
-/** Without a pause, a stream that ends at once would be opened in an endless loop. */
+/** Without a delay, a stream that ends immediately would be reopened in a tight loop. */
 const PAUSE_MS = 50;
 const NEXT_PAUSE_MS = 500;
-/** Attempts in a row without any data; they take half a minute. */
+/**
+ * The maximum number of consecutive attempts without any data, which take half a minute in total.
+ */
 const FAILURES_MAX = 60;
 
 const AWAY: readonly ErrorCode[] = ['no_quorum', 'unavailable', 'unreachable'];
@@ -15,7 +17,7 @@ const AWAY: readonly ErrorCode[] = ['no_quorum', 'unavailable', 'unreachable'];
 export interface ReopeningOptions {
   /** Called once for each lost connection. */
   readonly lost: () => void;
-  /** While it returns true, the stream waits without a limit for a server that is away. */
+  /** While this returns true, the stream waits indefinitely for a server that is offline. */
   readonly isPatient?: (() => boolean) | undefined;
 }
 
@@ -31,7 +33,7 @@ export class Reopening {
     this.#isPatient = isPatient;
   }
 
-  /** To be called when data arrives. */
+  /** Call this when data arrives. */
   alive(): void {
     this.#failures = 0;
   }

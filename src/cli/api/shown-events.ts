@@ -18,7 +18,7 @@ export class ShownEvents {
   /** By text: the number of shown events that the new replica may still repeat. */
   readonly #expected = new Map<string, number>();
 
-  /** To be called when the watch continues: the replica sends all of its events. */
+  /** Call this when the watch resumes, because the replica then sends all of its events. */
   restart(): void {
     this.#expected.clear();
     for (const event of this.#shown.all())

@@ -2,13 +2,14 @@
  * Sends requests to an orchestrator over HTTPS. Any of its replicas accepts a request and forwards
  * it to the leader.
  *
- *  T1. If a request is lost, if its answer is lost, or if there is no leader, the request is sent
- *      again, to each replica in turn, until the retry time is over. This is safe: reads change
+ *  T1. If a request or its response is lost, or if there is no leader, the request is retried at
+ *      each replica in turn until the retry time is over. This is safe because reads change
  *      nothing, and each write has an idempotency key, so the orchestrator applies it once.
  *  T2. If no replica can be reached at all, the request fails after the first round.
  *  T3. After one second, the user sees once what the command is waiting for. If the orchestrator
- *      was asked to wait for an event, this second begins after that time.
- *  T4. Each answer lists the addresses of all replicas. The one that answered last is asked first.
+ *      was asked to wait for an event, that second begins when the wait is over.
+ *  T4. Each response lists the addresses of all replicas. The replica that responded last is tried
+ *      first.
  */
 
 import { randomInt, randomUUID } from 'node:crypto';
@@ -45,43 +46,49 @@ export interface TransportOptions {
 }
 
 export interface StreamOptions {
-  /** It continues a stream that broke. Then it is retried even if no replica can be reached. */
+  /**
+   * Whether the request resumes a broken stream, in which case it is retried even if no replica can
+   * be reached.
+   */
   readonly again?: boolean | undefined;
 }
 
 /** Enough for an election, or for the restart of an orchestrator. */
 const RETRY_MS = 10_000;
-/** For a stream that broke, because it may have been open for hours. */
+/** The retry time for a broken stream, which may have been open for hours. */
 const STREAM_RETRY_MS = 30_000;
-/** There is no other attempt in the last part of the retry time. */
+/** No further attempt starts if less than this remains of the retry time. */
 const ATTEMPT_MIN_MS = 100;
-/** The back-off of `Addresses` is for thousands of children. A user waits for a command. */
+/**
+ * Shortens the back-off of `Addresses`, which is meant for thousands of children rather than for a
+ * user who waits for a command.
+ */
 const PAUSE_SHARE = 0.5;
 const PAUSE_MAX_MS = 1_000;
 const QUIET_MS = 1_000;
 const CONNECT_TIMEOUT_MS = 5_000;
 /** A write may wait for an election, and a stream for a node that has to open a connection. */
 const ANSWER_TIMEOUT_MS = 30_000;
-/** With several replicas, a shorter one: the silent replica may have lost power. */
+/** The timeout is shorter with several replicas, because a silent replica may have lost power. */
 const ANSWER_TIMEOUT_OF_SEVERAL_MS = 5_000;
 
-/** The answers while there is no leader. */
+/** The error codes that replicas return while there is no leader. */
 const LEADERLESS: readonly ErrorCode[] = ['not_leading', 'no_quorum'];
 
 interface RetriedRequest<T> {
   readonly attempt: (server: string, timeouts: RequestTimeouts) => Promise<T>;
   readonly retryMs: number;
   readonly answerMs: number;
-  /** The orchestrator may answer this much later, because it waits for an event. */
+  /** The orchestrator may respond this much later, because it waits for an event. */
   readonly waitMs?: number | undefined;
-  /** Whether it is also retried if no replica can be reached. */
+  /** Whether the request is retried even if no replica can be reached. */
   readonly retriesUnreachable: boolean;
-  /** Errors after which it is retried. */
+  /** The errors after which the request is retried. */
   readonly temporary: readonly ErrorCode[];
 }
 
 interface JsonOptions extends RequestOptions, Pick<RetriedRequest<unknown>, 'waitMs'> {
-  /** Instead of the cluster of the target. */
+  /** Overrides the target's cluster. */
   readonly cluster?: ClusterPath;
   /** The caller repeats the request itself, so each error of the API is final. */
   readonly isPoll?: boolean;
@@ -92,7 +99,7 @@ export class ApiTransport {
   readonly #options: TransportOptions;
   readonly #exchange: Exchange;
   readonly #random: Random = new Prng(randomInt(2 ** 32));
-  /** Addresses of the replicas; the one that answered last is the first. */
+  /** The addresses of the replicas, starting with the one that responded last. */
   #known: readonly string[];
   readonly #ending = new AbortController();
   readonly #leave: () => void;
@@ -115,7 +122,7 @@ export class ApiTransport {
     this.#leave = () => interrupted.removeEventListener('abort', end);
   }
 
-  /** Aborts on Ctrl-C and on close. Then all requests and retries end. */
+  /** Aborts on Ctrl-C and on close, which cancels all requests and retries. */
   get ended(): AbortSignal {
     return this.#ending.signal;
   }
@@ -144,7 +151,10 @@ export class ApiTransport {
     return cluster.length === 0 ? server : `${cluster.join('/')} through ${server}`;
   }
 
-  /** A transport to another cluster of the same server. It ends with this one at the latest. */
+  /**
+   * A transport to another cluster of the same server. Closing this transport also ends the new
+   * one.
+   */
   toCluster(cluster: ClusterPath, options = this.#options): ApiTransport {
     return new ApiTransport(
       { ...this.#target, servers: this.#known, cluster },
@@ -157,7 +167,7 @@ export class ApiTransport {
     return this.#exchange.certificate;
   }
 
-  /** The addresses of the replicas, to be saved; null: they have not changed. */
+  /** The addresses of the replicas to save, or null if they have not changed. */
   get servers(): readonly string[] | null {
     const before = this.#target.servers ?? [this.#target.server];
     const now = this.#known;
@@ -169,8 +179,8 @@ export class ApiTransport {
   }
 
   /**
-   * Resolves to the parsed JSON of a 2xx answer. Rejects with a CodedError. `waitMs`: how long the
-   * orchestrator was asked to wait for an event.
+   * Resolves to the parsed JSON of a 2xx response. Rejects with a CodedError. `waitMs`: how long
+   * the orchestrator was asked to wait for an event.
    */
   json(
     method: string,
@@ -178,7 +188,7 @@ export class ApiTransport {
     { cluster = this.cluster, isPoll, waitMs, ...options }: JsonOptions = {},
   ): Promise<unknown> {
     const isRead = method === 'GET';
-    // Behind a replica that works, a cluster may be slow.
+    // A cluster may be slow even though the replica in front of it works.
     const isOneOfSeveral = this.#known.length > 1 && cluster.length === 0;
     const headers = { ...idempotencyHeader(isRead), ...options.headers };
     return this.#withRetries({
@@ -202,7 +212,7 @@ export class ApiTransport {
     });
   }
 
-  /** The body of a 2xx answer, as it arrives. Throws `StreamBroken` if the connection breaks. */
+  /** Streams the body of a 2xx response. Throws `StreamBroken` if the connection breaks. */
   async *stream(
     path: string,
     accept: string,
@@ -223,7 +233,8 @@ export class ApiTransport {
         retriesUnreachable: again,
         temporary: again ? [...LEADERLESS, 'unavailable', 'unreachable'] : LEADERLESS,
       });
-      // A watch has heartbeats. Without them, the connection is lost, for example in a NAT router.
+      // A watch sends heartbeats. If they stop, the connection was lost, for example in a NAT
+      // router.
       if (accept === 'text/event-stream')
         response.setTimeout(3 * limits.streamHeartbeatMs, () =>
           response?.destroy(new Error('silent')),
@@ -240,7 +251,7 @@ export class ApiTransport {
     }
   }
 
-  /** For a proxy: resolves to a 2xx answer of any type. The caller reads or destroys it. */
+  /** For a proxy: resolves to a 2xx response of any type, which the caller must read or destroy. */
   forward(method: string, path: string, { body, headers }: RequestOptions) {
     const isRead = method === 'GET';
     const options = { body, headers: { ...idempotencyHeader(isRead), ...headers } };
@@ -294,7 +305,7 @@ export class ApiTransport {
   }: RetriedRequest<T>): Promise<T> {
     // All limits count from the end of the wait.
     const startedMs = performance.now() + waitMs;
-    // Parallel requests must not share it: each tries all addresses.
+    // Each request gets its own `Addresses`, because parallel requests must each try all of them.
     const addresses = new Addresses({
       configured: this.#target.server,
       learned: this.#known,
@@ -342,7 +353,10 @@ export class ApiTransport {
     }
   }
 
-  /** A limit of the user applies to each attempt too. The default retry time does not. */
+  /**
+   * A time limit that the user has set also applies to each attempt. The default retry time does
+   * not.
+   */
   #timeouts(startedMs: number, connectMs: number | null, answerMs: number): RequestTimeouts {
     const leftMs =
       this.#options.retryMs === undefined

@@ -1,4 +1,4 @@
-/** For the extra requests of a command, which some roles must not send. */
+/** For a command's optional requests, which some roles are not allowed to send. */
 import { CodedError } from '../../core/model/errors.ts';
 
 /** Resolves to `fallback` if the user lacks the permission. */

@@ -14,7 +14,7 @@ import { accept } from './accept.ts';
 /** A change; or `synced`, when the client has received everything that existed at the start. */
 export type WatchMessage = ViewChange | { readonly kind: 'synced' };
 
-/** Of each kind that can be watched. */
+/** The schema of each kind that can be watched. */
 const VIEW_SCHEMAS: Readonly<Record<string, z.core.$ZodType>> = {
   ...Object.fromEntries(KINDS.map(({ singular, viewSchema }) => [singular, viewSchema])),
   instance: instanceViewSchema,

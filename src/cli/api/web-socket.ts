@@ -9,11 +9,14 @@ export interface WebSocketRequest {
   readonly token: string;
   readonly connectMs: number;
   readonly answerMs: number;
-  /** Ends the socket, also after it has opened. */
+  /** Closes the socket, even after it has opened. */
   readonly signal: AbortSignal;
 }
 
-/** Adds the listeners. It is called at once, because the first message may follow the answer. */
+/**
+ * Adds the listeners. Called synchronously, because the first message may directly follow the
+ * upgrade response.
+ */
 export type AdoptSocket<T> = (socket: WebSocket) => T;
 
 type Outcome<T> =
@@ -45,7 +48,8 @@ export function openWebSocket<T>(
         timer = startTimer(answerMs, 'answer');
       }),
   });
-  // Only now: the constructor throws if the URL is not valid, and then there is nothing to end.
+  // Start the timer only now, because the constructor throws for an invalid URL, leaving nothing to
+  // time out.
   let timer = startTimer(connectMs, 'connection');
   if (signal.aborted) end();
   signal.addEventListener('abort', end, { once: true });

@@ -112,7 +112,8 @@ function registerAdd(group: Command, shell: Shell): void {
     const target = await chooseTarget(shell, called.optsWithGlobals());
     if (target.context !== undefined && target.cluster?.length === 0)
       throw new InvalidArgumentError('give --server and --token, or --cluster');
-    // Without the hash in a token, the orchestrator's certificate would seem to be the problem.
+    // Check the token first: if it has no hash, the error would wrongly blame the orchestrator's
+    // certificate.
     if (target.caPem === null && !parseToken(target.token).ok)
       throw new CodedError('token_malformed');
     const { newContext } = await import('../context/new-context.ts');

@@ -32,7 +32,7 @@ interface DeleteFlags extends WaitFlags {
 }
 
 interface DeletedResource extends Reference {
-  /** Set if it comes from a Compose file. */
+  /** Set if the resource comes from a Compose file. */
   readonly project?: string | undefined;
 }
 
@@ -145,7 +145,7 @@ function checkDeletable(written = ''): void {
     throw new CodedError('invalid_request', `cannot delete ${pluralOf(kind)}: ${instead}`);
 }
 
-/** Only topologies have dependents that can do without them. */
+/** Checks the flags about dependents. Only topologies have dependents that can outlive them. */
 function checkDependents(
   references: readonly Reference[],
   { cascade = false, force = false, orphan = false, stop = false }: DeleteFlags,
@@ -181,7 +181,7 @@ async function deleteOne(
   }
 }
 
-/** They stay, so the user learns how to delete them. */
+/** A deleted service's volumes remain, so tell the user how to delete them. */
 async function nameVolumes(shell: Shell, client: ApiClient, service: string): Promise<void> {
   const all = await client.volumes();
   const volumes = all.filter(

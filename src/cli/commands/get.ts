@@ -28,7 +28,7 @@ export interface GetFlags {
   readonly allNamespaces?: boolean;
   readonly namespace?: string;
   readonly requestTimeout?: number;
-  /** false: `--no-headers`. */
+  /** False with `--no-headers`. */
   readonly headers?: boolean;
 }
 
@@ -80,7 +80,7 @@ export function register(program: Command, shell: Shell): void {
   });
 }
 
-/** The layout of a table takes long: minutes for 100,000 rows. */
+/** Laying out a table is slow: 100,000 rows take minutes. */
 const ROWS_MAX = 1_000;
 
 /** Also the action of `tendril node list`, `tendril events` and others. */
@@ -102,11 +102,11 @@ export async function show(
     throw new CodedError('invalid_request', `a ${kind} has no labels`);
   const isEverywhere =
     flags.allNamespaces === true || (flags.allClusters === true && flags.namespace === undefined);
-  // A name says its namespace itself.
+  // Do not filter by namespace if names are given, because a name includes its own.
   const within = isEverywhere || names.length > 0 || service !== undefined ? null : namespace;
   const filterAt = (at: ApiClient) =>
     filterOf(at, kind, { names, service, within, selector: flags.selector });
-  // The list of nodes always has those of all clusters.
+  // The list of nodes always includes the nodes of all clusters.
   const isOfAll = flags.allClusters === true && kind !== 'node';
   if (flags.allClusters && (flags.watch || flags.output === 'yaml' || flags.output === 'name'))
     throw new CodedError(
@@ -194,7 +194,7 @@ type Matches = (entry: ViewEntry) => boolean;
 interface EntryFilter {
   readonly names: readonly string[];
   readonly service: string | undefined;
-  /** A namespace. Null: all. */
+  /** The namespace to list, or null for all. */
   readonly within: string | null;
   readonly selector: Selector | undefined;
 }
@@ -247,7 +247,7 @@ async function formatEntries(
   return formatList(gridOfEntries(source, entries, context), headers);
 }
 
-/** On a terminal, the reasons in the last column are cut so that a row fits into one line. */
+/** On a terminal, truncates the reasons in the last column so that each row fits on one line. */
 function fittingContext(
   shell: Shell,
   source: ViewSource,
@@ -264,7 +264,7 @@ function fittingContext(
   return { ...context, reasonLength: Math.max(REASON_LENGTH_MIN, reasonLength) };
 }
 
-/** A shorter reason says nothing. */
+/** A reason that is truncated further is useless. */
 const REASON_LENGTH_MIN = 20;
 
 function formatList(grid: Grid, hasHead = true): string {
@@ -303,7 +303,7 @@ async function watch(
     if (message.kind === 'synced') {
       const grid = gridOfEntries(source, [...known.values()], context);
       widths = widthsOf(grid);
-      // Later rows should not shift the columns, so there is room for the longest state.
+      // Reserve space for the longest state, so that later rows do not shift the columns.
       if (kind === 'instance') widths[stateColumn] = INSTANCE_STATE_WIDTH;
       const rows = headers === false ? grid.rows : [grid.head, ...grid.rows];
       if (isTable(output))

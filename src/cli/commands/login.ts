@@ -68,7 +68,10 @@ function parseFingerprint(text: string): string {
   throw new InvalidArgumentError('Expected 64 hexadecimal digits.');
 }
 
-/** The present token may be that of another orchestrator, or may have expired. */
+/**
+ * Returns the target without its current token, which may belong to another orchestrator or may
+ * have expired.
+ */
 function anonymous(target: OrchestratorTarget, { fingerprint }: LoginFlags): OrchestratorTarget {
   const withoutToken = { ...target, token: '', freshToken: undefined };
   if (fingerprint !== undefined)
@@ -79,7 +82,10 @@ function anonymous(target: OrchestratorTarget, { fingerprint }: LoginFlags): Orc
   throw new HintedError('invalid_request', `the CA of ${target.server} is not known`, [], hint);
 }
 
-/** A context with a token of tendril is not replaced: it may have the only copy of this token. */
+/**
+ * Never replaces a context that has a tendril token, because it may hold the only copy of that
+ * token.
+ */
 async function chooseName(
   shell: Shell,
   given: string | undefined,
@@ -156,7 +162,8 @@ async function askOrchestrator(shell: Shell, target: OrchestratorTarget) {
         'Check the address and the fingerprint.',
       );
     }
-    // Without a provider the route does not exist, and a stranger is asked for a token.
+    // Without a provider the route does not exist, so an unauthenticated client is asked for a
+    // token.
     if (!(error instanceof CodedError) || error.code !== 'unauthenticated') throw error;
     const hint =
       'Use a token: tendril context add. Or start the orchestrator with tendril up --oidc-issuer URL.';

@@ -82,7 +82,7 @@ export function register(program: Command, shell: Shell): void {
 function parseSince(text: string, nowMs: number): number {
   const durationMs = parseDurationMs(text);
   if (durationMs !== null) return Math.max(0, Math.round(nowMs - durationMs));
-  // JavaScript takes a date without a time for UTC.
+  // JavaScript would parse a date without a time as UTC.
   const written = text.length === 10 ? `${text}T00:00` : text;
   const atMs = /^\d{4}-\d\d-\d\d[T ]\d/.test(written) ? Date.parse(written) : Number.NaN;
   if (atMs >= 0) return atMs;
@@ -91,7 +91,7 @@ function parseSince(text: string, nowMs: number): number {
   );
 }
 
-/** null: `written` names a service. */
+/** Returns null if `written` names a service. */
 async function findInstance(client: ApiClient, written: string): Promise<string | null> {
   if (nameOf('service', written) !== written) return null;
   if (!ID_PATTERN.test(nameOf('instance', written))) return null;
@@ -104,7 +104,7 @@ async function findInstance(client: ApiClient, written: string): Promise<string 
   } catch (error) {
     if (!isMissing(error)) throw error;
     if (isNamed && (await isService(client, fullNameIn(client, 'service', written)))) return null;
-    // Its node may still have the output of an instance that was removed.
+    // The node may still have the output of an instance that was removed.
     if ((await fateOf(client, id)) !== null) return id;
     if (!isNamed) throw error;
     return null;
@@ -154,7 +154,7 @@ async function followInstance(
   shell.stderr.write(`${(await fateOf(client, id)) ?? `${id} has exited`}.\n`);
 }
 
-/** One instance after the other, so that its lines stay together. Fails if none answers. */
+/** Prints one instance at a time, so that its lines stay together. Fails if none responds. */
 async function showService(
   client: ApiClient,
   shell: Shell,
@@ -200,7 +200,7 @@ const UNSTARTED: ReadonlySet<InstanceState> = new Set([
 /** An instance in one of these states does not run again. */
 const LEAVING: ReadonlySet<InstanceState> = new Set(['STOPPING', 'TERMINATED']);
 
-/** Follows all present and future instances. Resolves when the service is deleted. */
+/** Follows all current and future instances. Resolves when the service is deleted. */
 async function followService(
   client: ApiClient,
   shell: Shell,
@@ -239,7 +239,7 @@ async function followService(
       if (isWhole && copier.hasCopied(id)) over.add(id);
     });
     open.set(id, copy);
-    // The error ends the command below. Until then it must not count as unhandled.
+    // The error fails the command further down. Until then it must not count as unhandled.
     copy.catch(() => undefined);
   }
   present.clear();
@@ -300,7 +300,7 @@ class LogPrinter {
   }
 }
 
-/** A longer line is cut into pieces, so that it does not fill the memory. */
+/** A longer line is split into pieces, so that it cannot exhaust memory. */
 const LINE_CHARACTERS_MAX = 64 * 1024;
 
 async function* linesOf(stream: AsyncIterable<Uint8Array>): AsyncGenerator<string> {

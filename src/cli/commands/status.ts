@@ -20,7 +20,7 @@ export function register(program: Command, shell: Shell): void {
   addExamples(command, 'tendril status', 'tendril --cluster garching status -o json').action(
     (flags: { output: string }, called: Command) =>
       withClient(shell, called, async (client) => {
-        // Without a quorum, waiting does not help. During an election it does.
+        // Check the replicas first: waiting helps during an election, but not without a quorum.
         const first = await client.group().catch(withoutReplicas);
         const hasNoQuorum =
           first !== null && first.leader === null && !first.paused && !first.quorum;
@@ -49,20 +49,23 @@ export function register(program: Command, shell: Shell): void {
   );
 }
 
-/** null: the log is in etcd, so there are no replicas. Or the user may not see the machines. */
+/**
+ * Returns null if there are no replicas because the log is in etcd, or if the user may not see the
+ * machines.
+ */
 export function withoutReplicas(error: unknown): null {
   if (error instanceof CodedError && ['not_found', 'forbidden'].includes(error.code)) return null;
   throw error;
 }
 
-/** null: the replica answers, but knows no leader. */
+/** Returns null if the replica responds but knows no leader. */
 function leaderless(error: unknown): null {
   if (error instanceof CodedError && (error.code === 'no_quorum' || error.code === 'not_leading'))
     return null;
   throw error;
 }
 
-/** `namespaces`: those whose services the status counts. Null: all. */
+/** `namespaces`: the namespaces whose services the status counts, or null for all. */
 export function formatStatus(
   status: StatusView,
   server: string,

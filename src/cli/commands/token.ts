@@ -120,7 +120,8 @@ function registerForSite(group: Command, shell: Shell): void {
           "for-site needs a user's own token, and --cluster or --site",
         );
       const answer = await withTransport(shell, called, (api) => api.json('GET', '/v1/ca'));
-      // Without this check, a site could show the CA of another site and then receive its token.
+      // Without this check, a site could present another site's CA and then receive that site's
+      // token.
       const { caOfToken } = await import('../api/ca-of-token.ts');
       const caPem = caOfToken({ site: path, token }, parsed.value.caFingerprint, answer);
       const credential = caPem === null ? null : credentialFor(token, caPem);

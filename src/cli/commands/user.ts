@@ -126,7 +126,7 @@ function addRoleOptions(command: Command): Command {
     );
 }
 
-/** The namespace of the context does not count, so a command means the same on each machine. */
+/** Ignores the context's namespace, so that a command means the same on every machine. */
 function roleOf(called: Command): RoleInScope {
   const { inCluster = [], namespace, role } = called.optsWithGlobals<RoleFlags>();
   return { role, namespaces: namespace === undefined ? [] : [namespace], clusters: inCluster };
@@ -144,7 +144,7 @@ async function createUser(client: ApiClient, user: string, role: RoleInScope, tt
     const ttl = ttlMs === undefined ? undefined : formatDuration(ttlMs);
     return await client.createToken({ role: 'user', user, ttl });
   } catch (error) {
-    // The first error says more than a second one would.
+    // Ignore a failed cleanup, because the original error is more useful.
     await client.deleteResource(userKind, user).catch(() => undefined);
     throw error;
   }
@@ -153,7 +153,7 @@ async function createUser(client: ApiClient, user: string, role: RoleInScope, tt
 async function usageText(client: ApiClient, user: string, role: RoleInScope): Promise<string> {
   const [namespace] = role.namespaces;
   const [cluster] = role.clusters;
-  // The address of this command may be a loopback address, or that of a parent.
+  // The address that this command uses may be a loopback address, or that of a parent.
   const server = (await client.status()).group?.replicas[0]?.url ?? client.transport.server;
   const scope = [
     ...(cluster === undefined ? [] : [`--cluster ${cluster}`]),

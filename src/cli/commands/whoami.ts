@@ -9,7 +9,7 @@ import { formatAge } from '../output/age.ts';
 import { type Field, formatFields } from '../output/fields.ts';
 import type { Shell } from '../shell.ts';
 
-/** Beside the names of the fields, such a line fits into 80 columns. */
+/** Next to the field names, a line of this length fits into 80 columns. */
 const LINE_LENGTH = 62;
 
 export function register(program: Command, shell: Shell): void {

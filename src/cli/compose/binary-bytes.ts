@@ -1,7 +1,7 @@
 /** Amounts of memory as Docker reads them: all units are powers of 1024. */
 const PATTERN = /^(\d+(?:\.\d+)?) ?([kmgt])?i?b?$/i;
 
-/** The bytes of `512m` or `1.5GB`; null: it is no amount. */
+/** Parses `512m` or `1.5GB` to bytes. Returns null if the string is not an amount. */
 export function parseBinaryBytes(text: string): number | null {
   const [, amount, unit = ''] = PATTERN.exec(text) ?? [];
   if (amount === undefined) return null;

@@ -18,19 +18,19 @@ import { checkVolumes } from './volumes.ts';
 export interface ComposeContext {
   readonly variables: Variables;
   readonly files: FileTexts;
-  /** Of a path in the file. Null: the folder of the file is not known. */
+  /** Resolves a path in the Compose file. Returns null if the file's folder is unknown. */
   readonly absolutePathOf: (path: string) => string | null;
 }
 
 export interface ConvertedResource {
-  /** A manifest of Tendril. */
+  /** A Tendril manifest. */
   readonly value: {
     readonly apiVersion: string;
     readonly kind: string;
     readonly metadata: object;
     readonly spec: unknown;
   };
-  /** The field of the Compose file for a field of the manifest. */
+  /** Maps a field of the manifest to the corresponding field of the Compose file. */
   placeOf(path: Place['path']): Place;
 }
 
@@ -84,7 +84,10 @@ function portsFor(draft: Draft, neighbours: Neighbours<Draft>): DeclaredPort[] {
   return draft.service.network_mode === 'host' ? portsOnNode(all, draft.place) : all;
 }
 
-/** In the network of its node, a program listens there on its own ports, and they are open. */
+/**
+ * With the host network, a program listens directly on the node, on its own ports, and those ports
+ * are open.
+ */
 function portsOnNode(ports: readonly DeclaredPort[], place: Place): DeclaredPort[] {
   const isChanged = ({ containerPort, hostPort = containerPort, reach }: DeclaredPort) =>
     hostPort !== containerPort || reach === 'node';
@@ -101,7 +104,7 @@ function isTcp({ protocol }: DeclaredPort): boolean {
   return protocol === 'tcp';
 }
 
-/** The fields of a manifest, as the Compose file calls them. */
+/** The names that the Compose file uses for the fields of a manifest. */
 const FIELDS: Readonly<Record<string, string>> = {
   capabilities: 'cap_add',
   env: 'environment',
@@ -144,8 +147,8 @@ function convertedService(
 }
 
 /**
- * Without a check, a service is ready once it listens on all of its TCP ports. But images and
- * Compose files often name ports on which nothing listens.
+ * Without a check, a service is ready once it listens on all of its TCP ports, but images and
+ * Compose files often list ports on which nothing listens.
  */
 function readinessOf(health: unknown, ports: readonly DeclaredPort[]): unknown {
   const [first, ...more] = ports.filter(isTcp);

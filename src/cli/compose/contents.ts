@@ -1,6 +1,6 @@
 /**
- * The secrets and configs of a Compose file. There, each is one file. A Secret or a Config of
- * Tendril is a folder, so each gets one value with the name of the file.
+ * The secrets and configs of a Compose file. In Compose each is one file, while a Tendril Secret or
+ * Config is a folder, so each becomes one with a single value named after the file.
  */
 import { toName } from '../../core/base/ids.ts';
 import { escapeTemplates } from '../../core/model/spec/templates.ts';
@@ -12,7 +12,7 @@ export type ContentsSection = 'secrets' | 'configs';
 
 export interface ContentsSources {
   readonly declared: Readonly<Record<ContentsSection, Readonly<Record<string, ComposeContents>>>>;
-  /** The texts of files, by their path as the file has it. */
+  /** The contents of files, keyed by their path as written in the Compose file. */
   readonly files: ReadonlyMap<string, string>;
   readonly variables: Variables;
 }
@@ -32,7 +32,9 @@ const FOLDERS: Readonly<Record<ContentsSection, string>> = {
   configs: '/',
 };
 
-/** The names in the absolute path, without `.` and `..`. A browser has no `node:path`. */
+/**
+ * The components of the absolute path, with `.` and `..` resolved. A browser has no `node:path`.
+ */
 export function partsOfPath(folder: string, path: string): string[] {
   const parts: string[] = [];
   for (const part of (path.startsWith('/') ? path : `${folder}/${path}`).split('/'))
@@ -51,19 +53,19 @@ export class ContentsReader {
     this.#sources = sources;
   }
 
-  /** All that services use. */
+  /** All secrets and configs that services use. */
   get found(): readonly DeclaredContents[] {
     return [...this.#found.values()];
   }
 
-  /** The texts of configs that a service uses. */
+  /** The contents of the configs that a service uses. */
   textsOf(configs: readonly { readonly name: string }[]): string[] {
     return configs.flatMap(({ name }) =>
       Object.values(this.#found.get(`configs/${name}`)?.data ?? {}),
     );
   }
 
-  /** What the spec of a service has in `secrets` or `configs`. */
+  /** The entries for `secrets` or `configs` in the spec of a service. */
   usesOf(
     section: ContentsSection,
     grants: ComposeService['secrets'],
@@ -85,7 +87,7 @@ export class ContentsReader {
     });
   }
 
-  /** `file`: the name under which a service wants it. */
+  /** `file`: the file name under which a service expects it. */
   #declare(section: ContentsSection, source: string, file: string, user: Place): string | null {
     const declared = this.#sources.declared[section];
     const contents = Object.hasOwn(declared, source) ? declared[source] : undefined;

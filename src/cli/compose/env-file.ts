@@ -9,7 +9,7 @@ const ENTRY =
   /^[ \t]*(?:export[ \t]+)?([A-Za-z_][\w.-]*)[ \t]*(?:=[ \t]*(?:'((?:[^'\\]|\\.)*)'|"((?:[^"\\]|\\.)*)"|([^\r\n]*)))?/gms;
 const ESCAPES: Readonly<Record<string, string>> = { n: '\n', r: '\r', t: '\t', $: '$$' };
 
-/** `known`: variables that its values can contain, besides those in the lines before. */
+/** `known`: the variables that values can refer to, in addition to those on earlier lines. */
 export function parseEnvFile(text: string, known: Variables): Record<string, string> {
   const variables: Record<string, string> = {};
   const expand = (value: string) => interpolate(value, { ...variables, ...known }, () => undefined);

@@ -1,4 +1,4 @@
-/** What a service gets of its node: devices, capabilities, folders in memory and the network. */
+/** A service's access to its node: devices, capabilities, tmpfs mounts and the network. */
 import { parseBinaryBytes } from './binary-bytes.ts';
 import type { Place } from './place.ts';
 import type { ComposeService } from './schema.ts';
@@ -8,10 +8,10 @@ export interface MemoryFolder {
   readonly size?: number;
 }
 
-/** Tendril's folders in memory have these options anyway. */
+/** Tendril's tmpfs mounts have these options anyway. */
 const TMPFS_DEFAULTS = ['', 'rw', 'noexec', 'nosuid', 'nodev', 'mode=1777'];
 
-/** `folders`: those in memory that `volumes` declares. */
+/** `folders`: the tmpfs mounts that `volumes` declares. */
 export function hostAccessOf(
   service: ComposeService,
   folders: readonly MemoryFolder[],

@@ -1,7 +1,7 @@
 /**
- * Replaces variables in the values of a Compose file, as the chapter "Interpolation" of the Compose
- * Specification says: `$VAR`, `${VAR}`, and with `:-`, `-`, `:?`, `?`, `:+` or `+` and a text,
- * which can contain variables, too. `$$` stands for `$`.
+ * Replaces variables in the values of a Compose file, following the chapter "Interpolation" of the
+ * Compose Specification: `$VAR`, `${VAR}`, and the operators `:-`, `-`, `:?`, `?`, `:+` and `+`,
+ * followed by a string that can itself contain variables. `$$` stands for `$`.
  */
 import { limits } from '../../core/base/limits/limits.ts';
 import type { Place } from './place.ts';
@@ -11,7 +11,7 @@ export type Variables = Readonly<Record<string, string | undefined>>;
 const NAME = '[A-Za-z_][A-Za-z0-9_]*';
 /** `$$`, `$NAME`, or the beginning of `${NAME}` with its operator. */
 const REFERENCE = new RegExp(`\\$(?:(\\$)|(${NAME})|\\{(${NAME})?(:?[-?+])?)`);
-/** Texts of variables within texts of variables. People use two. */
+/** How deeply variable references may be nested. In practice people use two levels. */
 const DEPTH_MAX = 10;
 const TOO_LONG = 'is too long after variable substitution';
 
@@ -51,7 +51,7 @@ export function interpolate(
   return result + text.slice(end);
 }
 
-/** The position of the brace that ends the text from `start`; -1: there is none. */
+/** The position of the brace that closes the expression at `start`, or -1 if there is none. */
 function closingBrace(text: string, start: number): number {
   let open = 1;
   for (let at = start; at < text.length; at += 1) {
@@ -65,7 +65,7 @@ function closingBrace(text: string, start: number): number {
 interface Expansion {
   readonly variables: Variables;
   readonly unset: (name: string) => void;
-  /** The text after the operator. */
+  /** Expands the string after the operator. */
   readonly expand: () => string;
 }
 

@@ -7,7 +7,7 @@ import { filesToMount } from './volumes.ts';
 export interface NamedFile {
   readonly path: string;
   readonly place: Place;
-  /** `ifPresent`: it may be missing. `ifText`: it may also be a folder, or no text. */
+  /** `ifPresent`: the file may be missing. `ifText`: it may also be a folder or a non-text file. */
   readonly need: 'always' | 'ifPresent' | 'ifText';
 }
 

@@ -1,7 +1,7 @@
 /**
- * How the services of a file reach each other. In Docker Compose each service reaches all ports of
- * the others with which it shares a network, undeclared. Tendril needs to know the services that
- * one uses, and the port of each.
+ * How the services of a file reach each other. In Docker Compose, a service can reach every port of
+ * the services with which it shares a network, without declaring anything. Tendril needs to know
+ * which services a service uses, and on which ports.
  */
 import { limits } from '../../core/base/limits/limits.ts';
 import type { Place } from './place.ts';
@@ -9,13 +9,16 @@ import type { DeclaredPort } from './ports.ts';
 import type { ComposeService } from './schema.ts';
 
 export interface Neighbour {
-  /** Its name in Tendril. */
+  /** The service's name in Tendril. */
   readonly name: string;
-  /** Its name in the file. */
+  /** The service's name in the Compose file. */
   readonly key: string;
   readonly place: Place;
   readonly service: ComposeService;
-  /** Where it can name other services: its environment, its command and its configs. */
+  /**
+   * The strings in which the service can mention other services: its environment, command and
+   * configs.
+   */
   readonly texts: readonly string[];
 }
 
@@ -23,11 +26,14 @@ export interface Neighbour {
 export interface UsedNeighbour {
   readonly service: string;
   readonly names: readonly string[];
-  /** The name of a port. Without it, the first one. */
+  /** The name of a port. Default: the first port. */
   readonly port?: string;
 }
 
-/** Of databases and brokers, whose ports files rarely name. From the `EXPOSE` of their images. */
+/**
+ * The ports of databases and brokers, which Compose files rarely list. Taken from the `EXPOSE` of
+ * their images.
+ */
 const KNOWN_PORTS: Readonly<Record<string, number>> = {
   elasticsearch: 9200,
   influxdb: 8086,
@@ -47,10 +53,10 @@ const KNOWN_PORTS: Readonly<Record<string, number>> = {
   valkey: 6379,
 };
 
-/** What may be a host name, with its port if there is one. After a single `/`, it is a path. */
+/** A possible host name, with an optional port. After a single `/`, it is a path instead. */
 const HOST = /(?<![\w.-]|(?<!\/)\/)([\w.-]+)(?::(\d{1,5})(?![\w.-]))?/g;
 
-/** A text of a service that contains a host name. */
+/** A string of a service that contains a host name. */
 interface Mention {
   readonly by: Neighbour;
   readonly port: number | null;
@@ -79,7 +85,7 @@ export class Neighbours<Service extends Neighbour> {
         }
   }
 
-  /** Reports missing services and networks, and an order that Tendril does not keep. */
+  /** Reports missing services and networks, and any start order that Tendril does not honour. */
   checkDependencies(networks: ReadonlySet<string>): void {
     const keys = new Set(this.#all.map(({ key }) => key));
     for (const { place, service } of this.#all) {
@@ -103,7 +109,7 @@ export class Neighbours<Service extends Neighbour> {
       .note('all services start at the same time, and a program that exits is restarted');
   }
 
-  /** Reports names that change, and those that would be the same. */
+  /** Reports names that have to change, and names that would collide. */
   checkNames(): void {
     const keys = new Map<string, string>();
     for (const { key, name, place, service } of this.#all) {
@@ -130,7 +136,7 @@ export class Neighbours<Service extends Neighbour> {
     return declared.slice(0, 1);
   }
 
-  /** The services to which `user` can connect. `ports`: those for TCP, by service. */
+  /** The services to which `user` can connect. `ports`: the TCP ports of each service. */
   usesOf(user: Service, ports: ReadonlyMap<Service, readonly DeclaredPort[]>): UsedNeighbour[] {
     const networks = networksOf(user.service);
     const others = [...ports.keys()].filter(
@@ -165,7 +171,10 @@ export class Neighbours<Service extends Neighbour> {
     return hosts.flatMap((host) => this.#mentions.get(host) ?? []);
   }
 
-  /** Those that Docker Compose gives a service, too. Names of other services count more. */
+  /**
+   * The additional names that Docker Compose gives a service. The names of other services take
+   * precedence.
+   */
   #otherNamesOf({ key, service }: Service): string[] {
     const { container_name, networks = [] } = service;
     const aliases = Array.isArray(networks)

@@ -1,6 +1,6 @@
 /**
- * The fields of the Compose Specification that Tendril does not take. A field is refused if the
- * program would behave differently from what its author expects. Else there is only a note.
+ * The fields of the Compose Specification that Tendril does not support. A field is refused if the
+ * program would behave differently from what its author expects, and otherwise only causes a note.
  */
 import type { Place } from './place.ts';
 
@@ -167,7 +167,7 @@ const DEFAULTS: readonly unknown[] = [
   ...['bridge', 'overlay', 'local', 'private', 'runc'],
 ];
 
-/** The fields that Tendril takes. It reports the others. */
+/** Returns the fields that Tendril supports, and reports the others. */
 export function takenFields(
   section: Readonly<Record<string, unknown>>,
   { noted, refused }: OtherFields,

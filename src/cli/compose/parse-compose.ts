@@ -1,4 +1,4 @@
-/** Reads the structure of a Compose file, and reports what Tendril does not take. */
+/** Parses the structure of a Compose file, and reports what Tendril does not support. */
 import type * as z from 'zod/mini';
 import { limits } from '../../core/base/limits/limits.ts';
 import { validate } from '../../core/model/validation.ts';
@@ -40,7 +40,7 @@ export function isComposeFile(value: Readonly<Section>): boolean {
   return 'services' in value && !('apiVersion' in value);
 }
 
-/** Without the services that have mistakes, which are reported at `place`. */
+/** Omits the services that have errors, and reports those errors at `place`. */
 export function parseCompose(value: Section, variables: Variables, place: Place): ComposeFile {
   const complete = interpolateAll(value, variables, place) as Section;
   const file = read(composeFileSchema, takenFields(complete, FILE_FIELDS, place), place);
@@ -91,7 +91,7 @@ function read<S extends z.ZodMiniType>(
   return null;
 }
 
-/** For a section of which Tendril needs nothing. */
+/** Checks a section that Tendril does not use. */
 function checkUnused(section: Section | null, fields: OtherFields, place: Place): void {
   for (const name of Object.keys(takenFields(section ?? {}, fields, place)))
     place.at(name).refuse('unknown field');
@@ -100,7 +100,7 @@ function checkUnused(section: Section | null, fields: OtherFields, place: Place)
 function readService(section: Section, place: Place): ComposeService | null {
   const { build, ...others } = takenFields(section, SERVICE_FIELDS, place);
   if (build !== undefined) checkBuild(others.image, place);
-  // The error about `build` is enough.
+  // Do not also report a missing image, because the error about `build` is enough.
   const image = build === undefined ? others.image : (others.image ?? 'none');
   const deploy = isSection(others.deploy) ? takenFromDeploy(others.deploy, place) : others.deploy;
   const written = { ...others, image, deploy };

@@ -1,4 +1,4 @@
-/** A field of a Compose file, with what there is to say about it. */
+/** A field of a Compose file, with the problems and notes about it. */
 import { formatPath } from '../../core/model/validation.ts';
 import type { DocumentPath } from '../manifest/yaml-documents.ts';
 
@@ -8,11 +8,11 @@ export interface ComposeFinding {
   readonly message: string;
 }
 
-/** What was found in a file. */
+/** The problems and notes found in a file. */
 export class ComposeFindings {
-  /** What Tendril cannot do as the author expects it. The file is refused. */
+  /** Things that Tendril cannot do as the author expects. They cause the file to be refused. */
   readonly problems: ComposeFinding[] = [];
-  /** What has no effect, but does no harm. */
+  /** Things that have no effect but do no harm. */
   readonly notes: ComposeFinding[] = [];
 }
 

@@ -84,7 +84,7 @@ function longForm(text: string): PortRange | null {
   return { host_ip: address.replace(/^\[|\]$/g, ''), published, target, protocol };
 }
 
-/** The ports of `8000-8002`; null: it is none. */
+/** Expands a range such as `8000-8002` to its ports. Returns null if it is not a valid range. */
 function rangeOf(text: string): number[] | null {
   const [, from, to = from] = /^(\d{1,5})(?:-(\d{1,5}))?$/.exec(text) ?? [];
   const length = Number(to) - Number(from) + 1;

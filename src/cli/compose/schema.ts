@@ -1,6 +1,6 @@
 /**
- * The fields of a Compose file that Tendril takes, after its variables have been replaced. Numbers
- * and booleans can be texts then. The names are those of the Compose Specification.
+ * The fields of a Compose file that Tendril supports, after interpolation, at which point numbers
+ * and booleans can be strings. The names follow the Compose Specification.
  */
 import * as z from 'zod/mini';
 
@@ -171,7 +171,7 @@ export const composeServiceSchema = z.strictObject({
 });
 export type ComposeService = z.output<typeof composeServiceSchema>;
 
-/** A config or a secret at the top of the file. */
+/** A config or a secret at the top level of the file. */
 export const contentsSchema = z.strictObject({
   file: z.optional(z.string()),
   environment: z.optional(z.string()),
@@ -179,7 +179,7 @@ export const contentsSchema = z.strictObject({
 });
 export type ComposeContents = z.output<typeof contentsSchema>;
 
-/** The next step reads its fields. */
+/** A section whose fields are parsed in the next step. */
 const section = z.record(z.string(), z.unknown());
 
 export const composeFileSchema = z.strictObject({

@@ -1,4 +1,4 @@
-/** The fields of a service that need nothing of the other services. */
+/** The fields of a service that do not depend on the other services. */
 
 import { toName } from '../../core/base/ids.ts';
 import { escapeTemplates } from '../../core/model/spec/templates.ts';
@@ -22,7 +22,7 @@ import {
 import { environmentOf } from './variables.ts';
 import { type DeclaredStorage, storageOf } from './volumes.ts';
 
-/** A service without what depends on the others. */
+/** A service without the parts that depend on other services. */
 export interface Draft extends Neighbour {
   readonly spec: Readonly<Record<string, unknown>>;
   readonly mounts: DeclaredStorage['mounts'];
@@ -31,7 +31,7 @@ export interface Draft extends Neighbour {
 
 interface DraftContext {
   readonly place: Place;
-  /** The volumes at the top of the file. */
+  /** The volumes declared at the top level of the file. */
   readonly volumes: ReadonlySet<string>;
   readonly contents: ContentsReader;
   readonly context: ComposeContext;

@@ -16,7 +16,7 @@ export function commandOf(
   return undefined;
 }
 
-/** The milliseconds; undefined: there is no duration. */
+/** Returns milliseconds, or undefined if there is no duration. */
 function durationOf(text: string | undefined, place: Place): number | undefined {
   if (text === undefined) return undefined;
   const ms = parseDurationMs(text);
@@ -28,8 +28,9 @@ function durationOf(text: string | undefined, place: Place): number | undefined 
 const CHECK = { interval: 30_000, timeout: 30_000, threshold: 3 };
 
 /**
- * In Docker, a check only says whether a container is healthy. That is what a readiness check does.
- * Failures before the first success do not count anyway, so `start_period` needs nothing.
+ * In Docker, a health check only reports whether a container is healthy, which corresponds to a
+ * readiness check. Failures before the first success never count, so `start_period` needs no
+ * equivalent.
  */
 export function healthOf(check: HealthCheck | undefined, place: Place): object {
   if (check === undefined || check.disable) return {};
@@ -82,7 +83,8 @@ export function replicasOf({ deploy, scale }: ComposeService, place: Place): num
 }
 
 /**
- * Without a limit, a container can use all CPU and memory, as in Docker. A limit is reserved, too.
+ * Without a limit, a container can use all CPU and memory, as in Docker. A limit also acts as a
+ * reservation.
  */
 export function resourcesOf(service: ComposeService, place: Place): object {
   const { limits = {}, reservations = {} } = service.deploy.resources ?? {};
@@ -104,7 +106,7 @@ export function resourcesOf(service: ComposeService, place: Place): object {
 const RESTARTED = 'a program that exits is always restarted';
 const USE_TASK = `${RESTARTED}: if it should run once, declare a task`;
 
-/** Tendril restarts every program that ends. */
+/** Tendril restarts every program that exits. */
 export function restartOf({ deploy, restart }: ComposeService, place: Place): object {
   const policy: NonNullable<DeploySection['restart_policy']> = deploy.restart_policy ?? {};
   const at = place.at('deploy', 'restart_policy');

@@ -1,9 +1,12 @@
-/** A command that is one text, in words as a shell would split it. Nothing else is interpreted. */
+/** Splits a command string into words as a shell would. Nothing else is interpreted. */
 
-/** Characters in no quotes, in single quotes, in double quotes, after `\`, or an operator. */
+/**
+ * Matches characters that are unquoted, in single quotes, in double quotes or after `\`, or an
+ * operator.
+ */
 const PART = /\s+|[^\s'"\\;&|<>`]+|'([^']*)'|"((?:[^"\\]|\\.)*)"|\\(.)|(.)/gsy;
 
-/** Returns what is wrong with the text instead, if it is not only words. */
+/** Returns a problem instead if the string contains anything other than plain words. */
 export function splitWords(text: string): readonly string[] | { readonly problem: string } {
   const words: string[] = [];
   let word: string | null = null;

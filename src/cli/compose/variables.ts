@@ -4,7 +4,7 @@ import { InterpolationError, type Variables } from './interpolate.ts';
 import type { Place } from './place.ts';
 import type { ComposeService } from './schema.ts';
 
-/** Files by their path as the Compose file has it. */
+/** File contents, keyed by their path as written in the Compose file. */
 export type FileTexts = ReadonlyMap<string, string>;
 
 export interface EnvFile {
@@ -28,7 +28,7 @@ export function envFilesOf({ env_file: files = [] }: ComposeService, place: Plac
   });
 }
 
-/** `variables`: those of the user, for names without a value. */
+/** `variables`: the user's variables, which supply the values of names that have none. */
 export function environmentOf(
   service: ComposeService,
   place: Place,
@@ -56,7 +56,7 @@ function rawVariables(text: string): Record<string, string> {
   return Object.fromEntries(assignmentsOf(lines).map(([name, value]) => [name, value ?? '']));
 }
 
-/** Of `[NAME=value, NAME]` or `{ NAME: value }`. Null: there is only a name. */
+/** Parses `[NAME=value, NAME]` or `{ NAME: value }`. A name without a value maps to null. */
 export function assignmentsOf(
   written: ComposeService['environment'],
 ): [name: string, value: string | null][] {

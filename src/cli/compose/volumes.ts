@@ -18,14 +18,14 @@ export interface DeclaredStorage {
     readonly readOnly: boolean;
   }[];
   readonly tmpfs: MemoryFolder[];
-  /** They belong to the service. */
+  /** Volumes that belong to the service. */
   readonly volumes: { readonly name: string; readonly path: string; readonly readOnly?: true }[];
 }
 
 export interface VolumeContext {
-  /** Of a path in the Compose file. Null: the folder of the file is not known. */
+  /** Resolves a path in the Compose file. Returns null if the file's folder is unknown. */
   readonly absolutePathOf: (path: string) => string | null;
-  /** The volumes at the top of the file. */
+  /** The volumes declared at the top level of the file. */
   readonly declared: ReadonlySet<string>;
   readonly files: FileTexts;
 }
@@ -85,8 +85,8 @@ function noteDroppedOptions({ bind, read_only, type, volume }: LongVolume, place
 }
 
 /**
- * Files beside the Compose file that a service can only read, such as its configuration. They are
- * sent along, because no node has them.
+ * Files next to the Compose file that a service mounts read-only, such as its configuration. They
+ * are sent with the service, because no node has them.
  */
 export function filesToMount(volumes: ComposeService['volumes']): string[] {
   return volumes.flatMap((volume) => {
@@ -108,7 +108,9 @@ interface VolumeUser {
   readonly volumes: DeclaredStorage['volumes'];
 }
 
-/** Each instance has volumes of its own, but the containers of Docker Compose share them. */
+/**
+ * In Tendril each instance has its own volumes, whereas containers in Docker Compose share them.
+ */
 export function checkVolumes(services: readonly VolumeUser[]): void {
   const users = new Map<string, string>();
   for (const { name: service, mounts, place, spec, volumes } of services) {
@@ -150,7 +152,9 @@ function longForm(volume: string | LongVolume): LongVolume | { readonly problem:
   };
 }
 
-/** Docker resolves `..` in an absolute path by its text. A spec must not contain it. */
+/**
+ * Resolves `..` in an absolute path lexically, as Docker does, because a spec must not contain it.
+ */
 function withoutParents(path: string): string {
   return path.startsWith('/') && path.includes('..')
     ? `/${partsOfPath('/', path).join('/')}`

@@ -1,8 +1,8 @@
-/** The way from an orchestrator to a cluster below it: `garching`, or `region/munich`. */
+/** The path from an orchestrator to a cluster below it: `garching`, or `region/munich`. */
 import { isName } from '../../core/base/ids.ts';
 import { limits } from '../../core/base/limits/limits.ts';
 
-/** The name of a cluster at each level. Empty: the orchestrator itself. */
+/** The name of a cluster at each level. Empty for the orchestrator itself. */
 export type ClusterPath = readonly string[];
 
 export const CLUSTER_PATH_HINT = 'expected a cluster such as garching, or a path such as eu/munich';

@@ -28,13 +28,16 @@ const contextSchema = z.strictObject({
   name: boundedString(CONTEXT_NAME_LENGTH).check(z.minLength(1)),
   /** The first address that the user or `tendril up` gave. */
   server: serverSchema,
-  /** Addresses of the replicas; the one that answered last is the first. Commands update it. */
+  /**
+   * The addresses of the replicas, starting with the one that responded last. Commands keep this up
+   * to date.
+   */
   servers: z.optional(
     z.array(serverSchema).check(z.minLength(1), maxItems(limits.orchestratorAddresses + 1)),
   ),
   /** The server forwards the commands to this cluster. */
   cluster: z.optional(z.string().check(z.refine(isClusterPath, CLUSTER_PATH_HINT))),
-  /** For commands without `--namespace`. */
+  /** The default for commands without `--namespace`. */
   namespace: z.optional(z.string().check(z.regex(NAMESPACE_PATTERN, NAMESPACE_HINT))),
   token: boundedString(limits.oidcTokenLength),
   /** After `tendril login`: `token` is an ID token, which this provider renews. */

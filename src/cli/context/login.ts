@@ -25,7 +25,7 @@ const SCOPES = ['openid', 'email', 'groups', 'offline_access'];
 const DEVICE_GRANT = 'urn:ietf:params:oauth:grant-type:device_code';
 /** RFC 8628, sections 3.2 and 3.5. */
 const POLL_S = 5;
-/** A token must outlive the request that it is for. */
+/** A token must outlive the request that uses it. */
 const RENEW_BEFORE_MS = 30_000;
 
 const refusalSchema = z.object({ error: z.string(), error_description: z.optional(z.string()) });
@@ -88,7 +88,10 @@ export function tokenSource(place: ConfigPlace, context: Context): () => Promise
   };
 }
 
-/** One program at a time: a provider ends the login if a refresh token is used twice. */
+/**
+ * Only one program may renew at a time, because a provider ends the login if a refresh token is
+ * used twice.
+ */
 async function renew(place: ConfigPlace, { caPem, name }: Context): Promise<string> {
   const isSame = (context: Context) => context.name === name && context.caPem === caPem;
   const unlock = await lock(`${configPath(place)}.login.lock`);
@@ -115,7 +118,7 @@ async function renew(place: ConfigPlace, { caPem, name }: Context): Promise<stri
   }
 }
 
-/** The orchestrator verifies the token. The command line only reads when it ends. */
+/** The command line only reads the token's expiry. The orchestrator verifies the token. */
 function remainingMs(idToken: string): number {
   const payload = Buffer.from(idToken.split('.')[1] ?? '', 'base64url').toString();
   const { data } = z.object({ exp: z.number() }).safeParse(parseJson(payload));

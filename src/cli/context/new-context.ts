@@ -1,4 +1,4 @@
-/** Makes the context for `tendril context add`. */
+/** Creates the context for `tendril context add`. */
 import { CodedError } from '../../core/model/errors.ts';
 import { caResponseSchema } from '../../core/model/messages/join.ts';
 import { isTokenOfUser } from '../../core/model/token.ts';
@@ -13,15 +13,17 @@ import { CONTEXT_NAME_LENGTH, type Context, loadConfig } from './config-file.ts'
 import type { OrchestratorTarget } from './target.ts';
 
 export interface ContextRequest {
-  /** undefined: the name of the orchestrator. */
+  /** Defaults to the name of the orchestrator. */
   readonly name: string | undefined;
   readonly isViewer: boolean;
 }
 
-/** The private address of a site often leads nowhere, so no refusal comes back. */
+/**
+ * A site's private address is often unreachable, so the attempt times out instead of being refused.
+ */
 const DIRECT_TIMEOUT_MS = 3_000;
 
-/** `client`: for `target`. Throws if the target does not accept the token. */
+/** `client`: a client for `target`. Throws if the target does not accept the token. */
 export async function newContext(
   shell: Shell,
   client: ApiClient,
@@ -47,7 +49,8 @@ export async function newContext(
       isTokenOfUser(target.token) && !isViewer
         ? credentialFor(target.token, ownCa)
         : await client.createToken({ role: isViewer ? 'viewer' : 'admin' });
-    // The site token of a region yields none for its sites, so they are reached through it.
+    // A region's site token cannot yield tokens for its sites, so they are reached through the
+    // region.
     if (direct) return { name, server, servers, token: direct.token, caPem: ownCa };
   }
   const { token } = isViewer
@@ -67,7 +70,10 @@ async function caOf({ transport }: ApiClient): Promise<string> {
   return accept(caResponseSchema, await transport.json('GET', '/v1/ca')).caPem;
 }
 
-/** A context of another orchestrator is not replaced: it may have the only copy of its token. */
+/**
+ * Never replaces the context of another orchestrator, because it may hold the only copy of its
+ * token.
+ */
 async function checkName(
   shell: Shell,
   name: string,

@@ -20,7 +20,7 @@ export interface ConnectionFlags {
   readonly ca?: string | undefined;
   /** `garching`, `region/munich` */
   readonly cluster?: string | undefined;
-  /** The cluster that answers at `server`, written like `cluster`. */
+  /** The cluster that is served at `server`, in the same format as `cluster`. */
   readonly site?: string | undefined;
   readonly namespace?: string | undefined;
 }
@@ -29,24 +29,27 @@ export interface OrchestratorTarget {
   /** For messages: `context home`, `--server`. */
   readonly origin: string;
   readonly server: string;
-  /** Addresses of its replicas; the one that answered last is the first. */
+  /** The addresses of the replicas, starting with the one that responded last. */
   readonly servers?: readonly string[] | undefined;
   /** The context that contains `server`. */
   readonly context?: string | undefined;
   readonly token: string;
-  /** Of a context from `tendril login`. Takes the place of `token`, which expires soon. */
+  /** Set for a context from `tendril login`. Used instead of `token`, which expires soon. */
   readonly freshToken?: (() => Promise<string>) | undefined;
-  /** For `caPem` null, if the token has no hash. */
+  /** Used if `caPem` is null and the token has no hash. */
   readonly caFingerprint?: string | undefined;
-  /** null: not known yet; the client asks for it and compares it with the hash in the token. */
+  /**
+   * Null if the CA is not known yet. The client then fetches it and compares it with the hash in
+   * the token.
+   */
   readonly caPem: string | null;
-  /** For `caPem` null: the server must prove that it is this cluster below the token's CA. */
+  /** If `caPem` is null, the server must prove that it is this cluster below the token's CA. */
   readonly site?: ClusterPath | undefined;
   /** The server forwards each request to this cluster. */
   readonly cluster?: ClusterPath | undefined;
-  /** How many of its first names come from the context. */
+  /** How many leading levels of `cluster` come from the context. */
   readonly contextLevels?: number | undefined;
-  /** The namespace of names that name none. Undefined: `default`. */
+  /** The namespace for unqualified names. Undefined means `default`. */
   readonly namespace?: string | undefined;
 }
 

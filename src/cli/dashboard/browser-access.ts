@@ -11,17 +11,20 @@ import type { IncomingHttpHeaders } from 'node:http';
 import { CodedError } from '../../core/model/errors.ts';
 import { HintedError } from '../hinted-error.ts';
 
-/** Any port, because `ssh -L` may change it. */
+/** Any port is allowed, because `ssh -L` may change it. */
 const LOOPBACK_HOST = /^(?:127\.0\.0\.1|localhost|\[::1\])(?::\d+)?$/;
 const NEW_LINK_HINT = 'Open the newest link in the terminal where the dashboard was started.';
 
 export class BrowserAccess {
   readonly #cookie: string;
   readonly #key = newSecret();
-  /** A new one replaces it when it is used. */
+  /** Replaced by a new code as soon as it is used. */
   code = newSecret();
 
-  /** `port`: browsers keep the cookies of all ports together, so it is part of the name. */
+  /**
+   * `port` becomes part of the cookie's name, because browsers share cookies between all ports of a
+   * host.
+   */
   constructor(port: number) {
     this.#cookie = `tendril-${port}=${newSecret()}`;
   }
@@ -47,7 +50,7 @@ export class BrowserAccess {
   }
 }
 
-/** Refuses requests of other sites, also if their name resolves to loopback (DNS rebinding). */
+/** Refuses requests from other sites, even if their name resolves to loopback (DNS rebinding). */
 export function checkOrigin({ host = '', origin }: IncomingHttpHeaders): void {
   if (!LOOPBACK_HOST.test(host) || (origin !== undefined && origin !== `http://${host}`))
     throw new CodedError(

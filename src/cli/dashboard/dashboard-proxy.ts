@@ -15,9 +15,9 @@ import { LOOPBACK, listenOnLoopback } from '../loopback.ts';
 import { BrowserAccess, checkOrigin } from './browser-access.ts';
 
 const REQUEST_HEADERS = ['accept', 'content-type', 'idempotency-key', 'last-event-id'];
-/** The page takes the time of the orchestrator from `date`. */
+/** The page reads the orchestrator's time from `date`. */
 const ANSWER_HEADERS = ['content-type', 'date'];
-/** An answer may contain the output of a service. No browser may store it or run it. */
+/** A response may contain the output of a service, so no browser may store or execute it. */
 const OWN_HEADERS = { 'cache-control': 'no-store', 'x-content-type-options': 'nosniff' };
 
 export class DashboardProxy {
@@ -28,7 +28,7 @@ export class DashboardProxy {
   #access = new BrowserAccess(0);
   #port = 0;
 
-  /** `onLink`: gets the first link, and a new one each time a link is used. */
+  /** `onLink` is called with the first link, and with a new one each time a link is used. */
   constructor(transport: ApiTransport, onLink: (link: string) => void) {
     this.#onLink = onLink;
     this.#transport = transport;
@@ -39,7 +39,7 @@ export class DashboardProxy {
     this.#server.on('connection', (socket) => socket.on('error', () => socket.destroy()));
   }
 
-  /** `port` 0: any free port. */
+  /** Port 0 selects any free port. */
   async open(port: number): Promise<void> {
     this.#port = await listenOnLoopback(this.#server, port);
     this.#access = new BrowserAccess(this.#port);
@@ -110,7 +110,8 @@ async function passFrames(from: DebugSocket, to: DebugSocket): Promise<void> {
 async function readBody(request: IncomingMessage, maxBytes: number): Promise<Buffer> {
   const chunks: Buffer[] = [];
   let bytes = 0;
-  // The rest of a large body is read too: a browser shows no answer before it has sent all.
+  // Read even an oversized body to the end, because a browser shows no response until it has sent
+  // everything.
   for await (const chunk of request as AsyncIterable<Buffer>) {
     bytes += chunk.length;
     if (bytes <= maxBytes) chunks.push(chunk);
@@ -129,7 +130,7 @@ function parseCode(text: string): string {
   throw new CodedError('invalid_request', 'expected {"code": "CODE"}');
 }
 
-/** In the format of the API. */
+/** Sends an error response in the format of the API. */
 function refuse(response: ServerResponse, error: unknown): void {
   if (response.headersSent || !(error instanceof CodedError)) {
     response.destroy(); // a connection broke, or the proxy stops

@@ -1,4 +1,4 @@
-/** One thing that `tendril doctor` looked at. */
+/** The result of one check by `tendril doctor`. */
 export interface Check {
   readonly name: string;
   readonly result: 'ok' | 'warn' | 'fail';

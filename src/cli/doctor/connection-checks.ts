@@ -1,5 +1,5 @@
 /**
- * The checks of `tendril doctor` for the connection to the orchestrator. They end at the first
+ * The checks of `tendril doctor` for the connection to the orchestrator. They stop at the first
  * failure, because it would make the others fail too.
  */
 import { stat } from 'node:fs/promises';
@@ -16,13 +16,16 @@ import { checkGroup, isLeaderless } from './group-checks.ts';
 
 const DAY_MS = 86_400_000;
 /**
- * Certificates are renewed after two thirds of their lifetime. So a certificate that expires this
- * soon was not renewed in several attempts.
+ * Certificates are renewed after two thirds of their lifetime, so if one expires this soon, several
+ * renewal attempts have failed.
  */
 const CERTIFICATE_WARN_MS = 14 * DAY_MS;
 /** The certificate of a voter ends in the year 9999. */
 const NO_EXPIRY_MS = 1_000 * 365 * DAY_MS;
-/** Certificates allow a difference of 5 minutes. Smaller ones make logs and tokens confusing. */
+/**
+ * Certificates tolerate a clock difference of 5 minutes, but even smaller ones make logs and tokens
+ * confusing.
+ */
 const CLOCK_WARN_MS = 30_000;
 const CLOCK_FAIL_MS = 5 * 60_000;
 

@@ -6,7 +6,10 @@ export function comparableManifest(kind: string, name: string, declared: Manifes
   return formatYaml(writtenResource(kind, name, withSortedNames(declared)));
 }
 
-/** Maps with names that the user chooses. Their order has no meaning, so it must not differ. */
+/**
+ * Maps whose keys the user chooses. Their order is meaningless and must not show up as a
+ * difference.
+ */
 const NAMED_BY_USER = ['env', 'labels', 'data'];
 
 function withSortedNames({ labels, spec }: ManifestService): ManifestService {

@@ -1,17 +1,20 @@
-/** The text of a manifest, and the files that it can name. */
+/** The source of a manifest, and the files that it can refer to. */
 import type { Result } from '../../core/base/result.ts';
 import type { FileBlob } from '../../core/model/spec/artifact.ts';
 import type { Variables } from '../compose/interpolate.ts';
 
-/** Paths are as the manifest has them: absolute, or relative to the manifest. */
+/** Paths are as written in the manifest: absolute, or relative to the manifest. */
 export interface LocalFiles {
-  /** Null: the folder of the manifest is not known. `~` is the home of the user. */
+  /** Returns null if the manifest's folder is unknown. `~` is the user's home directory. */
   absolutePathOf(path: string): string | null;
-  /** Null: it does not exist. */
+  /** Returns null if the path does not exist. */
   typeOf(path: string): Promise<'file' | 'other' | null>;
   /** A refusal completes a sentence that begins with the path. */
   readText(path: string, maxBytes: number): Promise<Result<string, string>>;
-  /** For an artifact, with the absolute path. Missing where no artifact can be sent. */
+  /**
+   * Hashes a file for an artifact, and returns its absolute path too. Missing where artifacts
+   * cannot be sent.
+   */
   hash?(path: string): Promise<Result<FileBlob & { readonly path: string }, string>>;
 }
 

@@ -5,11 +5,13 @@ import { API_VERSION } from '../../core/model/spec/service.ts';
 import type { LocalFiles } from './manifest-source.ts';
 
 const SUFFIX = '-module';
-/** Of a name, less the suffix. */
+/** The maximum length of a name without the suffix. */
 const NAME_LENGTH = 63 - SUFFIX.length;
 
 export interface ModuleArtifact {
-  /** The same spec with `module` and an entry of `artifacts`, because the API has only these. */
+  /**
+   * The same spec with `module` and an entry in `artifacts`, because the API supports only those.
+   */
   readonly spec: Record<string, unknown>;
   readonly artifact: Resource;
   readonly contentsPath: string;

@@ -28,16 +28,16 @@ export interface Manifest {
   readonly resource: Resource;
   readonly file: string;
   readonly line: number;
-  /** Of an artifact: the local file that `apply` sends first. */
+  /** For an artifact, the local file that `apply` uploads first. */
   readonly contentsPath?: string | undefined;
 }
 
 const NAMES = KINDS.map(({ kind }) => kind);
 
 /**
- * Throws `invalid_manifest` with the errors of all files, or `too_large`. `onNote` gets each field
- * of a Compose file that has no effect. The resources get full names; `namespace` is for those that
- * name none. The names in their specs stay as they are.
+ * Throws `invalid_manifest` with the errors of all files, or `too_large`. `onNote` is called for
+ * each field of a Compose file that has no effect. The resources get full names, using `namespace`
+ * for those that specify none. Names inside their specs are left unchanged.
  */
 export async function parseManifests(
   sources: readonly ManifestSource[],
@@ -164,7 +164,10 @@ function checked(source: ManifestSource, document: YamlDocument, value: unknown)
     : refused(outcome.error.map((finding) => placed(source, document, finding)));
 }
 
-/** Checks this first, so that a file for another system gives one error, not one for each field. */
+/**
+ * Checked first, so that a file meant for another system causes one error rather than one per
+ * field.
+ */
 function checkHeader(
   source: ManifestSource,
   document: YamlDocument,
@@ -211,7 +214,7 @@ async function withScript(
   return script.ok ? ok({ ...value, spec: { ...rest, script: script.value } }) : script;
 }
 
-/** Adds the texts of `dataFiles` to `data`, because the API has only `data`. */
+/** Adds the contents of `dataFiles` to `data`, because the API has only `data`. */
 async function withDataFiles(
   source: ManifestSource,
   document: YamlDocument,
@@ -233,7 +236,7 @@ async function withDataFiles(
   return ok({ ...value, spec: { ...rest, data: { ...data, ...texts } } });
 }
 
-/** `place`: of the field that names the file. */
+/** `place`: the position of the field that names the file. */
 async function readTextFile(
   source: ManifestSource,
   document: YamlDocument,

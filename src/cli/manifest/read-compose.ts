@@ -20,11 +20,11 @@ export interface PlacedResource {
   readonly line: number;
   /** See `Manifest`. */
   readonly contentsPath?: string;
-  /** Of its name. */
+  /** The position of the resource's name. */
   readonly place: Omit<ErrorDetail, 'message'>;
 }
 
-/** `onNote` gets each field that has no effect. */
+/** `onNote` is called for each field that has no effect. */
 export async function readCompose(
   source: ManifestSource,
   document: YamlDocument & { readonly value: Record<string, unknown> },
@@ -53,7 +53,7 @@ export async function readCompose(
   return ok(resources);
 }
 
-/** In the order of the file. */
+/** Sorts into the order of the file. */
 function inOrder(
   findings: readonly ComposeFinding[],
   source: ManifestSource,
@@ -69,7 +69,7 @@ function inOrder(
     .sort((one, other) => one.line - other.line || one.column - other.column);
 }
 
-/** The variables of the user count more than those in `.env` beside the file. */
+/** The user's variables take precedence over those in the `.env` next to the file. */
 async function readVariables(
   { files, text: compose, variables }: ManifestSource,
   place: Place,
@@ -87,7 +87,7 @@ async function readVariables(
   }
 }
 
-/** Null: there is none. */
+/** Returns null if there is no such file. */
 async function readText(
   files: LocalFiles,
   { need, path, place }: NamedFile,

@@ -19,8 +19,9 @@ type ManifestShell = Pick<Shell, 'cwd' | 'env' | 'home' | 'stderr' | 'stdin'>;
 const MANIFEST_FILE = /\.(ya?ml|json)$/i;
 
 /**
- * Throws `invalid_manifest` with the errors of all files, or `too_large`. What has no effect in a
- * Compose file is written to `stderr`. Throws `invalid_request` if the `UploadGuard` refuses.
+ * Throws `invalid_manifest` with the errors of all files, or `too_large`. Notes on Compose fields
+ * that have no effect are written to `stderr`. Throws `invalid_request` if the `UploadGuard`
+ * refuses.
  */
 export async function readManifests(
   shell: ManifestShell,
@@ -33,7 +34,8 @@ export async function readManifests(
     (note) => shell.stderr.write(`note: ${printable(formatDetail(note))}\n`),
     options.namespace,
   );
-  // Checking the result covers every way in: variables, env files, secrets and scripts.
+  // Checking the final resources covers every way a token could get in: variables, env files,
+  // secrets and scripts.
   for (const { file, resource } of manifests)
     guard.refuseTokens(
       `${resource.kind} ${resource.metadata.name} in ${file}`,

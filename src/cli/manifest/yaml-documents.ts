@@ -32,13 +32,13 @@ export interface YamlDocument {
   readonly value: unknown;
   readonly start: TextPosition;
   /**
-   * The position of the field's value, or of its key with `ofKey`. If the field is missing, that of
-   * its nearest parent.
+   * The position of the field's value, or of its key with `ofKey`. If the field is missing, returns
+   * the position of its nearest parent.
    */
   placeOf(path: DocumentPath, ofKey: boolean): TextPosition;
 }
 
-/** Per document. People use only a few. */
+/** The limit per document. Real documents use only a few aliases. */
 const ALIASES_MAX = 100;
 
 /** Returns all non-empty documents, or the errors. */

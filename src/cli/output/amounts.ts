@@ -4,7 +4,7 @@
 export function readableCpu(milli: number): string {
   if (milli < 1000) return `${Math.round(milli)}m`;
   const cores = milli / 1000;
-  // Rounded down: a service that needs the shown amount must fit.
+  // Round down, so that a service that needs the displayed amount still fits.
   return cores < 10 ? String(Math.floor(cores * 10) / 10) : String(Math.floor(cores));
 }
 

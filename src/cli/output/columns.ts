@@ -28,7 +28,7 @@ export interface CellContext {
   readonly nowMs: number;
   readonly paint: Painter;
   readonly wide: boolean;
-  /** Where a narrow table cuts a reason. */
+  /** The length at which a narrow table truncates a reason. */
   readonly reasonLength?: number;
 }
 
@@ -102,7 +102,7 @@ export const chosenInstanceColumns: readonly Column<ChosenInstance>[] = [
   { head: 'WHY', cell: (view) => view.why },
 ];
 
-/** The last column is cut so that a row fits into 80 characters. */
+/** The last column is truncated so that a row fits into 80 characters. */
 const VERSION_CHANGE_SHOWN = 50;
 
 export const versionColumns: readonly Column<VersionView>[] = [
@@ -129,7 +129,10 @@ function readiness({ ready, state }: InstanceView): string | Toned {
   return ready ? 'yes' : { text: 'no', tone: 'warn' };
 }
 
-/** `10.0.0.5:31000 +1`: the first address, and one more. `wide`: all, with their names. */
+/**
+ * `10.0.0.5:31000 +1` means the first address and one more. With `wide`, shows all addresses with
+ * their names.
+ */
 export function endpoints(view: InstanceView, wide: boolean): string {
   if (wide)
     return view.endpoints

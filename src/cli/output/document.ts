@@ -1,7 +1,7 @@
 /** YAML output. */
 import { stringify } from 'yaml';
 
-/** Writes text of several lines as a block, so that scripts stay readable. */
+/** Writes multi-line strings as blocks, so that scripts stay readable. */
 export function formatYaml(value: unknown): string {
   return stringify(value, { lineWidth: 0, aliasDuplicateObjects: false });
 }

@@ -7,7 +7,7 @@ import type { ViewEntry } from '../view-source.ts';
 
 export interface NamespaceLayout {
   readonly kind: KindName;
-  /** Of the command. */
+  /** The namespace of the command. */
   readonly namespace: string;
   readonly hasColumn: boolean;
 }
@@ -19,7 +19,7 @@ export function withNamespace(
   const names = namesOfKind(kind);
   if (!names) return entry;
   const name = hasColumn || entry.namespace === namespace ? names.short(entry.name) : entry.name;
-  // Without its namespace, `apply` would put the document into that of the command.
+  // Without an explicit namespace, `apply` would put the document into the command's namespace.
   const needsNamespace = entry.namespace === DEFAULT_NAMESPACE && namespace !== DEFAULT_NAMESPACE;
   return {
     ...entry,

@@ -2,7 +2,7 @@
 import pc from 'picocolors';
 import { printable } from '../shell.ts';
 
-/** What a painter writes: bold, dim, four colours, and their ends. */
+/** The escape sequences that a painter writes: bold, dim, four colours, and their resets. */
 const OWN_SEQUENCE = new RegExp(`(${String.fromCharCode(0x1b)}\\[(?:1|2|22|3[12369])m)`);
 
 export interface Painter {
@@ -30,7 +30,7 @@ export function painter(enabled: boolean): Painter {
   };
 }
 
-/** As `printable`, for a text that may have been painted. */
+/** Like `printable`, for a string that may have been painted. */
 export function printablePainted(text: string): string {
   const parts = text.split(OWN_SEQUENCE);
   return parts.map((part, at) => (at % 2 === 0 ? printable(part) : part)).join('');
@@ -56,7 +56,7 @@ const STATE_TONES: Readonly<Record<string, Tone>> = {
   STOPPING: 'dim',
 };
 
-/** A state that does not last is yellow. */
+/** Transient states are yellow. */
 export function toneOf(state: string): Tone {
   return STATE_TONES[state] ?? 'warn';
 }

@@ -1,4 +1,7 @@
-/** Shows the progress while a command waits: on a terminal in one line, in a log in new lines. */
+/**
+ * Shows progress while a command waits: on a terminal by updating one line, and in a log by adding
+ * lines.
+ */
 import { printable, type Shell } from '../shell.ts';
 
 export interface WaitStatus {
@@ -32,7 +35,7 @@ export function showProgress(stderr: Shell['stderr'], waiting: () => WaitStatus)
   );
 }
 
-/** Shows nothing in the first second, because most commands end earlier. */
+/** Shows nothing in the first second, because most commands finish sooner. */
 class DelayedProgress implements ProgressDisplay {
   readonly #progress: ProgressDisplay;
   readonly #delay: NodeJS.Timeout;
@@ -94,7 +97,8 @@ export class LogLines implements ProgressDisplay {
 
   changed(): void {
     for (const { subject, reason, text } of this.#waiting().obstacles) {
-      // The next attempt, and another instance with the same problem, differ only in numbers.
+      // Ignore numbers, because a retry, or another instance with the same problem, differs only in
+      // those.
       const key = `${subject}: ${reason.replace(/\d+/g, '0')}`;
       if (this.#written.has(key)) continue;
       this.#written.add(key);

@@ -7,7 +7,7 @@ import { formatTable } from './table.ts';
 type Values = readonly (number | null)[];
 
 const BARS = '▁▂▃▄▅▆▇█';
-/** With it, the table fits into 80 columns. */
+/** With this many bars, the table fits into 80 columns. */
 const BARS_MAX = 36;
 
 export function formatReadings({ series, stepMs }: ReadingsView): string {
@@ -34,7 +34,7 @@ function cellsOf(values: Values, format: (value: number) => string, totals: Valu
   return [...figures, total === undefined ? '' : format(total), bars];
 }
 
-/** A bar shows the highest value of its minutes. `-`: they have none. */
+/** Each bar shows the highest value in its minutes, or `-` if they have no value. */
 function barsOf(values: Values, top: number): string {
   const step = Math.ceil(values.length / BARS_MAX);
   let bars = '';

@@ -1,7 +1,7 @@
-/** What a change does, in words. The command line and the dashboard share them. */
+/** Describes the effect of a change in words. Shared by the command line and the dashboard. */
 import type { ApplyResult } from '../../api/schemas.ts';
 
-/** The effect of a change on running instances, from the answer to a dry run. */
+/** The effect of a change on running instances, from the response to a dry run. */
 export function consequenceOf({ replaces = [], rewrites = [], signals = [] }: ApplyResult): string {
   const consequences = [
     ...(replaces.length > 0 ? [`replaces ${replaces.join(', ')}`] : []),

@@ -1,4 +1,4 @@
-/** Why a decision was made, in words. The command line and the dashboard share them. */
+/** Explains in words why a decision was made. Shared by the command line and the dashboard. */
 import type {
   CandidateFacts,
   DecisionCause,
@@ -29,7 +29,7 @@ const REJECTIONS: Readonly<Record<RejectionReason, string>> = {
   unsuitable: 'that do not meet the requirements',
 };
 
-/** What has ranked the candidates. */
+/** The policy that ranked the candidates. */
 export function policyOf(seen: PlacementFacts | null): string {
   return seen?.module?.effect === 'ranked' ? 'module' : (seen?.policy ?? '');
 }

@@ -1,10 +1,12 @@
-/** Facts about services, in words. The command line and the dashboard share them. */
+/** Describes services in words. Shared by the command line and the dashboard. */
 
 import { idPrefixOf } from '../../core/base/namespaces.ts';
 import type { ChildKind } from '../../core/model/messages/membership.ts';
 import type { InstanceView, ServiceView, VersionView } from '../../core/model/views/views.ts';
 
-/** Instances that are gone count: their last events say why they have ended. */
+/**
+ * Includes instances that no longer exist, because their last events explain why they terminated.
+ */
 export function isOfService(
   subject: string,
   { assignment, name }: Pick<ServiceView, 'name' | 'assignment'>,
@@ -17,13 +19,13 @@ export function isOfService(
   );
 }
 
-/** Why a drain cannot move this instance of a service from its child. Null: it can. */
+/** Why a drain cannot move this instance of a service off its child, or null if it can. */
 export function whyBound(
   { spec }: ServiceView,
   kind: ChildKind,
   { child, isBound }: InstanceView,
 ): string | null {
-  // An instance for each node or site is stopped, not moved.
+  // A per-node or per-site instance is stopped rather than moved.
   if (typeof spec.replicas !== 'number') return null;
   if (spec.volumes.length > 0) return `${child} has its volumes`;
   if (isBound) return `${child} has its data`;

@@ -1,9 +1,10 @@
 /**
- * The users and role bindings that hold at one orchestrator: its own, and those from above.
+ * The users and role bindings that apply at one orchestrator: its own, and those from above.
  *
  *  AC4. A binding applies only to users and groups of the level that declared it.
  *  AC5. A binding to a cluster gives no grant above that cluster.
- *  AC6. A cluster gets only the bindings that hold in it or below it, and the users of these.
+ *  AC6. A cluster gets only the bindings that apply in it or below it, and the users of those
+ *       bindings.
  */
 import type { AccessEntry, BindingEntry, UserEntry } from '../model/access.ts';
 import { PERMISSIONS } from './permissions.ts';
@@ -68,7 +69,7 @@ export class AccessIndex {
   }
 }
 
-/** Tells a user from above from a site's own user of the same name. */
+/** A name that distinguishes a user from above from a site's own user of the same name. */
 export function nameOfUser({ level, name }: Identity): string {
   return `${name}${' of the parent'.repeat(level)}`;
 }
@@ -86,7 +87,7 @@ export function firstOf(path: string): string {
   return path.split('/', 1)[0] ?? '';
 }
 
-/** Null: the binding holds only in other clusters. */
+/** Returns null if the binding applies only in other clusters. */
 function bindingFor(cluster: string, binding: BindingEntry): BindingEntry | null {
   const level = binding.level + 1;
   if (binding.clusters.length === 0 || binding.clusters.includes(cluster))

@@ -7,12 +7,15 @@ export class AccessTable {
   readonly #inherited = new Map<string, AccessEntry>();
   #index: AccessIndex | null = null;
 
-  /** A user, a role, a binding or a token has changed. */
+  /** Call this when a user, a role, a binding or a token has changed. */
   changed(): void {
     this.#index = null;
   }
 
-  /** The same object until something changes. `own`: what this orchestrator has declared. */
+  /**
+   * Returns the same object until something changes. `own`: the entries that this orchestrator has
+   * declared.
+   */
   index(own: () => readonly AccessEntry[]): AccessIndex {
     this.#index ??= new AccessIndex([...this.#inherited.values(), ...own()]);
     return this.#index;

@@ -1,4 +1,4 @@
-/** Says in words where a role holds. */
+/** Describes in words where a role applies. */
 import type { BindingEntry } from '../model/access.ts';
 
 type BindingScope = Pick<BindingEntry, 'clusters' | 'namespaces'>;

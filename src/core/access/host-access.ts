@@ -1,8 +1,8 @@
 /**
- * The access to its machines that a spec asks for, and whether a namespace allows it (ADR 0044).
+ * The host access that a spec requests, and whether a namespace allows it (ADR 0044).
  *
- *  HA1. A namespace allows a path only if it lists exactly this path. A path below it may be a
- *       symbolic link that a container has made, and only the node could see that.
+ *  HA1. A namespace allows a path only if it lists exactly that path. A path below it may be a
+ *       symbolic link that a container has created, which only the node could detect.
  */
 
 import type { TaskWork } from '../../features/tasks/core/task-messages.ts';
@@ -31,13 +31,16 @@ export const HOST_PERMISSIONS = {
   actions: 'host.actions',
 } as const satisfies Record<HostAccess['kind'], Permission>;
 
-/** A task on each node, a config or a secret that nodes get as files, or an image archive. */
+/**
+ * The access required for a task on each node, a config or a secret that nodes get as files, or an
+ * image archive.
+ */
 export const NODE_ACTION: HostAccess = { kind: 'actions', target: '' };
 
-/** Users trust the ports below, because on Linux only root can open them. */
+/** Users trust lower ports, because on Linux only root can open them. */
 const FIRST_UNPRIVILEGED_PORT = 1024;
 
-/** Of all its variants, because the node chooses among them. */
+/** Covers all variants of the spec, because the node chooses among them. */
 export function hostAccessOf(spec: ServiceSpec): HostAccess[] {
   const ports = [
     ...spec.ports.map(({ hostPort }) => hostPort),
@@ -55,7 +58,7 @@ export function hostAccessOfTask({ program, rules }: TaskWork): HostAccess[] {
   return [...hostAccessOf(program), ...(rules.parallel === 'per-node' ? [NODE_ACTION] : [])];
 }
 
-/** All that the allowance allows. */
+/** Every access that the allowance permits. */
 export function hostAccessIn(allow: HostAllowance): HostAccess[] {
   const { capabilities = [], devices = [], mounts = [], ports = [], users = [] } = allow;
   const flags = ['hostNetwork', 'unisolated', 'actions'] as const;
@@ -75,7 +78,7 @@ export function beyondAllowance(wanted: readonly HostAccess[], allow: HostAllowa
   return wanted.filter((access) => !allowed.some((one) => covers(one, access)));
 }
 
-/** For a person to read: `the mount /srv/shop (read-only)`. */
+/** A human-readable description, such as `the mount /srv/shop (read-only)`. */
 export function describeHostAccess({ kind, readOnly, target }: HostAccess): string {
   const texts = {
     mounts: `the mount ${target} (${readOnly ? 'read-only' : 'writable'})`,
@@ -103,7 +106,7 @@ function accessOfRuntime(spec: PlainSpec): HostAccess[] {
     ...devices.map(({ readOnly, source }) => pathAccess('devices', source, readOnly)),
     ...listOf('capabilities', (capabilities?.add ?? []).map(withoutPrefix)),
     ...listOf('hostNetwork', hostNetwork ? [''] : []),
-    // An archive names its images itself, so it can replace those of other teams on the node.
+    // An archive chooses its own image names, so it can replace other teams' images on the node.
     ...(spec.imageArchive === undefined ? [] : [NODE_ACTION]),
   ];
 }

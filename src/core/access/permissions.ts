@@ -1,6 +1,4 @@
-/**
- * The permissions of which roles consist, and the roles that always exist (docs/how-to/access.md).
- */
+/** The permissions that make up roles, and the built-in roles (docs/how-to/access.md). */
 
 /** A binding can limit these to namespaces. */
 export const NAMESPACE_PERMISSIONS = [

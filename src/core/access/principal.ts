@@ -1,18 +1,18 @@
 /**
  * The sender of a request, and the one function that decides what the sender may do (ADR 0041).
  *
- *  AC1. A request is allowed only if one grant allows it. No grant forbids.
- *  AC2. A grant for namespaces does not reach resources that were declared above its binding. So a
+ *  AC1. A request is allowed only if one grant allows it. There are no deny rules.
+ *  AC2. A grant for namespaces does not cover resources that were declared above its binding, so a
  *       site's own `shop` gives no access to the `shop` of its parent.
- *  AC3. A grant for namespaces gives no permission for the system, except to see the machines.
+ *  AC3. A grant for namespaces gives no system permission, except to see the machines.
  */
 import type { BindingEntry } from '../model/access.ts';
 import { type Permission, SYSTEM_PERMISSIONS, TOKEN_PERMISSIONS } from './permissions.ts';
 
-/** What one binding gives at this orchestrator. */
+/** The permissions that one binding grants at this orchestrator. */
 export interface Grant {
   readonly permissions: readonly Permission[];
-  /** Null: all namespaces, and the system. */
+  /** Null for all namespaces and the system. */
   readonly namespaces: readonly string[] | null;
   /** How many levels above this orchestrator the binding was declared. */
   readonly level: number;
@@ -24,7 +24,7 @@ export interface Principal {
   readonly grants: readonly Grant[];
   /** Missing for a token that belongs to no user. */
   readonly identity?: Identity;
-  /** The role bindings of that identity, also those that hold only in clusters below. */
+  /** The role bindings of that identity, including those that apply only in clusters below. */
   readonly bindings?: readonly BindingEntry[];
   /** The children that such bindings lead to. The user may see them, and pass through them. */
   readonly clusters?: readonly string[];
@@ -37,7 +37,7 @@ export interface Identity {
   readonly name: string;
   /** How many levels above this orchestrator the user was declared. */
   readonly level: number;
-  /** Present exactly if the user comes from OpenID Connect. */
+  /** Set if and only if the user comes from OpenID Connect. */
   readonly groups?: readonly string[] | undefined;
 }
 
@@ -46,14 +46,14 @@ export function ownUserOf({ identity }: Principal): string | undefined {
   return identity?.level === 0 && identity.groups === undefined ? identity.name : undefined;
 }
 
-/** The place of a resource. */
+/** Where a resource was declared: its namespace and level. */
 export interface Scope {
   readonly namespace: string;
   /** How many levels above this orchestrator the resource was declared. */
   readonly level: number;
 }
 
-/** A client without a token, and a machine with a certificate. */
+/** The principal of a client without a token, and of a machine with a certificate. */
 export const ANONYMOUS: Principal = { name: '', grants: [] };
 
 /** The holder of a token that belongs to no user. */
@@ -73,14 +73,14 @@ export function isAllowed({ grants }: Principal, permission: Permission, scope?:
   });
 }
 
-/** Whether it is allowed in at least one namespace. */
+/** Whether the principal has the permission in at least one namespace. */
 export function isAllowedSomewhere(principal: Principal, permission: Permission): boolean {
   return principal.grants.some(({ level, namespaces }) =>
     isAllowed(principal, permission, { namespace: namespaces?.[0] ?? '', level }),
   );
 }
 
-/** Whether `now` may do all that `before` might. */
+/** Whether `now` has every right that `before` had. */
 export function hasAllRightsOf(now: Principal, before: Principal): boolean {
   const isKept = ({ level, namespaces, permissions }: Grant) =>
     (namespaces?.map((namespace) => ({ namespace, level })) ?? [undefined]).every((scope) =>

@@ -1,8 +1,9 @@
 /**
  * The objects of one instance or task: what its keys mean, and what it may do (Z6, NS4).
  *
- * A program of the parent keeps what it writes at its cluster, under `shop.1:KEY`. So its objects
- * never mix with those of the cluster's own `shop`. Only `default` is the same on all levels.
+ * A program that the parent has assigned stores its objects at its cluster under `shop.1:KEY`, so
+ * they never mix with the objects of the cluster's own `shop`. Only `default` is the same on all
+ * levels.
  */
 
 import { splitLevel } from '../base/ids.ts';
@@ -26,7 +27,7 @@ export class ProgramObjects {
     this.#scope = scope;
   }
 
-  /** Whether the objects of `default` at the orchestrators above are those of the program, too. */
+  /** Whether the program also sees the objects of `default` at the orchestrators above. */
   get readsAbove(): boolean {
     return this.#scope.level > 0 || this.#scope.namespace === DEFAULT_NAMESPACE;
   }
@@ -40,7 +41,9 @@ export class ProgramObjects {
     return level === 0 || isInDefault ? full : `${owner}.${level}:${shortKey(full)}`;
   }
 
-  /** Whether its spec names the key. Only the owner writes an object. */
+  /**
+   * Whether the program's spec allows this access to the key. Only an object's owner may write it.
+   */
   mayAsk(written: string, write: boolean): boolean {
     const { namespace } = this.#scope;
     const full = fullKey(written, namespace);
@@ -49,7 +52,7 @@ export class ProgramObjects {
     return isAllowed(this.#uses, full, write);
   }
 
-  /** The object as the program knows it. Null: it may not read it. */
+  /** The object as the program sees it, or null if the program may not read it. */
   show({ sharedWith, ...object }: ObjectView): ObjectView | null {
     const { namespace } = this.#scope;
     const owner = splitLevel(namespaceOfKey(object.key)).name;
@@ -59,7 +62,10 @@ export class ProgramObjects {
   }
 }
 
-/** The key under which the parent has an object. Null: it belongs to this level alone. */
+/**
+ * The key under which the parent stores an object, or null if the object belongs to this level
+ * alone.
+ */
 export function keyAtParent(key: string): string | null {
   const { level, name } = splitLevel(namespaceOfKey(key));
   if (level === 0) return name === DEFAULT_NAMESPACE ? key : null;

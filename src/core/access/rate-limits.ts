@@ -1,8 +1,9 @@
 /**
  * The rate limits of namespaces, as token buckets in the memory of one replica (ADR 0043).
  *
- *  RL1. Only users who are bound to a namespace take its tokens. So other users cannot use them up.
- *  RL2. A refused request takes no token.
+ *  RL1. Only users who are bound to a namespace consume its tokens, so other users cannot use them
+ *       up.
+ *  RL2. A refused request consumes no token.
  *  RL3. A user with a grant for everything has no limit, and can always change the limits.
  */
 import { isEqual } from '../base/equal.ts';
@@ -10,13 +11,13 @@ import { TokenBucket } from '../base/token-bucket.ts';
 import type { RateLimit } from '../model/quota.ts';
 import type { Principal } from './principal.ts';
 
-/** By default, a bucket holds the requests of this time. */
+/** By default, a bucket holds this many seconds' worth of requests. */
 const BURST_S = 10;
 
 export interface RateRefusal {
   readonly namespace: string;
   readonly requestsPerSecond: number;
-  /** Until the bucket has a token. */
+  /** The time until the bucket has a token again. */
   readonly waitMs: number;
 }
 
@@ -29,8 +30,8 @@ export class RateLimits {
   }
 
   /**
-   * Null: the request may go on. `named`: the namespaces that it names. If it names none of its
-   * user, it counts in all of them.
+   * Returns null if the request may proceed. `named`: the namespaces that the request names. If it
+   * names none of its user's namespaces, it counts against all of them.
    */
   take({ grants }: Principal, named: () => readonly string[], nowMs: number): RateRefusal | null {
     if (grants.some(({ namespaces }) => namespaces === null)) return null;

@@ -1,6 +1,6 @@
 /**
- * The scope of each thing that belongs to a namespace. It follows from the name or the id alone. So
- * it is the same for a record and its view, and it is still known after the thing is gone.
+ * The scope of everything that belongs to a namespace. A scope is derived from the name or id
+ * alone, so it is the same for a record and its view, and is still known after a deletion.
  */
 
 import { levelOf, splitLevel } from '../base/ids.ts';
@@ -29,7 +29,7 @@ export function scopeOfInstance(id: string): Scope {
   return { namespace: namespaceOfId(id), level: levelOf(id) };
 }
 
-/** In a cluster, an attempt of the parent is a run. So each level adds `.PART.ATTEMPT`. */
+/** In a cluster, the parent's attempt is itself a run, so each level adds `.PART.ATTEMPT`. */
 export function scopeOfRun(id: string): Scope {
   return { namespace: namespaceOfId(id), level: Math.ceil(levelOf(id) / 2) };
 }
@@ -39,7 +39,7 @@ export function scopeOfAttempt(id: string): Scope {
   return scopeOfRun(id.replace(/\.\d+\.\d+$/, ''));
 }
 
-/** `key`: of an object, or a pattern of keys. */
+/** `key`: an object's key, or a pattern of keys. */
 export function scopeOfObject(key: string): Scope {
   const { level, name } = splitLevel(namespaceOfKey(key));
   return { namespace: name, level };
@@ -69,7 +69,7 @@ const SCOPE_OF_SUBJECT: ReadonlyMap<string, (name: string) => Scope> = new Map([
   ),
 ]);
 
-/** Null: the event belongs to no namespace. */
+/** Returns null if the event belongs to no namespace. */
 export function scopeOfEvent({ subject }: { readonly subject: string }): Scope | null {
   const [kind = '', ...name] = subject.split('/');
   return SCOPE_OF_SUBJECT.get(kind)?.(name.join('/')) ?? null;
@@ -78,7 +78,7 @@ export function scopeOfEvent({ subject }: { readonly subject: string }): Scope |
 const SYSTEM_SUBJECT =
   /^(?:alert|child|cleanuppolicy|cluster|node|orchestrator|policy-module|replica)(?:\/|$)/;
 
-/** Whether it belongs to the system's log, which providers read (constellations 4.9). */
+/** Whether the event belongs to the system log, which providers read (constellations 4.9). */
 export function isSystemEvent({ subject }: { readonly subject: string }): boolean {
   return SYSTEM_SUBJECT.test(subject);
 }

@@ -1,8 +1,10 @@
 /**
- * Keeps namespaces apart on a node that cannot isolate processes. There a process has the user of
- * tendril, so it can read the files and secrets of all instances and tasks, also of containers.
+ * Keeps namespaces apart on a node that cannot isolate processes. On such a node a process runs as
+ * tendril's user, so it can read the files and secrets of all instances and tasks, including
+ * containers.
  *
- *  HA4. While such a node has a process of one namespace, it accepts nothing of another one.
+ *  HA4. While such a node runs a process of one namespace, it accepts nothing from another
+ *       namespace.
  */
 import { DEFAULT_NAMESPACE } from '../base/namespaces.ts';
 import type { RuntimeName } from '../model/spec/service.ts';
@@ -14,7 +16,7 @@ export interface Tenant {
   readonly runtime: RuntimeName;
 }
 
-/** It does not name the other namespace, which the reader may not be allowed to see. */
+/** The message does not name the other namespace, which the reader may not be allowed to see. */
 export const OTHER_TENANT = 'the node cannot isolate processes, and another namespace uses it';
 
 export function hasOtherTenant(tenant: Tenant, present: readonly Tenant[]): boolean {
@@ -25,7 +27,10 @@ export function hasOtherTenant(tenant: Tenant, present: readonly Tenant[]): bool
   );
 }
 
-/** The `default` of all levels shared nodes before there were namespaces, and goes on doing so. */
+/**
+ * The `default` namespaces of all levels count as one, because they shared nodes before there were
+ * namespaces.
+ */
 function isSameNamespace(a: Scope, b: Scope): boolean {
   return a.namespace === b.namespace && (a.level === b.level || a.namespace === DEFAULT_NAMESPACE);
 }

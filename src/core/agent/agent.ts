@@ -1,6 +1,6 @@
 /**
- * The agent is the part of a node that runs work. It compares the desired state of its parent with
- * the instances of its runtimes, and starts, stops and restarts instances until both agree. It
+ * The agent is the part of a node that runs work. It compares the desired state from its parent
+ * with the instances of its runtimes, and starts, stops and restarts instances until both agree. It
  * works without its parent: after a lost link, a restart or an offline reboot it continues with the
  * last desired state, which it keeps on disk.
  *
@@ -16,22 +16,22 @@
  *
  * Invariants:
  *  E1. An update is durable before anything is started for it and before it is acknowledged.
- *      Stopping does not wait for the save. Otherwise an instance that fills the disk could never
- *      be stopped. If tendril ends before the save, the parent has no acknowledgement and sends the
+ *      Stopping does not wait for the save, or an instance that fills the disk could never be
+ *      stopped. If tendril exits before the save, the parent has no acknowledgement and sends the
  *      change again.
- *  E2. At most one effect per instance is under way. Health checks and changes of files do not
- *      count: they neither start nor stop it.
- *  E3. An instance that the desired state does not contain ends, also one that only a runtime still
- *      has.
+ *  E2. At most one effect per instance is in progress. Health checks and file changes do not count,
+ *      because they neither start nor stop the instance.
+ *  E3. An instance that is not in the desired state is terminated, even if only a runtime still
+ *      knows it.
  *  E4. A lost or new link stops no instance, except after `stopOnNodeAfter`.
  *  E5. Instances never reserve more than the node has. The node refuses an assignment that does not
  *      fit, and the parent chooses another node.
  *  E6. A refusal is durable before it is reported. The parent then assigns the instance to another
  *      node, so this node must not start it after a reboot, even if it would fit by then.
  *  E7. Every failure of an instance is a state of that instance.
- *  E8. An instance starts only when no other one is left that has the same volumes. It also
- *      waits for a stopping instance that writes to one of its writable host folders.
- *  E9. An instance whose assignment says `isStaging` does not start, also not after a reboot.
+ *  E8. An instance starts only when no other instance with the same volumes is left. It also waits
+ *      for a stopping instance that writes to one of its writable host folders.
+ *  E9. An instance whose assignment says `isStaging` does not start, even after a reboot.
  */
 
 import { UsageMonitor } from '../../services/self-organising/core/usage-monitor.ts';
@@ -60,7 +60,7 @@ export interface AgentInit extends NodeDescription {
    */
   readonly protocol?: number | undefined;
   readonly random: Random;
-  /** Those that differ from the default. */
+  /** The overload limits that differ from the defaults. */
   readonly overload?: Partial<OverloadLimits> | undefined;
 }
 
@@ -101,7 +101,7 @@ export class Agent {
     return this.#resources.freeForTasks();
   }
 
-  /** Null: the node isolates processes. */
+  /** Null if the node isolates processes. */
   get tenants(): readonly Tenant[] | null {
     return this.#resources.tenants();
   }
@@ -125,12 +125,15 @@ export class Agent {
     return instance?.isWanted === true && !instance.isOutdated;
   }
 
-  /** Of all instances, see `assignmentsOf`. */
+  /** The assignments of all instances; see `assignmentsOf`. */
   get assignments(): readonly Assignment[] {
     return [...this.#instances.keys()].flatMap((id) => this.assignmentsOf(id));
   }
 
-  /** What the parent wants of the instance, and what its runtime has: one or two, or none. */
+  /**
+   * The assignment that the parent wants for the instance and the one that its runtime has, without
+   * duplicates. Empty for an unknown instance.
+   */
   assignmentsOf(id: string): readonly Assignment[] {
     const { assignment, runtimeAssignment } = this.#instances.get(id) ?? {};
     return [...new Set([assignment, runtimeAssignment])].filter((one) => !!one);
@@ -146,7 +149,7 @@ export class Agent {
     return this.#effects;
   }
 
-  /** When time alone will next change something. */
+  /** The next time at which something changes without any input. */
   nextWakeMs(): number {
     return Math.min(
       this.#parent.nextHeartbeatMs(),
@@ -281,8 +284,8 @@ export class Agent {
 
   #desiredReceived(message: DesiredMessage, nowMs: number): void {
     const update = this.#parent.desiredReceived(message);
-    // The parent has answered, so suspended instances may run again. Before its last message, it is
-    // not known which of them it still wants.
+    // The parent has responded, so suspended instances may run again. Wait for its last message,
+    // which is needed to know which of them it still wants.
     if (!message.more)
       for (const instance of this.#instances.values()) instance.isSuspended = false;
     if (update) this.#desired.updateReceived(update, nowMs);

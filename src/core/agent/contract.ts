@@ -1,6 +1,6 @@
 /**
- * What the agent exchanges with its driver: inputs report what has happened, effects say what the
- * driver shall do. The driver carries out the effects of one input in their order.
+ * What the agent exchanges with its driver: inputs report what has happened, and effects say what
+ * the driver must do. The driver carries out the effects of one input in order.
  */
 
 import type { TaskReport } from '../../features/tasks/core/task-messages.ts';
@@ -45,9 +45,9 @@ export interface StagingFailure {
 
 export type AgentInput =
   /**
-   * The first input, exactly once. `saved`: the desired state on disk; null: none. `startCrashes`:
-   * how often in a row tendril crashed while it started an instance, by id. `unready`: which of
-   * `found` had not been ready since their start when tendril ended.
+   * The first input, sent exactly once. `saved`: the desired state on disk, or null.
+   * `startCrashes`: how many times in a row tendril crashed while starting an instance, by id.
+   * `unready`: the instances in `found` that had not yet become ready when tendril exited.
    */
   | {
       readonly type: 'restored';
@@ -63,17 +63,17 @@ export type AgentInput =
       readonly type: 'instanceStarted';
       readonly id: string;
       readonly endpoints: readonly Endpoint[];
-      /** What this node cannot do for it. */
+      /** What this node cannot do for the instance. */
       readonly warning?: string | undefined;
     }
-  /** Answers `stageInstance`, with the same `assignment`. `failure` is null on success. */
+  /** The result of `stageInstance`, with the same `assignment`. `failure` is null on success. */
   | {
       readonly type: 'instanceStaged';
       readonly id: string;
       readonly assignment: Assignment;
       readonly failure: StagingFailure | null;
     }
-  /** A start or a download takes longer. `step`: the current step, such as `pulling busybox`. */
+  /** Progress of a slow start or download. `step`: the current step, such as `pulling busybox`. */
   | { readonly type: 'instanceStartProgressed'; readonly id: string; readonly step: string }
   /** `isNodeUnable`: this node lacks something that the instance needs. Another may have it. */
   | {
@@ -84,9 +84,9 @@ export type AgentInput =
       readonly isVolumeMissing?: boolean;
     }
   /**
-   * Answers the `checkHealth` of this number. `unknown`: the check could not be carried out, which
-   * says nothing about the instance. `problem`: empty if it has passed. `output`: what the program
-   * has printed last, if the check has failed and `withOutput` was set.
+   * The result of the `checkHealth` with this number. `unknown` means that the check could not be
+   * run, which says nothing about the instance. `problem`: empty if the check passed. `output`: the
+   * program's latest output, if the check failed and `withOutput` was set.
    */
   | {
       readonly type: 'healthChecked';
@@ -104,20 +104,23 @@ export type AgentInput =
     }
   | { readonly type: 'filesChanged'; readonly id: string }
   | { readonly type: 'migrationProgressed'; readonly id: string; readonly report: MigrationReport }
-  /** Answers `endMigration`. */
+  /** The result of `endMigration`. */
   | { readonly type: 'migrationEnded'; readonly id: string; readonly isRunning: boolean }
   | { readonly type: 'instanceStopped'; readonly id: string }
   | { readonly type: 'instanceRemoved'; readonly id: string }
   /**
-   * Answers `measureUsage`. `users`: by instance, or why they cannot be measured, for a person to
-   * read.
+   * The result of `measureUsage`. `users`: the users by instance, or a human-readable reason why
+   * they cannot be measured.
    */
   | {
       readonly type: 'usageMeasured';
       readonly resources: ResourceUse;
       readonly users: ReadonlyMap<string, Result<UserConnections, string>>;
     }
-  /** `room`: what tasks reserve. `reports`: all attempts that the parent has leased to the node. */
+  /**
+   * `room`: the resources that tasks reserve. `reports`: all attempts that the parent has leased to
+   * the node.
+   */
   | {
       readonly type: 'tasksChanged';
       readonly room: ResourceVector;
@@ -126,9 +129,12 @@ export type AgentInput =
     }
   /** All configs and secrets that the node has as files. */
   | { readonly type: 'contentsChanged'; readonly reports: readonly ContentsReport[] }
-  /** All volumes that the node has or misses. */
+  /** All volumes that the node has or is missing. */
   | { readonly type: 'volumesChanged'; readonly reports: readonly VolumeReport[] }
-  /** `use`: once a minute. `roundTripMs`: to the parent. `position`: if the node moves. */
+  /**
+   * `use` is set once a minute, and `position` if the node moves. `roundTripMs`: the round trip to
+   * the parent.
+   */
   | {
       readonly type: 'loadMeasured';
       readonly load: number;
@@ -139,10 +145,10 @@ export type AgentInput =
     }
   /** `freeBytes`: 0 while writes fail because the disk is full. */
   | { readonly type: 'diskMeasured'; readonly freeBytes: number }
-  /** Another program had removed or changed the firewall rules of the node, and they are back. */
+  /** Another program removed or changed the node's firewall rules, and they have been restored. */
   | { readonly type: 'firewallRestored' }
   | { readonly type: 'dockerRulesChecked'; readonly areMissing: boolean }
-  /** Replaces the verdict before it. */
+  /** Replaces the previous verdict. */
   | { readonly type: 'diskChecked'; readonly verdict: DiskVerdict }
   /** All devices of the node, with their users. */
   | { readonly type: 'devicesChanged'; readonly devices: readonly DeviceReport[] }
@@ -156,7 +162,7 @@ export type AgentInput =
     }
   | { readonly type: 'uplinkOpened'; readonly session: string }
   | { readonly type: 'uplinkMessageReceived'; readonly message: DesiredMessage }
-  /** `silentMs`: the time between the last sign of the parent and the end of the link. */
+  /** `silentMs`: the time between the parent's last sign of life and the close of the link. */
   | { readonly type: 'uplinkClosed'; readonly silentMs: number }
   | { readonly type: 'timePassed' };
 
@@ -164,7 +170,7 @@ export type AgentEffect =
   | { readonly type: 'saveAssignments'; readonly stored: StoredAssignments }
   /** Downloads the artifacts and the image, and starts nothing. */
   | { readonly type: 'stageInstance'; readonly assignment: Assignment }
-  /** `endpoints`: those before a restart, so that the instance keeps its ports. */
+  /** `endpoints`: the endpoints from before a restart, so that the instance keeps its ports. */
   | {
       readonly type: 'startInstance';
       readonly assignment: Assignment;
@@ -182,11 +188,14 @@ export type AgentEffect =
       readonly request: number;
       readonly withOutput: boolean;
     }
-  /** Measures the users of these instances, and of no others, and the machine. */
+  /** Measures the machine, and the users of exactly these instances. */
   | { readonly type: 'measureUsage'; readonly assignments: readonly Assignment[] }
   /** The instance is ready for the first time since its start. See `restored`. */
   | { readonly type: 'noteReady'; readonly id: string }
-  /** Writes the changed files of a running instance, and signals its process if a file asks so. */
+  /**
+   * Writes the changed files of a running instance, and signals its process if a file asks for
+   * that.
+   */
   | { readonly type: 'changeFiles'; readonly assignment: Assignment }
   | {
       readonly type: 'stopInstance';
@@ -194,11 +203,11 @@ export type AgentEffect =
       readonly runtime: RuntimeName;
       readonly graceMs: number;
     }
-  /** Begins the part of this node in a live migration, or cancels it. */
+  /** Begins or cancels this node's part in a live migration. */
   | { readonly type: 'migrateInstance'; readonly id: string; readonly order: MigrationOrder }
-  /** Continues the guest if it is paused. Ends a QEMU that still waits for its guest. */
+  /** Resumes the guest if it is paused. Terminates a QEMU that is still waiting for its guest. */
   | { readonly type: 'endMigration'; readonly id: string }
-  /** Stops it if it runs, then removes its files, logs and container. */
+  /** Stops the instance if it is running, then removes its files, logs and container. */
   | {
       readonly type: 'removeInstance';
       readonly id: string;
@@ -208,5 +217,5 @@ export type AgentEffect =
   | { readonly type: 'sendToParent'; readonly message: UpMessage }
   | { readonly type: 'restartUplink'; readonly reason: string };
 
-/** Adds an effect to those of the present input. */
+/** Adds an effect for the current input. */
 export type EmitEffect = (effect: AgentEffect) => void;

@@ -1,7 +1,8 @@
 /**
- * Instances that were starting when tendril crashed: one of them may be the cause. These suspects
- * start one at a time, so that another crash shows which one it is. After two crashes the instance
- * is delayed. An external kill looks the same as a crash, so the instance is tried again later.
+ * Tracks the instances that were starting when tendril crashed, since one of them may be the cause.
+ * These suspects start one at a time, so that another crash identifies the culprit. After two
+ * crashes its start is delayed rather than abandoned, because an external kill looks the same as a
+ * crash.
  */
 import { backOffMs } from '../base/back-off.ts';
 import type { InstanceOnNode } from './instance-on-node.ts';
@@ -10,14 +11,17 @@ import type { InstanceOnNode } from './instance-on-node.ts';
 const DELAY_MS = 5 * 60_000;
 /** ... up to this limit. */
 const DELAY_MAX_MS = 3_600_000;
-/** A start that crashes tendril does so soon. After this time the next suspect may start. */
+/** A start that crashes tendril does so quickly, so the next suspect may start after this time. */
 const SUSPECT_ALONE_MS = 2_000;
 
 export class CrashedStarts {
   /** The suspect that started last. */
   #latest: { readonly instance: InstanceOnNode; readonly startedAtMs: number } | null = null;
 
-  /** Notes `crashes` in a row while `instance` started, and delays its next start if need be. */
+  /**
+   * Records the consecutive `crashes` during starts of `instance`, and delays its next start if
+   * necessary.
+   */
   restore(instance: InstanceOnNode, crashes: number, nowMs: number): void {
     if (instance.isProcessRunning || instance.refusal !== null) return;
     instance.startCrashes = crashes;
@@ -39,7 +43,7 @@ export class CrashedStarts {
     return latest.instance.isBusy && Math.abs(nowMs - latest.startedAtMs) < SUSPECT_ALONE_MS;
   }
 
-  /** When a suspect that has to wait at `nowMs` may start at the latest. */
+  /** The latest time at which a suspect that is waiting at `nowMs` may start. */
   waitEndsMs(nowMs: number): number {
     return nowMs + SUSPECT_ALONE_MS;
   }

@@ -1,9 +1,9 @@
 /**
- * The desired state of the node: the assignments of its parent, and how they become durable. An
- * update takes effect in two steps. What it removes stops at once. What it adds or changes waits
- * until the update is saved.
+ * The desired state of the node: the assignments from its parent, and how they become durable. An
+ * update takes effect in two steps: what it removes stops immediately, and what it adds or changes
+ * waits until the update is saved.
  *
- * Holds E1 (an update is saved before it is acknowledged and before anything starts), E5 (an
+ * Maintains E1 (an update is saved before it is acknowledged and before anything starts), E5 (an
  * assignment that does not fit is refused) and E6 (a refusal is saved before it is reported).
  */
 
@@ -30,7 +30,10 @@ export class DesiredState {
   #version = 0;
   /** Updates that are being saved, oldest first. */
   readonly #unsaved: NodeUpdate[] = [];
-  /** Saves are numbered from 1 and finish in order: these are the latest begun and finished. */
+  /**
+   * The numbers of the latest save to begin and the latest to finish. Saves are numbered from 1 and
+   * finish in order.
+   */
   #latestSave = 0;
   #finishedSave = 0;
 
@@ -49,12 +52,12 @@ export class DesiredState {
     return this.#version;
   }
 
-  /** After a restart: adds the saved assignments of which `#instances` has none yet. */
+  /** After a restart, adds the saved assignments that have no instance in `#instances` yet. */
   restore(saved: StoredAssignments, nowMs: number): void {
     this.#epoch = saved.epoch;
     this.#version = saved.version;
-    // They were accepted before the restart, except perhaps the latest. Check capacity only: a
-    // runtime or a device may appear late.
+    // These assignments were accepted before the restart, except perhaps the latest. Check only
+    // capacity, because a runtime or a device may appear late.
     for (const assignment of saved.assignments)
       if (!this.#instances.has(assignment.id))
         this.#add(assignment, this.#resources.lackOfCapacityFor(assignment), nowMs);
@@ -69,7 +72,9 @@ export class DesiredState {
     this.#save(); // E1
   }
 
-  /** The oldest save that is under way has finished; it had this epoch and version. */
+  /**
+   * Call this when the oldest pending save has finished, with the epoch and version that it saved.
+   */
   saveFinished(epoch: string, version: number, nowMs: number): void {
     this.#finishedSave += 1;
     for (const instance of this.#instances.values()) {
@@ -84,7 +89,7 @@ export class DesiredState {
     this.#saveRefusals();
   }
 
-  /** Accepts or refuses an assignment of which this node has no instance. */
+  /** Accepts or refuses an assignment for which this node has no instance. */
   admit(assignment: Assignment, nowMs: number): void {
     this.#add(assignment, this.#resources.lackFor(assignment), nowMs);
     this.#saveRefusals();
@@ -96,8 +101,9 @@ export class DesiredState {
   }
 
   /**
-   * An instance keeps its variant, also if the node has found another runtime meanwhile. If the
-   * node can run none, it takes one of its architecture, and `lackFor` names the missing runtime.
+   * Chooses the variant. An instance keeps its variant even if the node has found another runtime
+   * meanwhile. If the node can run none, it picks one for its architecture, and `lackFor` names the
+   * missing runtime.
    */
   #withVariant({ spec, ...assignment }: SentAssignment): Assignment {
     if (spec.runtime !== undefined) return { ...assignment, spec };
@@ -118,11 +124,11 @@ export class DesiredState {
     this.#version = update.version;
     this.#applyRemovals(update);
     for (const assignment of update.set) this.#applyAssignment(assignment, nowMs);
-    // Later updates may remove again what this one has added.
+    // Later updates may remove what this one has added.
     for (const later of this.#unsaved) this.#applyRemovals(later);
   }
 
-  /** An instance that is removed again, but not withdrawn, ends at once. */
+  /** An instance that is removed a second time without being withdrawn stops immediately. */
   #applyWithdrawals({ unset, unused, withdrawn }: NodeUpdate, nowMs: number): void {
     for (const id of unset) {
       const instance = this.#instances.get(id);
@@ -155,12 +161,12 @@ export class DesiredState {
     if (isAccepted) return;
     instance.isWanted = true;
     instance.withdrawal = null;
-    // The parent asks again, so the earlier refusal does not count any more.
+    // The parent has assigned the instance again, so the earlier refusal no longer applies.
     if (instance.refusal !== null) instance.setState('SCHEDULED_NODE', nowMs);
     instance.refusal = null;
   }
 
-  /** `lack`: why this node refuses it (E5); null: it accepts it. */
+  /** `lack`: why this node refuses the assignment (E5), or null if it accepts it. */
   #add(assignment: Assignment, lack: string | null, nowMs: number): void {
     const instance = new InstanceOnNode(assignment, nowMs);
     if (lack !== null) instance.refusal = { reason: lack, saveNumber: this.#latestSave + 1 };
@@ -212,7 +218,10 @@ export class DesiredState {
   }
 }
 
-/** What the runtime still has of `instance` and has to remove; `next` is what the parent wants. */
+/**
+ * The assignment that the runtime still has for `instance` and must remove. `next` is what the
+ * parent wants.
+ */
 function assignmentToRemove(
   { runtimeAssignment, assignment, isOutdated }: InstanceOnNode,
   next: Assignment | undefined,

@@ -19,7 +19,7 @@ import type { DiskCapacity, DiskUse, DiskVerdict } from '../model/messages/disk-
 /** An instance or a task. */
 export interface DiskWorkload {
   readonly id: string;
-  /** Its `resources.disk`. 0: it declares none. */
+  /** The workload's `resources.disk`, or 0 if it declares none. */
   readonly declaredBytes: number;
   /** The `disk` quota of its namespace, which is the limit of a workload that declares none. */
   readonly quotaBytes: number | null;
@@ -27,7 +27,10 @@ export interface DiskWorkload {
   readonly hostFolders?: readonly string[];
 }
 
-/** The free space at one time, and what a workload had then. Null: it was not measured yet. */
+/**
+ * The free space at one point in time, and the workload's usage at that point, which is null until
+ * it has been measured.
+ */
 interface Baseline {
   readonly freeBytes: number;
   readonly localBytes: number | null;
@@ -36,7 +39,7 @@ interface Baseline {
 interface Tracked {
   workload: DiskWorkload;
   use: DiskUse | null;
-  /** The checks since it has had a limit. */
+  /** The number of checks since the workload has had a limit. */
   checks: number;
   /** The checks since it has started. */
   age: number;
@@ -48,14 +51,17 @@ interface Tracked {
 const BASELINE_MS = 600_000;
 const IDLE_MS = 900_000;
 const MEASURE_MS = 5_000;
-/** A new workload is also measured at these checks. Most tasks end before the first of them. */
+/** A new workload is also measured at these checks. Most tasks finish before the first of them. */
 const EARLY_CHECKS = [2, 4, 8, 16, 32];
-/** A pause lasts this many times as long as the measurement before it. */
+/**
+ * The wait between measurements is at least this many times as long as the previous measurement
+ * took.
+ */
 const PAUSE_FACTOR = { roomy: 100, urgent: 4 };
 /** Smaller changes of free space or of a workload's files do not count. */
 const NOISE_BYTES = 1024 * 1024;
 
-/** Below this free space, the disk is low. Stopped instances return at twice as much. */
+/** Below this much free space, the disk is low. Stopped instances restart at twice as much. */
 function lowBytesOf({ totalBytes }: DiskCapacity): number {
   return Math.min(totalBytes / 10, limits.lowDiskMaxBytes);
 }
@@ -79,7 +85,10 @@ export class DiskPressure implements DiskVerdict {
   #unlimitedFreeBytes: number;
   #measured = { atMs: Number.NEGATIVE_INFINITY, tookMs: 0, freeBytes: 0, wasLow: false };
 
-  /** `nowMs`: from a clock that never goes back. `stopped`: ids from before a restart. */
+  /**
+   * `nowMs`: from a monotonic clock. `stopped`: the ids of workloads that were stopped before a
+   * restart.
+   */
   constructor(nowMs: number, space: DiskCapacity, stopped: readonly string[]) {
     this.#space = space;
     this.#baselineMs = nowMs;
@@ -88,14 +97,14 @@ export class DiskPressure implements DiskVerdict {
       this.stops.set(id, `stopped because the disk is nearly full; ${this.#describeRoom()}`);
   }
 
-  /** Takes the free space and all workloads. Returns the ids of those to measure now. */
+  /** Given the free space and all workloads, returns the ids of the workloads to measure now. */
   check(nowMs: number, space: DiskCapacity, workloads: readonly DiskWorkload[]): readonly string[] {
     this.#track(workloads);
     this.#space = space;
     if (space.freeBytes >= 2 * lowBytesOf(space)) this.stops.clear(); // DK4
     // The disk may have room only between two measurements, and then be as full as before.
     if (!this.#isLow) this.#measured.wasLow = false;
-    // While the disk is low, growth adds up, so that a slow leak is found too.
+    // While the disk is low, growth accumulates, so that a slow leak is found too.
     if (!this.#isLow && nowMs - this.#baselineMs >= BASELINE_MS) this.#advanceBaselines(nowMs);
     this.#isMeasuringAll = this.#isDue(nowMs);
     const hasMoved = Math.abs(space.freeBytes - this.#unlimitedFreeBytes) >= stepBytesOf(space);
@@ -110,9 +119,10 @@ export class DiskPressure implements DiskVerdict {
       .map(({ workload }) => workload.id);
   }
 
-  /** `uses` lacks the workloads that could not be measured. */
+  /** `uses` omits the workloads that could not be measured. */
   measured(nowMs: number, tookMs: number, space: DiskCapacity, uses: ReadonlyMap<string, DiskUse>) {
-    // A change during the measurement has to cause another one, so keep the space from before.
+    // Keep the free space from before the measurement, so that a change during it triggers another
+    // one.
     if (this.#isMeasuringAll)
       this.#measured = {
         atMs: nowMs,
@@ -136,7 +146,7 @@ export class DiskPressure implements DiskVerdict {
     return this.#space.freeBytes < lowBytesOf(this.#space);
   }
 
-  /** DK5. */
+  /** Whether all workloads are due to be measured (DK5). */
   #isDue(nowMs: number): boolean {
     const { atMs, freeBytes, tookMs, wasLow } = this.#measured;
     const pausedMs = nowMs - atMs;
@@ -153,7 +163,7 @@ export class DiskPressure implements DiskVerdict {
     const ids = new Set(workloads.map(({ id }) => id));
     for (const table of [this.#tracked, this.warnings, this.stops])
       for (const id of table.keys()) if (!ids.has(id)) table.delete(id);
-    // This is the free space of the check before, when a new workload had written nothing.
+    // Use the free space of the previous check, when a new workload had not written anything yet.
     const first = { freeBytes: this.#space.freeBytes, localBytes: null };
     for (const workload of workloads) {
       const known = this.#tracked.get(workload.id);
@@ -201,7 +211,7 @@ export class DiskPressure implements DiskVerdict {
     const use = `it uses ${roundBytes(worst.use.bytes)}, ${limit}`;
     const reason = `stopped because the disk is nearly full: ${use}; ${this.#describeRoom()}`;
     this.stops.set(worst.workload.id, reason);
-    // The disk stays low. Another workload stops only for what it writes from now on.
+    // The disk stays low, so another workload is stopped only for what it writes from now on.
     this.#advanceBaselines(nowMs);
     this.#advanceBaselines(nowMs);
   }
@@ -230,7 +240,7 @@ function describeLimit({ declaredBytes, quotaBytes }: DiskWorkload): string {
     : `the disk quota of its namespace (${formatBytes(quotaBytes ?? 0)})`;
 }
 
-/** Null: it has no limit, or was not measured yet. */
+/** Returns null if the workload has no limit or has not been measured yet. */
 function excessOf({ use, workload }: Tracked): number | null {
   const limit = limitOf(workload);
   return use === null || limit === null ? null : use.bytes - limit;

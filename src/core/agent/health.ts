@@ -1,17 +1,17 @@
 /**
- * The health checks of the instances on a node. They need no parent.
+ * The health checks of the instances on a node. They work without a parent.
  *
  *   startup    runs alone until it has passed once
  *   readiness  a started instance is STARTING until it is ready for the first time, then RUNNING.
- *              It can lose its readiness and get it back
- *   liveness   an instance that fails it is restarted
+ *              It can lose its readiness and regain it
+ *   liveness   an instance that fails this check is restarted
  *
  * After a restart of tendril, an instance that has been ready since its start counts as ready until
- * checks say otherwise. Its startup check is not repeated: a program that has started long ago may
- * not pass it any more. For other instances the checks begin anew.
+ * checks say otherwise. Its startup check is not repeated, because a program that started long ago
+ * may no longer pass it. For other instances the checks start over.
  *
  * Without a readiness check, a service that declares TCP ports is ready once its program listens on
- * them, and others are ready at once. Neither is checked again.
+ * them, and other services are ready immediately. Neither is checked again.
  */
 import type { Random } from '../base/prng.ts';
 import { type Endpoint, reasonWithOutput, reportedReason } from '../model/messages/messages.ts';
@@ -20,18 +20,21 @@ import type { ServiceSpec } from '../model/spec/service.ts';
 import type { AgentInput, EmitEffect } from './contract.ts';
 import type { InstanceOnNode } from './instance-on-node.ts';
 
-/** One of the checks of an instance whose process runs. */
+/** One of the checks of an instance whose process is running. */
 interface RepeatedCheck {
   readonly kind: CheckKind;
   readonly sinceMs: number;
-  /** It decides whether the instance is ready, so it comes in quick succession until then. */
+  /**
+   * Whether this check decides when the instance first becomes ready. Until then it repeats in
+   * quick succession.
+   */
   isFirst: boolean;
-  /** The number of the request under way; null: none. At most one at a time. */
+  /** The number of the request in flight, or null. There is at most one at a time. */
   request: number | null;
-  /** In a row. */
+  /** Consecutive failures. */
   failures: number;
   nextAtMs: number;
-  /** The length of the pause that ends at `nextAtMs`. */
+  /** The length of the delay that ends at `nextAtMs`. */
   pauseMs: number;
 }
 
@@ -39,17 +42,17 @@ export interface InstanceHealth {
   /** Reported to the parent once the instance is ready. */
   readonly endpoints: readonly Endpoint[];
   checks: readonly RepeatedCheck[];
-  /** How many checks have begun that connect to the instance, as its users do. */
+  /** The number of checks started so far that connect to the instance, as its users do. */
   connectingChecks: number;
-  /** What the program has printed last, as far as it explains why the instance is not ready. */
+  /** The program's latest output, as far as it explains why the instance is not ready. */
   output: string;
   nextOutputMs: number;
 }
 
 const FIRST_CHECK_MS = 50;
-/** The longest pause between checks that come in quick succession. */
+/** The longest delay between checks that repeat in quick succession. */
 const FIRST_PAUSE_MAX_MS = 1_000;
-/** An instance that is ready within this time costs the parent no message about its problem. */
+/** If an instance becomes ready within this time, its problem is never reported to the parent. */
 const UNREPORTED_MS = 1_000;
 /** How often the output of an instance is read while it is not ready. */
 const OUTPUT_EACH_MS = 10_000;
@@ -57,7 +60,7 @@ const OUTPUT_EACH_MS = 10_000;
 export class HealthChecks {
   readonly #emit: EmitEffect;
   readonly #random: Random;
-  /** Numbers all requests of this agent, so that a late answer cannot count for a later start. */
+  /** Numbers all requests of this agent, so that a late result cannot count for a later start. */
   #latestRequest = 0;
 
   constructor(emit: EmitEffect, random: Random) {
@@ -65,7 +68,10 @@ export class HealthChecks {
     this.#random = random;
   }
 
-  /** The process of `instance` runs: it was started, or it has outlived a restart of tendril. */
+  /**
+   * Call this when the process of `instance` is running, because it was started or has survived a
+   * restart of tendril.
+   */
   begin(instance: InstanceOnNode, endpoints: readonly Endpoint[], nowMs: number): void {
     instance.health = {
       endpoints,
@@ -77,8 +83,8 @@ export class HealthChecks {
     if (instance.migration?.awaitsGuest) return; // the checks begin when the guest runs
     const { startup } = instance.assignment.spec.health;
     if (startup === undefined || instance.state === 'RUNNING') this.#startupPassed(instance, nowMs);
-    // The first check comes at once. Its failure does not count: an instance has the time of
-    // `threshold` intervals.
+    // The first check runs immediately. Its failure does not count, so that an instance gets
+    // `threshold` full intervals.
     else instance.health.checks = [{ ...newCheck('startup', FIRST_CHECK_MS, nowMs), failures: -1 }];
   }
 
@@ -107,7 +113,7 @@ export class HealthChecks {
     return nextMs;
   }
 
-  /** Returns why the instance has to be restarted; null: it runs on. */
+  /** Returns why the instance has to be restarted, or null if it keeps running. */
   checked(
     instance: InstanceOnNode,
     { request, outcome, problem, output }: Extract<AgentInput, { type: 'healthChecked' }>,
@@ -118,7 +124,8 @@ export class HealthChecks {
     if (health === null || check === undefined) return null;
     check.request = null;
     if (instance.isBusy) {
-      // The process may run on, as at the end of a live migration. Then it is checked again.
+      // The process may keep running, as at the end of a live migration, in which case it is
+      // checked again.
       check.nextAtMs = nowMs;
       return null;
     }
@@ -176,7 +183,7 @@ export class HealthChecks {
     instance.setState('RUNNING', nowMs, { endpoints, reason: instance.notice });
   }
 
-  /** `hasFailed`: as many checks in a row have failed as count. */
+  /** `hasFailed`: whether the consecutive failures have reached the threshold. */
   #notReady(
     instance: InstanceOnNode,
     check: RepeatedCheck,
@@ -213,7 +220,7 @@ function newCheck(kind: CheckKind, pauseMs: number, nowMs: number): RepeatedChec
   };
 }
 
-/** How many checks are under way that connect to the instance. */
+/** The number of checks in flight that connect to the instance. */
 export function connectingChecksUnderWay({ assignment, health }: InstanceOnNode): number {
   const underWay = health?.checks.filter(
     ({ kind, request }) => request !== null && isConnecting(assignment.spec, kind),
@@ -232,14 +239,14 @@ function hasTcpPort({ ports }: ServiceSpec): boolean {
 }
 
 /**
- * The pause before the next check of an instance that may become ready: a quarter of the time that
- * it has been checked. So readiness is noticed at most that much late.
+ * The delay before the next check of an instance that may become ready: a quarter of the time for
+ * which it has been checked. Readiness is therefore noticed at most that much too late.
  */
 function firstPauseMs(checkedForMs: number): number {
   return Math.min(Math.max(Math.round(checkedForMs / 4), FIRST_CHECK_MS), FIRST_PAUSE_MAX_MS);
 }
 
-/** Whether one more failure restarts the instance or takes its readiness away. */
+/** Whether one more failure restarts the instance or makes it unready. */
 function isDecisive({ failures, kind }: RepeatedCheck, instance: InstanceOnNode): boolean {
   const { assignment, isReady } = instance;
   return (
@@ -251,7 +258,7 @@ function isOutputDue({ health, isReady }: InstanceOnNode, nowMs: number): boolea
   return !isReady && health !== null && nowMs >= health.nextOutputMs;
 }
 
-/** If the remaining time exceeds the pause, the clock was set back: do not wait. */
+/** If the remaining time exceeds the delay, the clock was set back, so the check is due. */
 function isDue({ request, nextAtMs, pauseMs }: RepeatedCheck, nowMs: number): boolean {
   const waitMs = nextAtMs - nowMs;
   return request === null && (waitMs <= 0 || waitMs > pauseMs);

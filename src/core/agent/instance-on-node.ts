@@ -1,4 +1,7 @@
-/** The record of one instance on a node: what the parent wants, what the runtime has, its state. */
+/**
+ * The record of one instance on a node: what the parent wants, what the runtime has, and the
+ * instance's state.
+ */
 
 import type { InstanceMigration } from '../../services/live-migration/core/migration-orders.ts';
 import type { InstanceUsers } from '../../services/self-organising/core/instance-users.ts';
@@ -19,21 +22,27 @@ export class InstanceOnNode {
   #assignment: Assignment;
   #runtimeAssignment: Assignment | null = null;
   #isOutdated = false;
-  /** Whether the desired state contains it. */
+  /** Whether the desired state contains the instance. */
   isWanted = true;
-  /** Set if it may still have users although it is not wanted any more. */
+  /** Set if the instance is no longer wanted but may still have users. */
   withdrawal: Withdrawal | null = null;
-  /** Whether this node stopped it because the parent was away for `stopOnNodeAfter`. */
+  /**
+   * Whether this node stopped the instance because the parent was offline for `stopOnNodeAfter`.
+   */
   isSuspended = false;
-  /** Whether an effect on it is under way, whose outcome comes as an input (E2). */
+  /**
+   * Whether an effect on the instance is in progress, whose outcome will arrive as an input (E2).
+   */
   isBusy = false;
-  /** Why this node refuses it. Reported after the save with this number has finished (E6). */
+  /**
+   * Why this node refuses the instance. Reported once the save with this number has finished (E6).
+   */
   refusal: { readonly reason: string; readonly saveNumber: number } | null = null;
-  /** Set while its process runs, as far as this node knows. */
+  /** Set while the instance's process is running, as far as this node knows. */
   health: InstanceHealth | null = null;
-  /** Of a self-organising service, while it runs. */
+  /** The users of a self-organising service's instance, while it is running. */
   users: InstanceUsers | null = null;
-  /** Set if a device has disappeared since its last start began: the reason for its restart. */
+  /** The reason for a restart, if a device has disappeared since the last start began. */
   lostDevice: string | null = null;
   /** Set while a live migration may have paused its guest. */
   migration: InstanceMigration | null = null;
@@ -41,24 +50,24 @@ export class InstanceOnNode {
   stage: { readonly assignment: Assignment; readonly isDone: boolean } | null = null;
   /** Whether its last start has failed because a volume is missing (E10). */
   isVolumeMissing = false;
-  /** Why it was restarted. */
+  /** Why the instance was restarted. */
   restartReason = '';
-  /** What this node cannot do for it. */
+  /** What this node cannot do for the instance. */
   warning = '';
   #diskWarning = '';
-  /** How often in a row tendril crashed while it started this instance. */
+  /** How many times in a row tendril crashed while starting this instance. */
   startCrashes = 0;
   /**
    * Whether the runtime has written the files of `runtimeAssignment`. False after a restart of
-   * tendril, which may have ended before they were written.
+   * tendril, which may have exited before they were written.
    */
   areFilesWritten = true;
   isChangingFiles = false;
-  /** Failures in a row, for the pause before the next start. */
+  /** Consecutive failures, which determine the back-off before the next start. */
   failures = 0;
   startedAtMs = 0;
   nextStartAtMs = 0;
-  /** The length of the pause that ends at `nextStartAtMs`. */
+  /** The length of the back-off that ends at `nextStartAtMs`. */
   pauseMs = 0;
   #report: InstanceReport;
 
@@ -97,7 +106,7 @@ export class InstanceOnNode {
     if (!assignment.spec.selfOrganising && this.#report.usage) this.reportUsage(undefined);
   }
 
-  /** What the runtime has; null: nothing is left of the instance there. */
+  /** What the runtime has, or null if nothing is left of the instance there. */
   get runtimeAssignment(): Assignment | null {
     return this.#runtimeAssignment;
   }
@@ -108,8 +117,8 @@ export class InstanceOnNode {
   }
 
   /**
-   * Whether the runtime has another program than the parent wants: a parent that lost its state can
-   * use an id again.
+   * Whether the runtime has a different program from the one that the parent wants. A parent that
+   * has lost its state can reuse an id.
    */
   get isOutdated(): boolean {
     return this.#isOutdated;
@@ -128,24 +137,27 @@ export class InstanceOnNode {
     return this.#report.endpoints;
   }
 
-  /** The report for the parent. Each change makes a new object, so that it is found quickly. */
+  /**
+   * The report for the parent. Each change creates a new object, so that changes are cheap to
+   * detect.
+   */
   get report(): InstanceReport {
     return this.#report;
   }
 
-  /** Reported as long as it runs. */
+  /** The restart reason and the warnings that are reported as long as the instance is running. */
   get notice(): string {
     return [this.restartReason, this.warning, this.#diskWarning].filter(Boolean).join('; ');
   }
 
-  /** `warning`: empty while its files are within `resources.disk`. */
+  /** `warning`: empty while the instance's files are within `resources.disk`. */
   reportDiskUse(warning: string): void {
     if (warning === this.#diskWarning) return;
     this.#diskWarning = warning;
     if (this.isReady) this.reportUsage(this.#report.usage);
   }
 
-  /** Whether users can be sent to it. */
+  /** Whether users can be sent to the instance. */
   get isReady(): boolean {
     return this.#report.state === 'RUNNING' && this.#report.ready === undefined;
   }
@@ -176,7 +188,7 @@ export class InstanceOnNode {
     };
   }
 
-  /** `problem`: why nothing is known about its users. */
+  /** `problem`: why nothing is known about the instance's users. */
   reportUsage(usage: InstanceUsage | undefined, problem = this.notice): void {
     const reason = reportedReason(problem);
     if (usage === this.#report.usage && reason === this.#report.reason) return;
@@ -196,13 +208,13 @@ export class InstanceOnNode {
     if (this.isVolumeMissing) this.nextStartAtMs = this.failures = 0;
   }
 
-  /** If the remaining time exceeds the pause, the clock was set back: do not wait. */
+  /** If the remaining time exceeds the back-off, the clock was set back, so do not wait. */
   isPaused(nowMs: number): boolean {
     const waitMs = this.nextStartAtMs - nowMs;
     return waitMs > 0 && waitMs <= this.pauseMs;
   }
 
-  /** When it ends, if the parent does not want it any more. It may have users until then. */
+  /** When the instance stops if the parent no longer wants it. It may have users until then. */
   endsAtMs(nowMs: number): number {
     if (this.state !== 'RUNNING' || this.withdrawal === null) return nowMs;
     const graceMs = this.users?.areConnected ? this.assignment.spec.stopGrace : 0;

@@ -1,10 +1,10 @@
 /**
- * The life of the instances on a node: chooses the next effect for each instance, and records the
- * outcome. Health checks, changes in place, restart pauses and suspects after a crash have files of
- * their own.
+ * The lifecycle of the instances on a node: chooses the next effect for each instance, and records
+ * the outcome. Health checks, in-place changes, restart back-off and suspects after a crash are in
+ * separate files.
  *
- * Holds E2 (one effect at a time), E3 (instances that are not wanted end), E7 (every failure is a
- * state of its instance) and E8 (volumes have one instance at a time).
+ * Maintains E2 (one effect at a time), E3 (unwanted instances are terminated), E7 (every failure is
+ * a state of its instance) and E8 (volumes have one instance at a time).
  */
 
 import {
@@ -34,7 +34,7 @@ import type { ParentAbsence } from './parent-absence.ts';
 import { countFailures, restartPauseMs } from './restart.ts';
 import { InstanceStaging } from './staging.ts';
 
-/** For strays, whose service and its `stopGrace` are unknown. */
+/** The grace period for strays, whose service and `stopGrace` are unknown. */
 const STRAY_GRACE_MS = 10_000;
 const MACHINE_ENDED = 'its virtual machine has exited';
 
@@ -118,7 +118,7 @@ export class InstanceLifecycle {
     return true;
   }
 
-  /** E8. */
+  /** Whether another instance still uses this instance's volumes or host folders (E8). */
   #areVolumesInUse({ assignment: { id, service, spec } }: InstanceOnNode): boolean {
     if (!hasState(spec) && spec.runtime !== 'container') return false;
     // The spec of a stray is unknown, so it may use any volume or folder of this node.
@@ -138,7 +138,7 @@ export class InstanceLifecycle {
     });
   }
 
-  /** When time alone will next change an instance. */
+  /** The next time at which an instance changes without any input. */
   nextWakeMs(nowMs: number): number {
     let wakeMs = Number.POSITIVE_INFINITY;
     for (const instance of this.#instances.values()) {
@@ -183,7 +183,7 @@ export class InstanceLifecycle {
     this.#health.begin(instance, endpoints, nowMs);
   }
 
-  /** After a failure, the reason stays: it says more than the step. */
+  /** After a failure, the failure reason is kept because it is more informative than the step. */
   startProgressed(id: string, step: string, nowMs: number): void {
     const instance = this.#instances.get(id);
     if (instance?.state === 'STARTING' && instance.report.reason === '')
@@ -198,7 +198,7 @@ export class InstanceLifecycle {
     if (!instance) return;
     instance.startCrashes = 0;
     instance.isVolumeMissing = isVolumeMissing;
-    // If the parent wants another program by now, this one's failure says nothing about it.
+    // If the parent now wants a different program, the old program's failure says nothing about it.
     if (isNodeUnable && instance.isWanted && !instance.isOutdated && !this.#hasDataOf(instance))
       this.#components.desired.refuse(instance, reason);
     else this.#failed(instance, instance.report.exitCode, reason, nowMs);
@@ -215,7 +215,7 @@ export class InstanceLifecycle {
     );
   }
 
-  /** Its process has outlived a restart of tendril. */
+  /** Call this for an instance whose process has survived a restart of tendril. */
   adopted(instance: InstanceOnNode, nowMs: number): void {
     noteProcess(instance, true);
     this.#health.begin(instance, instance.endpoints, nowMs);
@@ -241,7 +241,7 @@ export class InstanceLifecycle {
 
   healthChecked(input: Extract<AgentInput, { type: 'healthChecked' }>, nowMs: number): void {
     const instance = this.#instances.get(input.id);
-    // A guest that a live migration has paused cannot answer.
+    // A guest that a live migration has paused cannot respond.
     const outcome = instance && isHeldByMigration(instance) ? 'unknown' : input.outcome;
     const reason = instance ? this.#health.checked(instance, { ...input, outcome }, nowMs) : null;
     if (!instance || reason === null) return;
@@ -251,7 +251,7 @@ export class InstanceLifecycle {
 
   exited(id: string, exitCode: number | null, reason: string, nowMs: number): void {
     const instance = this.#instances.get(id);
-    // While a stop or a start is under way, its own outcome decides about the state.
+    // While a stop or a start is in progress, its own outcome determines the state.
     if (instance?.isProcessRunning && !instance.isBusy)
       this.#failed(instance, exitCode, reason, nowMs);
   }
@@ -268,7 +268,7 @@ export class InstanceLifecycle {
 
   stopped(id: string, nowMs: number): void {
     const instance = this.#effectEnded(id);
-    // After a failed check it has this state already.
+    // After a failed check, the instance is already in this state.
     if (!instance || instance.state === 'FAILED') return;
     const reason = 'stopped: the orchestrator was unreachable for longer than stopOnNodeAfter';
     instance.setState('FAILED', nowMs, { reason, endpoints: [] });
@@ -284,7 +284,7 @@ export class InstanceLifecycle {
     }
     instance.setState('TERMINATED', nowMs);
     this.#instances.delete(id);
-    // The parent wants it again, or wants another program under its id.
+    // The parent wants the instance again, or wants a different program under its id.
     if (instance.isWanted) this.#components.desired.admit(instance.assignment, nowMs);
   }
 
@@ -312,7 +312,7 @@ export class InstanceLifecycle {
     this.#emit({ type: 'startInstance', assignment, endpoints });
   }
 
-  /** Its files and logs stay. */
+  /** Keeps the instance's files and logs. */
   #stop(instance: InstanceOnNode, maxGraceMs = Number.POSITIVE_INFINITY): void {
     const { runtime, stopGrace } = instance.assignment.spec;
     instance.isBusy = true;

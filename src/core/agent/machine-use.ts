@@ -1,6 +1,6 @@
 /**
- * The use of the machine's resources, as nodes report it with self-organising services. Each figure
- * is the median of the last seconds, and changes in steps of ten percent.
+ * The machine's resource usage, as nodes report it with self-organising services. Each figure is
+ * the median of the last few seconds, and changes in steps of ten percent.
  */
 
 import { MovingWindow } from '../../services/self-organising/core/moving-window.ts';
@@ -10,18 +10,18 @@ import {
   type ResourceUse,
 } from '../model/spec/self-organising.ts';
 
-/** In percent. Above it the machine is overloaded, and users should go elsewhere. */
+/** In percent. Above these limits the machine is overloaded, and users should go elsewhere. */
 export type OverloadLimits = Readonly<Record<MeasuredResource, number>>;
 
 export const OVERLOAD_LIMITS: OverloadLimits = { cpu: 85, memory: 90, disk: 95, gpu: 90 };
 
 const STEP = 10;
-/** An overload is over when the use is this far below the limit. */
+/** An overload ends when usage is this far below the limit. */
 const RECOVERY = 10;
 
 export interface MachineUse {
   readonly resources: ResourceUse;
-  /** The resource above its limit. */
+  /** The resource that is above its limit, if any. */
   readonly overload: MeasuredResource | undefined;
 }
 
@@ -50,7 +50,7 @@ export class MachineUseHistory {
     const figures = { cpu: figure('cpu'), memory: figure('memory'), disk: figure('disk') };
     const isOverloaded = (resource: MeasuredResource) => {
       const limit = this.#limits[resource] - (resource === overload ? RECOVERY : 0);
-      // A program that starts can use all of a resource for a moment. So one value is not enough.
+      // Use the median, because a starting program can briefly use all of a resource.
       return (this.#windows[resource].median(nowMs) ?? 0) > limit;
     };
     this.#latest = {

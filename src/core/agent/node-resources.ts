@@ -1,7 +1,7 @@
 /**
  * The resources of the node: what it has, what its instances reserve, and what is free.
  *
- * Holds E5: an assignment that needs more than is free is refused.
+ * Maintains E5: an assignment that needs more than is free is refused.
  */
 
 import { scopeOfInstance } from '../access/scopes.ts';
@@ -21,7 +21,7 @@ import type { InstanceOnNode } from './instance-on-node.ts';
 export interface NodeDescription {
   readonly name: string;
   readonly architecture: string;
-  /** Those that are available when the agent starts. */
+  /** The runtimes that are available when the agent starts. */
   readonly runtimes: readonly RuntimeName[];
   readonly labels: Readonly<Record<string, string>>;
   readonly position: Position | undefined;
@@ -30,11 +30,11 @@ export interface NodeDescription {
   readonly isUnisolated?: boolean | undefined;
 }
 
-/** Smaller changes of the load make no new summary. */
+/** Smaller changes in load do not produce a new summary. */
 const LOAD_STEP = 0.05;
-/** A change of the free disk space counts when it is this part of the node's disk. */
+/** A change in free disk space counts once it reaches 1/DISK_STEPS of the node's disk. */
 const DISK_STEPS = 16;
-/** The positions of a node that stands differ by less. */
+/** The reported positions of a stationary node differ by less than this. */
 const MOVED_KM = 0.1;
 /** With less than this the node cannot be sure to save its desired state. */
 const DISK_FULL_BYTES = 1024 * 1024;
@@ -46,12 +46,13 @@ export class NodeResources {
   #total: ResourceVector;
   #devices: readonly DeviceReport[] = [];
   #load = 0;
-  /** What tasks reserve. No instance gets it. */
+  /** The resources that tasks reserve, which no instance can get. */
   taskRoom: ResourceVector = ZERO;
   taskTenants: readonly Tenant[] = [];
   firewallRestoredAtMs: number | undefined;
   lacksDockerRules = false;
-  // As measured, but only large changes are kept: each one is reported to the parent.
+  // The measured value, updated only on large changes because each update is reported to the
+  // parent.
   #freeDiskBytes = Number.POSITIVE_INFINITY;
   #roundTripMs: number | undefined;
   #position: Position | undefined;
@@ -107,7 +108,10 @@ export class NodeResources {
     return isDiskFull(this.#freeDiskBytes);
   }
 
-  /** What the node lacks to run the instance, for a person to read; null: nothing. */
+  /**
+   * A human-readable description of what the node lacks to run the instance, or null if it lacks
+   * nothing.
+   */
   lackFor(assignment: Assignment): string | null {
     if (!this.#runtimes.includes(assignment.spec.runtime))
       return `the node lacks the runtime ${assignment.spec.runtime}`;
@@ -116,7 +120,7 @@ export class NodeResources {
     return this.lackOfCapacityFor(assignment);
   }
 
-  /** The same, whether or not its runtime and its devices are available. */
+  /** Like `lackFor`, but ignores whether the runtime and the devices are available. */
   lackOfCapacityFor(assignment: Assignment): string | null {
     const { spec } = assignment;
     const tenants = this.tenants();
@@ -135,7 +139,7 @@ export class NodeResources {
     return null;
   }
 
-  /** Its instances, for HA4. Null: the node isolates processes. */
+  /** The node's instances, for HA4. Null if the node isolates processes. */
   tenants(): Tenant[] | null {
     if (!this.#node.isUnisolated) return null;
     return [...this.#instances.values()].flatMap(({ assignment, reservesResources }) =>
@@ -143,7 +147,7 @@ export class NodeResources {
     );
   }
 
-  /** The same object as before while nothing has changed but the load, by a little. */
+  /** Returns the same object as long as nothing has changed except for small changes in load. */
   summary(): Summary {
     const { name, architecture, labels } = this.#node;
     const current = summaryOfNode({

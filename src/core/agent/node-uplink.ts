@@ -44,7 +44,7 @@ export class NodeUplink {
     this.#emit = components.emit;
   }
 
-  /** The latest report of each instance, by id, whether or not the parent could be reached. */
+  /** The latest report of each instance, by id, whether or not it has reached the parent. */
   get latest(): ReadonlyMap<string, InstanceReport> {
     return this.#latest;
   }
@@ -58,12 +58,12 @@ export class NodeUplink {
     this.#session.linkClosed();
   }
 
-  /** It travels with the next heartbeat. */
+  /** The usage is sent with the next heartbeat. */
   useMeasured(use: NodeUse): void {
     this.#use = use;
   }
 
-  /** The update that the message completes; null: none. */
+  /** Returns the update that the message completes, or null if it completes none. */
   desiredReceived(message: DesiredMessage): DesiredUpdate | null {
     const received = this.#session.desiredReceived(message);
     if (received.kind === 'broken') this.#emit({ type: 'restartUplink', reason: received.reason });

@@ -1,25 +1,25 @@
 /**
- * The time without a parent, and what it does to instances.
+ * What happens to instances while the parent is offline.
  *
- * Holds E4: nothing at all, except where a service sets `stopOnNodeAfter`. Such an instance is
- * suspended after that time, and starts again when the parent answers.
+ * Maintains E4: nothing happens, unless a service sets `stopOnNodeAfter`. Such an instance is
+ * suspended after that time, and starts again when the parent responds.
  *
- * After a restart of tendril or a reboot, it is unknown how long the parent has been away: nothing
- * is written to the disk while it is, and the clock may be wrong. It may have been too long, so
- * such an instance waits for the parent if it does not run any more.
+ * After a restart of tendril or a reboot, the node does not know how long the parent has been
+ * offline, because nothing is written to disk meanwhile and the clock may be wrong. It may have
+ * been too long, so such an instance waits for the parent unless it is still running.
  */
 import type { InstanceOnNode } from './instance-on-node.ts';
 
 export class ParentAbsence {
-  /** null while there is a link. */
+  /** When the parent went offline, or null while there is a link. */
   #sinceMs: number | null = null;
 
-  /** A further failure to connect belongs to the same absence. */
+  /** Further connection failures belong to the same absence. */
   begin(sinceMs: number): void {
     this.#sinceMs ??= sinceMs;
   }
 
-  /** At the start of tendril. `instances` are those that it has restored. */
+  /** Call this when tendril starts, with the instances that it has restored. */
   beginUnknown(instances: Iterable<InstanceOnNode>, nowMs: number): void {
     this.begin(nowMs);
     for (const instance of instances)
@@ -34,7 +34,7 @@ export class ParentAbsence {
     if (nowMs >= this.suspendsAtMs(instance)) instance.isSuspended = true;
   }
 
-  /** Infinite when the instance may run on, or is suspended already. */
+  /** Infinite if the instance may keep running, or is already suspended. */
   suspendsAtMs({ assignment, isSuspended }: InstanceOnNode): number {
     const limitMs = assignment.spec.disconnect.stopOnNodeAfter;
     return limitMs === undefined || this.#sinceMs === null || isSuspended

@@ -1,6 +1,6 @@
 /**
- * The pause before a failed instance starts again: none after the first failure, then growing and
- * jittered.
+ * The back-off before a failed instance restarts: none after the first failure, then growing, with
+ * jitter.
  */
 import { backOffMs } from '../base/back-off.ts';
 import { limits } from '../base/limits/limits.ts';
@@ -12,7 +12,7 @@ export interface RestartPolicy {
   readonly resetAfter: number;
 }
 
-/** The failures in a row, with the one that has just ended a run of `ranMs`. */
+/** The number of consecutive failures, including the one that has just ended a run of `ranMs`. */
 export function countFailures(
   earlierFailures: number,
   ranMs: number,
@@ -22,7 +22,7 @@ export function countFailures(
 }
 
 /**
- * The pause is backoff * 2^(failures - 2), at most maxBackoff. Up to a quarter is taken off at
+ * The delay is backoff * 2^(failures - 2), at most maxBackoff. Up to a quarter is subtracted at
  * random, so that instances that failed together do not restart together. `limits` sets a minimum
  * for both settings.
  */

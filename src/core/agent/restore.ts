@@ -1,9 +1,9 @@
 /**
- * The instances of a node after a restart of tendril or of the machine, made from the saved desired
- * state and from what the runtimes still have. No parent is needed.
+ * Rebuilds the instances of a node after a restart of tendril or of the machine, from the saved
+ * desired state and from what the runtimes still have. No parent is needed.
  *
- * Holds E3 (instances without an assignment are removed), E5 (removed instances keep their
- * share of the node) and E6 (a refusal outlasts a restart).
+ * Maintains E3 (instances without an assignment are removed), E5 (removed instances keep their
+ * share of the node) and E6 (a refusal survives a restart).
  */
 import type { AgentInput, RecoveredInstance } from './contract.ts';
 import { InstanceOnNode } from './instance-on-node.ts';
@@ -17,7 +17,7 @@ export interface RestoredInstances {
 }
 
 /**
- * Assignments that no runtime has and that are not refused are left out: they have yet to start.
+ * Omits assignments that no runtime has and that were not refused, because they have yet to start.
  */
 export function restoreInstances(
   saved: StoredAssignments,
@@ -30,7 +30,7 @@ export function restoreInstances(
   const toRemove = new Map(saved.leaving.map((assignment) => [assignment.id, assignment]));
   for (const recovered of found) {
     const { id } = recovered;
-    // If an id was used again, the old program runs, and `assignments` has the new one.
+    // If an id was reused, the old program is running while `assignments` has the new one.
     const runtimeAssignment = toRemove.get(id) ?? assignments.get(id);
     if (!runtimeAssignment) {
       strays.push(recovered);

@@ -11,11 +11,14 @@ export interface StoredAssignments {
   readonly epoch: string;
   readonly version: number;
   readonly assignments: readonly Assignment[];
-  /** Which of `assignments` this node has refused. Its parent may have assigned them to another. */
+  /**
+   * Which of `assignments` this node has refused. The parent may have assigned them to another
+   * node.
+   */
   readonly refused: readonly RefusedAssignment[];
   /** Removed from the desired state, but perhaps still running: they still reserve resources. */
   readonly leaving: readonly Assignment[];
-  /** Those of `leaving` that end for lack of users, once nothing is connected to them. */
+  /** The instances in `leaving` that stop for lack of users, once nothing is connected to them. */
   readonly unused?: readonly string[] | undefined;
 }
 
@@ -80,8 +83,8 @@ export function writeStoredAssignments(stored: StoredAssignments): string {
 }
 
 /**
- * Throws `data_dir_corrupt` for a damaged file. With an empty state instead, the node would remove
- * all its instances (E3).
+ * Throws `data_dir_corrupt` for a damaged file, because falling back to an empty state would make
+ * the node remove all its instances (E3).
  */
 export function readStoredAssignments(text: string): StoredAssignments {
   try {

@@ -1,35 +1,35 @@
 /**
- * The end of an instance that its parent has withdrawn. It gets no new users, but is stopped only
- * a little later:
+ * The shutdown of an instance that its parent has withdrawn. The instance gets no new users, but is
+ * stopped only a little later:
  *
- *  - Users that still have its address are served for `WITHDRAWN_MS`.
+ *  - Users who still have its address are served for `WITHDRAWN_MS`.
  *  - Then users who are connected to a self-organising service get some time to finish.
- *  - An instance that ends for lack of users may have got one meanwhile. It waits until that user
- *    has left, however long it takes.
+ *  - An instance that stops for lack of users may have gained one meanwhile. It waits until that
+ *    user has left, however long that takes.
  */
 
-/** As long as a DNS answer is usually kept. */
+/** As long as a DNS response is usually cached. */
 const WITHDRAWN_MS = 5_000;
 
 export class Withdrawal {
   readonly #sinceMs: number;
   #isWaitingForUsers: boolean;
 
-  /** `isIdle`: it ends for lack of users. */
+  /** `isIdle`: whether the instance stops for lack of users. */
   constructor(nowMs: number, isIdle: boolean) {
     this.#sinceMs = nowMs;
     this.#isWaitingForUsers = isIdle;
   }
 
-  /** Whether it ends only when no user is connected. */
+  /** Whether the instance stops only once no user is connected. */
   get isWaitingForUsers(): boolean {
     return this.#isWaitingForUsers;
   }
 
-  /** `graceMs`: the time for users who are connected now; 0: there are none. */
+  /** `graceMs`: the grace period for currently connected users, or 0 if there are none. */
   endsAtMs(nowMs: number, graceMs: number): number {
     if (this.#isWaitingForUsers) return Number.POSITIVE_INFINITY;
-    // If it has not begun, the clock was set back: do not wait.
+    // If the withdrawal began in the future, the clock was set back, so do not wait.
     return nowMs < this.#sinceMs ? nowMs : this.#sinceMs + WITHDRAWN_MS + graceMs;
   }
 

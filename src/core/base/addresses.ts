@@ -1,6 +1,6 @@
 /**
- * Chooses which replica of an orchestrator a client contacts next, and after which delay. The
- * clients are children and the command line. They report how each attempt went.
+ * Chooses which replica of an orchestrator a client contacts next, and after what delay. The
+ * clients are children and the command line, which report how each attempt went.
  *
  * Invariants:
  *  W1. A client stays with a replica that works.
@@ -8,12 +8,12 @@
  *      the leader quickly. The small delay is random, so that thousands of clients do not arrive at
  *      the same instant.
  *  W3. The delays between rounds grow until a replica works. They also grow when connections to the
- *      same replica end early again and again: two children with the same name replace each other's
- *      connection.
- *  W4. A replica can name the leader as a hint. The hint is tried next, but not if it was tried in
- *      this round already: two replicas may name each other.
- *  W5. The configured address is kept for good. The addresses that replicas announce may not be
- *      reachable from here.
+ *      same replica repeatedly close early, as when two children with the same name replace each
+ *      other's connection.
+ *  W4. A replica can name the leader as a hint. The hint is tried next unless it was already tried
+ *      in this round, because two replicas may name each other.
+ *  W5. The configured address is always kept, because the addresses that replicas announce may not
+ *      be reachable from here.
  */
 import { limits } from './limits/limits.ts';
 import { pick, type Random } from './prng.ts';
@@ -21,13 +21,13 @@ import { pick, type Random } from './prng.ts';
 /** The longest delay between two addresses of one round. */
 const IN_ROUND_MS = 50;
 /**
- * The delays between rounds, each varied at random by half. The longest is below 30 s: an
- * orchestrator that has restarted waits that long for its children.
+ * The delays between rounds, each with 50 % jitter. The longest is below 30 s, which is how long a
+ * restarted orchestrator waits for its children.
  */
 const BETWEEN_ROUNDS_MS = [100, 250, 500, 1_000, 2_000, 4_000, 8_000, 15_000] as const;
 /**
- * The time to connect in the first rounds, if there are other addresses to try. It leaves time for
- * the retransmission of a lost SYN, after 1 s and then after 2 s more (RFC 6298, section 2).
+ * The connect timeouts in the first rounds, if there are other addresses to try. They leave time
+ * for a lost SYN to be retransmitted, after 1 s and then after another 2 s (RFC 6298, section 2).
  */
 const CONNECT_MS = [2_000, 4_000] as const;
 
@@ -48,7 +48,7 @@ export class Addresses {
   readonly #tried = new Set<string>();
   /** Failed rounds since an address last worked. */
   #rounds = 0;
-  /** How often in a row connections to the same address ended early. */
+  /** How many consecutive connections to the same address closed early. */
   #earlyLosses: { readonly address: string; readonly count: number } | null = null;
 
   /** `learned`: addresses that replicas announced earlier, the leader first. */
@@ -78,7 +78,7 @@ export class Addresses {
     return this.#all.length < 2;
   }
 
-  /** The time limit for connecting to the current address; null: none. */
+  /** The timeout for connecting to the current address, or null for no timeout. */
   get connectMs(): number | null {
     return this.isOnly ? null : (CONNECT_MS[this.#rounds] ?? null);
   }
@@ -92,25 +92,28 @@ export class Addresses {
     );
   }
 
-  /** The current address works: a new round begins with its next failure. */
+  /** Call this when the current address works. Its next failure begins a new round. */
   succeeded(): void {
     this.#tried.clear();
     this.#rounds = 0;
   }
 
-  /** A connection that worked for long has ended. The client tries the same address at once. */
+  /**
+   * Call this when a long-lived connection has closed. The client retries the same address
+   * immediately.
+   */
   lost(): NextAddress {
     this.#earlyLosses = null;
     return { pauseMs: this.#random.next() * IN_ROUND_MS, isRoundOver: false };
   }
 
-  /** A connection that worked for long has timed out. The client tries another address. */
+  /** Call this when a long-lived connection has timed out. The client tries another address. */
   timedOut(): NextAddress {
     this.#earlyLosses = null;
     return this.failed();
   }
 
-  /** A connection has ended soon after it began (W3). */
+  /** Call this when a connection has closed soon after it opened (W3). */
   lostEarly(): NextAddress {
     const earlier = this.#earlyLosses?.address === this.#current ? this.#earlyLosses.count : 0;
     this.#earlyLosses = { address: this.#current, count: earlier + 1 };
@@ -120,7 +123,10 @@ export class Addresses {
       : { ...next, pauseMs: Math.max(next.pauseMs, this.#pauseMs(earlier - 1)) };
   }
 
-  /** The current address does not work. `hint`: the address of the leader, if it named one. */
+  /**
+   * Call this when the current address does not work. `hint`: the leader's address, if the replica
+   * named one.
+   */
   failed(hint: string | null = null): NextAddress {
     this.#tried.add(this.#current);
     const untried = this.#all.filter((address) => !this.#tried.has(address));

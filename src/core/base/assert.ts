@@ -1,7 +1,7 @@
 /**
- * Assertions for invariants. A failed assertion means a mistake in the program, and the process
- * crashes. Invalid input from outside is no such mistake: a `Result` or a `CodedError` refuses it
- * before it reaches the core.
+ * Assertions for invariants. A failed assertion means a bug, and crashes the process. Invalid
+ * external input is not a bug, and is refused with a `Result` or a `CodedError` before it reaches
+ * the core.
  */
 export class AssertionError extends Error {
   override readonly name = 'AssertionError';

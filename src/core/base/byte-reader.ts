@@ -40,8 +40,8 @@ export class ByteReader {
   }
 
   /**
-   * Seven bits a byte, the lowest first. Longer forms than necessary are refused, so each message
-   * has only one encoding.
+   * Reads a varint: seven bits per byte, least significant first. Overlong encodings are refused,
+   * so each message has only one encoding.
    */
   integer(max = Number.MAX_SAFE_INTEGER): number {
     let value = 0;

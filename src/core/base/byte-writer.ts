@@ -1,10 +1,10 @@
 /**
- * Writes numbers and bytes into a frame. Its greatest size is known beforehand, so nothing is ever
- * copied to a larger one.
+ * Writes numbers and bytes into a frame. The frame's maximum size is known in advance, so the
+ * buffer never has to grow.
  */
 import { assert } from './assert.ts';
 
-/** The size of the greatest integer. */
+/** The encoded size of the largest integer. */
 export const INTEGER_BYTES_MAX = 8;
 
 export class ByteWriter {
@@ -12,7 +12,7 @@ export class ByteWriter {
   readonly #view: DataView;
   #at = 0;
 
-  /** `bytes`: memory for the greatest frame. Its content does not matter. */
+  /** `bytes`: a buffer for the largest frame. Its initial content does not matter. */
   constructor(bytes: Uint8Array) {
     this.#bytes = bytes;
     this.#view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
@@ -23,7 +23,7 @@ export class ByteWriter {
     this.#at += 1;
   }
 
-  /** Seven bits a byte, the lowest first. */
+  /** Writes a varint: seven bits per byte, least significant first. */
   integer(value: number): void {
     assert(Number.isSafeInteger(value) && value >= 0, `${value} is not a whole number`);
     let rest = value;

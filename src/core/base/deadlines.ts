@@ -1,6 +1,8 @@
 /** Deadlines in wall-clock time, which may have been wrong when they were stored (ADR 0054). */
 
-/** A deadline further away than `longestMs` was set by a clock that was ahead, and is over. */
+/**
+ * A deadline more than `longestMs` away was set by a clock that was ahead, and counts as expired.
+ */
 export function isPending(untilMs: number, nowMs: number, longestMs: number): boolean {
   return untilMs > nowMs && untilMs - nowMs <= longestMs;
 }
@@ -11,7 +13,7 @@ const JUMP_MS = 3_600_000;
 const PROBATION_MS = 12 * 3_600_000;
 
 /**
- * Delays deletions by age after a start or a jump of the clock. A clock that is a year ahead makes
+ * Delays age-based deletions after a start or a clock jump. A clock that is a year ahead makes
  * everything look old, but is usually corrected within minutes.
  */
 export class ClockProbation {
@@ -30,7 +32,7 @@ export class ClockProbation {
     this.#lastMs = nowMs;
   }
 
-  /** Whether the clock has run evenly for the whole retention period, or for 12 hours. */
+  /** Whether the clock has run without a jump for the whole retention period, or for 12 hours. */
   allows(retentionMs: number): boolean {
     if (this.#lastMs === null) return false;
     return this.#lastMs - this.#sinceMs >= Math.min(retentionMs, PROBATION_MS);

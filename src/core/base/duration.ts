@@ -9,7 +9,9 @@ const UNIT_MS: Readonly<Record<string, number>> = {
 
 export const DURATION_PATTERN = /^(\d+(\.\d+)?(ms|s|m|h|d))+$/;
 
-/** The milliseconds of `90s`, `1h30m` or `500ms`; null if the text is not a duration. */
+/**
+ * Parses `90s`, `1h30m` or `500ms` to milliseconds. Returns null if the string is not a duration.
+ */
 export function parseDurationMs(text: string): number | null {
   if (!DURATION_PATTERN.test(text)) return null;
   let totalMs = 0;
@@ -18,7 +20,7 @@ export function parseDurationMs(text: string): number | null {
   return Math.round(totalMs);
 }
 
-/** The shortest exact text: `1m30s` for 90,000. */
+/** The shortest exact representation: `1m30s` for 90,000. */
 export function formatDuration(ms: number): string {
   if (ms === 0) return '0s';
   let remainingMs = ms;

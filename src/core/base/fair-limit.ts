@@ -1,12 +1,12 @@
 /**
- * Limits the connections of a listener, in total and for each address, so that no address can keep
- * the others out. At the limit, a new connection replaces the oldest one of the address with the
- * most connections.
+ * Limits the connections of a listener, in total and per address, so that no address can keep the
+ * others out. At the limit, a new connection replaces the oldest one of the address with the most
+ * connections.
  *
- * If that is its own address, the oldest one has `graceMs`, and the new connection is refused until
- * then. Otherwise many simultaneous connections would replace each other, and none would succeed.
- * An infinite `graceMs` is for connections that are meant to last: one is replaced only if that
- * makes the shares more even.
+ * If that is the new connection's own address, the oldest connection is protected for `graceMs`,
+ * and the new one is refused until then. Otherwise many simultaneous connections would replace each
+ * other, and none would succeed. An infinite `graceMs` suits long-lived connections, which are then
+ * replaced only if that makes the shares more even.
  */
 export class FairLimit {
   readonly #max: number;
@@ -35,8 +35,8 @@ export class FairLimit {
    * replaces it.
    */
   admit(address: string, port: number, nowMs: number, end: () => void): boolean {
-    // The port is used again before the end of the earlier connection was reported. Or both
-    // connections have ended and have no address.
+    // Either the port was reused before the close of the earlier connection was reported, or both
+    // connections have closed and have no address.
     this.release(address, port);
     const network = machineOf(address);
     const crowded = this.#crowded(network);
@@ -56,9 +56,7 @@ export class FairLimit {
     return true;
   }
 
-  /**
-   * To be called when the connection has closed or no longer counts. May be called twice.
-   */
+  /** Call this when the connection has closed or no longer counts. Calling it twice is safe. */
   release(address: string, port: number): void {
     this.#forget(machineOf(address), `${address} ${port}`);
   }
@@ -71,7 +69,8 @@ export class FairLimit {
   }
 
   /**
-   * The address whose connection must end before `network` can have another one; null if none must.
+   * The address that must give up a connection before `network` can have another one, or null if
+   * none must.
    */
   #crowded(network: string): string | null {
     const own = this.#byAddress.get(network)?.size ?? 0;

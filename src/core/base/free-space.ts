@@ -1,4 +1,6 @@
-/** The free space of a file system, which has run out when either its blocks or its inodes have. */
+/**
+ * The free space of a file system, which is zero once either its blocks or its inodes have run out.
+ */
 import { limits } from './limits/limits.ts';
 
 /** The fields of statfs(2). */

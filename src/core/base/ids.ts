@@ -18,7 +18,9 @@ export function isName(text: string): boolean {
   return NAME_PATTERN.test(text);
 }
 
-/** Makes a valid name (RFC 1123 label): `image_detection` becomes `image-detection`. */
+/**
+ * Converts a string to a valid name (RFC 1123 label): `image_detection` becomes `image-detection`.
+ */
 export function toName(text: string): string {
   return trimHyphens(
     text
@@ -36,7 +38,10 @@ export function trimHyphens(text: string): string {
   return text.slice(start, end);
 }
 
-/** How many levels above its orchestrator the service was declared. Each adds a part to the id. */
+/**
+ * How many levels above its orchestrator the service was declared. Each level adds a part to the
+ * id.
+ */
 export function levelOf(instance: string): number {
   return instance.split('.').length - 1;
 }

@@ -1,6 +1,6 @@
 /**
- * Finds the position of a syntax error in JSON. The errors of `JSON.parse` name it only sometimes,
- * but the author of the text needs its line and column. Called only after `JSON.parse` has failed.
+ * Finds the position of a syntax error in JSON. The errors of `JSON.parse` include it only
+ * sometimes, but the author needs the line and column. Called only after `JSON.parse` has failed.
  */
 export interface JsonErrorPosition {
   /** Characters from the start. */
@@ -10,7 +10,9 @@ export interface JsonErrorPosition {
   readonly column: number;
 }
 
-/** The first character that is not valid in JSON (RFC 8259); null: the text is valid. */
+/**
+ * Finds the first character that is not valid JSON (RFC 8259). Returns null if the input is valid.
+ */
 export function findJsonFault(text: string): JsonErrorPosition | null {
   const offset = new Scan(text).faultOffset();
   return offset === null ? null : placeOf(text, offset);
@@ -29,8 +31,8 @@ const WORD = /true|false|null/y;
 const ESCAPE = /\\(?:["\\/bfnrt]|u[0-9a-fA-F]{4})/y;
 
 /**
- * Reads the text once. Open brackets are on a stack of its own, not on the call stack, because the
- * author of the text decides how deep they are nested.
+ * Scans the input once. Open brackets are kept on an explicit stack rather than the call stack,
+ * because the input's author decides how deeply they are nested.
  */
 class Scan {
   readonly #text: string;

@@ -1,11 +1,14 @@
-/** Serialises a large value bit by bit, so that the caller can do other work in between. */
+/** Serialises a large value in chunks, so that the caller can do other work in between. */
 
-/** An item of a list is one text, unless one of its fields is a list that is longer than this. */
+/**
+ * An item of a list is serialised as one chunk, unless one of its fields is a list that is longer
+ * than this.
+ */
 const SHORT_LIST = 64;
 
 /**
- * Yields texts that together equal `JSON.stringify(value)`. The value must not change before the
- * last text.
+ * Yields strings that together equal `JSON.stringify(value)`. The value must not change until the
+ * last one has been yielded.
  */
 export function* jsonTexts(value: unknown): Generator<string, void> {
   const json = hasToJson(value) ? value.toJSON() : value;

@@ -1,6 +1,6 @@
 /**
- * Length limits that end the validation (ADR 0049). After a plain `z.maxLength` has failed, zod
- * still runs all other checks on the oversized input, including those of the objects around it.
+ * Length limits that abort validation (ADR 0049). After a plain `z.maxLength` has failed, zod still
+ * runs all other checks on the oversized input, including those of the enclosing objects.
  */
 import * as z from 'zod/mini';
 

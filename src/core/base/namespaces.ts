@@ -11,8 +11,8 @@ import { NAME_PATTERN } from './ids.ts';
 export const DEFAULT_NAMESPACE = 'default';
 
 /**
- * For use in patterns. It begins with a letter, because the number in the volume `db.1/data` is a
- * level. It is short, because it is a part of ids.
+ * The name of a namespace, for use in regular expressions. A name begins with a letter, because the
+ * number in the volume `db.1/data` is a level, and is short, because it becomes part of ids.
  */
 export const NAMESPACE_SOURCE = '[a-z](?:[a-z0-9-]{0,30}[a-z0-9])?';
 export const NAMESPACE_PATTERN = new RegExp(`^${NAMESPACE_SOURCE}$`);
@@ -22,10 +22,10 @@ export const NAMESPACE_HINT =
 export const FULL_NAME_SOURCE = `${NAME_PATTERN.source.slice(1, -1)}(?:\\.${NAMESPACE_SOURCE})?`;
 export const FULL_NAME_PATTERN = new RegExp(`^${FULL_NAME_SOURCE}$`);
 
-/** `name`: as a user in `namespace` writes it. It may name another namespace. */
+/** Resolves `name` as written by a user in `namespace`. The name may refer to another namespace. */
 export function fullName(name: string, namespace: string): string {
   const [short = '', ...rest] = name.split('.');
-  // A name with more dots stays as it is, so that it is refused.
+  // A name with several dots is left unchanged, so that it is refused later.
   const named = rest.length === 0 ? namespace : rest.join('.');
   return named === DEFAULT_NAMESPACE ? short : `${short}.${named}`;
 }
@@ -50,7 +50,7 @@ export function idPrefixOf(full: string): string {
   return fullId(shortName(full), namespaceOf(full));
 }
 
-/** `id`: of an instance or a run, as a user in `namespace` writes it. */
+/** Resolves the id of an instance or a run, as written by a user in `namespace`. */
 export function fullId(id: string, namespace: string): string {
   return withPrefix(id, '_', namespace);
 }
@@ -63,7 +63,7 @@ export function namespaceOfId(id: string): string {
   return splitPrefix(id, '_').prefix ?? DEFAULT_NAMESPACE;
 }
 
-/** `key`: of an object, or a pattern of keys, as a user in `namespace` writes it. */
+/** Resolves an object key or a key pattern, as written by a user in `namespace`. */
 export function fullKey(key: string, namespace: string): string {
   return withPrefix(key, ':', namespace);
 }
@@ -94,7 +94,7 @@ function splitPrefix(text: string, separator: string): { prefix?: string; rest: 
   return at < 0 ? { rest: text } : { prefix: text.slice(0, at), rest: text.slice(at + 1) };
 }
 
-/** What a program learns of its service or task. */
+/** The environment variables that tell a program which service or task it belongs to. */
 export function serviceVariables(service: string): Record<string, string> {
   const namespace = namespaceOf(service);
   if (namespace === DEFAULT_NAMESPACE) return { TENDRIL_SERVICE: service };

@@ -1,8 +1,8 @@
 /** Suggests a known word for a mistyped one. */
 
 /**
- * The candidate with the fewest typing errors; undefined if each has too many. A short word may
- * have fewer errors than a long one.
+ * The candidate with the fewest typing errors, or undefined if all have too many. Fewer errors are
+ * tolerated in a short word than in a long one.
  */
 export function nearest(word: string, candidates: Iterable<string>): string | undefined {
   let found: string | undefined;

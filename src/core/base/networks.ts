@@ -1,6 +1,6 @@
 /**
- * Networks of users: the first 24 bits of an IPv4 address, or the first 56 of an IPv6 address. DNS
- * resolvers tell no more about the asking user (RFC 7871, section 11.1).
+ * The network of a user is the first 24 bits of an IPv4 address, or the first 56 of an IPv6
+ * address. DNS resolvers reveal no more about the client (RFC 7871, section 11.1).
  */
 
 const IPV4_BITS = 24;
@@ -11,7 +11,7 @@ const IPV4_MAPPED = /^::ffff:(\d+\.\d+\.\d+\.\d+)$/i;
 export const NETWORK_PATTERN =
   /^(?:\d{1,3}\.\d{1,3}\.\d{1,3}\.0\/24|[0-9a-f]{0,4}(?::[0-9a-f]{0,4}){1,7}\/56)$/;
 
-/** The network of a user's address; null: this is no address. */
+/** The network of a user's address, or null if the address is invalid. */
 export function networkOf(address: string): string | null {
   const bytes = addressBytes(address);
   if (bytes === null) return null;
@@ -24,19 +24,19 @@ export function networkOf(address: string): string | null {
   return `${groups.join(':')}::/${IPV6_BITS}`;
 }
 
-/** `172.17.0.1` for the network `172.17.0.0/16`; null: this is no network. */
+/** `172.17.0.1` for the network `172.17.0.0/16`. Null if the network is invalid. */
 export function firstAddressOf(network: string): string | null {
   const bytes = addressBytes(network.replace(/\/\d+$/, ''));
   return bytes && addressText([...bytes.slice(0, -1), (bytes.at(-1) ?? 0) + 1]);
 }
 
-/** The 4 or 16 bytes of an address. An IPv4 address in an IPv6 one counts as IPv4. */
+/** The 4 or 16 bytes of an address. An IPv4-mapped IPv6 address counts as IPv4. */
 export function addressBytes(text: string): readonly number[] | null {
   const address = IPV4_MAPPED.exec(text)?.[1] ?? text;
   return address.includes(':') ? ipv6Bytes(address) : ipv4Bytes(address);
 }
 
-/** 4 or 16 bytes as text (RFC 5952). An IPv4 address in an IPv6 one counts as IPv4. */
+/** Formats 4 or 16 bytes as an address (RFC 5952). An IPv4-mapped IPv6 address counts as IPv4. */
 export function addressText(bytes: ArrayLike<number>): string {
   if (bytes.length === 4) return `${bytes[0]}.${bytes[1]}.${bytes[2]}.${bytes[3]}`;
   const groups = Array.from({ length: 8 }, (_, at) =>

@@ -1,5 +1,6 @@
 /**
- * For text whose form a schema checks next: undefined, which no schema accepts, if it is not JSON.
+ * Parses JSON that a schema will validate next. Invalid JSON yields undefined, which no schema
+ * accepts.
  */
 export function parseJson(text: string): unknown {
   try {

@@ -1,4 +1,6 @@
-/** The position of `48.25,11.65`: latitude and longitude in degrees. Null if it is none. */
+/**
+ * Parses latitude and longitude in degrees, such as `48.25,11.65`. Null if the string is invalid.
+ */
 export function parsePosition(text: string): { latitude: number; longitude: number } | null {
   const [, north, east] = /^\s*(-?\d+(?:\.\d+)?)\s*,\s*(-?\d+(?:\.\d+)?)\s*$/.exec(text) ?? [];
   const [latitude, longitude] = [Number(north), Number(east)];

@@ -30,7 +30,7 @@ export function formatBytes(bytes: number): string {
   return String(bytes);
 }
 
-/** With three digits, rounded down: `7.59Gi`. */
+/** Formats bytes with three significant digits, rounded down: `7.59Gi`. */
 export function roundBytes(bytes: number): string {
   for (const unit of ['Ti', 'Gi', 'Mi', 'Ki'] as const) {
     const amount = bytes / (BYTES[unit] as number);

@@ -1,6 +1,7 @@
 /**
- * FNV-1a over all texts, then the finaliser of MurmurHash3. Texts that differ in the last digit get
- * very different hashes. The hash spreads choices, and is not safe against attackers.
+ * FNV-1a over all strings, followed by the finaliser of MurmurHash3, so strings that differ only in
+ * the last digit get very different hashes. The hash is meant to spread choices, and is not safe
+ * against attackers.
  */
 export function textHash(texts: readonly string[]): number {
   let hash = 0x811c9dc5;

@@ -25,7 +25,9 @@ export class TokenBucket {
     return true;
   }
 
-  /** Until an action is allowed. A clock that is set back neither adds nor removes tokens. */
+  /**
+   * The time until an action is allowed. Setting the clock back neither adds nor removes tokens.
+   */
   waitMs(nowMs: number): number {
     const passedMs = Math.max(0, nowMs - this.#filledAtMs);
     this.#tokens = Math.min(this.#burst, this.#tokens + passedMs / this.#oneEachMs);

@@ -10,7 +10,7 @@ export interface ParsedUrl {
   readonly password: string;
   /** An IPv6 address has brackets. */
   readonly hostname: string;
-  /** The protocol, the host and any port but the default. */
+  /** The protocol, the host, and the port unless it is the default. */
   readonly origin: string;
   readonly pathname: string;
   readonly search: string;
@@ -20,7 +20,9 @@ export interface ParsedUrl {
 /** Node and browsers both have this pure class, but the core is compiled without their types. */
 declare const URL: new (text: string) => ParsedUrl;
 
-/** The parser would drop or reinterpret these, so a reader would see a different host. */
+/**
+ * The parser would drop or reinterpret these characters, so a reader would see a different host.
+ */
 const MISLEADING = /[\s\\\p{Cc}]/u;
 
 /** Null unless `text` is an absolute URL that begins with `scheme://host` or `scheme://user@`. */
@@ -38,7 +40,7 @@ export function hasLogin({ password, username }: ParsedUrl): boolean {
 }
 
 /**
- * The outline of a server's address. Messages between nodes check only this, so that one replica
+ * The rough form of a server's address. Messages between nodes check only this, so that one replica
  * with an invalid host does not make them unreadable.
  */
 export const SERVER_ADDRESS_FORM = /^https:\/\/[^\s/\\?#@]+$/;

@@ -1,6 +1,6 @@
 /**
- * Translates the names of CPU architectures from `uname -m`, Docker and Node.js to one name each,
- * that of Docker (GOARCH).
+ * Normalises the names of CPU architectures from `uname -m`, Docker and Node.js to Docker's names
+ * (GOARCH).
  */
 const CANONICAL: ReadonlyMap<string, string> = new Map([
   ['x86_64', 'amd64'],

@@ -1,6 +1,6 @@
 /**
- * Arithmetic with the devices of resource vectors. Counts have their kinds in alphabetical order
- * and no zeros, and no devices are `undefined`. So equal counts have the same JSON.
+ * Arithmetic with the device counts of resource vectors. Kinds are sorted alphabetically, zeros are
+ * omitted, and empty counts are `undefined`, so equal counts have the same JSON.
  */
 import { limits } from '../base/limits/limits.ts';
 import { DETECTED_KINDS, type DeviceCounts } from '../model/spec/devices.ts';
@@ -41,8 +41,8 @@ export function sharesOf(need: DeviceCounts, all: Counts): number[] {
 }
 
 /**
- * Keeps sums valid for a summary. The detected kinds always stay, so a child that invents kinds
- * cannot hide the cameras of the others.
+ * Caps summed counts so that they stay valid in a summary. The detected kinds are always kept, so a
+ * child that invents kinds cannot hide the cameras of other children.
  */
 export function limitCounts(counts: Counts, most: number): Counts {
   if (counts === undefined) return undefined;

@@ -46,7 +46,10 @@ export function cellOf(position: Point, bits: number): string {
   return `${cellIndex(position.latitude + 90, bits)},${cellIndex(position.longitude + 180, bits)}`;
 }
 
-/** The row or column of such a cell. `degrees`: from the South Pole, or from 180 degrees west. */
+/**
+ * The row or column of a grid cell. `degrees` is measured from the South Pole, or from 180 degrees
+ * west.
+ */
 export function cellIndex(degrees: number, bits: number): number {
   return Math.floor(degrees * (2 ** bits / 360));
 }

@@ -14,7 +14,7 @@ import type { Position } from '../model/spec/service.ts';
 import { cellIndex } from './geo.ts';
 
 export const GRID_SIZE = 8;
-/** About 40 m: finer cells would tell nothing more about users. */
+/** Cells of about 40 m. Finer cells would reveal nothing more about users. */
 const FINEST_BITS = 20;
 
 export interface InstanceSite {
@@ -22,7 +22,7 @@ export interface InstanceSite {
   readonly address: string;
   readonly port: number;
   readonly use: ResourceUse;
-  /** Without room for more users, whatever CPU is free. */
+  /** The instance has no capacity for more users, regardless of free CPU. */
   readonly isOverloaded?: boolean;
 }
 
@@ -109,7 +109,7 @@ function fits(cells: readonly GridCell[], bits: number): boolean {
   );
 }
 
-/** The length of the shortest row of columns that contains all of these. It may cross 180°. */
+/** The width of the narrowest range that contains all `columns`. The range may cross 180°. */
 function spanRoundTheGlobe(columns: readonly number[], total: number): number {
   const sorted = [...new Set(columns)].sort((a, b) => a - b);
   let widestGap = 0;

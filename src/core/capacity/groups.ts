@@ -25,7 +25,7 @@ const TOWN = 12;
 const REGION = 6;
 const GLOBE = 0;
 
-/** A group with values that are computed once and used at every size of cells. */
+/** A group with cached values that are reused at every cell size. */
 interface Member {
   readonly group: SummaryGroup;
   /** Equal for groups that differ at most in position and resources. */
@@ -51,9 +51,9 @@ export function gather(groups: readonly SummaryGroup[], limit: number): SummaryG
 }
 
 /**
- * The steps that remove details, in this order. Labels with very many values, such as a serial
- * number, go early: they identify single nodes, for which a summary has names. If they stayed, all
- * other details would have to go.
+ * The steps that remove details, in order. Labels with very many values, such as a serial number,
+ * are removed early: they identify single nodes, whose names a summary already lists, and keeping
+ * them would force out all other details.
  */
 function steps(limit: number): ((members: readonly Member[]) => Member[])[] {
   const cells = (from: number, to: number) => (members: readonly Member[]) => {
@@ -79,8 +79,8 @@ function steps(limit: number): ((members: readonly Member[]) => Member[])[] {
 }
 
 /**
- * Removes labels with more than `variety` values, those with the most first: one, then two, then
- * four ...
+ * Removes labels with more than `variety` values, starting with the most varied: first one label,
+ * then two, then four, and so on.
  */
 function removeLabels(
   members: readonly Member[],
@@ -99,8 +99,8 @@ function removeLabels(
 }
 
 /**
- * The keys of labels with more than `variety` values, those with the most first. A missing and an
- * unclear label count as values too.
+ * The keys of labels with more than `variety` values, the most varied first. A missing label and an
+ * unclear label also count as values.
  */
 function keysByVariety(members: readonly Member[], variety: number): string[] {
   const valuesByKey = new Map<string, Set<string>>();
@@ -135,7 +135,7 @@ function runtimesOf(members: readonly Member[]): string[] {
   return [UNCLEAR, ...[...all].sort().slice(0, 15)];
 }
 
-/** Changes each group, and combines those that are similar after it. */
+/** Changes each group, then combines the groups that have become similar. */
 function change(
   members: readonly Member[],
   cellBits: number,

@@ -10,21 +10,24 @@ export const GAP = 255;
 export class MinuteRows {
   readonly #width: number;
   bytes = new Uint8Array(0);
-  /** The minutes since the first row, as far as there is room for them. */
+  /** The number of minutes since the first row, capped at the capacity of the buffer. */
   minutes = 0;
-  /** When the newest row began. */
+  /** The start time of the newest row. */
   lastMs = 0;
 
-  /** `width`: the bytes of a row. */
+  /** `width` is the number of bytes in a row. */
   constructor(width: number) {
     this.#width = width;
   }
 
-  /** Replaces a row of the same minute. `retentionMs`: how long rows are kept from now on. */
+  /**
+   * Adds a row, replacing any row of the same minute. `retentionMs` sets how long rows are kept
+   * from now on.
+   */
   add(row: readonly number[], nowMs: number, retentionMs: number): void {
     this.#resize(Math.max(1, Math.ceil(retentionMs / READING_MS)) * this.#width);
     const passed = Math.round((nowMs - this.lastMs) / READING_MS);
-    // If the clock was set back, time goes on from here.
+    // If the clock was set back, continue from the new time.
     const minutes = this.minutes === 0 || passed < 0 ? 1 : passed;
     if (minutes > 0) this.#pass(minutes, nowMs);
     this.bytes.set(row, this.bytes.length - this.#width);

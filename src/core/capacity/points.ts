@@ -16,7 +16,7 @@ import { type FreePoint, type ResourceVector, SUMMARY_MAX } from '../model/messa
 import { sharesOf } from './device-counts.ts';
 import { dominates, largestOf, withDevices, ZERO } from './vectors.ts';
 
-/** Beyond it, rounding leaves nothing. */
+/** Beyond this coarseness, every amount is rounded down to zero. */
 const COARSEST = 7;
 
 /** Merges equal points. The order of the result has no meaning. */
@@ -24,7 +24,8 @@ export function mergePoints(lists: Iterable<readonly FreePoint[]>): FreePoint[] 
   const merged = new Map<number | string, { free: ResourceVector; count: number }>();
   for (const list of lists)
     for (const { free, count } of list) {
-      // A text as the key takes most of the time of a merge, so it serves only for collisions.
+      // Building a string key would take most of the time of a merge, so strings are used only
+      // after a hash collision.
       const hash = (free.cpuMilli * 8_191 + free.memoryBytes / 1_021 + free.diskBytes / 65_521) | 0;
       const first = merged.get(hash);
       const key = !first || isSameAmount(first.free, free) ? hash : textOf(free);
@@ -76,7 +77,7 @@ function lexicographic(a: ResourceVector, b: ResourceVector): number {
   return a.cpuMilli - b.cpuMilli || a.memoryBytes - b.memoryBytes || a.diskBytes - b.diskBytes;
 }
 
-/** The points of H3, then those of H4 up to `limit`. */
+/** The points that H3 keeps exact, followed by the points of H4, up to `limit` in total. */
 function keptExactly(sorted: readonly FreePoint[], limit: number): Set<FreePoint> {
   const kept = new Set<FreePoint>();
   for (const resource of ['cpuMilli', 'memoryBytes', 'diskBytes'] as const) {
@@ -97,7 +98,7 @@ function keptExactly(sorted: readonly FreePoint[], limit: number): Set<FreePoint
   return kept;
 }
 
-/** Devices are few, so they stay exact as long as any other amount is left. */
+/** Device counts are small, so they stay exact until all other amounts are rounded to zero. */
 function roundDown(free: ResourceVector, coarseness: number): ResourceVector {
   const rounded = {
     cpuMilli: roundAmountDown(free.cpuMilli, coarseness),
@@ -121,7 +122,9 @@ function roundAmountDown(amount: number, coarseness: number): number {
   return powerOfTwo(exponent - (exponent % powerOfTwo(coarseness - 3)));
 }
 
-/** Up to `SUMMARY_MAX.amount`. The operator is many times slower than the table. */
+/**
+ * Covers amounts up to `SUMMARY_MAX.amount`. The `**` operator is many times slower than a lookup.
+ */
 const POWERS_OF_TWO = Array.from({ length: 81 }, (_, exponent) => 2 ** exponent);
 
 function powerOfTwo(exponent: number): number {

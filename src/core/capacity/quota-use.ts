@@ -12,7 +12,7 @@ import {
 
 export const NO_USE: QuotaUse = { cpu: 0, memory: 0, disk: 0, instances: 0, tasks: 0, nodes: 0 };
 
-/** Of one instance or one task. */
+/** The quota usage of one instance or one task. */
 export function useOfOne(kind: 'instances' | 'tasks', need: ResourceVector): QuotaUse {
   return {
     cpu: need.cpuMilli / 1000,
@@ -43,12 +43,15 @@ export function largestUse(a: QuotaUse, b: QuotaUse): QuotaUse {
   return largest;
 }
 
-/** The resources that would grow to more than the quota. What shrinks or stays is allowed (QU2). */
+/**
+ * The resources that would grow beyond the quota. Usage that shrinks or stays the same is always
+ * allowed (QU2).
+ */
 export function scarceResources(quota: Quota, use: QuotaUse, growth: QuotaUse): QuotaResource[] {
   return exceededResources(quota, addUse(use, growth)).filter((resource) => growth[resource] > 0);
 }
 
-/** How often `one` fits into what the quota leaves. */
+/** How many times `one` fits into the remaining quota. */
 export function countFitting(quota: Quota, use: QuotaUse, one: QuotaUse): number {
   const counts = QUOTA_RESOURCES.filter((resource) => one[resource] > 0).map(
     (resource) => ((quota[resource] ?? Infinity) - use[resource]) / one[resource],
@@ -57,7 +60,10 @@ export function countFitting(quota: Quota, use: QuotaUse, one: QuotaUse): number
   return Math.max(0, Math.floor(Math.min(...counts) + 1e-9));
 }
 
-/** `memory: needs 2Gi more, 7Gi of 8Gi in use`. Null: the growth fits. */
+/**
+ * Returns a message such as `memory: needs 2Gi more, 7Gi of 8Gi in use`, or null if the growth
+ * fits.
+ */
 export function explainScarcity(quota: Quota, use: QuotaUse, growth: QuotaUse): string | null {
   const texts = scarceResources(quota, use, growth).map((resource) => {
     const [more, used, most] = [growth, use, quota].map((amounts) =>

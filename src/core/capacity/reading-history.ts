@@ -24,7 +24,7 @@ export function readingOfNode(use: NodeUse, total: ResourceVector): Reading {
   };
 }
 
-/** The load is the mean over the cores of both. */
+/** The load of the sum is the mean over the cores of both readings. */
 export function addReadings(a: Reading | undefined, b: Reading): Reading {
   if (a === undefined) return b;
   const sum = (one: number, other: number) => Math.min(one + other, SUMMARY_MAX.amount);
@@ -42,7 +42,7 @@ export function addReadings(a: Reading | undefined, b: Reading): Reading {
 export class ReadingHistory {
   readonly #rows = new MinuteRows(WIDTH);
 
-  /** Replaces a reading of the same minute. */
+  /** Adds a reading, replacing any reading of the same minute. */
   add(reading: Reading, nowMs: number, retentionMs: number): void {
     const row = [
       Math.round(reading.diskPercent),
@@ -71,7 +71,7 @@ export class ReadingHistory {
   }
 }
 
-/** `readings`: one for each minute until `lastMs`. The minutes since then are gaps. */
+/** `readings` has one entry for each minute up to `lastMs`. Later minutes are gaps. */
 export function viewOfReadings(
   readings: readonly (Reading | null)[],
   lastMs: number,
@@ -97,12 +97,15 @@ export function viewOfReadings(
   };
 }
 
-/** When the minute began. */
+/** The start of the minute that contains `atMs`. */
 export function minuteOf(atMs: number): number {
   return Math.floor(atMs / READING_MS) * READING_MS;
 }
 
-/** A floating-point number in two bytes: 4 bits of exponent, 12 of mantissa. It is within 0.2 %. */
+/**
+ * Packs an amount into a two-byte floating-point number, with 4 bits of exponent and 12 of
+ * mantissa. The error is at most 0.2 %.
+ */
 function pack(amount: number, base: number): readonly [number, number] {
   let exponent = 0;
   while (exponent < EXPONENT_MAX && Math.round(amount / base ** exponent) >= MANTISSA_LIMIT)

@@ -10,7 +10,10 @@ import type {
 } from '../model/messages/summary.ts';
 import { add, dominates, fits, subtract, tightness } from './vectors.ts';
 
-/** The index of the point with the fewest free resources that `need` fits into; -1: none. */
+/**
+ * The index of the point with the fewest free resources that `need` fits into, or -1 if there is
+ * none.
+ */
 export function tightestPoint(group: SummaryGroup, need: ResourceVector): number {
   let tightest = -1;
   let best = -1;
@@ -27,9 +30,9 @@ export function tightestPoint(group: SummaryGroup, need: ResourceVector): number
 
 /**
  * Subtracts `need` from one node of the summary: the one with the fewest free resources that `need`
- * fits into, in a group that `mayHold` accepts. If it accepts no group, all count. If `need` fits
- * nowhere, the child has less than its summary promised, and `need` is subtracted from the biggest
- * node, down to zero.
+ * fits into, in a group that `mayHold` accepts. If `mayHold` accepts no group, all groups are
+ * considered. If `need` fits nowhere, the child has less than its summary promised, and `need` is
+ * subtracted from the biggest node, down to zero.
  */
 export function reserve(
   summary: Summary,

@@ -1,14 +1,14 @@
 /**
- * Makes the summary of a node, and merges the summaries of children into one. So to its parent, a
- * cluster looks like a node.
+ * Creates the summary of a node, and merges the summaries of children into one, so that a cluster
+ * looks like a node to its parent.
  *
  * The order and the nesting of merges do not matter for `nodes`, `total`, `free` and `nodeNames`.
  * They can change the last bits of `load` and of positions, and make a radius larger than needed.
  * Above the limits of groups or points, they can also change which details are removed. The
- * promises of a summary hold in any order (G1 to G3 in groups.ts, H1 to H4 in points.ts).
+ * guarantees of a summary hold in any order (G1 to G3 in groups.ts, H1 to H4 in points.ts).
  *
- * A cordoned or offline child has no free resources to promise, so callers pass its summary
- * through `markUnavailable` before they merge it.
+ * A cordoned or offline child has no free resources to offer, so callers pass its summary through
+ * `markUnavailable` before they merge it.
  */
 
 import { limits } from '../base/limits/limits.ts';
@@ -33,11 +33,11 @@ export interface NodeCapacity {
   readonly total: ResourceVector;
   /** `total` without the reserved resources. */
   readonly free: ResourceVector;
-  /** What tasks have reserved. It is not in `free`. */
+  /** The resources that tasks have reserved, which `free` does not include. */
   readonly taskRoom?: ResourceVector | undefined;
   /** The used fraction of the CPU, 0 to 1. */
   readonly load: number;
-  /** To its parent. Undefined: it is not known. */
+  /** The round-trip time to the node's parent. Undefined if it is not known. */
   readonly roundTripMs?: number | undefined;
   readonly architecture: string;
   readonly runtimes: readonly string[];
@@ -150,7 +150,7 @@ export function includeUnavailable(summary: Summary): Summary {
   return { ...summary, groups, ...mergeNames([summary, unavailable]) };
 }
 
-/** Whether the child may have further nodes of which nothing is known. */
+/** Whether the child may have more nodes than its summary describes. */
 export function hasUnknownNodes({ isIncomplete, unavailable }: Summary): boolean {
   return (isIncomplete ?? unavailable?.hasUnknown) === true;
 }

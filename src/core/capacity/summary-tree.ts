@@ -1,7 +1,7 @@
 /**
  * Merges the summaries of many children incrementally. The children are spread over a tree by the
- * hash of their names, and each branch keeps its merged summary. So a changed child costs only the
- * merges on its path. Few children are one branch, and so one merge.
+ * hash of their names, and each branch caches its merged summary, so a changed child costs only the
+ * merges on its path. A few children fit into one branch, and need only one merge.
  *
  * Invariants:
  *  T1. A merge ends with the summary of exactly the children with which it began.
@@ -15,20 +15,20 @@ import { mergeSummaries } from './summaries.ts';
 
 /** Each level of the tree uses one bit of the hash. */
 const HASH_BITS = 32;
-/** Work is counted in points. A group costs this many, and this many names cost one. */
+/** Work is counted in points. A group costs this many points, and this many node names cost one. */
 const GROUP_WORK = 8;
 
 interface Branch {
-  /** Empty if it has `halves`. */
+  /** Empty if the branch is split into `halves`. */
   readonly children: Map<string, Summary>;
   /** The work of merging `children`. */
   work: number;
   halves: readonly [Branch, Branch] | null;
-  /** Null: a child below it has changed. */
+  /** Null if a child below this branch has changed since the last merge. */
   merged: Summary | null;
 }
 
-/** Yields the amount of work of its next part. */
+/** A computation in steps, which yields the amount of work of its next step. */
 type Steps<Result> = Generator<number, Result>;
 
 export class SummaryTree {
@@ -42,7 +42,7 @@ export class SummaryTree {
     return this.#merge !== null;
   }
 
-  /** Begins a merge, and gives up an unfinished one. Returns whether anything has to be merged. */
+  /** Begins a merge, abandoning any unfinished one. Returns whether anything has to be merged. */
   begin(children: readonly { readonly name: string; readonly summary: Summary }[]): boolean {
     const changes = new Map<string, Summary | null>();
     let stayed = 0;
@@ -64,7 +64,7 @@ export class SummaryTree {
     return changes.size > 0 || this.#root.merged === null;
   }
 
-  /** Continues the merge. Null: it needs another call (T2). */
+  /** Continues the merge. Returns null if another call is needed (T2). */
   advance(): Summary | null {
     const merge = must(this.#merge, 'a merge has begun');
     let work = this.#nextWork;
@@ -80,7 +80,7 @@ export class SummaryTree {
     return null;
   }
 
-  /** The load changes most often, and needs no merge. */
+  /** The load changes most often, and a change of only the load needs no merge. */
   *#mergeChanges(changes: ReadonlyMap<string, Summary | null>, load: number): Steps<Summary> {
     for (const [name, summary] of changes) {
       yield Math.ceil(workOf(summary) / GROUP_WORK);
@@ -98,7 +98,7 @@ function newBranch(): Branch {
   return { children: new Map(), work: 0, halves: null, merged: null };
 }
 
-/** `summary`: null removes the child. */
+/** Sets the summary of a child, or removes the child if `summary` is null. */
 function put(branch: Branch, depth: number, name: string, summary: Summary | null): void {
   branch.merged = null;
   if (branch.halves) {

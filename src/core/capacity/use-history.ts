@@ -10,7 +10,7 @@ import {
 } from '../model/messages/node-use.ts';
 import { GAP, MinuteRows } from './minute-rows.ts';
 
-/** The resources, and the load. */
+/** One byte for each resource, and one for the load. */
 const WIDTH = USED_RESOURCES.length + 1;
 const READINGS_PER_HOUR = 3_600_000 / READING_MS;
 
@@ -18,8 +18,8 @@ export class UseHistory {
   readonly #rows = new MinuteRows(WIDTH);
 
   /**
-   * After a reconnection, the last reading comes again, and the next one replaces it.
-   * `retentionMs`: how long readings are kept from now on.
+   * After a reconnection, the node sends its last reading again, and the next one replaces it.
+   * `retentionMs` sets how long readings are kept from now on.
    */
   add(use: NodeUse, nowMs: number, retentionMs: number): void {
     this.#rows.add([use.cpu, use.memory, use.disk, use.load ?? GAP], nowMs, retentionMs);
@@ -29,25 +29,25 @@ export class UseHistory {
     return this.#rows.lastMs;
   }
 
-  /** One for each minute until `lastReadingMs`. */
+  /** One entry for each minute up to `lastReadingMs`. */
   all(): (NodeUse | null)[] {
     return this.#rows.rows().map((row) => row && useIn(row));
   }
 
-  /** The present use. Null if the last reading is too old for that. */
+  /** The current usage, or null if the last reading is too old. */
   latest(nowMs: number): NodeUse | null {
     if (this.#rows.minutes === 0 || nowMs - this.lastReadingMs > 2 * READING_MS) return null;
     return useIn(this.#rows.bytes.subarray(-WIDTH));
   }
 
   /**
-   * The mean of the last minutes. Null if it is not known: the readings do not reach back so far,
-   * or half of them are missing.
+   * The mean over the last `minutes`. Null if the history does not reach back that far, or half of
+   * the readings are missing.
    */
   recentMean(resource: UsedResource, minutes: number, nowMs: number): number | null {
     const wanted = Math.min(minutes, this.#rows.bytes.length / WIDTH);
     if (this.#rows.minutes < wanted || this.latest(nowMs) === null) return null;
-    // Written out, because alerts call it for every node.
+    // A plain loop for speed, because alerts call this method for every node.
     let sum = 0;
     let known = 0;
     for (let at = this.#first(resource, wanted); at < this.#rows.bytes.length; at += WIDTH) {
@@ -75,7 +75,7 @@ export class UseHistory {
     };
   }
 
-  /** Where the readings of the last minutes begin. */
+  /** The position at which the readings of the last `minutes` begin. */
   #first(resource: UsedResource, minutes: number): number {
     return this.#rows.bytes.length - minutes * WIDTH + USED_RESOURCES.indexOf(resource);
   }
@@ -85,7 +85,7 @@ function useIn([cpu = 0, memory = 0, disk = 0, load = GAP]: Uint8Array): NodeUse
   return load === GAP ? { cpu, memory, disk } : { cpu, memory, disk, load };
 }
 
-/** Null without any reading. */
+/** Null if there are no readings. */
 function figuresOf(readings: readonly (number | null)[]): UseFigures | null {
   const sorted = readings.filter((reading) => reading !== null).sort((a, b) => a - b);
   const max = sorted.at(-1);

@@ -1,6 +1,6 @@
 /**
  * Arithmetic with resource vectors: thousandths of a core, bytes of memory, bytes of disk, and
- * devices. Most vectors have no devices, and must not pay for them.
+ * devices. Most vectors have no devices, and must not be slowed down by them.
  */
 
 import type { ResourceVector } from '../model/messages/summary.ts';
@@ -22,7 +22,7 @@ export function requirementOf(spec: Pick<ServiceSpec, 'resources'>): ResourceVec
   return devices ? withDevices(need, combineCounts(devices, undefined, Math.max)) : need;
 }
 
-/** The same amounts with these devices instead of its own. */
+/** A copy of the vector with its devices replaced. */
 export function withDevices(
   { cpuMilli, memoryBytes, diskBytes }: ResourceVector,
   devices: DeviceCounts | undefined,
@@ -82,7 +82,7 @@ export function fits(need: ResourceVector, free: ResourceVector): boolean {
 }
 
 /**
- * The share of `all` that `need` takes, for the scarcest resource. More than 1: it does not fit.
+ * The share of `all` that `need` takes, for the scarcest resource. Above 1, `need` does not fit.
  */
 export function loadOf(need: ResourceVector, all: ResourceVector): number {
   const ratio = (part: number, whole: number): number => (part === 0 ? 0 : part / whole);

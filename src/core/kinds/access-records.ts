@@ -1,4 +1,7 @@
-/** Stores and removes users, roles and role bindings, after the checks of their own rules. */
+/**
+ * Stores and removes users, roles and role bindings, once the rules of their kind have checked the
+ * change.
+ */
 import { limits } from '../base/limits/limits.ts';
 import type { ResourceRules } from './kind.ts';
 import { KindRecords } from './records.ts';

@@ -12,13 +12,13 @@ import { usersOf } from './config/rules.ts';
 export interface Impact {
   readonly service: string;
   /**
-   * `replaced`: by new instances. `signalled`: their files change, and the program gets SIGHUP.
-   * `rewritten`: only their files change.
+   * `replaced`: new instances take their place. `signalled`: their files change, and the program
+   * gets SIGHUP. `rewritten`: only their files change.
    */
   readonly instances: 'replaced' | 'signalled' | 'rewritten';
 }
 
-/** `next`: the new spec of the service, with its contents. */
+/** `next` is the new spec of the service, including its contents. */
 export function impactOnService(
   { generation, key: service, specs }: ServiceRecord,
   next: ServiceSpec,
@@ -31,7 +31,10 @@ export function impactOnService(
   return [{ service, instances: isSignalled ? 'signalled' : 'rewritten' }];
 }
 
-/** Of a Config, a Secret or an Artifact with a new `spec`, on the services that use it. */
+/**
+ * The impact that a new `spec` of a Config, a Secret or an Artifact has on the services that use
+ * it.
+ */
 export function impactOnUsers(
   state: OrchestratorState,
   kind: 'Config' | 'Secret' | 'Artifact',

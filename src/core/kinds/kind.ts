@@ -1,7 +1,7 @@
 /**
- * A kind of resource: something that users declare in manifests. Each has a folder here and a line
- * in registry.ts; the API, its document, the command line and completion are made from what a kind
- * says of itself.
+ * A kind of resource: something that users declare in manifests. Each kind has a folder here and a
+ * line in registry.ts. The API, its OpenAPI document, the command line and completion are derived
+ * from these definitions.
  */
 
 import type * as z from 'zod/mini';
@@ -15,14 +15,14 @@ import type { OrchestratorState } from '../orchestrator/state/state.ts';
 import type { ViewContext } from '../orchestrator/views/views.ts';
 import type { Impact } from './impact.ts';
 
-/** What a manifest says, without the header. */
+/** The contents of a manifest, without the header. */
 export interface Declaration<Spec = unknown> {
   readonly name: string;
   readonly labels: Readonly<Record<string, string>>;
   readonly spec: Spec;
 }
 
-/** A manifest as parsed. */
+/** A parsed manifest. */
 export interface Resource<Spec = unknown> {
   readonly apiVersion: string;
   readonly kind: string;
@@ -30,7 +30,9 @@ export interface Resource<Spec = unknown> {
   readonly spec: Spec;
 }
 
-/** What a cell of a table says; the command line chooses units, colours and how much of it fits. */
+/**
+ * The value of a table cell. The command line chooses the units and colours, and how much to show.
+ */
 export type CellValue =
   | string
   | { readonly state: string }
@@ -42,7 +44,7 @@ export type CellValue =
 /** The first column is the name. */
 export interface KindColumn<View = ResourceView> {
   readonly head: string;
-  /** Only with `-o wide`. */
+  /** The column is shown only with `-o wide`. */
   readonly wide?: true;
   value(view: View): CellValue;
 }
@@ -54,49 +56,54 @@ export function formatLabels(labels: Readonly<Record<string, string>>): string {
 }
 
 // Methods, not fields, so that a list can hold kinds with different specs and views.
-/** `Stored`: the spec in the log. It differs from what users write if a part of it is sealed. */
+/**
+ * `Stored` is the type of the spec in the log. It differs from what users write if part of the spec
+ * is sealed.
+ */
 export interface ResourceKind<
   Spec = unknown,
   View extends ResourceView = ResourceView,
   Stored = Spec,
 > {
-  /** As in manifests: `Config`. */
+  /** The name of the kind in manifests, such as `Config`. */
   readonly kind: string;
   /** The protocol version that introduced the kind (ADR 0062). */
   readonly since: number;
-  /** As in commands and paths: `config`, `configs`, and shorter names. */
+  /** The names used in commands and paths, such as `config`, `configs` and their abbreviations. */
   readonly singular: string;
   readonly plural: string;
   readonly short: readonly string[];
-  /** What a user needs to see such a resource, and to apply or delete it. */
+  /** The permissions needed to read a resource of this kind, and to apply or delete one. */
   readonly permissions: { readonly read: Permission; readonly write: Permission };
-  /** Its resources belong to namespaces. Otherwise they belong to the whole orchestrator. */
+  /** Set if resources of this kind belong to namespaces rather than to the whole orchestrator. */
   readonly isNamespaced?: true;
   /** One line for help texts and the API's document. */
   readonly summary: string;
-  /** Of the whole manifest. */
+  /** The schema of the whole manifest. */
   readonly schema: z.ZodMiniType<Resource<Spec>>;
   readonly viewSchema: z.ZodMiniType<View>;
   readonly columns: readonly KindColumn<View>[];
-  /** Only if `Stored` differs. Called as soon as a request has been checked. */
+  /**
+   * Needed only if `Stored` differs from `Spec`. Called as soon as a request has been validated.
+   */
   seal?(declaration: Declaration<Spec>, cipher: SecretCipher): Declaration<Stored>;
-  /** Only if some specs need a later protocol version than `since`. */
+  /** Needed only if some specs require a later protocol version than `since`. */
   sinceOfSpec?(spec: Stored): number;
   applyRequest(declaration: Declaration<Stored>): ClientRequest;
   deleteRequest(name: string): ClientRequest;
   views(context: ViewContext): readonly View[];
   view(name: string, context: ViewContext): View | null;
-  /** Only if views show another spec than the stored one: what they would show. */
+  /** Returns the spec as views would show it. Needed only if that differs from the stored spec. */
   preview?(declaration: Declaration<Stored>, context: ViewContext): unknown;
   /** What applying this would do to running instances. */
   impact(declaration: Declaration<Stored>, context: ViewContext): readonly Impact[];
-  /** What the user should know before this is applied. Null: nothing. */
+  /** A warning to show before the declaration is applied, or null if there is none. */
   warning?(declaration: Declaration<Stored>, context: ViewContext): string | null;
 }
 
 /**
- * The rules of a kind that is kept as `ResourceRecord`. Each changes the state, or refuses and
- * changes nothing.
+ * The rules of a kind that is stored as `ResourceRecord`. Each method either changes the state, or
+ * refuses and changes nothing.
  */
 export interface ResourceRules<Spec = unknown> {
   apply(

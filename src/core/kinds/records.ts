@@ -13,14 +13,17 @@ export class KindRecords {
   readonly #singular: string;
   readonly #max: number;
 
-  /** `max`: how many resources of the kind one orchestrator may have. */
+  /** `max` is the number of resources of this kind that one orchestrator may have. */
   constructor(kind: string, max: number) {
     this.#kind = kind;
     this.#singular = kind.toLowerCase();
     this.#max = max;
   }
 
-  /** The answer if the resource is unchanged, or one too many. Null: it may be stored. */
+  /**
+   * Returns the response if the resource is unchanged or would exceed `max`, and null if it may be
+   * stored.
+   */
   check(
     state: OrchestratorState,
     { labels, name, spec }: Declared,

@@ -1,10 +1,10 @@
 /**
- * The fields of specs that name other resources. Users write these names relative to the namespace
- * of their resource, and views show them so. The log has full names. references.test.ts finds
- * fields that are missing here.
+ * The fields of specs that refer to other resources. Users write these names relative to the
+ * namespace of their resource, and views show them the same way, while the log stores full names.
+ * references.test.ts finds fields that are missing here.
  *
- *  NS1. A name in a spec means another namespace only if it says so.
- *  NS2. Only services, artifacts and objects can be named from another namespace.
+ *  NS1. A name in a spec refers to another namespace only if it says so explicitly.
+ *  NS2. Only services, artifacts and objects can be referenced from another namespace.
  */
 import {
   DEFAULT_NAMESPACE,
@@ -17,7 +17,10 @@ import {
 } from '../base/namespaces.ts';
 import type { Finding } from '../model/validation.ts';
 
-/** What a field names. `cluster`: `TOPOLOGY/REGION/CLUSTER`. `output`: an object to write. */
+/**
+ * What a field refers to. A `cluster` is `TOPOLOGY/REGION/CLUSTER`, and an `output` is an object to
+ * write.
+ */
 type Named =
   | 'config'
   | 'secret'
@@ -29,7 +32,7 @@ type Named =
   | 'object'
   | 'output';
 
-/** By the path of the field. `*` stands for each element of a list. */
+/** Keyed by the path of the field, in which `*` stands for each element of a list. */
 type ReferenceFields = Readonly<Record<string, Named>>;
 
 const OF_RUNTIME: ReferenceFields = {
@@ -49,7 +52,7 @@ const OF_PROGRAM: ReferenceFields = {
   'publish.*.certificate': 'secret',
 };
 
-/** For each kind with namespaces. */
+/** The reference fields of each namespaced kind. */
 export const REFERENCE_FIELDS: Readonly<Record<string, ReferenceFields>> = {
   Service: {
     ...OF_PROGRAM,
@@ -79,7 +82,7 @@ interface Reference {
   readonly path: Finding['path'];
 }
 
-/** How one form of names gets and loses its namespace. */
+/** How to add the namespace to one form of name, and how to remove it. */
 interface NameForm {
   full(name: string, namespace: string): string;
   relative(name: string, namespace: string): string;
@@ -100,7 +103,7 @@ function formOf(named: Named): NameForm {
   return named === 'object' || named === 'output' ? KEYS : NAMES;
 }
 
-/** `spec`: as a user has written it for a resource in `namespace`. */
+/** Resolves the names in `spec`, as written by a user for a resource in `namespace`. */
 export function withFullNames<Spec>(kind: string, spec: Spec, namespace: string): Spec {
   return mapReferences(kind, spec, ({ name, named }) => formOf(named).full(name, namespace));
 }
@@ -111,7 +114,7 @@ export function withRelativeNames<Spec>(kind: string, spec: Spec, namespace: str
   return mapReferences(kind, spec, ({ name, named }) => formOf(named).relative(name, namespace));
 }
 
-/** What a spec with full names uses of other namespaces. */
+/** The references to other namespaces in a spec with full names. */
 export function foreignReferences(kind: string, spec: unknown, namespace: string): Reference[] {
   const found: Reference[] = [];
   mapReferences(kind, spec, (reference) => {
@@ -125,7 +128,7 @@ function mapReferences<Spec>(kind: string, spec: Spec, map: (one: Reference) => 
   let mapped: unknown = spec;
   for (const [field, named] of Object.entries(REFERENCE_FIELDS[kind] ?? {}))
     mapped = mapField(mapped, field.split('.'), [], (name, path) => map({ named, name, path }));
-  // Only texts were replaced, by texts.
+  // The cast is safe: only strings were replaced, and by other strings.
   return mapped as Spec;
 }
 

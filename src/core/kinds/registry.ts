@@ -1,6 +1,6 @@
 /**
- * Every kind of resource, in the order in which one file with several of them is applied: first
- * what others use.
+ * Every kind of resource, in the order in which the resources of one file are applied: a kind comes
+ * before the kinds that use it.
  */
 
 import { FEATURE_KINDS } from '../../features/kinds.ts';
@@ -27,7 +27,7 @@ export const KINDS: readonly ResourceKind[] = [
   serviceKind,
 ];
 
-/** By the name in manifests. */
+/** Looks up a kind by the name that manifests use. */
 export function kindNamed(name: string): ResourceKind | undefined {
   return KINDS.find(({ kind }) => kind === name);
 }

@@ -10,7 +10,7 @@ import { kindNamed } from './registry.ts';
 
 type Resolved<T> = Result<T, readonly Finding[]>;
 
-/** `fallback`: the namespace if the manifest names none. */
+/** `fallback` is the namespace to use if the manifest specifies none. */
 export function resolveNames(resource: Resource, fallback: string): Resolved<Resource> {
   const kind = kindNamed(resource.kind);
   if (!kind?.isNamespaced) return ok(resource);
@@ -19,7 +19,7 @@ export function resolveNames(resource: Resource, fallback: string): Resolved<Res
   return resolveSpec(kind, named, namespaceOf(name));
 }
 
-/** `holder`: a manifest or a run, which `schema` has accepted. */
+/** `holder` is a manifest or a run that `schema` has accepted. */
 export function resolveSpec<T extends { readonly spec?: unknown }>(
   { kind, schema }: { readonly kind: string; readonly schema: z.core.$ZodType },
   holder: T,
@@ -29,7 +29,8 @@ export function resolveSpec<T extends { readonly spec?: unknown }>(
   const findings = [...checkBorders(kind, spec, namespace), ...checkNodes(spec, namespace)];
   if (findings.length > 0) return refused(findings);
   if (spec === holder.spec && namespace === DEFAULT_NAMESPACE) return ok(holder);
-  // The log and the views have to pass the schema, too. `db` and `db.shop` may be the same now.
+  // The forms in the log and in views must pass the schema too, because `db` and `db.shop` may have
+  // resolved to the same name.
   for (const form of [spec, withRelativeNames(kind, spec, namespace)]) {
     const checked = validate(schema, { ...holder, spec: form });
     if (!checked.ok) return checked;
@@ -39,7 +40,7 @@ export function resolveSpec<T extends { readonly spec?: unknown }>(
 
 const CAN_BE_SHARED: readonly string[] = ['service', 'artifact', 'object'];
 
-/** NS2. */
+/** Checks that only services, artifacts and objects are referenced across namespaces (NS2). */
 function checkBorders(kind: string, spec: unknown, namespace: string): Finding[] {
   return foreignReferences(kind, spec, namespace)
     .filter(({ named }) => !CAN_BE_SHARED.includes(named))
@@ -48,7 +49,7 @@ function checkBorders(kind: string, spec: unknown, namespace: string): Finding[]
     );
 }
 
-/** The files of a node belong to the machine, and all teams would share their names. */
+/** Files on a node belong to the machine, so their names would be shared by all teams. */
 function checkNodes(spec: unknown, namespace: string): Finding[] {
   const isForNodes = typeof spec === 'object' && spec !== null && 'nodes' in spec;
   if (!isForNodes || namespace === DEFAULT_NAMESPACE) return [];

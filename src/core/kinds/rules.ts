@@ -1,4 +1,7 @@
-/** What each kind but Service does to the state; the log names kinds as manifests do. */
+/**
+ * The state-changing rules of every kind except Service. The log uses the same kind names as
+ * manifests.
+ */
 
 import { artifactRules } from '../../features/artifacts/core/kind/rules.ts';
 import { ORCHESTRATOR_FEATURES } from '../../features/orchestrator.ts';

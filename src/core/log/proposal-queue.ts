@@ -7,7 +7,7 @@
 import { limits } from '../base/limits/limits.ts';
 
 export interface Proposal {
-  /** The proposer's number for it. */
+  /** The number that the proposer has given the proposal. */
   readonly proposal: number;
   readonly data: Uint8Array;
 }

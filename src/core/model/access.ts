@@ -1,5 +1,5 @@
 /**
- * Users and role bindings in the form in which they go down to clusters (ADR 0041). A binding
+ * Users and role bindings in the form in which they are sent down to clusters (ADR 0041). A binding
  * contains the permissions of its role, so a role of the same name in a cluster cannot change it.
  */
 import * as z from 'zod/mini';
@@ -8,7 +8,7 @@ import { limits } from '../base/limits/limits.ts';
 
 const text = boundedString(limits.bindingNameLength);
 const names = z.array(text).check(maxItems(limits.bindingNames));
-/** How many levels above the holder of the entry it was declared. */
+/** The number of levels above its holder at which the entry was declared. */
 const level = z.int().check(z.minimum(0));
 
 const userEntrySchema = z.strictObject({
@@ -18,7 +18,10 @@ const userEntrySchema = z.strictObject({
   tokens: z.array(
     z.strictObject({
       id: text,
-      /** Verifies its site tokens. Clusters never get the hash of its secret (ADR 0053). */
+      /**
+       * The key that verifies the token's site tokens. Clusters never receive the hash of the
+       * token's secret (ADR 0053).
+       */
       siteKey: z.optional(text),
       createdAtMs: z.number(),
       expiresAtMs: z.nullable(z.number()),
@@ -36,9 +39,11 @@ const bindingEntrySchema = z.strictObject({
   permissions: names,
   users: names,
   groups: names,
-  /** Empty: all. */
+  /** An empty list means all namespaces. */
   namespaces: names,
-  /** Paths from the holder of the entry. Empty: the binding holds there. */
+  /**
+   * Cluster paths relative to the holder of the entry. If empty, the binding applies at the holder.
+   */
   clusters: names,
 });
 export type BindingEntry = z.output<typeof bindingEntrySchema>;

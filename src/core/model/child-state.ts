@@ -1,4 +1,4 @@
-/** Without schemas, so that the dashboard can import it. */
+/** This file uses no schemas, so that the dashboard can import it. */
 import type { ChildView } from './views/views.ts';
 
 export function isConnected({ state }: Pick<ChildView, 'state'>): boolean {

@@ -27,7 +27,7 @@ export function forManifests<C extends z.core.$ZodCheck<never>>(check: C): C {
   return check;
 }
 
-/** The same schema, but it ignores unknown fields. */
+/** Returns a copy of the schema that ignores unknown fields. */
 export function tolerant<S extends Schema>(schema: S): S {
   const cached = tolerantSchemas.get(schema);
   if (cached) return cached as S;
@@ -63,7 +63,7 @@ function rebuild(schema: Schema): Schema {
   }
 }
 
-/** Whether unknown fields belong to the value, as those of a variant do. */
+/** Whether unknown fields are part of the value, as they are in a variant. */
 function isLoose({ catchall }: z.core.$ZodObjectDef): boolean {
   return catchall?._zod.def.type === 'unknown';
 }
@@ -116,7 +116,10 @@ function objectWithoutDefaults(
   return written;
 }
 
-/** In a union of objects that one field tells apart, such as `runtime`: the schema of `value`. */
+/**
+ * The option that matches `value` in a union of objects discriminated by one field, such as
+ * `runtime`.
+ */
 function optionOf(def: z.core.$ZodUnionDef, value: unknown): Schema | undefined {
   if (!('discriminator' in def)) return undefined;
   const discriminator = String(def.discriminator);

@@ -1,6 +1,6 @@
 /**
- * Every error that the API answers or the command line prints: code, HTTP status, message, hint.
- * `docs/reference/errors.md` and the OpenAPI document are generated from it.
+ * Every error that the API returns or the command line prints, with its code, HTTP status, message
+ * and hint. `docs/reference/errors.md` and the OpenAPI document are generated from this table.
  */
 import { RUNTIME_ERRORS } from './runtime-errors.ts';
 
@@ -336,7 +336,10 @@ export const ERRORS: Readonly<
 
 /** One problem in a request, a manifest or a file. */
 export interface ErrorDetail {
-  /** Path of the field: `spec.resources.cpu`. Empty: the problem is not in one field. */
+  /**
+   * The path of the field, such as `spec.resources.cpu`. Empty if the problem is not in a single
+   * field.
+   */
   readonly field: string;
   readonly message: string;
   readonly file?: string | undefined;
@@ -366,7 +369,10 @@ export class CodedError extends Error {
   }
 }
 
-/** For an error that crosses a connection: the receiver's `CodedError` adds the title again. */
+/**
+ * Strips the title from an error that is sent over a connection, because the receiver's
+ * `CodedError` adds it again.
+ */
 export function withoutTitle(code: ErrorCode, message: string): string {
   const title = ERRORS[code].message;
   if (message === title) return '';

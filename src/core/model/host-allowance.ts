@@ -1,4 +1,4 @@
-/** `Namespace.spec.allow`: the access to machines that the users of a namespace may ask for. */
+/** `Namespace.spec.allow`: the host access that the users of a namespace may request. */
 
 import * as z from 'zod/mini';
 import { boundedString, maxItems } from '../base/length-checks.ts';

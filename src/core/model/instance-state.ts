@@ -1,7 +1,6 @@
 /**
- * The states of an instance, and which state may follow which. The states extend those of edgeIO's
- * jobs (section 3.1.6, figure 3.5). A transition that the table does not allow is a mistake in the
- * program.
+ * The states of an instance and the allowed transitions. The states extend those of edgeIO's jobs
+ * (section 3.1.6, figure 3.5). A transition that the table does not allow is a bug.
  */
 import { assert } from '../base/assert.ts';
 
@@ -139,8 +138,8 @@ const NEXT: Readonly<Record<InstanceState, readonly InstanceState[]>> = {
 };
 
 /**
- * Whether a report of `to` may follow a report of `from`. States in between may have no report. The
- * same state may always follow.
+ * Whether a report of `to` may follow a report of `from`. Intermediate states may go unreported,
+ * and a state may always repeat.
  */
 export function canFollow(from: InstanceState, to: InstanceState): boolean {
   return from === to || NEXT[from].includes(to);

@@ -19,7 +19,7 @@ const isWithinLimit = z.refine<Readonly<Record<string, unknown>>>(
 export const labelsSchema = z.record(labelKey, labelValue).check(isWithinLimit);
 export type Labels = Readonly<z.output<typeof labelsSchema>>;
 
-/** What differs from the labels that a node announces. Null: the label is removed. */
+/** Overrides of the labels that a node announces. A null value removes the label. */
 export const labelChangesSchema = z.record(labelKey, z.nullable(labelValue)).check(isWithinLimit);
 export type LabelChanges = z.output<typeof labelChangesSchema>;
 
@@ -32,7 +32,10 @@ export function withChanges(announced: Labels, changes: LabelChanges): Record<st
   return Object.fromEntries([...changed, ...kept].slice(0, limits.labels));
 }
 
-/** Only a request to the orchestrator sets such a label. No node or cluster can claim it. */
+/**
+ * Labels with this prefix can be set only by a request to the orchestrator. No node or cluster can
+ * claim one for itself.
+ */
 export const TRUSTED_PREFIX = 'trusted/';
 
 export function isTrustedLabel(key: string): boolean {

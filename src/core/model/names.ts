@@ -15,7 +15,7 @@ export const namespaceNameSchema = z
   .string()
   .check(z.regex(NAMESPACE_PATTERN, `a namespace has ${NAMESPACE_HINT}`));
 
-/** `db` or `db.shop`. A field of a spec with this schema belongs into kinds/references.ts. */
+/** `db` or `db.shop`. A spec field with this schema must be listed in kinds/references.ts. */
 export const fullNameSchema = z
   .string()
   .check(z.regex(FULL_NAME_PATTERN, `a name has ${NAME_HINT}`));
@@ -24,7 +24,7 @@ z.globalRegistry.add(fullNameSchema, { description: `NAME or NAME.NAMESPACE: ${N
 /** The other namespaces that may use a service, an artifact or an object, or `SITES`. */
 export const sharedWithSchema = z.array(namespaceNameSchema).check(maxItems(limits.sharedWith));
 
-/** Of a resource in a namespace. */
+/** The metadata of a namespaced resource. */
 export const metadataSchema = z
   .strictObject({
     name: fullNameSchema,
@@ -39,7 +39,7 @@ export const metadataSchema = z
     ),
   );
 
-/** `fallback`: the namespace if the manifest names none. */
+/** `fallback` is the namespace to use if the manifest specifies none. */
 export function fullNameOf(
   { name, namespace }: { readonly name: string; readonly namespace?: string | undefined },
   fallback: string,

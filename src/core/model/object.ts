@@ -1,4 +1,4 @@
-/** Objects: named values that change, whose bytes are blobs (ADR 0030). */
+/** Objects: named, mutable values whose contents are stored as blobs (ADR 0030). */
 import * as z from 'zod/mini';
 import { boundedString } from '../base/length-checks.ts';
 import { limits } from '../base/limits/limits.ts';
@@ -9,7 +9,7 @@ import { blobBytesSchema, hashSchema } from './spec/artifact.ts';
 /** See `namespaceOfKey`. */
 const PREFIX = `(?:${NAMESPACE_SOURCE}(?:\\.[1-9]\\d?)?:)?`;
 const PART = /(?!\.{1,2}(?:\/|$))[\w.-]+/.source;
-/** Names with slashes between them, such as `models/2026/weights.bin` or `shop:prices`. */
+/** Names separated by slashes, such as `models/2026/weights.bin` or `shop:prices`. */
 const KEY_PATTERN = new RegExp(`^${PREFIX}${PART}(?:/${PART})*$`);
 const KEY_HINT = 'letters, digits, ".", "_" and "-", with "/" between names';
 export const objectKeySchema = boundedString(limits.objectKeyLength).check(
@@ -25,7 +25,7 @@ export const placeKeySchema = boundedString(limits.objectKeyLength).check(
   ),
 );
 
-/** `node`: its path from the orchestrator `root`, such as `garching/n2`. */
+/** `node` is the path of the node from the orchestrator `root`, such as `garching/n2`. */
 export function keyAt(key: string, root: string, node: string): string {
   const [name = '', cluster = root] = node.split('/').reverse();
   return key.replace(PLACE, (_, scope: string) => (scope === 'node' ? name : cluster));
@@ -40,7 +40,7 @@ export const keyPatternSchema = boundedString(limits.objectKeyLength).check(
 /** What an instance or a task may do with objects, over its socket. */
 export const objectUseSchema = z.strictObject({
   keys: keyPatternSchema,
-  /** It can also set and delete them. */
+  /** Whether the objects may also be set and deleted. */
   write: z._default(z.boolean(), false),
 });
 export type ObjectUse = z.output<typeof objectUseSchema>;
@@ -53,9 +53,9 @@ export const objectValueSchema = z.strictObject({
   key: objectKeySchema,
   sha256: hashSchema,
   bytes: blobBytesSchema,
-  /** It is set only if it has this version now. 0: only if it does not exist. */
+  /** Sets the object only if this is its current version, or, with 0, only if it does not exist. */
   ifVersion: z.optional(z.int().check(z.minimum(0))),
-  /** The other namespaces that may read it. Without it, they stay the same. */
+  /** The other namespaces that may read the object. If omitted, they stay unchanged. */
   sharedWith: z.optional(sharedWithSchema),
 });
 export type ObjectValue = z.output<typeof objectValueSchema>;
@@ -64,17 +64,17 @@ export const objectViewSchema = z.strictObject({
   key: z.string(),
   sha256: hashSchema,
   bytes: z.int(),
-  /** Each change of any object has a higher one. */
+  /** Increases with every change to any object. */
   version: z.int(),
   updatedAtMs: z.number(),
-  /** The other namespaces that may read it. */
+  /** The other namespaces that may read the object. */
   sharedWith: z.optional(z.array(z.string())),
-  /** For an object of the parent: when it was read there. */
+  /** For an object of the parent: when it was read from the parent. */
   readAtMs: z.optional(z.number()),
 });
 export type ObjectView = z.output<typeof objectViewSchema>;
 
-/** Only for lists: the pattern for the objects of all namespaces. */
+/** The pattern that matches the objects of all namespaces. Valid only for listing. */
 export const ALL_OBJECTS = '*:*';
 
 /** Whether a key matches a pattern. */

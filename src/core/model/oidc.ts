@@ -17,7 +17,7 @@ export const providerUrlSchema = boundedString(limits.addressLength).check(
   z.refine(isProviderUrl, 'an https:// address'),
 );
 
-/** The answer of `GET /v1/login`. */
+/** The response to `GET /v1/login`. */
 export const oidcClientSchema = z.object({
   issuer: providerUrlSchema,
   clientId: boundedString(256).check(z.minLength(1)),

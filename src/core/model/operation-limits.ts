@@ -6,7 +6,7 @@ import * as z from 'zod/mini';
 import { limits } from '../base/limits/limits.ts';
 import { durationSchema } from './spec/fields.ts';
 
-/** It needs no resource. */
+/** The default queue exists without being declared as a resource. */
 export const DEFAULT_QUEUE = 'default';
 
 const count = z.int().check(z.minimum(1), z.maximum(limits.topologies));
@@ -14,17 +14,17 @@ const count = z.int().check(z.minimum(1), z.maximum(limits.topologies));
 export const operationLimitsSchema = z.strictObject({
   /** Operations that run at the same time. */
   maxWorkers: z._default(count, 5),
-  /** Operations that can begin at once after a quiet time. */
+  /** The burst of operations that can start after an idle period. */
   capacity: z._default(count, 5),
-  /** Then, one more can begin in each such time. */
+  /** After the burst, one more operation can start in each interval. */
   fillInterval: z._default(durationSchema, 1_000),
-  /** An operation that cannot get its nodes tries again. */
+  /** How an operation retries if it cannot get its nodes. */
   retry: z.prefault(
     z.strictObject({
-      /** How the pauses between the attempts grow. */
+      /** How the back-off between attempts grows. */
       delay: z._default(z.enum(['linear', 'exponential']), 'exponential'),
       first: z._default(durationSchema, 5_000),
-      /** The number of further attempts. */
+      /** The maximum number of retries. */
       limit: z._default(z.int().check(z.minimum(0), z.maximum(10_000)), 0),
     }),
     {},

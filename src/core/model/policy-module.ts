@@ -1,7 +1,7 @@
 /**
- * What a policy module gets and returns (docs/how-to/scheduling.md). Operators write code against
- * these fields, so they keep their names. They contain nothing of the program, the environment or
- * the secrets of a service.
+ * The input and output of a policy module (docs/how-to/scheduling.md). Operators write code against
+ * these fields, so they must not be renamed. They reveal nothing about the program, the environment
+ * or the secrets of a service.
  */
 import type { Result } from '../base/result.ts';
 import type { ResourceVector } from './messages/summary.ts';
@@ -13,7 +13,10 @@ export interface PolicyService {
   readonly runtime: string;
   /** What one instance reserves. */
   readonly resources: ResourceVector;
-  /** Its own policy, which ranks in place of the module. Null: it has none. */
+  /**
+   * The service's own policy, which ranks the candidates instead of the module. Null if it has
+   * none.
+   */
   readonly policy: PlacementPolicyName | null;
 }
 
@@ -21,20 +24,20 @@ export interface PolicyCandidate {
   readonly name: string;
   readonly kind: 'node' | 'cluster';
   readonly nodes: number;
-  /** Of a cluster: the labels that all of its nodes have. */
+  /** For a cluster, the labels that all of its nodes have. */
   readonly labels: Readonly<Record<string, string>>;
-  /** Of a cluster: the centre of its nodes. */
+  /** For a cluster, the centre of its nodes. */
   readonly position: Position | null;
   readonly total: ResourceVector;
   readonly free: ResourceVector;
   readonly load: number;
-  /** How many instances of the service it has. */
+  /** The number of instances of the service on this candidate. */
   readonly instances: number;
 }
 
 export interface PolicyQuestion {
   readonly service: PolicyService;
-  /** In the order of their names. */
+  /** Sorted by name. */
   readonly candidates: readonly PolicyCandidate[];
 }
 
@@ -44,7 +47,10 @@ export type PolicyScores = ReadonlyMap<string, number>;
 export interface PolicyFailure {
   /** Completes a sentence that begins with "the policy module". */
   readonly problem: string;
-  /** Its process has ended or was killed, so the next question would probably wait in vain. */
+  /**
+   * The module's process has exited or was killed, so the next query would probably get no
+   * response.
+   */
   readonly isDown: boolean;
 }
 

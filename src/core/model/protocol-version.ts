@@ -6,10 +6,10 @@ import * as z from 'zod/mini';
 import type { ServiceSpec } from './spec/service.ts';
 import { writeSpec } from './spec/stored-spec.ts';
 
-/** Increase it for each change that a program without the change would ignore or misread. */
+/** Increase this for every change that an older program would ignore or misread. */
 export const PROTOCOL_VERSION = 1;
 
-/** Every program supports it, so it is assumed until a program has announced its own version. */
+/** Every program supports this version, so it is assumed until a program announces its own. */
 export const FIRST_PROTOCOL_VERSION = 1;
 
 export const protocolVersionSchema = z.int().check(z.minimum(FIRST_PROTOCOL_VERSION));

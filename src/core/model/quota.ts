@@ -1,4 +1,4 @@
-/** What a namespace may use, and how many requests it may get (docs/how-to/quotas.md). */
+/** The resource quota and the request rate limit of a namespace (docs/how-to/quotas.md). */
 import * as z from 'zod/mini';
 import {
   BYTES_PATTERN,
@@ -24,9 +24,9 @@ export const quotaSchema = z.strictObject({
   memory: z.optional(bytes),
   disk: z.optional(bytes),
   instances: z.optional(count),
-  /** Parts of runs at the same time. */
+  /** The number of parts of task runs that may run concurrently. */
   tasks: z.optional(count),
-  /** Nodes of the pool in its topologies. */
+  /** The number of pool nodes in the namespace's topologies. */
   nodes: z.optional(count),
 });
 export type Quota = z.output<typeof quotaSchema>;
@@ -34,7 +34,7 @@ export type Quota = z.output<typeof quotaSchema>;
 /** A token bucket. */
 export const rateLimitSchema = z.strictObject({
   requestsPerSecond: z.number().check(z.minimum(0.1), z.maximum(1e6)),
-  /** How many requests may arrive at once. Default: those of ten seconds. */
+  /** How many requests may arrive at once. Defaults to ten seconds' worth. */
   burst: z.optional(z.int().check(z.minimum(1), z.maximum(1e7))),
 });
 export type RateLimit = z.output<typeof rateLimitSchema>;
@@ -43,7 +43,7 @@ export type RateLimit = z.output<typeof rateLimitSchema>;
 export const quotaUseSchema = z.record(z.enum(QUOTA_RESOURCES), z.number());
 export type QuotaUse = Readonly<z.output<typeof quotaUseSchema>>;
 
-/** For people: `500m`, `1.5Gi`, `3`. */
+/** Formats an amount for display, such as `500m`, `1.5Gi` or `3`. */
 export function formatQuotaAmount(resource: QuotaResource, amount: number): string {
   if (resource === 'cpu') return formatCores(amount);
   if (resource !== 'memory' && resource !== 'disk') return String(amount);
@@ -51,7 +51,7 @@ export function formatQuotaAmount(resource: QuotaResource, amount: number): stri
   return exact.length <= 'xxxxMi'.length ? exact : roundBytes(amount);
 }
 
-/** The resources of which `use` has more than the quota. */
+/** The resources for which `use` exceeds the quota. */
 export function exceededResources(quota: Quota, use: QuotaUse): QuotaResource[] {
   return QUOTA_RESOURCES.filter((resource) => use[resource] > (quota[resource] ?? Infinity));
 }

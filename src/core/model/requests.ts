@@ -9,14 +9,17 @@ import type { ReplicaAnnouncement, ReplicaRole } from './views/replicas.ts';
 
 export type ClientRequest =
   | FeatureRequest
-  /** Creates or changes the service. Without a difference, nothing happens. */
+  /** Creates or updates the service. Does nothing if the service is unchanged. */
   | {
       readonly type: 'applyService';
       readonly name: string;
       readonly labels: Readonly<Record<string, string>>;
       readonly spec: ServiceSpec;
     }
-  /** Stops all instances and deletes the service. `project`: only if it belongs to this project. */
+  /**
+   * Stops all instances and deletes the service. With `project`, the service is deleted only if it
+   * belongs to that project.
+   */
   | { readonly type: 'deleteService'; readonly name: string; readonly project?: string | undefined }
   /** For all other kinds of resources (core/kinds). */
   | {
@@ -25,7 +28,7 @@ export type ClientRequest =
       readonly name: string;
       readonly labels: Readonly<Record<string, string>>;
       readonly spec: unknown;
-      /** Of an Artifact that is a folder: the size of its files, as the orchestrator has them. */
+      /** For a folder Artifact: the size of its files, as stored by the orchestrator. */
       readonly folderBytes?: number | undefined;
     }
   | {
@@ -36,11 +39,11 @@ export type ClientRequest =
     }
   | { readonly type: 'scaleService'; readonly name: string; readonly replicas: number }
   /**
-   * Starts the first instance of a self-organising service that has ended for lack of users.
-   * `near`: the position of the user who asks for it.
+   * Starts the first instance of a self-organising service that was stopped because it had no
+   * users. `near` is the position of the user who requests the service.
    */
   | { readonly type: 'wakeService'; readonly name: string; readonly near: Position | null }
-  /** Returns to an earlier version. Without a number: to the last version that worked. */
+  /** Rolls back to version `to`, or by default to the last version that worked. */
   | { readonly type: 'rollbackService'; readonly name: string; readonly to?: number | undefined }
   /** Replaces all instances by new ones with the same spec. */
   | { readonly type: 'restartService'; readonly name: string }
@@ -52,7 +55,7 @@ export type ClientRequest =
       readonly instance: string;
       readonly cluster?: string | undefined;
       readonly node?: string | undefined;
-      /** The replacement continues the running virtual machine (ADR 0038). */
+      /** The replacement takes over the running virtual machine by live migration (ADR 0038). */
       readonly live?: boolean | undefined;
     }
   /** Excludes a node or cluster from new placements, or includes it again. */
@@ -65,7 +68,10 @@ export type ClientRequest =
       /** Also if a site loses a service. */
       readonly isForced?: boolean | undefined;
     }
-  /** Changes labels of a node, or trusted labels of a cluster. They go before announced ones. */
+  /**
+   * Changes the labels of a node, or the trusted labels of a cluster. They take precedence over
+   * announced labels.
+   */
   | { readonly type: 'labelNode'; readonly node: string; readonly labels: LabelChanges }
   /** Keeps instances away from a volume while its child deletes the data. */
   | {
@@ -74,16 +80,17 @@ export type ClientRequest =
       readonly name: string;
       readonly child: string;
     }
-  /**
-   * Forgets a volume of which a child has deleted the data. `owner`: see `volumeOwner`.
-   */
+  /** Forgets a volume whose data a child has deleted. For `owner`, see `volumeOwner`. */
   | {
       readonly type: 'deleteVolume';
       readonly owner: string;
       readonly name: string;
       readonly child: string;
     }
-  /** Lets instances start without a missing volume. `child`: needed if several children miss it. */
+  /**
+   * Lets instances start although a volume is missing. `child` is required if the volume is missing
+   * on several children.
+   */
   | {
       readonly type: 'acceptVolumeLoss';
       readonly owner: string;
@@ -102,7 +109,7 @@ export type ClientRequest =
       readonly id: string;
       readonly secretHash: string;
       readonly role: TokenRole;
-      /** With the role `user`. */
+      /** The user that the token belongs to, if its role is `user`. */
       readonly user?: string | undefined;
       readonly siteKey?: string | undefined;
       readonly expiresAtMs: number | null;
@@ -132,7 +139,7 @@ export type ClientRequest =
     }
   /** Sets the desired role of the replica on this node. */
   | { readonly type: 'setReplicaRole'; readonly name: string; readonly role: ReplicaRole }
-  /** What a replica announces of itself. */
+  /** Records what a replica announces about itself. */
   | ({ readonly type: 'moveReplica'; readonly id: string } & ReplicaAnnouncement);
 
 export interface RequestRefusal {
@@ -146,6 +153,6 @@ export interface RequestOutcome {
   readonly effect: 'created' | 'changed' | 'unchanged' | 'deleted';
   /** The name of the service, instance, child or token. */
   readonly name: string;
-  /** Of each topology in `applyTopologies`. */
+  /** For `applyTopologies`: the effect on each topology. */
   readonly effects?: readonly RequestOutcome['effect'][];
 }

@@ -1,4 +1,4 @@
-/** Refuses wrong selectors in manifests and requests, with the place of the mistake. */
+/** Rejects invalid selectors in manifests and requests, and reports the position of the mistake. */
 import type * as z from 'zod/mini';
 import { boundedString } from '../base/length-checks.ts';
 import { limits } from '../base/limits/limits.ts';
@@ -10,7 +10,7 @@ export const selectorSchema = boundedString(limits.selectorLength).check((contex
   context.issues.push({ code: 'custom', message: selector.error, input: context.value });
 });
 
-/** For specs whose schema cannot know selectors. */
+/** Validates `select` in specs whose own schema cannot depend on selectors. */
 export function checkSelect(context: z.core.ParsePayload<{ select?: string | undefined }>): void {
   const { select = '' } = context.value;
   const selector = parseSelector(select);

@@ -2,8 +2,8 @@
  * Selects nodes and resources by their labels, as kubectl does: `app=web,site in (a,b),!old`.
  * Labels match if they meet all conditions.
  *
- * In addition, amounts compare as amounts: `memory>=2GB`. `KEY:VALUE` is how edgeIO and c12s write
- * it: an amount is a minimum there, and a text has to be equal.
+ * In addition, amounts are compared numerically: `memory>=2GB`. `KEY:VALUE` is the syntax of edgeIO
+ * and c12s, in which an amount is a minimum and a string has to be equal.
  */
 
 import { must } from '../base/assert.ts';
@@ -14,7 +14,7 @@ import type { Summary } from './messages/summary.ts';
 
 interface LabelValue {
   readonly text: string;
-  /** Null if it is no amount. */
+  /** Null if the value is not an amount. */
   readonly amount: number | null;
   readonly hasUnit: boolean;
 }
@@ -22,11 +22,11 @@ interface LabelValue {
 export type ParsedLabels = ReadonlyMap<string, LabelValue>;
 
 interface Condition {
-  /** As the user has written it. */
+  /** The condition as the user wrote it. */
   readonly text: string;
   readonly key: string;
   readonly isMetBy: (value: LabelValue) => boolean;
-  /** Whether labels without this key meet it. */
+  /** Whether the condition is met if the label is absent. */
   readonly isMetWithout: boolean;
 }
 
@@ -78,14 +78,14 @@ function expectedFor(text: string): string {
   return 'one condition, such as app=web, memory>=2GB, gpu or !gpu';
 }
 
-/** The condition that the value is one of these, or with `isIn` false, none of them. */
+/** The condition that the value is in `list` or, if `isIn` is false, that it is not. */
 function isOneOf(text: string, key: string, list: readonly string[], isIn: boolean): Condition {
   const values = list.map(readValue);
   const isMetBy = (actual: LabelValue) => values.some((one) => isSame(actual, one)) === isIn;
   return { text, key, isMetBy, isMetWithout: !isIn };
 }
 
-/** Numbers without a unit are texts here: version 1.10 is not version 1.1. */
+/** Numbers without a unit are compared as strings, because version 1.10 is not version 1.1. */
 function isSame(a: LabelValue, b: LabelValue): boolean {
   return (
     a.text === b.text || (a.amount !== null && a.amount === b.amount && (a.hasUnit || b.hasUnit))
@@ -103,7 +103,7 @@ const COMPARISONS: Readonly<Record<string, Comparison>> = {
     than.amount === null ? actual.text === than.text : order(actual, than) >= 0,
 };
 
-/** Below 0 if `a` comes first. An amount and a text have no order: NaN. */
+/** Negative if `a` comes first. NaN for an amount and a string, which cannot be ordered. */
 function order(a: LabelValue, b: LabelValue): number {
   if (a.amount !== null && b.amount !== null) return a.amount - b.amount;
   if (a.amount !== null || b.amount !== null) return Number.NaN;
@@ -112,7 +112,7 @@ function order(a: LabelValue, b: LabelValue): number {
 
 function readValue(written: string): LabelValue {
   const text = written.trim();
-  // Listing 5.2 of c12s has `4 GB`.
+  // Allows a space before the unit, because Listing 5.2 of c12s has `4 GB`.
   return { text, amount: parseBytes(text.replace(' ', '')), hasUnit: /[A-Za-z]$/.test(text) };
 }
 
@@ -136,7 +136,7 @@ function isMet({ isMetBy, isMetWithout, key }: Condition, labels: ParsedLabels):
   return actual === undefined ? isMetWithout : isMetBy(actual);
 }
 
-/** The conditions that the labels do not meet, each with the present value. */
+/** The conditions that the labels do not meet, each with the actual value. */
 export function lacksOf(selector: Selector, labels: Labels): readonly string[] {
   const parsed = parseLabels(labels);
   return selector
@@ -153,14 +153,17 @@ function describeValue({ amount, hasUnit, text }: LabelValue): string {
   return rounded.length < text.length ? rounded : text;
 }
 
-/** For labels that many selectors are compared with: to parse them takes longer than that. */
+/**
+ * Parses labels once for matching against many selectors, because parsing takes longer than
+ * matching.
+ */
 export function parseLabels(labels: Labels): ParsedLabels {
   return new Map(Object.entries(labels).map(([key, text]) => [key, readValue(text)]));
 }
 
 /**
- * The labels of a node and what it has. Amounts are not in the labels of summaries: they differ
- * between all nodes, so a cluster could not merge them.
+ * The labels of a node, plus its resources as labels. Summaries do not store amounts as labels,
+ * because they differ between all nodes, so a cluster could not merge them.
  */
 export function labelsOfNode({ groups, total }: Summary): Labels {
   return {

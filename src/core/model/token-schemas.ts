@@ -1,4 +1,4 @@
-/** The request for a new token, and its answer. */
+/** The request for a new token, and its response. */
 import * as z from 'zod/mini';
 import { durationSchema } from './spec/fields.ts';
 import { nameSchema } from './spec/service.ts';
@@ -6,17 +6,20 @@ import { TOKEN_ROLES } from './token.ts';
 
 export const createTokenBodySchema = z.strictObject({
   role: z._default(z.enum(TOKEN_ROLES), 'user'),
-  /** With the role `user`. Default: the caller. */
+  /** The user of a token with the role `user`. Defaults to the caller. */
   user: z.optional(nameSchema),
-  /** Time until it expires. Default: 24 hours for machines, 90 days for users, otherwise never. */
+  /**
+   * The token's lifetime. Defaults to 24 hours for machines and 90 days for users; other tokens
+   * never expire by default.
+   */
   ttl: z.optional(durationSchema),
-  /** The number of machines that can join with it. Default: 1. */
+  /** The number of machines that can join with the token. Defaults to 1. */
   uses: z.optional(z.int().check(z.minimum(1), z.maximum(1_000_000))),
 });
 
 export const createdTokenSchema = z.strictObject({
   id: z.string(),
-  /** The token. It cannot be read again. */
+  /** The token itself, which cannot be retrieved again. */
   token: z.string(),
   /** Null: never. */
   expiresAtMs: z.nullable(z.number()),

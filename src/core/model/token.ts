@@ -41,7 +41,7 @@ export function formatToken(token: Token): string {
   return text;
 }
 
-/** The id of a user's token begins with it. Other ids consist of hex digits. */
+/** The prefix of the id of a user's token. Other ids consist of hex digits. */
 export const USER_TOKEN_PREFIX = 'u';
 
 /** Whether the token belongs to a user. Only such a token gives access to the clusters below. */
@@ -50,7 +50,7 @@ export function isTokenOfUser(text: string): boolean {
   return token.ok && token.value.id.startsWith(USER_TOKEN_PREFIX);
 }
 
-/** Whether the token was derived from that of a user, for one cluster. */
+/** Whether the token was derived from a user's token for a single cluster. */
 export function isSiteToken(text: string): boolean {
   const token = parseToken(text);
   return token.ok && token.value.secret.length === SIGNATURE_LENGTH;
@@ -60,7 +60,7 @@ export function hasExpired(token: { readonly expiresAtMs: number | null }, nowMs
   return token.expiresAtMs !== null && nowMs >= token.expiresAtMs;
 }
 
-/** Ignores spaces around the token, which come from copying. */
+/** Ignores surrounding whitespace, which copying and pasting can add. */
 export function parseToken(text: string): Result<Token, 'token_malformed'> {
   const [, caFingerprint, id, secret] = TOKEN_PATTERN.exec(text.trim()) ?? [];
   if (caFingerprint === undefined || id === undefined || secret === undefined)

@@ -1,8 +1,8 @@
 /**
- * Validates input from outside with a schema. Each error names the field and the expected value.
- * The API and the command line share it, so their errors are the same.
+ * Validates external input against a schema. Each error names the field and the expected value. The
+ * API and the command line share this code, so their errors are the same.
  *
- * The texts are passed to zod with each call, not set globally. A message in the schema itself
+ * The messages are passed to zod with each call, not set globally. A message in the schema itself
  * takes precedence.
  */
 import * as z from 'zod/mini';
@@ -20,7 +20,8 @@ export interface Finding extends ErrorDetail {
 
 /**
  * Returns the parsed value, or at most `limits.errorDetails` errors in the order of the schema.
- * Texts are made only for these: input of a megabyte can have a hundred thousand mistakes.
+ * Messages are built only for those errors, because a megabyte of input can contain a hundred
+ * thousand mistakes.
  */
 export function validate<S extends z.core.$ZodType>(
   schema: S,
@@ -70,7 +71,7 @@ export function formatPath(path: Path): string {
 const NO_BRANCH = 'does not match any of the accepted forms';
 
 class ErrorWording {
-  /** The valid fields of an object, by the list of its unknown keys. */
+  /** The valid fields of an object, keyed by the list of its unknown keys. */
   readonly #validFields = new WeakMap<readonly string[], readonly string[]>();
 
   readonly message = (issue: z.core.$ZodRawIssue): string => {
@@ -105,7 +106,7 @@ class ErrorWording {
 
   unknownField(keys: readonly string[], key: string): string {
     const validFields = this.#validFields.get(keys) ?? [];
-    // Short names must match exactly apart from case: gpu is no typing error for cpu.
+    // Short names must match exactly apart from case, because gpu is not a typo for cpu.
     const distanceMax = key.length <= 4 ? 0 : key.length <= 6 ? 1 : 2;
     const similar = validFields.find(
       (field) => distance(field.toLowerCase(), key.toLowerCase()) <= distanceMax,
@@ -159,7 +160,7 @@ function finding(path: Path, message: string): Finding {
   return { field: shortened(formatPath(path)), message: shortened(message), path };
 }
 
-/** Error texts can quote the input. They must stay readable in responses and log lines. */
+/** Error messages can quote the input, but must stay readable in responses and log lines. */
 function shortened(text: string): string {
   return text.length > 400 ? `${text.slice(0, 400)}...` : text;
 }
@@ -182,7 +183,7 @@ function expectation(issue: { readonly expected: string; readonly inst?: unknown
 }
 
 /**
- * A hint for frequent mistakes: YAML reads some texts as numbers or booleans, and users write a
+ * A hint for frequent mistakes: YAML reads some strings as numbers or booleans, and users write a
  * list of `NAME=value` instead of an object.
  */
 function hintFor({

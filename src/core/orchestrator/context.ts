@@ -1,4 +1,4 @@
-/** What the parts of one orchestrator share: its state, what it observes, and the present step. */
+/** What the parts of one orchestrator share: its state, its observations, and the current step. */
 
 import { ClusterGossip } from '../../features/micro-clouds/core/orchestrator/cluster-gossip.ts';
 import type { ScalingStatus } from '../../features/micro-clouds/core/orchestrator/scaling-watch.ts';
@@ -24,10 +24,12 @@ import { NodeUses } from './views/node-uses.ts';
 import { ReadingSums } from './views/reading-sums.ts';
 import type { ViewContext } from './views/views.ts';
 
-/** After it began to observe, an orchestrator gives its children this long to connect. */
+/** How long an orchestrator gives its children to connect after it begins to observe. */
 const CONNECT_WITHIN_MS = 10_000;
 
-/** `timePassed` comes every half second. A longer gap: this process was stopped. */
+/**
+ * `timePassed` arrives every half second, so a longer gap means that this process was suspended.
+ */
 const GAP_MS = 2_000;
 /** A timer that is later than this shows that the process is overloaded. */
 const TIMER_LATENESS_MS = 100;
@@ -47,21 +49,24 @@ export class OrchestratorContext {
   readonly readings: ReadingSums;
   readonly gossip: ClusterGossip;
   readonly published: PublishedPorts;
-  /** By ScalingPolicy. */
+  /** The scaling status of each ScalingPolicy. */
   readonly scaling = new Map<string, ScalingStatus>();
   isParentConnected = false;
   /** Whether the timer of the last tick was late. */
   isOverloaded = false;
   leadership: Leadership = { leads: false, term: 0, leader: null };
-  /** The time of the present input. */
+  /** The time of the current input. */
   nowMs = 0;
   /** When this replica began to observe its children. 0 before that. */
   observingSinceMs = 0;
   readonly #events = new LatestByOwner<EventView>(limits.events, limits.eventsPerSubject);
   #nextEvent = 1;
-  /** The gaps since the last `timePassed`. */
+  /** The total length of the gaps since the last `timePassed`. */
   #gapsMs = 0;
-  /** How many children there were when all had connected. It saves a loop in most steps. */
+  /**
+   * The number of children at the time when all had connected. Remembering it saves a loop in most
+   * steps.
+   */
   #connectedChildren = 0;
   #effects: OrchestratorEffect[] = [];
 
@@ -100,12 +105,15 @@ export class OrchestratorContext {
     return this.init.replica?.name;
   }
 
-  /** For the templates of its nodes. */
+  /** The values of this orchestrator for the templates on its nodes. */
   get placeValues(): PlaceValues {
     return { name: this.state.name, labels: this.init.labels ?? {} };
   }
 
-  /** After a gap, children had no time to be heard (I4). */
+  /**
+   * A gap between steps does not count as silence, because children could not be heard during it
+   * (I4).
+   */
   beginStep(nowMs: number): void {
     const gapMs = nowMs - this.nowMs;
     const isGap = this.nowMs !== 0 && (gapMs > GAP_MS || gapMs < 0);
@@ -118,8 +126,8 @@ export class OrchestratorContext {
 
   /**
    * An overloaded orchestrator has no gap between its steps, but it reads each link rarely, and its
-   * timers are late. Heartbeats and new connections may be waiting unread, so that time is no
-   * silence (I4).
+   * timers are late. Heartbeats and new connections may be waiting unread, so that time does not
+   * count as silence (I4).
    */
   noteLateness(lateMs: number): void {
     this.isOverloaded = lateMs > TIMER_LATENESS_MS;
@@ -159,7 +167,7 @@ export class OrchestratorContext {
     this.emit({ type: 'happened', event });
   }
 
-  /** For an entry of the log that is applied again after each restart. */
+  /** Adds events unless they already exist, for a log entry that is replayed after each restart. */
   addOnce(events: readonly NewEvent[], atMs: number): void {
     for (const event of events) if (!this.hasEvent(event, atMs)) this.addEvent(event, atMs);
   }
@@ -180,7 +188,7 @@ export class OrchestratorContext {
     this.feed.observationsReset();
   }
 
-  /** From now on a child that stays away is silent. */
+  /** From now on, a child that does not connect counts as silent. */
   beginObserving(): void {
     this.observingSinceMs = this.nowMs;
     for (const child of this.state.children.keys())

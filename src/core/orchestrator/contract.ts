@@ -1,4 +1,4 @@
-/** What an orchestrator takes in, what it returns, and its settings. */
+/** The inputs, effects and settings of an orchestrator. */
 
 import type { Sender } from '../../features/audit/core/schema.ts';
 import type { Formation } from '../../features/micro-clouds/core/formation.ts';
@@ -26,11 +26,11 @@ export type OrchestratorInput =
       readonly data: string;
       readonly proposal?: number | undefined;
     }
-  /** Answers `continueSnapshot`. */
+  /** The response to `continueSnapshot`. */
   | { readonly type: 'snapshotContinued' }
-  /** Answers `continueWork`. */
+  /** The response to `continueWork`. */
   | { readonly type: 'workContinued' }
-  /** Comes first when the log has been read. */
+  /** First arrives once the log has been read. */
   | { readonly type: 'leadershipChanged'; readonly leadership: Leadership }
   | { readonly type: 'proposalDropped'; readonly proposal: number; readonly reason: string }
   | {
@@ -42,25 +42,25 @@ export type OrchestratorInput =
     }
   | { readonly type: 'childMessageReceived'; readonly child: string; readonly message: UpMessage }
   | { readonly type: 'childLinkClosed'; readonly child: string }
-  /** The child may be away for `limits.restartLeaseMs`, and its instances keep running. */
+  /** The child may be offline for `limits.restartLeaseMs`, while its instances keep running. */
   | { readonly type: 'restartExpected'; readonly child: string }
-  /** An action that needs no entry of the log. */
+  /** An operator's action that needs no log entry. */
   | { readonly type: 'operatorActed'; readonly event: NewEvent }
-  /** On demand: what another replica observes of its children. */
+  /** With leadership on demand: another replica's observations of its children. */
   | { readonly type: 'peerReported'; readonly peer: string; readonly report: PeerReport }
-  /** On demand: the names of all replicas that this one is connected with. */
+  /** With leadership on demand: the names of all replicas that this one is connected to. */
   | { readonly type: 'peersConnected'; readonly peers: readonly string[] }
   /** The published ports that this replica could not open. */
   | { readonly type: 'portsClosed'; readonly ports: readonly PortFailure[] }
   | FeatureInput
-  /** Answers `askPolicyModule`, once for each question. */
+  /** The response to `askPolicyModule`, one for each query. */
   | { readonly type: 'policyModuleAnswered'; readonly answer: PolicyAnswer }
   /** What the node of this replica has heard by gossip. */
   | { readonly type: 'gossipHeard'; readonly verdict: Verdict }
   | { readonly type: 'uplinkOpened'; readonly session: string }
   | { readonly type: 'uplinkMessageReceived'; readonly message: DesiredMessage }
   | { readonly type: 'uplinkClosed' }
-  /** `lateMs`: by how much its timer was late, because the process was busy (I4). */
+  /** `lateMs` is how late the timer fired because the process was busy (I4). */
   | { readonly type: 'timePassed'; readonly lateMs?: number };
 
 export type OrchestratorEffect =
@@ -74,13 +74,13 @@ export type OrchestratorEffect =
   | { readonly type: 'continueWork' }
   /** A snapshot is unfinished. The next entry completes it in one step, so entries should wait. */
   | { readonly type: 'continueSnapshot' }
-  /** The parts together are the text of the snapshot. */
+  /** The concatenated parts form the serialised snapshot. */
   | { readonly type: 'compact'; readonly parts: readonly string[]; readonly index: number }
-  /** On demand: there is something to decide, and the group has no leader. */
+  /** With leadership on demand: there is something to decide, and the group has no leader. */
   | { readonly type: 'wantLeadership' }
-  /** On demand: the leader has to learn what this replica has observed. */
+  /** With leadership on demand: sends this replica's observations to the leader. */
   | { readonly type: 'reportToLeader' }
-  /** A view of this resource may differ from before. */
+  /** A view of this resource may have changed. */
   | {
       readonly type: 'changed';
       /** The name of a `resource` contains its kind: `Config/web`. */
@@ -89,7 +89,7 @@ export type OrchestratorEffect =
     }
   | { readonly type: 'featureEffect'; readonly effect: FeatureEffect }
   | { readonly type: 'askPolicyModule'; readonly question: PolicyQuestion }
-  /** In gossip, the node of this replica says whether another member is alive. */
+  /** Makes this replica's node announce by gossip whether another member is alive. */
   | { readonly type: 'vouch'; readonly member: string; readonly isAlive: boolean }
   | { readonly type: 'happened'; readonly event: EventView };
 
@@ -101,29 +101,34 @@ export interface OrchestratorInit {
    * Defaults to `PROTOCOL_VERSION`. A program on trial uses its predecessor's (UP6).
    */
   readonly protocol?: number | undefined;
-  /** For services that name them in their environment or files. */
+  /**
+   * The labels of this orchestrator, for services that refer to them in their environment or files.
+   */
   readonly labels?: Readonly<Record<string, string>> | undefined;
   readonly random: Random;
-  /** For services that name no policy. */
+  /** The default placement policy, for services that specify none. */
   readonly policy: PlacementPolicyName;
   /** Whether the driver answers `askPolicyModule` (ADR 0040). */
   readonly hasPolicyModule?: boolean | undefined;
   readonly entriesPerSnapshot: number;
-  /** Simulations have small states, and need less than `limits.snapshotPartLength`. */
+  /** Overrides `limits.snapshotPartLength` for simulations, whose states are small. */
   readonly snapshotPartLength?: number | undefined;
-  /** The same for `limits.recordsPerStep`. */
+  /** Overrides `limits.recordsPerStep` for simulations, whose states are small. */
   readonly recordsPerStep?: number | undefined;
-  /** For decision records. */
+  /** The hash function for decision records. */
   readonly hash: Hash;
-  /** Where the users of a network are (`UserPositions`). Without it, beside their instance. */
+  /**
+   * Locates the users of a network (`UserPositions`). Without it, users are assumed to be next to
+   * their instance.
+   */
   readonly positionOf?: ((network: string) => Position | null) | undefined;
-  /** When scheduled tasks start. Without it, never. */
+  /** Computes when scheduled tasks start. Without it, they never start. */
   readonly nextStart?: NextStart | undefined;
-  /** Standing by default. */
+  /** The leadership mode. Defaults to standing leadership. */
   readonly leading?: LeadershipMode | undefined;
-  /** From before a restart, oldest first. */
+  /** The events from before a restart, oldest first. */
   readonly events?: readonly EventView[] | undefined;
-  /** For the founder of a cluster of free nodes (ADR 0025). */
+  /** Set for the founder of a cluster of free nodes (ADR 0025). */
   readonly formation?: Formation | undefined;
   /** This replica, which founds the group. Undefined in tests that need no group. */
   readonly replica?:

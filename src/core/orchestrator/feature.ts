@@ -11,7 +11,7 @@ import type { Decider } from './rounds.ts';
 import type { AppliedChanges, Changes } from './state/changes.ts';
 import type { OrchestratorState } from './state/state.ts';
 
-/** `C`: the log entries that the feature proposes. */
+/** `C` is the type of the log entries that the feature proposes. */
 export interface OrchestratorFeature<C extends { readonly type: string } = never> {
   /** What applying and deleting a resource does, by the name of its kind. */
   readonly rules: Readonly<Record<string, ResourceRules>>;
@@ -43,7 +43,10 @@ export interface FeatureController extends Decider {
   reportReceived?(child: string, report: Report): void;
   /** The parent has sent a valid change of the desired state. */
   desiredReceived?(message: DesiredMessage): void;
-  /** On demand: returns the report for the other replicas, with this feature's part added. */
+  /**
+   * With leadership on demand: returns the report for the other replicas, with this feature's part
+   * added.
+   */
   completePeerReport?(report: PeerReport): PeerReport;
   peerReported?(report: PeerReport): void;
 }

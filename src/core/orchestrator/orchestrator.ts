@@ -68,7 +68,7 @@ import { Snapshots } from './state/snapshots.ts';
 import type { OrchestratorState } from './state/state.ts';
 import type { ViewContext } from './views/views.ts';
 
-/** Applying and sending a decision takes as long as looking at this many records. */
+/** Applying and sending one decision takes as long as examining this many records. */
 const RECORDS_PER_DECISION = 8;
 
 export class Orchestrator {
@@ -87,10 +87,10 @@ export class Orchestrator {
   readonly #role: LeadershipRole;
   readonly #children: ChildSessions;
   readonly #siblings: SiblingGrids;
-  /** The log has been read, so its next entries are new. */
+  /** Whether the log has been replayed, so that further entries are new. */
   #isReady = false;
   #isInformed = false;
-  /** Another replica has led since this one started. */
+  /** Whether another replica has led since this one started. */
   #hasFollowed = false;
 
   constructor(init: OrchestratorInit) {
@@ -149,15 +149,15 @@ export class Orchestrator {
   }
 
   /**
-   * On demand, with a parent: the replica that should lead next while the group is quiesced. Null
-   * if that is this replica, or if any may.
+   * With leadership on demand and a parent: the replica that should lead next while the group is
+   * quiesced. Null if that is this replica, or if any replica may lead.
    */
   get preferredLeader(): string | null {
     return this.#role.preferredLeader ?? null;
   }
 
   /**
-   * Whether this replica has known a leader since it started. Before, it may lack the last
+   * Whether this replica has known a leader since it started. Until then, it may lack the latest
    * committed entries.
    */
   get isInformed(): boolean {
@@ -168,12 +168,12 @@ export class Orchestrator {
     return this.#snapshots.logPosition;
   }
 
-  /** For simulation and tests: the cached candidates are up to date. */
+  /** Asserts that the cached candidates are up to date, for simulation and tests. */
   assertPlacer(): void {
     this.#placer.assertFresh();
   }
 
-  /** On demand: what this replica reports to the others. */
+  /** With leadership on demand: the report that this replica sends to the others. */
   peerReport(nowMs: number): PeerReport {
     const { observations, readings, uses } = this.#context;
     const observed = observations.peerReport(nowMs);
@@ -188,12 +188,15 @@ export class Orchestrator {
     );
   }
 
-  /** On demand: the replica that has the session with this child, if it is another one. */
+  /**
+   * With leadership on demand: the replica that has the session with this child, unless it is this
+   * replica.
+   */
   viaOf(child: string): string | null {
     return this.#context.observations.children.get(child)?.via ?? null;
   }
 
-  /** Whether this child is connected, with this replica or with another one. */
+  /** Whether the child is connected to this replica or to another one. */
   hasSession(child: string): boolean {
     return this.#context.observations.hasSession(child);
   }
@@ -207,7 +210,7 @@ export class Orchestrator {
     return this.#context.viewContext(nowMs, this.#queue.refusals);
   }
 
-  /** Null if there is no such service, or if it does not organise itself. */
+  /** Null if there is no such service, or if it is not self-organising. */
   usersOf(service: string, nowMs: number): ServiceUsersView | null {
     const found = this.state.services.get(service);
     return found ? serviceUsersView(found, this.viewContext(nowMs), this.#context.users) : null;
@@ -221,7 +224,7 @@ export class Orchestrator {
       : { ...directory, isIncomplete: true };
   }
 
-  /** Why no child could run this, even with nothing else on it. Empty if some child could. */
+  /** Why no child could run the spec, even if it ran nothing else. Empty if some child could. */
   permanentShortfall(spec: ServiceSpec, nowMs: number): readonly RefusalView[] {
     const possible = this.#placer.checkSatisfiable(spec, nowMs);
     return possible.ok ? [] : possible.error;

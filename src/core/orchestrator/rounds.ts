@@ -6,7 +6,10 @@ import type { ProposalTracker } from './leadership/proposal-tracker.ts';
 import type { Command, LoggedCommand } from './state/commands.ts';
 
 export interface Decider {
-  /** Whether `decide` would return a command. On demand, the replica then asks to lead. */
+  /**
+   * Whether `decide` would return a command. With leadership on demand, the replica then requests
+   * leadership.
+   */
   readonly isAnyDue: boolean;
   /** Returns the next round, or null. Called on the leader, while no round is in flight. */
   decide(): Command | null;

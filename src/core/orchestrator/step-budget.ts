@@ -5,7 +5,7 @@
 import { limits } from '../base/limits/limits.ts';
 
 export class StepBudget {
-  /** How many children or instances one step looks at. */
+  /** How many children or instances one step examines. */
   readonly records: number;
   #spent = 0;
   #isWorkLeft = false;

@@ -5,9 +5,9 @@ type ResourceName = Exclude<keyof ResourceVector, 'devices'>;
 const RESOURCES: readonly ResourceName[] = ['cpuMilli', 'memoryBytes', 'diskBytes'];
 
 /**
- * Says which resources are short: `needs 2 cores, at most 1.5 free on any node`. `room` has the
- * free resources of at least one node, and `need` fits into none of them. With `ever`, it has the
- * resources of the idle nodes.
+ * Describes which resources are short: `needs 2 cores, at most 1.5 free on any node`. `room` holds
+ * the free resources of at least one node, and `need` fits into none of them. With `ever`, `room`
+ * holds the resources that the nodes have when idle.
  */
 export function lacking(
   need: ResourceVector,
@@ -29,8 +29,9 @@ export function lacking(
 }
 
 /**
- * Says which device is short: `has no free device camera`. Null: no single kind is. `room`: as
- * for `lacking`. `all`: the resources of the same nodes when they are idle.
+ * Describes which device is short, such as `has no free device camera`, or returns null if no
+ * single kind is. `room` is as in `lacking`, and `all` holds the resources of the same nodes when
+ * they are idle.
  */
 export function lackingDevice(
   need: ResourceVector,
@@ -78,7 +79,7 @@ function bare(resource: ResourceName, value: number): string {
   return resource === 'cpuMilli' ? String(value / 1000) : bytesText(value);
 }
 
-/** With three digits, in a suitable unit. */
+/** Formats bytes with three significant digits, in a suitable unit. */
 function bytesText(bytes: number): string {
   let value = bytes;
   let unit = 0;

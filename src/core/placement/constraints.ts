@@ -1,10 +1,10 @@
 /**
  * The constraints of placement. Each one decides whether it is met, and gives the reason when it is
- * not. The filter, the explanations for users and the decision records all use these.
+ * not. The filter, the explanations for users and the decision records all use them.
  *
- * The answer is yes, no or maybe. Maybe is for what a merged summary no longer shows, and for what
- * only the child can see, such as a node by name deep inside a cluster. It is worth asking a child
- * that may meet the constraint, since the child can refuse.
+ * The result is yes, no or maybe. Maybe covers what a merged summary no longer shows, and what only
+ * the child can see, such as a named node deep inside a cluster. A child that may meet the
+ * constraint is worth trying, since it can still refuse.
  */
 
 import { distanceKm, leastDistanceKm } from '../capacity/geo.ts';
@@ -41,14 +41,14 @@ export type PlacementRefusalKind =
 /** A constraint on the child as a whole. */
 export interface CandidateConstraint {
   readonly kind: PlacementRefusalKind;
-  /** It may be met later without a change of the demand or of the machines. */
+  /** Whether the constraint may be met later without any change to the demand or the machines. */
   readonly isTemporary: boolean;
   readonly isMet: (demand: Demand, candidate: Candidate) => boolean;
   /** Completes a sentence that begins with the name of the child. */
   readonly reason: (demand: Demand, candidate: Candidate) => string;
 }
 
-/** A user gets the reason of the first one that is not met. */
+/** Users see the reason of the first constraint in this list that is not met. */
 export const CANDIDATE_CONSTRAINTS: readonly CandidateConstraint[] = [
   {
     kind: 'not_connected',
@@ -112,7 +112,7 @@ function usedPort({ hostPorts }: Demand, { kind, usedHostPorts }: Candidate): st
   return port?.replace('tcp/', '');
 }
 
-/** Whether the candidate is the node that the demand names, or has it. */
+/** Whether the candidate is, or contains, the node that the demand names. */
 export function hasNode(
   { isNodeHere, node }: Demand,
   { kind, name, summary }: Pick<Candidate, 'name' | 'kind' | 'summary'>,
@@ -127,10 +127,15 @@ export function hasNode(
 /** A constraint on the nodes of a group, besides their free resources. */
 export interface GroupConstraint {
   readonly kind: PlacementRefusalKind;
-  /** As in "no single node has all of: runtime container, label gpu=yes". */
+  /**
+   * How the constraint is listed in a message such as "no single node has all of: runtime
+   * container, label gpu=yes".
+   */
   readonly term: string;
   readonly check: (group: SummaryGroup, candidate: Pick<Candidate, 'kind' | 'name'>) => Certainty;
-  /** Why no group meets it. Completes a sentence that begins with the name of the child. */
+  /**
+   * Why no group meets the constraint. Completes a sentence that begins with the name of the child.
+   */
   readonly reason: (groups: readonly SummaryGroup[], kind: Candidate['kind']) => string;
 }
 

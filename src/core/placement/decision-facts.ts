@@ -7,7 +7,7 @@ import type { CandidateFacts, RejectionReason } from '../model/views/decisions.t
 import type { PlacementRefusalKind } from './constraints.ts';
 import type { Candidate, Demand } from './requirement.ts';
 
-/** Records have fewer reasons than explanations. */
+/** Decision records distinguish fewer reasons than explanations do. */
 const REASONS: Readonly<Record<PlacementRefusalKind, RejectionReason>> = {
   not_connected: 'not_connected',
   cordoned: 'cordoned',

@@ -1,4 +1,4 @@
-/** Why a candidate cannot take a demand, in words for the user who waits for it. */
+/** Explains to a waiting user why a candidate cannot accept a demand. */
 import { includeUnavailable } from '../capacity/summaries.ts';
 import { fits, ZERO } from '../capacity/vectors.ts';
 import type { SummaryGroup } from '../model/messages/summary.ts';
@@ -14,14 +14,14 @@ export interface PlacementRefusal {
   readonly detail: string;
 }
 
-/** Why the candidate cannot take the demand now. Null if it can. */
+/** Why the candidate cannot accept the demand now, or null if it can. */
 export function explain(demand: Demand, candidate: Candidate): PlacementRefusal | null {
   return refusalBy(demand, candidate, 'free');
 }
 
 /**
- * Why the candidate could not take the demand even with nothing else on it, and with all of its
- * nodes available. Null if it might.
+ * Why the candidate could not accept the demand even if it ran nothing else and all of its nodes
+ * were available. Null if it might.
  */
 export function explainPermanently(demand: Demand, candidate: Candidate): PlacementRefusal | null {
   return refusalBy(
@@ -31,7 +31,9 @@ export function explainPermanently(demand: Demand, candidate: Candidate): Placem
   );
 }
 
-/** Whether one of the candidate's available nodes might take the demand with nothing else on it. */
+/**
+ * Whether one of the candidate's available nodes might accept the demand if it ran nothing else.
+ */
 export function suitsAvailableNode(demand: Demand, candidate: Candidate): boolean {
   return refusalBy(demand, candidate, 'ever') === null;
 }
@@ -45,7 +47,7 @@ export function matchesPlacement(demand: Demand, candidate: Candidate): boolean 
   return explainPermanently({ ...demand, constraints, need: ZERO }, candidate) === null;
 }
 
-/** Whether the end of another instance can lift the refusal. */
+/** Whether stopping another instance could lift the refusal. */
 export function isLackOfRoom({ kind }: Pick<RefusalView, 'kind'>): boolean {
   return kind === 'resources' || kind === 'devices' || kind === 'host_port';
 }
@@ -100,7 +102,9 @@ const PLURALS = new Map([
   ['runs', 'run'],
 ]);
 
-/** In one line, as in `3 nodes are not node hq, 1 has port 8080 in use`. */
+/**
+ * Summarises the refusals in one line, such as `3 nodes are not node hq, 1 has port 8080 in use`.
+ */
 export function summariseRefusals(refusals: readonly RefusalView[], noun: string): string {
   const [first] = refusals;
   const isSame = refusals.every(({ detail }) => detail === first?.detail);

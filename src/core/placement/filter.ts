@@ -1,7 +1,7 @@
 /**
- * The filter: which candidates can take a demand. One group of like nodes has to meet all of it. A
- * cluster with the architecture on one node and the memory on another can run nothing that needs
- * both.
+ * The filter decides which candidates can accept a demand. A single group of similar nodes has to
+ * meet the whole demand: a cluster with the architecture on one node and the memory on another
+ * cannot run anything that needs both.
  */
 import { fits } from '../capacity/vectors.ts';
 import type { SummaryGroup } from '../model/messages/summary.ts';
@@ -18,18 +18,21 @@ import type { Candidate, Demand } from './requirement.ts';
 
 export interface Fit {
   /**
-   * The report shows everything that the filter checks. The child may still refuse, for example if
-   * a program is missing.
+   * Whether the child's report confirms everything that the filter checks. The child may still
+   * refuse, for example if a program is missing.
    */
   readonly certain: boolean;
-  /** The groups with room. If some of them certainly meet the demand, only those. */
+  /**
+   * The groups with enough capacity. If some of them certainly meet the demand, only those are
+   * listed.
+   */
   readonly groups: readonly SummaryGroup[];
 }
 
 /**
- * The groups of the candidate that can take the demand, or the first constraint that is not met.
- * Where no group meets the demand, `combination` stands for all constraints on groups: it takes an
- * explanation to find out which ones.
+ * The groups of the candidate that can accept the demand, or the first constraint that is not met.
+ * If no group meets the demand, `combination` stands for all group constraints, and only an
+ * explanation finds out which ones failed.
  */
 export function evaluate(demand: Demand, candidate: Candidate): Fit | PlacementRefusalKind {
   for (const constraint of CANDIDATE_CONSTRAINTS)

@@ -1,7 +1,7 @@
 /**
- * Places for a group of instances, all or none. What must share a node is a bundle, and gets a node
- * with room for all of it. All bundles are placed at one site: on the nodes of the orchestrator
- * itself, or in one child cluster.
+ * Places a group of instances, all or none. Instances that must share a node form a bundle, which
+ * gets a node with capacity for all of them. All bundles are placed at one site: on the
+ * orchestrator's own nodes, or in one child cluster.
  */
 import { add, fits, ZERO } from '../capacity/vectors.ts';
 import type { ResourceVector } from '../model/messages/summary.ts';
@@ -25,12 +25,13 @@ export interface PlacedBundle {
   readonly child: string;
 }
 
-/** How many places are tried for the first bundle. It limits the time that a group takes. */
+/** How many places are tried for the first bundle. This bounds the time to place a group. */
 const FIRST_PLACES = 20;
 
 /**
- * The child of each bundle. Null if there is no site for all of them. `nearTo`: on which children a
- * bundle may run, as seen from one that has its place. Null: on any.
+ * Chooses a child for each bundle, or returns null if no site can hold them all. `nearTo` gives the
+ * children on which a bundle may run relative to an already placed one, with null meaning any
+ * child.
  */
 export function placeGroup(
   bundles: readonly Bundle[],
@@ -61,7 +62,7 @@ export function placeGroup(
       placed.push({ bundle, child: chosen.name });
     }
     if (placed.length === bundles.length) return placed;
-    // From another node at the same site, the others may be near enough.
+    // From another node at the same site, the other bundles may be near enough.
     open = open.filter((one) => (isAnyDistant ? one.name !== best.name : !isAtSite(one)));
   }
   return null;
@@ -71,7 +72,7 @@ function needOf(bundle: Bundle): ResourceVector {
   return bundle.reduce((sum, { demand }) => add(sum, demand.need), ZERO);
 }
 
-/** The best candidate for all of the bundle, as it is afterwards. */
+/** The best candidate for the whole bundle, in its state after the placement. */
 function bestFor(bundle: Bundle, candidates: readonly Candidate[]): Candidate | null {
   const [first] = bundle;
   const hostPorts = bundle.flatMap(({ demand }) => demand.hostPorts);

@@ -13,7 +13,7 @@ import type { Demand } from './requirement.ts';
 /** What a policy knows of a candidate. */
 export interface ScoringInput {
   readonly summary: Summary;
-  /** The groups that can take the demand. */
+  /** The groups that can accept the demand. */
   readonly groups: readonly SummaryGroup[];
   readonly instancesOfService: number;
 }
@@ -25,11 +25,14 @@ export interface Policy {
    */
   readonly ties: 'name' | 'hash';
   /**
-   * Whether the score depends on `instancesOfService`. Otherwise this number is 0, because counting
-   * takes time.
+   * Whether the score depends on `instancesOfService`. If not, that number is left at 0, because
+   * counting takes time.
    */
   readonly countsInstances?: true;
-  /** Whether it fills children instead of balancing them. Then rebalancing moves nothing for it. */
+  /**
+   * Whether the policy fills children instead of balancing them. Rebalancing moves nothing for such
+   * a policy.
+   */
   readonly packs?: true;
 }
 
@@ -38,18 +41,24 @@ export const POLICIES: Readonly<Record<PlacementPolicyName, Policy>> = {
   'first-fit': { score: () => 0, ties: 'name', packs: true },
   /** The lowest load (Messina, section 4). Reserved resources count as load. */
   'least-loaded': { score: idleness, ties: 'hash' },
-  /** The node that has the least left afterwards. Large gaps stay free for large services. */
+  /**
+   * The node with the least capacity left afterwards, so that large gaps stay free for large
+   * services.
+   */
   'best-fit': { score: bestTightness, ties: 'hash', packs: true },
   /**
-   * The fewest instances of the same service, so that a lost node stops few of them. Then the
-   * lowest load.
+   * The fewest instances of the same service, so that losing a node stops few of them. Ties go to
+   * the lowest load.
    */
   spread: {
     score: (demand, contender) => idleness(demand, contender) - contender.instancesOfService,
     ties: 'hash',
     countsInstances: true,
   },
-  /** The shortest distance to the place that it serves. Within 100 m, the lowest load. */
+  /**
+   * The shortest distance to the place that the instance serves. Within 100 m, the lowest load
+   * wins.
+   */
   nearest: { score: nearness, ties: 'hash' },
 };
 

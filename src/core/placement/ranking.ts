@@ -36,7 +36,7 @@ export class Ranking {
   readonly #rejected: Partial<Record<RejectionReason, number>> = {};
   readonly #heap: Heap<ScoredCandidate>;
 
-  /** `demand` excludes no child, because each request names its own exclusions. */
+  /** `demand` must exclude no child, because each request passes its own exclusions. */
   static of(demand: Demand, policy: PlacementPolicyName, candidates: Iterable<Candidate>): Ranking {
     const entries = new Map<string, ScoredCandidate | RejectionReason>();
     for (const candidate of candidates)
@@ -44,7 +44,7 @@ export class Ranking {
     return new Ranking(demand, policy, entries);
   }
 
-  /** The ranking changes `entries` itself. */
+  /** The ranking takes ownership of `entries` and modifies it. */
   private constructor(
     demand: Demand,
     policy: PlacementPolicyName,
@@ -60,7 +60,7 @@ export class Ranking {
     this.#heap = new Heap(scored, (a, b) => before(demand, POLICIES[policy], a, b));
   }
 
-  /** The candidate is new or has changed. */
+  /** Scores a new or changed candidate. */
   update(candidate: Candidate): void {
     const { name } = candidate;
     const known = this.#entries.get(name);
@@ -82,7 +82,7 @@ export class Ranking {
     else this.#heap.remove(entry);
   }
 
-  /** The best candidate. Null if none fits. `exclude`: as in `Requirement.exclude`. */
+  /** The best candidate, or null if none fits. For `exclude`, see `Requirement.exclude`. */
   best(exclude = NO_EXCLUSIONS): RankedChoice | null {
     return this.choiceOf(this.#top(exclude), exclude);
   }

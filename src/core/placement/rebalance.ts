@@ -1,15 +1,16 @@
 /**
- * Plans the moves of `tendril rebalance` (ADR 0040). It takes one instance after the other off its
- * child, and puts it on another child if placement prefers that child, until no instance moves.
+ * Plans the moves of `tendril rebalance` (ADR 0040). The planner takes one instance after another
+ * off its child, and puts it on a different child if placement prefers that one, until no instance
+ * moves.
  *
- * Measured load does not count: it changes with each move, so the plans would never end. The
- * policies that pack move nothing, because they would chase the instances of those that spread.
+ * Measured load is ignored, because it changes with each move, so planning would never converge.
+ * Packing policies move nothing, because they would chase the instances of spreading policies.
  *
  * Invariants:
  *  RB1. After all moves, each moved instance meets its constraints, and no child is overbooked.
- *  RB2. A plan has at most `maxMoves` moves, and moves an instance once.
- *  RB3. After a plan that ends `balanced`, a second plan is empty. A policy module keeps this
- *       promise if its scores do not depend on loads or on other instances.
+ *  RB2. A plan has at most `maxMoves` moves, and moves an instance at most once.
+ *  RB3. After a plan that ends `balanced`, a second plan is empty. With a policy module, this holds
+ *       if its scores do not depend on loads or on other instances.
  *  RB4. No instance moves to a child that the policy module excludes.
  */
 import { must } from '../base/assert.ts';
@@ -43,17 +44,17 @@ export interface RebalanceInput {
   readonly hasModule: boolean;
 }
 
-/** Yields questions for the policy module, and goes on with its scores. */
+/** Yields queries for the policy module, and resumes with its scores. */
 type Asking<T> = Generator<PolicyQuestion, T, PolicyScores>;
 
-/** Smaller differences of scores are rounding errors. */
+/** Smaller score differences are rounding errors. */
 const LEAST_GAIN = 1e-9;
 
 /** The instances of one `MovableInstances` while the plan is made. */
 interface Distribution extends MovableInstances {
   readonly before: ReadonlyMap<string, number>;
   readonly counts: Map<string, number>;
-  /** Why an instance has left each child last. */
+  /** For each child, the reason why an instance last left it. */
   readonly reasons: Map<string, string>;
 }
 
@@ -65,7 +66,7 @@ interface Stay {
 
 interface Contender {
   readonly candidate: Candidate;
-  /** By the policy of the service. */
+  /** The score under the service's policy. */
   readonly score: number;
 }
 
@@ -101,7 +102,7 @@ class Rebalancer {
     return { moves: this.#distributions.flatMap((one) => this.#movesOf(one)), end };
   }
 
-  /** RB3: it ends `balanced` only after a pass over all instances without a move. */
+  /** RB3: the search ends `balanced` only after a pass over all instances without a move. */
   *#search(): Asking<RebalancePlan['end']> {
     for (let hasMoved = true; hasMoved; ) {
       hasMoved = false;
@@ -132,7 +133,7 @@ class Rebalancer {
     );
   }
 
-  /** So a small budget is spent where it helps most. */
+  /** Sorts by how crowded each child is, so that a small budget is spent where it helps most. */
   #mostCrowdedLast(stays: Stay[]): Stay[] {
     this.#comparisons += stays.length;
     const freeOf = ({ child }: Stay) => freeFraction(this.#candidate(child).summary);
@@ -177,11 +178,11 @@ class Rebalancer {
     return { child: name, reason: `better by policy ${distribution.policy}` };
   }
 
-  /** RB2. False if the budget does not allow it. */
+  /** Moves one instance, or returns false if that would exceed the budget (RB2). */
   #move({ child: from, distribution }: Stay, { child: to, reason }: BetterPlace): boolean {
     const { before, counts, demand, reasons } = distribution;
     const changeAt = (child: string) => (counts.get(child) ?? 0) - (before.get(child) ?? 0);
-    // A second step of the same instance is no further move. A step back cancels its move.
+    // Moving the same instance again costs no further move, and moving it back cancels its move.
     const cost = Number(changeAt(from) <= 0) - Number(changeAt(to) < 0);
     if (this.#moves + cost > this.#input.maxMoves) return false;
     this.#moves += cost;
@@ -193,7 +194,7 @@ class Rebalancer {
     return true;
   }
 
-  /** From the children that have fewer instances than before to those that have more. */
+  /** The moves from the children that have fewer instances than before to those that have more. */
   #movesOf({ before, counts, instances, reasons, service }: Distribution): RebalanceMove[] {
     const targets = [...counts].flatMap(([child, count]) =>
       Array.from({ length: Math.max(0, count - (before.get(child) ?? 0)) }, () => child),
@@ -237,7 +238,10 @@ function withInstance(candidate: Candidate, demand: Demand): Candidate {
   return { ...candidate, summary: reserveDemand(demand, candidate), usedHostPorts };
 }
 
-/** A cluster does not say which of its nodes gets the room, so the plan does not use that room. */
+/**
+ * A cluster does not report on which of its nodes capacity is freed, so the plan does not use that
+ * capacity.
+ */
 function withoutInstance(candidate: Candidate, { hostPorts, need }: Demand): Candidate {
   const { kind, summary, usedHostPorts = [] } = candidate;
   return {

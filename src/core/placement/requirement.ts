@@ -1,6 +1,6 @@
 /**
- * The input of placement: a requirement as the user has written it, the same as a demand for the
- * filter, and the candidates.
+ * The input of placement: a requirement as the user wrote it, the demand that is derived from it
+ * for the filter, and the candidates.
  */
 
 import { isEqual } from '../base/equal.ts';
@@ -24,13 +24,13 @@ export interface Requirement {
   /** Children to avoid, with the reason that users see. */
   readonly exclude?: ReadonlyMap<string, string> | undefined;
   /**
-   * The names of the cluster that places and of the clusters around it. Every child meets a
+   * The names of the placing cluster and of the clusters that contain it. Every child meets a
    * requirement for one of these. Empty at the root.
    */
   readonly inside?: readonly string[] | undefined;
   /**
-   * Whether `placement.node` names a child of this orchestrator. Then a cluster that has a node of
-   * the same name is not meant.
+   * Whether `placement.node` names a direct child of this orchestrator. If so, a node of the same
+   * name inside a cluster does not match.
    */
   readonly isNodeHere?: boolean | undefined;
 }
@@ -38,13 +38,13 @@ export interface Requirement {
 export interface Candidate {
   readonly name: string;
   readonly kind: 'node' | 'cluster';
-  /** After the instances that it was assigned since its last report. */
+  /** The child's summary, less the instances that were assigned to it since its last report. */
   readonly summary: Summary;
   readonly connected: boolean;
   readonly cordoned: boolean;
-  /** How many instances of the same service it has. */
+  /** How many instances of the same service the child has. */
   readonly instancesOfService: number;
-  /** Its protocol version. */
+  /** The child's protocol version. */
   readonly protocol: number;
   /** The host ports in use on a node, as `tcp/8080`. */
   readonly usedHostPorts?: ReadonlySet<string> | undefined;
@@ -59,15 +59,15 @@ export interface Demand {
   readonly architectures: readonly string[];
   readonly labels: readonly (readonly [key: string, value: string])[];
   readonly area: { readonly center: Point; readonly radiusKm: number } | null;
-  /** Where the policy `nearest` measures from. */
+  /** The position from which the policy `nearest` measures distances. */
   readonly near: Point | null;
-  /** In lower case. Null also if all children meet it. */
+  /** The required location in lower case. Null if there is none, or if all children meet it. */
   readonly location: string | null;
-  /** Null also if all children are in it. */
+  /** The required cluster. Null if there is none, or if all children are in it. */
   readonly cluster: string | null;
   readonly node: string | null;
   readonly isNodeHere: boolean;
-  /** As `tcp/8080`. */
+  /** The required host ports, such as `tcp/8080`. */
   readonly hostPorts: readonly string[];
   /** The protocol version that the child needs. */
   readonly since: number;
@@ -104,7 +104,7 @@ export function demandOf(requirement: Requirement): Demand {
   return { ...demand, constraints: groupConstraintsOf(demand) };
 }
 
-/** Whether an instance of `after` can run wherever one of `before` has just ended. */
+/** Whether an instance of `after` can run wherever an instance of `before` has just stopped. */
 export function needsNoMore(after: ServiceSpec, before: ServiceSpec): boolean {
   const freed = hostPortsOf(before);
   return (
@@ -115,7 +115,7 @@ export function needsNoMore(after: ServiceSpec, before: ServiceSpec): boolean {
   );
 }
 
-/** Without the programs, so that services with like variants share one ranking. */
+/** Omits the programs, so that services with similar variants share one ranking. */
 function runtimeOf(spec: ServiceSpec): Demand['runtime'] {
   if (spec.runtime !== undefined) return spec.runtime;
   return spec.variants.map(({ architecture, runtime }) => ({ architecture, runtime }));

@@ -1,13 +1,13 @@
 /**
- * Whether a service should wait for a place. Only the machines count, not what is free, connected
- * or cordoned at the moment. A cluster reports the most that any of its nodes has, resource by
- * resource, so a service may be let through that no single node can run.
+ * Decides whether a service should wait for a place. Only the machines count, not what is free,
+ * connected or cordoned at the moment. A cluster reports the per-resource maximum over its nodes,
+ * so a service that no single node can run may still pass.
  */
 import { ok, type Result, refused } from '../base/result.ts';
 import { explainPermanently, type PlacementRefusal } from './explain.ts';
 import { type Candidate, demandOf, type Requirement } from './requirement.ts';
 
-/** Refused, with the reason for each candidate, if none could ever take the requirement. */
+/** Refuses, with the reason for each candidate, if none could ever meet the requirement. */
 export function checkSatisfiable(
   requirement: Requirement,
   candidates: readonly Candidate[],

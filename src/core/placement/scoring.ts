@@ -23,8 +23,8 @@ import type { Policy } from './policies.ts';
 import type { Candidate, Demand } from './requirement.ts';
 
 /**
- * The summary of the candidate, less an assigned instance that its own report does not contain yet.
- * This works for every child, also for one that would not be chosen now.
+ * The candidate's summary, less an assigned instance that its own report does not include yet. This
+ * works for every child, even one that would not be chosen now.
  */
 export function reserveDemand(demand: Demand, candidate: Candidate): Summary {
   const open: Candidate = {
@@ -41,7 +41,7 @@ export function reserveDemand(demand: Demand, candidate: Candidate): Summary {
   );
 }
 
-/** The reason of each candidate, none of which fits. */
+/** The reason why each candidate was rejected, given that none of them fits. */
 export function refusalsOf(demand: Demand, candidates: readonly Candidate[]): PlacementRefusal[] {
   return candidates.map((candidate) =>
     must(explain(demand, candidate), `why ${candidate.name} was refused`),

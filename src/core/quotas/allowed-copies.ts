@@ -1,8 +1,8 @@
 /**
- * Quotas for services with an instance for each place. New nodes add instances without a request,
- * also in clusters that are cut off. So an instance on a cluster has a share, as that of a
- * self-organising service has: the number of copies that the cluster may run (QU4). The cluster
- * reports how many it wants, and divides its share among its own children in the same way.
+ * Quotas for services with one instance per place. New nodes add instances without a request, even
+ * in partitioned clusters. An instance on a cluster therefore has a share, like that of a
+ * self-organising service: the number of copies that the cluster may run (QU4). The cluster reports
+ * how many it wants, and divides its share among its own children in the same way.
  */
 
 import type { ServicePlan } from '../../services/reconcile/core/service-plan.ts';
@@ -26,7 +26,7 @@ import {
   useOfCopy,
 } from './namespace-use.ts';
 
-/** Whether it has an instance for each place, and a quota limits these. */
+/** Whether the service has one instance per place, and a quota limits their number. */
 export function hasLimitedCopies(state: OrchestratorState, service: ServiceRecord): boolean {
   if (!isForEachPlace(must(service.specs.get(service.generation), 'present spec'))) return false;
   if (service.owner === 'parent') return service.allowedCopies !== undefined;
@@ -44,7 +44,7 @@ export function countFreeCopies(state: OrchestratorState, service: ServiceRecord
   return countFitting(quota, useOf(state, namespace), useOfCopy(state, service));
 }
 
-/** QU1: a request or another decision may have taken the room since the round. */
+/** QU1: a request or another decision may have used up the quota since the round was decided. */
 export function exceedsQuota(state: OrchestratorState, decision: Decision): boolean {
   if (decision.do === 'create') {
     const service = state.services.get(decision.service);
@@ -63,7 +63,7 @@ export function isReserved({ reservedPlaces }: ServiceRecord, place: string | un
   return place !== undefined && reservedPlaces?.includes(place) === true;
 }
 
-/** QU2: an instance that an update stops first has to get its successor, also above the quota. */
+/** QU2: an instance that a stop-first update stops must get its successor, even above the quota. */
 export function reservePlace(state: OrchestratorState, instance: InstanceRecord): void {
   const service = must(state.services.get(instance.service), 'a service');
   const place = instance.place ?? instance.child;
@@ -90,7 +90,7 @@ export function adjustAllowedCopies(plan: ServicePlan, free: number): void {
       continue;
     const { present = 0, wanted = before ?? 1 } = observations.reportOf(instance)?.copies ?? {};
     const counted = mostCopiesOf(instance);
-    // The cluster has created them before it knew of the quota (QU2).
+    // The cluster created these copies before it knew of the quota (QU2).
     const isReported = present > counted || undefined;
     const most = isReported ? present : counted + left;
     const old = predecessorOf(state, instance);
@@ -107,7 +107,7 @@ export function waitingPlacesKey(service: string): string {
   return `places/${service}`;
 }
 
-/** Here and in the clusters below. */
+/** Counts the copies here and in the clusters below. */
 export function copiesOf(
   service: ServiceRecord,
   context: ViewContext,

@@ -1,13 +1,13 @@
 /**
- * What a namespace uses of its quota (ADR 0043). It follows from the replicated state alone. What
+ * How much of its quota a namespace uses (ADR 0043), derived from the replicated state alone. What
  * the parent has placed here counts at the parent.
  *
  * Invariants:
- *  QU1. No entry of the log raises the use of a resource to more than its quota.
- *  QU2. A quota stops nothing. An entry is refused only if it raises a use beyond the quota.
- *  QU3. What may grow without a request counts with its largest size: a self-organising service, a
- *       scaling policy, and an update that may be taken back.
- *  QU4. A cluster creates no more instances for each place than its parent has allowed beforehand.
+ *  QU1. No log entry raises the usage of a resource above its quota.
+ *  QU2. A quota stops nothing. An entry is refused only if it raises a usage beyond the quota.
+ *  QU3. Whatever may grow without a request counts at its maximum size: a self-organising service,
+ *       a scaling policy, and an update that may be rolled back.
+ *  QU4. A cluster creates no more per-place instances than its parent has allowed beforehand.
  */
 
 import type { ScalingPolicySpec } from '../../features/micro-clouds/core/kinds/scaling-policy/schema.ts';
@@ -33,7 +33,7 @@ import type {
 import type { OrchestratorState } from '../orchestrator/state/state.ts';
 
 export function quotaOf(state: OrchestratorState, namespace: string): Quota | undefined {
-  // Parsed when it was applied.
+  // The cast is safe: the spec was parsed when it was applied.
   return (state.resource('Namespace', namespace)?.spec as NamespaceSpec | undefined)?.quota;
 }
 
@@ -46,7 +46,7 @@ export function useOf(state: OrchestratorState, namespace: string): QuotaUse {
   return addUse(use, { ...NO_USE, disk, nodes: countNodes(state, namespace) });
 }
 
-/** Null: the namespace uses no more than this quota. */
+/** Returns null if the namespace's usage is within this quota. */
 export function explainExcess(
   state: OrchestratorState,
   namespace: string,
@@ -61,7 +61,10 @@ export function explainExcess(
   return `exceeds its quota (${amounts.join(', ')}); nothing is stopped, but usage cannot grow`;
 }
 
-/** For one round or one entry of tasks, in which only leases and objects change. */
+/**
+ * The lookup caches usage, so it is valid only for one round or one log entry of tasks, in which
+ * only leases and objects change.
+ */
 export function quotaLookup(state: OrchestratorState): QuotaLookup {
   const others = new Map<string, QuotaUse>();
   const changing = (namespace: string) => {
@@ -83,7 +86,10 @@ export function useOfService(state: OrchestratorState, service: ServiceRecord): 
   return useOfSpecs(specs, service.replicas, () => countCopies(state, service));
 }
 
-/** QU3. `copies`: how many instances the service has if it has one for each place. */
+/**
+ * The usage of a service at its maximum size (QU3). `copies` is its number of instances if it has
+ * one per place.
+ */
 export function useOfSpecs(
   specs: readonly ServiceSpec[],
   replicas: number,
@@ -101,12 +107,12 @@ function useOfInstance(spec: ServiceSpec): QuotaUse {
   return useOfOne('instances', requirementOf(spec));
 }
 
-/** Of one more instance of a service with an instance for each place. */
+/** The usage of one additional instance of a service with one instance per place. */
 export function useOfCopy(state: OrchestratorState, service: ServiceRecord): QuotaUse {
   return specsThatMayRun(state, service).map(useOfInstance).reduce(largestUse, NO_USE);
 }
 
-/** The present spec, then the specs of instances, then the spec that a failed update restores. */
+/** The current spec, then the specs of instances, then the spec that a failed update restores. */
 export function specsThatMayRun(state: OrchestratorState, service: ServiceRecord): ServiceSpec[] {
   const generations = new Set([service.generation]);
   if (service.specs.size > 1)
@@ -130,7 +136,7 @@ export function countReserved(
   return reservedPlaces.filter((place) => place === OWN_NODES || state.children.has(place)).length;
 }
 
-/** Of an instance and its successor, the old one counts until it is stopped. */
+/** If an instance has a successor, the old instance is the one that counts until it is stopped. */
 export function countedInstances(state: OrchestratorState, service: string): InstanceRecord[] {
   return state
     .instancesOf(service)
@@ -145,14 +151,17 @@ export function predecessorOf(
   return old?.leaving === null ? old : undefined;
 }
 
-/** The `bytes` of a folder are only those of its list of files. */
+/** The `bytes` of a folder are only the size of its file list. */
 export function bytesOf({ folderBytes, spec }: Pick<ResourceRecord, 'folderBytes' | 'spec'>) {
   return folderBytes ?? (spec as BlobReference).bytes;
 }
 
 type NamedSpec = Pick<ResourceRecord, 'kind' | 'name' | 'spec'>;
 
-/** The nodes of its topologies. `changed`: as if these topologies and policies were applied. */
+/**
+ * Counts the nodes of the namespace's topologies, as if the topologies and policies in `changed`
+ * were applied.
+ */
 export function countNodes(
   state: OrchestratorState,
   namespace: string,
@@ -174,7 +183,7 @@ export function countNodes(
     }, 0);
   let nodes = 0;
   for (const [name, spec] of specsOf<TopologySpec>('Topology')) {
-    // A change that fails or is reverted returns to the topology before.
+    // A change that fails or is reverted returns to the previous topology.
     const operation = formations.operationOf(name);
     const before =
       operation && isOpen(operation) ? operation.before : formations.goals.get(name)?.beforeCanary;
@@ -188,7 +197,7 @@ function resourcesIn(state: OrchestratorState, kind: string, namespace: string):
   return state.resourcesOf(kind).filter(({ name }) => namespaceOf(name) === namespace);
 }
 
-/** Without those that the parent has placed here. */
+/** The services of a namespace, excluding those that the parent has placed here. */
 export function servicesIn(state: OrchestratorState, namespace: string): ServiceRecord[] {
   return [...state.services.values()].filter(
     ({ key, owner }) => owner === 'user' && namespaceOf(key) === namespace,

@@ -47,7 +47,8 @@ export class AppendReceiver {
     const replica = this.#replica;
     const { log } = replica;
     const { previousIndex, previousTerm, entries } = message;
-    // An idle follower keeps the election timeout of the busy group, for when it needs the leader.
+    // An idle follower keeps the election timeout of the busy group, for when it next needs the
+    // leader.
     if (message.quiesce && replica.init.leadership === 'standing')
       replica.idleness.begin(replica.nowMs);
     else {
@@ -60,7 +61,7 @@ export class AppendReceiver {
       return;
     }
     const last = previousIndex + entries.length;
-    // Committed entries are the same in both logs, also those that are compacted here.
+    // Committed entries are the same in both logs, including those that are compacted here.
     const firstNew = entries.find(
       ({ index, term }) => log.termAt(index) !== term && index > replica.commit,
     );
@@ -102,7 +103,10 @@ export class AppendReceiver {
     else this.#respond(to, message, false, Math.min(message.previousIndex, log.lastIndex));
   }
 
-  /** The sender leads an old term. The response carries the new one, and the sender steps down. */
+  /**
+   * The sender is the leader of an old term. The response carries the new term, which makes the
+   * sender step down.
+   */
   rejectOldTerm(to: ReplicaId, message: RaftMessageOf<'append' | 'snapshotPiece'>): void {
     const sentAtMs = this.#replica.nowMs;
     const request =
@@ -124,8 +128,8 @@ export class AppendReceiver {
   ): void {
     const { log, writes, term } = this.#replica;
     const hint = success ? index : log.findConflictByTerm(index, request.previousTerm);
-    // Entries that are durable already need no wait for a later write. Heartbeats are answered at
-    // once for this reason.
+    // Entries that are already durable need not wait for a later write, which is why heartbeats are
+    // answered immediately.
     const after = success && index <= writes.durableIndex ? 0 : writes.current;
     this.#replica.send(
       to,

@@ -1,6 +1,6 @@
 /**
- * The inputs and effects of a Raft replica. The head of raft.ts says how a driver carries effects
- * out.
+ * The inputs and effects of a Raft replica. The header of raft.ts explains how a driver carries out
+ * the effects.
  */
 import type { Proposal } from '../log/proposal-queue.ts';
 import type { ProposalFate } from '../model/messages/leadership.ts';
@@ -9,7 +9,7 @@ import type { RaftEntry, RaftMessage, SnapshotMetadata } from './messages.ts';
 
 export type RaftRole = 'follower' | 'preCandidate' | 'candidate' | 'leader';
 
-/** Both have to be durable before a message that depends on them is sent. */
+/** The term and the vote must both be durable before a message that depends on them is sent. */
 export interface TermAndVote {
   readonly term: number;
   readonly votedFor: ReplicaId | null;
@@ -36,7 +36,10 @@ export type RaftInput =
       readonly type: 'messageReceived';
       readonly from: ReplicaId;
       readonly message: RaftMessage;
-      /** With a `voteRequest`, on demand: this replica's load, to be sent with its vote. */
+      /**
+       * This replica's load, to be sent with its vote. Used only with a `voteRequest` under
+       * leadership on demand.
+       */
       readonly attachment?: Uint8Array | null;
     }
   | { readonly type: 'proposed'; readonly proposals: readonly Proposal[] }
@@ -46,12 +49,12 @@ export type RaftInput =
       readonly change: MembershipChange;
     }
   /**
-   * `read` is unique over all processes of this replica: a response to an earlier process may still
-   * arrive.
+   * `read` must be unique across restarts of this replica, because a response to an earlier process
+   * may still arrive.
    */
   | { readonly type: 'readRequested'; readonly read: number }
   | { readonly type: 'transferRequested'; readonly to: ReplicaId }
-  /** This replica has something to decide, or a request for the leader. */
+  /** Called when this replica has something to decide, or a request for the leader. */
   | { readonly type: 'leadershipWanted' }
   /** All writes up to this number are durable. */
   | { readonly type: 'persisted'; readonly write: number }
@@ -59,7 +62,7 @@ export type RaftInput =
    * A snapshot of this replica's state machine is durable. Entries that it covers may be dropped.
    */
   | { readonly type: 'snapshotTaken'; readonly head: SnapshotMetadata }
-  /** A connection began or ended. Messages that were on their way are lost. */
+  /** A connection was opened or closed. Messages that were in flight are lost. */
   | { readonly type: 'peerConnected'; readonly peer: ReplicaId }
   | { readonly type: 'peerDisconnected'; readonly peer: ReplicaId }
   | { readonly type: 'timePassed' };
@@ -67,7 +70,7 @@ export type RaftInput =
 export type RaftEffect =
   /**
    * Make the hard state and the entries durable in one atomic write. The entries replace everything
-   * from the index of the first one on. Writes are numbered 1, 2, 3 ... and end in this order.
+   * from the index of the first one on. Writes are numbered 1, 2, 3 ... and complete in this order.
    */
   | {
       readonly type: 'persist';
@@ -114,8 +117,8 @@ export type RaftEffect =
       readonly fate: ProposalFate;
     }
   /**
-   * The state machine is recent enough for this read. With null no leader confirmed the read: ask
-   * again.
+   * The state machine is recent enough for this read. A null index means that no leader confirmed
+   * the read, so it has to be retried.
    */
   | { readonly type: 'readReady'; readonly read: number; readonly index: number | null }
   | {
@@ -124,7 +127,10 @@ export type RaftEffect =
       readonly leader: ReplicaId | null;
       readonly votes: readonly GrantedVote[];
     }
-  /** On demand: a vote that arrived after the election was won. Its load still counts. */
+  /**
+   * With leadership on demand: a vote that arrived after the election was won. Its load still
+   * counts.
+   */
   | { readonly type: 'lateVote'; readonly vote: GrantedVote }
   | { readonly type: 'membershipChanged'; readonly membership: Membership }
   /** `peers` or `peersVersion` of the status has changed. */
@@ -143,13 +149,13 @@ export interface GrantedVote {
 export interface RaftInit {
   readonly id: ReplicaId;
   /**
-   * The members of a log without snapshot and entries: this replica alone, or none if it joins a
-   * group.
+   * The initial members, for a log with no snapshot and no entries: this replica alone, or none if
+   * it joins a group.
    */
   readonly membership: Membership;
   readonly leadership: 'standing' | 'on-demand';
   readonly electionTimeoutMinMs: number;
   readonly electionTimeoutMaxMs: number;
-  /** On demand: the group quiesces when nothing was proposed for this long. */
+  /** With leadership on demand, the group quiesces when nothing was proposed for this long. */
   readonly quietMs: number;
 }

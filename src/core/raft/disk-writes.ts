@@ -1,15 +1,15 @@
 /**
- * The writes that a replica has ordered from its driver, and what they make durable. Writes are
- * numbered 1, 2, 3 ... and end in this order. Messages name the write that has to end before they
- * may leave (F2).
+ * The writes that a replica has requested from its driver, and what they make durable. Writes are
+ * numbered 1, 2, 3 ... and complete in this order. Each message names the write that has to
+ * complete before it may be sent (F2).
  *
  * Example: a follower with entries 1 to 5 on its disk receives 6 and 7, and then a conflicting 7.
  *
  *   event                    write   its last entry   durable entries
  *   entries 6 and 7 arrive   1       7                1 to 5
  *   7 is replaced            2       7                1 to 5, and write 1 now counts up to 6 only
- *   write 1 ends                                      1 to 6
- *   write 2 ends                                      1 to 7
+ *   write 1 completes                                 1 to 6
+ *   write 2 completes                                 1 to 7
  */
 import { must } from '../base/assert.ts';
 import type { HardState, RaftEffect } from './contract.ts';
@@ -18,11 +18,11 @@ import type { RaftEntry } from './messages.ts';
 export class DiskWrites {
   #durableIndex: number;
   #lastWrite = 0;
-  /** The write that holds the present term and vote. */
+  /** The write that holds the current term and vote. */
   #hardStateWrite = 0;
   #isHardStateUnsaved = false;
   #unsavedEntries: RaftEntry[] = [];
-  /** Writes that have not ended. */
+  /** Writes that have not completed. */
   #pending: { readonly write: number; lastIndex: number }[] = [];
 
   constructor(durableIndex: number) {
@@ -39,8 +39,8 @@ export class DiskWrites {
   }
 
   /**
-   * The number of the write that holds everything decided so far, including what is not ordered
-   * yet.
+   * The number of the write that holds everything decided so far, including changes whose write has
+   * not been requested yet.
    */
   get current(): number {
     return this.#isHardStateUnsaved || this.hasUnsavedEntries
@@ -48,7 +48,7 @@ export class DiskWrites {
       : this.#lastWrite;
   }
 
-  /** The number of the write that holds the present term and vote. */
+  /** The number of the write that holds the current term and vote. */
   get hardState(): number {
     return this.#isHardStateUnsaved ? this.#lastWrite + 1 : this.#hardStateWrite;
   }
@@ -69,8 +69,8 @@ export class DiskWrites {
   }
 
   /**
-   * Orders one write of all that is unsaved. Null if there is nothing: a new commit index alone is
-   * no reason to write.
+   * Requests one write of everything unsaved, or returns null if there is nothing to save. A new
+   * commit index alone does not cause a write.
    */
   flush(hard: HardState): Extract<RaftEffect, { type: 'persist' }> | null {
     if (!this.#isHardStateUnsaved && !this.hasUnsavedEntries) return null;
@@ -82,14 +82,17 @@ export class DiskWrites {
     return { type: 'persist', write, hard, entries };
   }
 
-  /** Numbers a write that makes entries up to `lastIndex` durable; 0 if it holds none. */
+  /**
+   * Assigns a number to a write that makes entries up to `lastIndex` durable. `lastIndex` is 0 if
+   * the write holds no entries.
+   */
   begin(lastIndex: number): number {
     this.#lastWrite += 1;
     this.#pending.push({ write: this.#lastWrite, lastIndex });
     return this.#lastWrite;
   }
 
-  /** All writes up to `write` have ended. The log ends at `lastIndex`. */
+  /** Records that all writes up to `write` have completed. The log ends at `lastIndex`. */
   ended(write: number, lastIndex: number): void {
     while (this.#pending[0] && this.#pending[0].write <= write) {
       const ended = must(this.#pending.shift(), 'a pending write');

@@ -9,10 +9,10 @@ import { decayed } from './round-trip.ts';
 
 /** The timeout in round trips. With fewer, one lost packet could look like a lost leader. */
 const ROUND_TRIPS = 10;
-/** Heartbeats in one timeout. */
+/** The number of heartbeats per election timeout. */
 const HEARTBEATS = 3;
 /**
- * A candidate sends vote requests once in up to two timeouts, so a peer has had time to answer
+ * A candidate sends vote requests at least once in two timeouts, so a peer has had time to respond
  * after three.
  */
 const UNRESPONSIVE_TIMEOUTS = 3;
@@ -39,7 +39,7 @@ export class ElectionTimeout {
     return this.#ms / HEARTBEATS;
   }
 
-  /** A peer that has not answered for this long counts as unresponsive. */
+  /** A peer that has not responded for this long counts as unresponsive. */
   get unresponsiveMs(): number {
     return UNRESPONSIVE_TIMEOUTS * this.#ms;
   }
@@ -49,7 +49,7 @@ export class ElectionTimeout {
     return this.#maxMs / ROUND_TRIPS;
   }
 
-  /** The round trip from which the timeout was derived, less what has decayed since. */
+  /** The round-trip time from which the timeout was derived, decayed by the time since then. */
   expectedRoundTripMs(nowMs: number): number {
     return decayed(this.#ms, nowMs - this.#setAtMs) / ROUND_TRIPS;
   }
@@ -68,15 +68,15 @@ export class ElectionTimeout {
   }
 
   /**
-   * On demand: how long a new leader delays its first entry, if its election took `tookMs`. As long
-   * again, but the voters have not heard a leader since they voted, and they may wait for no longer
-   * than the shortest timeout.
+   * With leadership on demand: how long a new leader delays its first entry if its election took
+   * `tookMs`. The delay is as long as the election, but capped, because the voters have not heard
+   * from a leader since they voted, and may wait no longer than the shortest timeout.
    */
   termStartDelayMs(tookMs: number): number {
     return Math.max(0, Math.min(tookMs, this.#minMs / HEARTBEATS, this.#minMs - 2 * tookMs));
   }
 
-  /** Followers take over the timeout that the leader announces. */
+  /** Followers adopt the timeout that the leader announces. */
   set(ms: number, nowMs: number): void {
     this.#ms = Math.round(this.#within(ms));
     this.#setAtMs = nowMs;
@@ -88,8 +88,8 @@ export class ElectionTimeout {
   }
 
   /**
-   * A candidate whose votes arrive after the timeout would never win. So it learns the round trip
-   * from the responses.
+   * Grows the timeout to fit the round trip of vote responses, because a candidate whose votes
+   * arrive after the timeout would never win.
    */
   growFor(roundTripMs: number, nowMs: number): void {
     if (ROUND_TRIPS * roundTripMs > this.#ms) this.adaptTo(roundTripMs, nowMs);

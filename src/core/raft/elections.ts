@@ -39,7 +39,7 @@ export class Elections {
   /** When the election timer fires. Null while it is stopped. */
   #timerAtMs: number | null = null;
   #leaderHeardAtMs = Number.NEGATIVE_INFINITY;
-  /** The responses to the present campaign. Null: refused. */
+  /** The responses to the current campaign. Null stands for a refused vote. */
   #votes = new Map<ReplicaId, GrantedVote | null>();
   #failedCampaigns = 0;
   /** When the last campaign of each kind began. */
@@ -126,8 +126,8 @@ export class Elections {
   }
 
   /**
-   * F8: an idle follower waits for its leader as in a busy group. The leader answers with
-   * heartbeats, and the other followers ask it too. Returns whether this follower was idle.
+   * F8: makes an idle follower wait for its leader as in a busy group. The leader responds with
+   * heartbeats, and the other followers query it too. Returns whether this follower was idle.
    */
   askIdleLeader(): boolean {
     const { idleness, init, nowMs, role, term, voters } = this.#replica;
@@ -156,13 +156,13 @@ export class Elections {
       return;
     }
     if (nowMs < this.#timerAtMs || this.askIdleLeader()) return;
-    // The timer fires much too late, so this process was stopped and heard no leader for that
-    // reason. Listen first.
+    // If the timer fires far too late, this process was suspended, which explains why it heard no
+    // leader. Listen for one before campaigning.
     if (nowMs - this.#timerAtMs > electionTimeout.ms && role === 'follower') this.setTimer();
     else this.campaign('pre');
   }
 
-  /** At the start of the process. A single voter elects itself at once. */
+  /** Called when the process starts. A single voter elects itself immediately. */
   #startFollowing(): void {
     const { membership, init } = this.#replica;
     if (isOnlyVoter(membership, init.id)) this.campaign('real');
@@ -170,8 +170,8 @@ export class Elections {
   }
 
   /**
-   * A lost connection usually means that the leader's process has ended. Campaign soon; pre-vote
-   * prevents harm if it has not.
+   * A lost connection usually means that the leader's process has exited, so campaign soon.
+   * Pre-vote prevents harm if it has not.
    */
   peerDisconnected(peer: ReplicaId): void {
     const { role, leader, isQuiesced, nowMs, electionTimeout } = this.#replica;
@@ -198,8 +198,8 @@ export class Elections {
   }
 
   /**
-   * Asks the voters for their votes. With `isTransfer` the leader has asked for this election, so
-   * voters grant it although they hear that leader.
+   * Requests votes from the voters. With `isTransfer`, the leader has requested this election, so
+   * voters grant their votes although they still hear from that leader.
    */
   campaign(kind: 'pre' | 'real', isTransfer = false): void {
     const replica = this.#replica;
@@ -262,8 +262,8 @@ export class Elections {
   // ---- the voter
 
   /**
-   * `attachment`: data that the application adds to a vote. On demand, this is what the replica has
-   * observed.
+   * `attachment` is data that the application adds to a vote. With leadership on demand, it holds
+   * the replica's observations.
    */
   voteRequestReceived(
     from: ReplicaId,

@@ -90,8 +90,8 @@ export class EntryLog {
   }
 
   /**
-   * The first entry of a tail that ends at `index` and has up to `count` entries and `bytes` of
-   * data.
+   * The index of the first entry of a tail that ends at `index` and has up to `count` entries and
+   * `bytes` of data.
    */
   tailStart(index: number, count: number, bytes: number): number {
     let first = index + 1;

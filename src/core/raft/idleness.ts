@@ -1,11 +1,11 @@
 /**
- * Standing leadership in an idle group (ADR 0045). Heartbeats are most of its CPU time, so the
- * leader sends few while no client needs it. They have the flag `quiesce`, and announce the longest
- * election timeout.
+ * Standing leadership in an idle group (ADR 0045). Heartbeats take most of an idle group's CPU
+ * time, so the leader sends few while no client needs it. They have the flag `quiesce`, and
+ * announce the longest election timeout.
  *
- * A follower that needs the leader, or misses a heartbeat, asks the others for a read. This ends
- * the idle time for all of them, and their usual election timeout begins. So a client waits for the
- * replacement of a silent leader no longer than in a busy group.
+ * A follower that needs the leader, or misses a heartbeat, sends the others a read request. This
+ * ends the idle period for all of them, and starts their usual election timeout, so a client waits
+ * no longer for a silent leader to be replaced than in a busy group.
  */
 import type { RaftInit, RaftInput } from './contract.ts';
 
@@ -15,16 +15,16 @@ export const IDLE_AFTER_MS = 10_000;
 /** No read has this number, so the response is ignored. */
 export const NO_READ = 0;
 
-/** Whether this input ends the idle time. */
+/** Whether this input ends the idle period. */
 export function needsLeader(input: RaftInput): boolean {
   if (input.type === 'messageReceived') return input.message.type === 'readRequest';
   return !['timePassed', 'persisted', 'snapshotTaken'].includes(input.type);
 }
 
 export class Idleness {
-  /** The pause between the heartbeats of an idle leader. */
+  /** The interval between the heartbeats of an idle leader. */
   readonly heartbeatMs: number;
-  /** An idle follower asks for its leader after this time without a heartbeat. */
+  /** An idle follower queries its leader after this long without a heartbeat. */
   readonly patienceMs: number;
   #sinceMs: number | null = null;
   #endedAtMs = Number.NEGATIVE_INFINITY;
@@ -43,7 +43,7 @@ export class Idleness {
     return this.#sinceMs !== null && nowMs - this.#sinceMs >= ms;
   }
 
-  /** How long a peer may be silent that normally answers within `ms`. */
+  /** How long a peer that normally responds within `ms` may stay silent. */
   silenceMs(ms: number, nowMs: number): number {
     return this.isIdle || nowMs - this.#endedAtMs < ms ? ms + this.heartbeatMs : ms;
   }
@@ -52,7 +52,7 @@ export class Idleness {
     this.#sinceMs ??= nowMs;
   }
 
-  /** Returns whether the group was idle. */
+  /** Ends the idle period, and returns whether the group was idle. */
   end(nowMs: number): boolean {
     if (this.#sinceMs === null) return false;
     this.#sinceMs = null;

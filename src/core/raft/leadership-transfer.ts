@@ -1,7 +1,7 @@
 /**
- * Leadership transfer (dissertation 3.10). The leader accepts no more proposals, sends the chosen
- * voter the rest of its log, and then asks it to campaign at once. If no other leader is elected
- * within an election timeout, the leader goes on as before.
+ * Leadership transfer (dissertation 3.10). The leader stops accepting proposals, sends the chosen
+ * voter the rest of its log, and then asks it to campaign immediately. If no other leader is
+ * elected within an election timeout, the leader resumes its work.
  */
 import { isVoter, type ReplicaId } from './membership.ts';
 import type { ReplicaState } from './replica-state.ts';

@@ -11,7 +11,9 @@ import type { Reads } from './reads.ts';
 import type { ReplicaState } from './replica-state.ts';
 import type { SnapshotSender } from './snapshot-sender.ts';
 
-/** If the election timeout changes by more than this fraction, the leader tells idle followers. */
+/**
+ * If the election timeout changes by more than this fraction, the leader notifies idle followers.
+ */
 const TIMEOUT_CHANGE_MAX = 0.1;
 
 const NO_DATA = new Uint8Array(0);
@@ -29,7 +31,10 @@ export class LogReplication {
   #quorumAtMs = 0;
   /** The election timeout when the group became idle. Its followers keep it. */
   #busyTimeoutMs = 0;
-  /** On demand: the latest time at which a new leader appends its first entry. Null once it has. */
+  /**
+   * With leadership on demand: the deadline for a new leader to append its first entry. Null once
+   * it has.
+   */
   #termStartAtMs: number | null = null;
 
   constructor(replica: ReplicaState, reads: Reads, snapshotSender: SnapshotSender) {
@@ -38,7 +43,7 @@ export class LogReplication {
     this.#snapshotSender = snapshotSender;
   }
 
-  /** When a leader has to act next, whatever it receives. */
+  /** When a leader next has to act, even if it receives nothing. */
   get wakeAtMs(): number {
     const termStartAtMs = this.#termStartAtMs ?? Number.POSITIVE_INFINITY;
     return Math.min(this.#heartbeatAtMs, this.#quorumAtMs, termStartAtMs);
@@ -53,8 +58,8 @@ export class LogReplication {
   begin(electionMs: number): void {
     const { init, log, commit, progress, electionTimeout, nowMs } = this.#replica;
     progress.clear();
-    // On demand, if the whole log is committed, followers are probably up to date: send entries at
-    // once instead of probing.
+    // With leadership on demand, if the whole log is committed, followers are probably up to date,
+    // so send entries immediately instead of probing.
     const assumeMatch = init.leadership === 'on-demand' && commit === log.lastIndex;
     this.trackFollowers(log.lastIndex + 1, assumeMatch);
     this.#heartbeatAtMs = nowMs + electionTimeout.heartbeatMs;
@@ -84,9 +89,9 @@ export class LogReplication {
 
   /**
    * Appends the first entry of the leader's term, with which it commits the entries of earlier
-   * terms (F3). On demand, the leader delays this entry. It waits for the remaining votes, for as
-   * long again as the quorum took, or until there is a proposal. The proposal then shares one
-   * message and one sync with the first entry.
+   * terms (F3). With leadership on demand, the leader delays this entry until the remaining votes
+   * arrive, as much time has passed again as the quorum took, or there is a proposal. The proposal
+   * then shares one message and one sync with the first entry.
    */
   appendNoOp(): void {
     if (this.#termStartAtMs === null) return;
@@ -182,8 +187,8 @@ export class LogReplication {
   }
 
   /**
-   * On demand, sends a new commit index at once, because the node that was chosen acts when it
-   * learns of the decision. Under standing leadership the next message is soon enough.
+   * With leadership on demand, sends a new commit index immediately, because the chosen node acts
+   * when it learns of the decision. Under standing leadership the next message is soon enough.
    */
   sendCommit(): void {
     const { init, progress: followers, commit } = this.#replica;
@@ -204,8 +209,8 @@ export class LogReplication {
   }
 
   /**
-   * Lets a quorum confirm the reads that wait: each response to these heartbeats repeats the number
-   * of the round. A leader that is the only voter needs no response.
+   * Has a quorum confirm the waiting reads: each response to these heartbeats echoes the number of
+   * the round. A leader that is the only voter needs no response.
    */
   confirmReads(): void {
     const { readIndex } = this;
@@ -223,8 +228,8 @@ export class LogReplication {
     const { log, commit, nowMs, electionTimeout, voters } = this.#replica;
     progress.isActive = true;
     progress.round = Math.max(progress.round, message.round);
-    // An acknowledgement of new entries includes the sync of a disk, so it is no measure of the
-    // round trip.
+    // An acknowledgement of new entries includes a disk sync, so it does not measure the round
+    // trip.
     if (!success || index === previousIndex)
       progress.roundTrip.measured(nowMs - message.sentAtMs, electionTimeout.maxRoundTripMs);
     if (success) {
@@ -234,7 +239,8 @@ export class LogReplication {
       if (isAnswer && index <= log.lastIndex) progress.acknowledged(index, nowMs);
       if (progress.match >= commit) progress.isCatchingUp = false;
     } else if (
-      // Otherwise the rejection is late: the leader has found an earlier or a later place since.
+      // Otherwise the rejection is stale: the leader has moved on to an earlier or a later index
+      // since.
       progress.state !== 'snapshot' &&
       previousIndex > progress.match &&
       previousIndex < progress.next
@@ -252,11 +258,11 @@ export class LogReplication {
     const { progress, nowMs, electionTimeout } = this.#replica;
     if (nowMs < this.#quorumAtMs) return false;
     this.#quorumAtMs = nowMs + electionTimeout.ms;
-    // An idle leader has sent one heartbeat only, so it asks again before it steps down.
+    // An idle leader has sent only one heartbeat, so it tries again before it steps down.
     return !progress.checkQuorum(this.#replica.voters) && !this.endIdleness();
   }
 
-  /** Returns whether the group was idle. */
+  /** Ends the idle period, and returns whether the group was idle. */
   endIdleness(): boolean {
     const { electionTimeout, idleness, nowMs, role } = this.#replica;
     if (role !== 'leader' || !idleness.end(nowMs)) return false;

@@ -126,7 +126,9 @@ export class MembershipChanges {
     if (!hasReplica(membership, init.id)) this.#proposals.replicaRemoved();
   }
 
-  /** Reports new peers. Runs after every step, since a commit may change them as well. */
+  /**
+   * Reports a change of the peers. Runs after every step, since a commit may change them as well.
+   */
   updatePeers(): void {
     const { memberships, commit } = this.#replica;
     const peers = memberships.membersSince(commit);

@@ -17,7 +17,7 @@ export function isReplicaId(text: string): text is ReplicaId {
 
 export interface Replica {
   readonly id: ReplicaId;
-  /** The name of its node. */
+  /** The name of the replica's node. */
   readonly name: string;
   /** The address for other replicas and clients: `https://host:port`. */
   readonly url: string;
@@ -120,7 +120,7 @@ export class MembershipHistory {
     return must(this.#history.at(-1), 'a membership').index;
   }
 
-  /** The membership before the current one. The current one, if no earlier one is kept. */
+  /** The previous membership, or the current one if no earlier one is kept. */
   get previous(): Membership {
     return (this.#history.at(-2) ?? must(this.#history.at(-1), 'a membership')).membership;
   }
@@ -181,7 +181,10 @@ export class MembershipHistory {
   }
 }
 
-/** JSON with all other characters escaped to ASCII, so that the core needs no text encoder. */
+/**
+ * Encodes the membership as JSON with non-ASCII characters escaped, so that the core needs no text
+ * encoder.
+ */
 export function encodeMembership(membership: Membership): Uint8Array {
   const escaped = JSON.stringify(membership).replace(
     /[^ -~]/g,

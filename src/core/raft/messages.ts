@@ -25,22 +25,22 @@ export interface SnapshotMetadata {
   readonly bytes: number;
 }
 
-/** The number of pieces in which a snapshot is sent. An empty snapshot has one as well. */
+/** The number of pieces in which a snapshot is sent. Even an empty snapshot has one. */
 export function piecesOf({ bytes }: SnapshotMetadata): number {
   return Math.max(1, Math.ceil(bytes / limits.snapshotPieceBytes));
 }
 
 /**
- * Messages beside the Raft protocol. On demand, a replica reports its children with its vote, when
- * it is asked, and after changes. These messages may be lost.
+ * Messages outside the Raft protocol, which may be lost. With leadership on demand, a replica
+ * reports its children with its vote, on request, and after changes.
  */
 export type GroupMessage =
   | { readonly type: 'reportRequest'; readonly term: number }
   | { readonly type: 'report'; readonly term: number; readonly attachment: Uint8Array }
   /**
    * The members according to the sender's log, with their version (`peersVersion` of the status). A
-   * replica that was away may not know newer members, and the leader may be one of them. It learns
-   * them from a member that it knows.
+   * replica that was offline may not know the newer members, one of which may be the leader, so it
+   * learns them from a member that it does know.
    */
   | {
       readonly type: 'membership';
@@ -76,7 +76,7 @@ export type RaftMessage =
       readonly granted: boolean;
       /** The leader that the voter hears, so that the candidate can follow it. */
       readonly leader: ReplicaId | null;
-      /** On demand: the load of the voter. Raft does not interpret it. */
+      /** With leadership on demand: the load of the voter. Raft does not interpret it. */
       readonly attachment: Uint8Array | null;
     }
   | {
@@ -88,18 +88,19 @@ export type RaftMessage =
       readonly entries: readonly RaftEntry[];
       readonly commit: number;
       /**
-       * The last round of reads. The response repeats it, which confirms the leader for these
+       * The latest round of reads. The response echoes it, which confirms the leader for these
        * reads.
        */
       readonly round: number;
       /**
-       * The leader's clock. The response repeats it, so the round trip is measured with one clock.
+       * The time on the leader's clock. The response echoes it, so the round trip is measured with
+       * one clock.
        */
       readonly sentAtMs: number;
       readonly electionTimeoutMs: number;
       /**
-       * On demand: the group quiesces. No message follows, and followers stop their election
-       * timers. Standing: the leader is idle, see idleness.ts.
+       * With leadership on demand, the group quiesces: no message follows, and followers stop their
+       * election timers. With standing leadership, the leader is idle (idleness.ts).
        */
       readonly quiesce: boolean;
     }
@@ -127,8 +128,8 @@ export type RaftMessage =
       readonly data: Uint8Array;
     }
   /**
-   * The next piece that the follower expects. A number past the last piece: the whole snapshot is
-   * durable.
+   * The next piece that the follower expects. A number past the last piece means that the whole
+   * snapshot is durable.
    */
   | {
       readonly type: 'snapshotResponse';

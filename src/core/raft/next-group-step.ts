@@ -1,7 +1,7 @@
 /**
- * The next step from the present members of the group to the desired ones (ADR 0012). Raft changes
- * one replica at a time (dissertation 4.1), so the caller asks again after each step. A new leader
- * asks the same question and continues where the last one stopped.
+ * Computes the next step from the current members of the group to the desired ones (ADR 0012). Raft
+ * changes one replica at a time (dissertation 4.1), so the caller asks again after each step. A new
+ * leader does the same, and so continues where the last one stopped.
  *
  *  V1. A replica becomes a voter only when it has caught up. Before that, commits would wait for it
  *      (dissertation 4.2.1).
@@ -18,7 +18,7 @@ import {
 } from './membership.ts';
 
 export interface GroupState {
-  /** The leader that asks. */
+  /** The id of the calling leader. */
   readonly self: ReplicaId;
   readonly membership: Membership;
   /** For each other replica, the last index that it is known to have. */

@@ -1,13 +1,13 @@
 /**
- * Decides which way a replica dials another one that it has lost: directly, or through a third
- * replica, the relay. RODS (section 5.2) lets updates cascade from node to node. Here the leader
- * still sends each replica its entries, and only the link takes another way.
+ * Decides how a replica redials a peer that it has lost: directly, or through a third replica, the
+ * relay. RODS (section 5.2) lets updates cascade from node to node. Here the leader still sends
+ * each replica its entries, and only the link takes a different route.
  */
 import type { ReplicaId } from './membership.ts';
 
 /**
- * Only the direct way is tried for this time. The other replica may be the one that can dial, and
- * needs some round trips for it.
+ * How long only the direct route is tried. The peer may be the side that is able to dial, which
+ * takes it a few round trips.
  */
 const DIRECT_ONLY_MS = 2_000;
 
@@ -19,15 +19,15 @@ export class NextWay {
     this.#lostAtMs = nowMs;
   }
 
-  /** `atMs`: when the other replica was last heard. */
+  /** `atMs` is when the peer was last heard from. */
   lost(atMs: number): void {
     this.#lostAtMs = atMs;
     this.#turn = 0;
   }
 
   /**
-   * Returns the relay for the next dial, or null for the direct way. The two take turns, and so do
-   * the `relays`: the replicas with a direct link to this one.
+   * Returns the relay for the next dial, or null to dial directly. Direct and relayed dials
+   * alternate, and the `relays`, which are the replicas with a direct link to this one, take turns.
    */
   take(nowMs: number, relays: readonly ReplicaId[]): ReplicaId | null {
     if (nowMs - this.#lostAtMs < DIRECT_ONLY_MS || relays.length === 0) return null;

@@ -1,8 +1,8 @@
 /**
- * Which peers do not answer, for the commands `status` and `doctor`. The protocol does not use it.
- * Answers are expected only while this replica sends messages regularly: heartbeats as a leader, or
- * vote requests as a candidate. The end of a connection would say less, because TCP may notice a
- * lost machine much later.
+ * Tracks which peers do not respond, for the commands `status` and `doctor`. The protocol does not
+ * use this. Responses are expected only while this replica sends messages regularly: heartbeats as
+ * a leader, or vote requests as a candidate. A closed connection would be a weaker signal, because
+ * TCP may notice a lost machine much later.
  */
 import type { Membership, ReplicaId } from './membership.ts';
 
@@ -30,7 +30,7 @@ export class PeerLiveness {
     return new Set([...others].filter((id) => nowMs - lastMs(id) > timeoutMs));
   }
 
-  /** The waiting time of a new member begins now. */
+  /** Sets the members. The timeout of a new member starts now. */
   setMembers(members: Membership, nowMs: number): void {
     for (const id of this.#heardAtMs.keys())
       if (!members.some((member) => member.id === id)) this.#heardAtMs.delete(id);

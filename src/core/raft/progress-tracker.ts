@@ -80,7 +80,7 @@ export class ProgressTracker {
     return active.length >= quorumOf(voters.length);
   }
 
-  /** The follower among the voters that has most entries. */
+  /** The voting follower that has the most entries. */
   mostAdvanced(voters: readonly ReplicaId[]): ReplicaId | null {
     const candidates = [...this].filter(([id]) => voters.includes(id));
     const [best] = candidates.sort(([, a], [, b]) => b.match - a.match);

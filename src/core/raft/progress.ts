@@ -9,11 +9,11 @@ import { limits } from '../base/limits/limits.ts';
 import type { SnapshotMetadata } from './messages.ts';
 import { RoundTrip } from './round-trip.ts';
 
-/** An overdue response is waited for up to this many times as long as a normal one. */
+/** The maximum factor by which the response timeout grows when responses are overdue. */
 const TIMEOUT_FACTOR_MAX = 64;
-/** Sending this much again costs even a poor link nothing. */
+/** Resending this many bytes is cheap even on a poor link. */
 const CHEAP_BYTES = 4_096;
-/** A poor SD card or link takes a piece of a snapshot well within this time. */
+/** Even a poor SD card or link handles a piece of a snapshot well within this time. */
 const ADVANCING_MS = 30_000;
 
 export interface ProgressInit {
@@ -31,16 +31,16 @@ export class Progress {
   match = 0;
   /** The index of the next entry to send. */
   next: number;
-  /** Whether the follower was heard in the present period, which lasts one election timeout. */
+  /** Whether the follower has responded in the current period, which lasts one election timeout. */
   isActive = true;
-  /** The same for the period before. */
+  /** Whether the follower responded in the previous period. */
   #wasActive = true;
   /** The highest commit index that was sent for entries that the follower has. */
   commitSent = 0;
   /** The last round of reads that the follower has confirmed. */
   round = 0;
   readonly roundTrip: RoundTrip;
-  /** In `probe`: a message is on its way. */
+  /** In `probe`: whether a message is in flight. */
   isProbeSent = false;
   /** The follower needed a snapshot and has not reached the commit index since. */
   isCatchingUp = false;
@@ -48,13 +48,13 @@ export class Progress {
   snapshot: { readonly head: SnapshotMetadata; piece: number } | null = null;
   /** When the follower last acknowledged something new. */
   #advancedAtMs: number;
-  /** Since when a response is awaited. */
+  /** When the leader began to wait for a response. */
   #waitingSinceMs: number;
   /** Multiplies the time that a response may take. Grows when responses come too late. */
   #timeoutFactor = 1;
   #inflights: { readonly lastIndex: number; readonly bytes: number }[] = [];
   #inflightBytes = 0;
-  /** In `probe`: the size of the message on its way. */
+  /** In `probe`: the size of the message in flight. */
   #probeBytes = 0;
 
   constructor({ next, assumeMatch, expectedRoundTripMs, nowMs }: ProgressInit) {
@@ -78,8 +78,8 @@ export class Progress {
   }
 
   /**
-   * Active now or in the period before: just after a period has begun, no follower has had time to
-   * answer.
+   * Whether the follower was active in this period or the previous one. Just after a period has
+   * begun, no follower has had time to respond.
    */
   get isRecentlyActive(): boolean {
     return this.isActive || this.#wasActive;
@@ -101,7 +101,7 @@ export class Progress {
     this.#inflightBytes += bytes;
   }
 
-  /** Both logs agree up to `index`. */
+  /** Records that both logs agree up to `index`. */
   acknowledged(index: number, nowMs: number): void {
     if (index > this.match) {
       this.match = index;
@@ -126,7 +126,8 @@ export class Progress {
   }
 
   /**
-   * Messages on their way may be lost. Before the first response `next` is still the best guess.
+   * Probes again, because messages in flight may have been lost. Before the first response, `next`
+   * is still the best guess.
    */
   probeAgain(nowMs: number): void {
     this.probeFrom(this.match === 0 ? this.next : this.match + 1, nowMs);

@@ -21,9 +21,9 @@ const POSSIBLY_OVERWRITTEN =
   'another leader took over; this replica cannot tell whether it was committed';
 
 interface PendingProposal {
-  /** The term in which it was proposed. */
+  /** The term in which the entry was proposed. */
   readonly term: number;
-  /** The proposer's number for it. */
+  /** The number that the proposer has given the proposal. */
   readonly number: number;
   readonly bytes: number;
 }
@@ -78,8 +78,8 @@ export class Proposals {
   }
 
   /**
-   * Adds the number of this replica's proposal to the committed entry that it became. If the entry
-   * is another one, the proposal was overwritten, and is dropped.
+   * If the committed entry is this replica's proposal, adds the proposal's number to it. If a
+   * different entry was committed at that index, the proposal was overwritten and is dropped.
    */
   withProposal(entry: RaftEntry): CommittedEntry {
     const own = this.#take(entry.index);

@@ -39,11 +39,11 @@ export class Quiescence {
     this.#reads = reads;
   }
 
-  /** This replica has something to decide. */
+  /** Called when this replica has something to decide. */
   leadershipWanted(): void {
     const { isQuiesced, role, nowMs } = this.#replica;
-    // Otherwise, without a leader, an election timer is running. A candidate before its time would
-    // split the votes.
+    // If the group has no leader and is not quiesced, an election timer is already running, and
+    // campaigning early would split the votes.
     if (isQuiesced) this.#elections.campaign('real');
     else if (role === 'leader') this.#replica.activeAtMs = nowMs;
   }
@@ -79,8 +79,8 @@ export class Quiescence {
   }
 
   /**
-   * A replica is reachable that lacked entries when this one, as the leader, quiesced the group.
-   * Lead again to send them.
+   * Called when a replica becomes reachable that lacked entries when this one, as the leader,
+   * quiesced the group. Leads again in order to send them.
    */
   leadFor(replica: ReplicaId): void {
     if (this.#replica.isQuiesced && this.#lagging.has(replica)) this.#elections.campaign('real');

@@ -75,20 +75,20 @@ export interface RaftStatus {
    */
   readonly peers: Membership;
   /**
-   * The index of the last committed membership. A replica with a higher version knows the members
-   * better.
+   * The index of the last committed membership. A replica with a higher version has a more recent
+   * member list.
    */
   readonly peersVersion: number;
   /**
-   * The index of the first entry in the last term that this replica led. On demand, the entry may
-   * still be missing.
+   * The index of the first entry in the last term that this replica led. With leadership on demand,
+   * the entry may not exist yet.
    */
   readonly ownTermIndex: number;
   /** On the leader: for each follower, the last index at which both logs are known to agree. */
   readonly matchIndices: ReadonlyMap<ReplicaId, number>;
   /**
-   * Replicas that do not answer this one. Empty unless it leads or looks for votes, since only then
-   * it expects answers.
+   * The replicas that do not respond to this one. Empty unless this replica leads or campaigns,
+   * since it expects responses only then.
    */
   readonly unresponsive: ReadonlySet<ReplicaId>;
 }
@@ -178,7 +178,7 @@ export class Raft {
       return progress.isEmpty
         ? null
         : Math.min(this.#replication.wakeAtMs, this.#transfer.deadlineMs);
-    // A learner has no election timer, but its forwarded reads must end if the leader is gone.
+    // A learner has no election timer, but its forwarded reads must time out if the leader is gone.
     const wakeAtMs = Math.min(this.#elections.timerAtMs, this.#reads.deadlineMs);
     return wakeAtMs === Number.POSITIVE_INFINITY ? null : wakeAtMs;
   }
@@ -202,13 +202,13 @@ export class Raft {
     if (replica.init.leadership === 'standing' && needsLeader(input)) this.#wake();
     this.#dispatch(input);
     if (replica.role === 'leader') this.#advanceLeader();
-    // After losing its quorum, a former leader still expects answers: it campaigns when its next
-    // timer fires.
+    // After losing its quorum, a former leader still expects responses, because it campaigns when
+    // its next timer fires.
     const { role, leader, isQuiesced } = replica;
     this.#liveness.setAsking(role !== 'follower' || (leader === null && !isQuiesced), nowMs);
     this.#membershipChanges.updatePeers();
-    // With entries to write, deliver nothing yet. Applying entries takes time, and the leader is
-    // waiting to hear that these are durable. `persisted` is the next input, and delivers.
+    // While there are entries to write, deliver nothing: applying entries takes time, and the
+    // leader is waiting to hear that these are durable. The next input, `persisted`, delivers them.
     const hasEntries = replica.writes.hasUnsavedEntries;
     replica.save();
     if (!hasEntries) this.#deliver();
@@ -350,7 +350,7 @@ export class Raft {
     this.#membershipChanges.stepDownIfRemoved();
     if (this.#replica.role !== 'leader') return;
     if (progress.isEmpty) {
-      // A replica alone is its own quorum, and never quiesces.
+      // A single replica is its own quorum, and never quiesces.
       this.#reads.confirmAll(this.#replication.readIndex);
       return;
     }

@@ -16,7 +16,7 @@ import type { ReplicaState } from './replica-state.ts';
 
 interface PendingRead {
   readonly read: number;
-  /** The replica that asked. Null for this one. */
+  /** The replica that requested the read, or null for this one. */
   readonly to: ReplicaId | null;
 }
 
@@ -25,7 +25,7 @@ export class Reads {
   #round = 0;
   /** Reads that wait for the next round. */
   #waiting: PendingRead[] = [];
-  /** Reads that wait for the present round, and the commit index at its beginning. */
+  /** Reads that wait for the current round, and the commit index at its beginning. */
   #inRound: PendingRead[] = [];
   #roundIndex = 0;
   #confirmedRound = 0;
@@ -69,7 +69,7 @@ export class Reads {
     );
   }
 
-  /** A client of this replica asks for a read. */
+  /** Starts a read for a client of this replica. */
   request(read: number): void {
     const { role, leader, term, nowMs, electionTimeout } = this.#replica;
     if (this.#isFull) this.#answer(read, null);
@@ -86,7 +86,7 @@ export class Reads {
     else this.#waiting.push({ read, to: from });
   }
 
-  /** With null the leader could not confirm the read. */
+  /** A null `index` means that the leader could not confirm the read. */
   responseReceived(from: ReplicaId, read: number, index: number | null): void {
     if (from !== this.#replica.leader || !this.#forwarded.delete(read)) return;
     if (index === null) this.#refused.push(read);
@@ -100,7 +100,7 @@ export class Reads {
     this.#waiting = [];
   }
 
-  /** A quorum has confirmed the leader for all rounds up to this one. */
+  /** Called when a quorum has confirmed the leader for all rounds up to `round`. */
   confirmRound(round: number): void {
     this.#confirmedRound = Math.max(this.#confirmedRound, round);
     if (this.#inRound.length === 0 || this.#confirmedRound < this.#round) return;

@@ -23,11 +23,11 @@ export class ReplicaState {
   readonly init: RaftInit;
   readonly electionTimeout: ElectionTimeout;
   readonly idleness: Idleness;
-  /** The time of the present step. */
+  /** The time of the current step. */
   nowMs = 0;
   #effects: RaftEffect[] = [];
 
-  // Persistent state on all replicas. `writes` orders its changes from the driver.
+  // Persistent state on all replicas. `writes` asks the driver to save its changes.
   #hard: TermAndVote;
   readonly log: EntryLog;
   /** The memberships in the snapshot and in the log. */
@@ -42,7 +42,9 @@ export class ReplicaState {
   commit: number;
   /** The index of the last entry that was delivered (`lastApplied` in the paper). */
   delivered: number;
-  /** On demand, while the group is quiesced: the leader that quiesced it, and its term. */
+  /**
+   * While the group is quiesced (leadership on demand): the leader that quiesced it, and its term.
+   */
   quiesced: { readonly leader: ReplicaId; readonly term: number } | null = null;
   /** The snapshot that this replica is receiving, and the piece that it expects next. */
   incoming: { readonly from: ReplicaId; readonly head: SnapshotMetadata; piece: number } | null =
@@ -52,11 +54,14 @@ export class ReplicaState {
   /** The followers (`nextIndex` and `matchIndex` in the paper). Empty unless this replica leads. */
   readonly progress: ProgressTracker;
   /**
-   * The index of the first entry in the last term that this replica led. On demand, the entry may
-   * still be missing.
+   * The index of the first entry in the last term that this replica led. With leadership on demand,
+   * the entry may not exist yet.
    */
   ownTermIndex = 0;
-  /** When this leader last had something to decide. Standing: when any replica needed it last. */
+  /**
+   * When this leader last had something to decide or, with standing leadership, when any replica
+   * last needed it.
+   */
   activeAtMs = 0;
 
   constructor(init: RaftInit, { snapshot, entries, hard }: RestoredReplica) {
@@ -103,7 +108,7 @@ export class ReplicaState {
     this.writes.hardStateChanged();
   }
 
-  /** `MembershipChanges` has to learn of entries that hold a membership. */
+  /** Appends entries. `MembershipChanges` must be notified of entries that hold a membership. */
   append(entries: readonly RaftEntry[]): void {
     this.log.append(entries);
     this.writes.append(entries);
@@ -129,7 +134,7 @@ export class ReplicaState {
     this.emit({ type: 'send', to, message, after: Math.max(after, this.writes.hardState) });
   }
 
-  /** Orders one write of all that has changed since the last one. */
+  /** Requests one write of everything that has changed since the last one. */
   save(): void {
     const { term, votedFor } = this.#hard;
     const persist = this.writes.flush({ term, votedFor, commit: this.commit });

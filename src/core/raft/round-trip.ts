@@ -1,21 +1,21 @@
 /**
- * The round trip to one follower, as the election timeout has to allow for it: the usual one, or
+ * The round-trip time to one follower that the election timeout has to allow for: the usual one, or
  * half of the longest recent one if that is more. The timeout is ten times as long
  * (election-timeout.ts).
  *
- * The longest one counts because TCP repeats a lost packet only after some hundred milliseconds,
- * and this happens again. With half of it the timeout is five delays long. That is enough for a
- * heartbeat that is lost twice: it arrives after three delays, and the heartbeat before was a third
- * of a timeout earlier. With the whole of it, a single pause of 100 ms on a busy machine would
- * delay the replacement of a stopped leader to a second, for half a minute and more.
+ * The longest round trip counts because TCP retransmits a lost packet only after a few hundred
+ * milliseconds, and such losses recur. At half weight, the timeout is five such delays long, which
+ * is enough for a heartbeat that is lost twice: it arrives after three delays, and the previous
+ * heartbeat was a third of a timeout earlier. At full weight, a single pause of 100 ms on a busy
+ * machine would raise the time to replace a stopped leader to a second, for half a minute and more.
  */
 const OUTLIER_WEIGHT = 0.5;
 /**
- * The longest round trip halves in this time. It decays with time and not with each response: these
- * come often if the timeout is short.
+ * The half-life of the longest round trip. It decays with time rather than per response, because
+ * responses are frequent when the timeout is short.
  */
 const HALF_LIFE_MS = 30_000;
-/** The share of each response in the usual round trip, as in TCP (RFC 6298). */
+/** The weight of each response in the smoothed round-trip time, as in TCP (RFC 6298). */
 const SMOOTHING = 1 / 8;
 
 /** What remains of a measured value after `ms`. */
@@ -42,8 +42,8 @@ export class RoundTrip {
   }
 
   /**
-   * Counts at most `maxMs`. Otherwise the late response of a stopped process would count for many
-   * minutes.
+   * Records a round trip, capped at `maxMs`. Otherwise the late response of a suspended process
+   * would count for many minutes.
    */
   measured(tookMs: number, maxMs: number): void {
     const ms = Math.min(tookMs, maxMs);

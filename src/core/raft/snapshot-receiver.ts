@@ -22,8 +22,8 @@ export class SnapshotReceiver {
 
   pieceReceived(from: ReplicaId, { head, piece, data }: RaftMessageOf<'snapshotPiece'>): void {
     const replica = this.#replica;
-    // The log already contains the end of the snapshot (section 7). Keep the entries after it: this
-    // replica may have acknowledged them. All that a snapshot holds is committed.
+    // The log already contains the last entry of the snapshot (section 7). Keep the entries after
+    // it, because this replica may have acknowledged them. Everything in a snapshot is committed.
     if (replica.log.termAt(head.index) === head.term)
       replica.commit = Math.max(replica.commit, head.index);
     if (head.index <= replica.commit) {
@@ -42,7 +42,7 @@ export class SnapshotReceiver {
 
   /**
    * The snapshot that is being received. Another leader's snapshot up to the same index may have
-   * different bytes, so its pieces do not fit: begin again.
+   * different bytes, so the pieces cannot be mixed, and the transfer starts over.
    */
   #incomingFrom(from: ReplicaId, head: SnapshotMetadata): { piece: number } {
     const { incoming } = this.#replica;
@@ -60,8 +60,8 @@ export class SnapshotReceiver {
     replica.snapshot = head;
     replica.log.reset(head.index, head.term);
     replica.commit = replica.delivered = head.index;
-    // Entries from before the snapshot no longer count as durable. The snapshot does once this
-    // write has ended.
+    // Entries from before the snapshot no longer count as durable. The snapshot is durable once
+    // this write has completed.
     const write = replica.writes.adoptSnapshot(head.index);
     this.#proposals.snapshotReceived(head);
     replica.emit({ type: 'adoptSnapshot', write, head });

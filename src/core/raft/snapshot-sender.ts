@@ -19,8 +19,8 @@ export class SnapshotSender {
 
   /**
    * Describes a snapshot up to `index` that the state machine is about to write. Null if the
-   * present snapshot reaches as far, or if a slow follower still needs what the new one would
-   * replace.
+   * current snapshot already reaches that far, or if a slow follower still needs what the new one
+   * would replace.
    */
   metadataAt(index: number, bytes: number): SnapshotMetadata | null {
     const { delivered, snapshot, log, memberships } = this.#replica;
@@ -34,7 +34,7 @@ export class SnapshotSender {
   }
 
   /**
-   * Whether a follower that is catching up still needs the present snapshot or the entries after
+   * Whether a follower that is catching up still needs the current snapshot or the entries after
    * it. If snapshots were replaced faster than a slow follower can load one, it would never catch
    * up. The wait ends when the log has become too long.
    */
@@ -53,7 +53,7 @@ export class SnapshotSender {
 
   /**
    * The first entry to keep with a snapshot up to `index`. Thanks to this tail, a follower that was
-   * away briefly needs no snapshot.
+   * briefly offline needs no snapshot.
    */
   tailStart(index: number): number {
     return this.#replica.log.tailStart(index, limits.logTailEntries, limits.logTailBytes);
@@ -81,7 +81,8 @@ export class SnapshotSender {
   ): void {
     const { snapshot: newest, nowMs } = this.#replica;
     progress.isActive = true;
-    // The leader had given up waiting, because the follower's disk or link is slow. Continue.
+    // The leader had stopped waiting because the follower's disk or link is slow, so resume the
+    // transfer.
     if (progress.snapshot === null && newest !== null && progress.match < newest.index && piece > 0)
       progress.beginSnapshot(newest, nowMs);
     const { snapshot: sending } = progress;

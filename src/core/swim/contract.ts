@@ -3,12 +3,15 @@ import type { MemberList } from './member-list.ts';
 import type { SwimMessage } from './messages.ts';
 
 export type SwimInput =
-  /** The list contains this member. It knows of all others when it starts. */
+  /** The list includes this member, which knows of all others when it starts. */
   | { readonly type: 'membersChanged'; readonly members: MemberList }
   | { readonly type: 'messageReceived'; readonly from: string; readonly message: SwimMessage }
-  /** Another witness, such as an orchestrator with a link to it, says whether a member is alive. */
+  /**
+   * Another witness, such as an orchestrator with a link to the member, says whether that member is
+   * alive.
+   */
   | { readonly type: 'vouched'; readonly member: string; readonly isAlive: boolean }
-  /** This member stops. It needs no further input. */
+  /** This member is stopping, and needs no further input. */
   | { readonly type: 'leaveRequested' }
   | { readonly type: 'timePassed' };
 
@@ -17,12 +20,12 @@ export type SwimEffect =
   | Verdict;
 
 export type Verdict =
-  /** Heard of for the first time, or back. */
+  /** The member was heard of for the first time, or has returned. */
   | { readonly type: 'memberAlive'; readonly member: string }
   | { readonly type: 'memberDead'; readonly member: string }
-  /** It has stopped in good order. */
+  /** The member has shut down gracefully. */
   | { readonly type: 'memberLeft'; readonly member: string }
-  /** This member knows that all members are alive. Once for each list. */
+  /** This member knows that all members are alive. Emitted once for each member list. */
   | { readonly type: 'allKnown' };
 
 export interface SwimInit {

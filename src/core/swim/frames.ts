@@ -9,7 +9,7 @@ import { limits } from '../base/limits/limits.ts';
 import { isState, STATE_MAX } from './member-state.ts';
 import type { MemberUpdate, SwimMessage, SwimMessageType, TablePart } from './messages.ts';
 
-/** A type is sent as its position in this list, so new types go to the end. */
+/** A type is sent as its index in this list, so new types must be appended. */
 const TYPES = [
   'ping',
   'ack',
@@ -21,7 +21,7 @@ const PARTS = [null, 'page', 'known'] as const satisfies readonly (TablePart['ty
 const NUMBER_MAX = 2 ** 32 - 1;
 const KNOWN_BYTES_MAX = Math.ceil(limits.gossipMembers / 8);
 
-/** Returns a part of `memory`, which has `limits.datagramContentBytes`. */
+/** Encodes into `memory`, which holds `limits.datagramContentBytes`, and returns the used part. */
 export function encodeSwimMessage(message: SwimMessage, memory: Uint8Array): Uint8Array {
   const writer = new ByteWriter(memory);
   writer.byte(TYPES.indexOf(message.type));

@@ -1,6 +1,7 @@
 /**
- * How well this member itself works, judged by the answers that it should have received (Lifeguard,
- * "local health multiplier"). A member that hears little waits longer before it suspects others.
+ * The health of this member itself, judged by the responses that it should have received
+ * (Lifeguard, "local health multiplier"). A member that misses many responses waits longer before
+ * it suspects others.
  */
 
 /** As in the Lifeguard paper. */
@@ -14,7 +15,7 @@ export class LocalHealth {
     this.#worst = hasLifeguard ? WORST : 0;
   }
 
-  /** Multiplies the timeouts of this member. */
+  /** The factor by which this member's timeouts are multiplied. */
   get factor(): number {
     return 1 + this.#score;
   }

@@ -1,6 +1,6 @@
 /**
- * The members of a cluster, numbered in the order of their names. Messages name a member by its
- * number, and carry the hash of the names, because numbers mean something only with equal lists.
+ * The members of a cluster, numbered in the order of their names. Messages refer to a member by its
+ * number, and carry the hash of the names, because numbers are meaningful only between equal lists.
  */
 import { assert } from '../base/assert.ts';
 import { limits } from '../base/limits/limits.ts';
@@ -8,7 +8,7 @@ import { textHash } from '../base/text-hash.ts';
 
 export interface GossipMember {
   readonly name: string;
-  /** As `192.0.2.7:7443` or `[2001:db8::7]:7443`. Null: not known yet. */
+  /** Such as `192.0.2.7:7443` or `[2001:db8::7]:7443`. Null if the address is not known yet. */
   readonly address: string | null;
 }
 
@@ -17,7 +17,7 @@ export class MemberList {
   readonly hash: number;
   readonly #numbers: ReadonlyMap<string, number>;
 
-  /** Each name occurs once. */
+  /** The names of `members` must be unique. */
   constructor(members: readonly GossipMember[]) {
     assert(members.length <= limits.gossipMembers, `${members.length} members gossip`);
     this.members = members.toSorted((a, b) => (a.name < b.name ? -1 : 1));

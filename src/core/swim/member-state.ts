@@ -7,18 +7,21 @@
  */
 
 export const ALIVE = 0;
-/** It does not answer. It is dead unless it refutes this in time. */
+/** The member does not respond, and is declared dead unless it refutes this in time. */
 export const SUSPECTED = 1;
 export const DEAD = 2;
-/** It has stopped, and said so. */
+/** The member has stopped, and announced it. */
 export const LEFT = 3;
-/** Another witness says that it is alive. So it is not suspected, although it does not answer. */
+/**
+ * Another witness says that the member is alive, so it is not suspected although it does not
+ * respond.
+ */
 export const VOUCHED = 4;
 
 type Status = typeof ALIVE | typeof SUSPECTED | typeof DEAD | typeof LEFT | typeof VOUCHED;
 
 const STATUSES = 8;
-/** Never heard of. Every other state is higher. */
+/** The member was never heard of. Every other state is higher. */
 export const UNKNOWN = 0;
 export const STATE_MAX = 2 ** 32 - 1;
 
@@ -42,7 +45,7 @@ export function isPresent(state: number): boolean {
   return hasStatus(state, ALIVE) || hasStatus(state, SUSPECTED) || hasStatus(state, VOUCHED);
 }
 
-/** Whether the member is expected to answer. */
+/** Whether the member is expected to respond. */
 export function isReachable(state: number): boolean {
   return hasStatus(state, ALIVE) || hasStatus(state, SUSPECTED);
 }

@@ -69,7 +69,7 @@ export class MemberTable {
     return this.#unknownCount === 0;
   }
 
-  /** Must not be changed. */
+  /** Callers must not modify the returned array. */
   get known(): Uint8Array {
     return this.#known;
   }
@@ -80,7 +80,10 @@ export class MemberTable {
     return [...this.#states.subarray(from, to)];
   }
 
-  /** What is known of the members stays, and nothing is in progress. */
+  /**
+   * Switches to a new list. The known states of the members are kept, and anything in progress is
+   * dropped.
+   */
   replaceList(list: MemberList): void {
     if (list.hash === this.#list.hash) return;
     const before = this.#list;
@@ -123,12 +126,12 @@ export class MemberTable {
     else if (state === present && hasStatus(state, SUSPECTED)) this.#confirm(member, witness);
   }
 
-  /** Another member has heard of a member that this one does not know. */
+  /** Records that another member has heard of a member that this one does not know. */
   hearOf(member: number): void {
     if (member < this.#list.size) this.#set(member, FIRST_ALIVE);
   }
 
-  /** This member's own probe has failed. */
+  /** Suspects a member after this member's own probe of it has failed. */
   suspect(member: number): void {
     const state = this.stateOf(member);
     if (hasStatus(state, ALIVE))
@@ -136,7 +139,10 @@ export class MemberTable {
     else if (hasStatus(state, SUSPECTED)) this.#confirm(member, this.#self);
   }
 
-  /** V2. It says so at once, because the member may be suspected soon. */
+  /**
+   * Vouches for a member (V2). This is announced immediately, because the member may be suspected
+   * soon.
+   */
   vouch(name: string, isAlive: boolean): void {
     if (isAlive) this.#vouched.add(name);
     else this.#vouched.delete(name);
@@ -154,7 +160,7 @@ export class MemberTable {
     this.#say(stateOf(incarnationOf(this.stateOf(this.#self)) + 1, LEFT));
   }
 
-  /** Declares dead who has not refuted in time. */
+  /** Declares dead the members that have not refuted their suspicion in time. */
   advance(): void {
     for (const member of this.#components.suspicions.due(this.nowMs))
       this.#change(member, stateOf(incarnationOf(this.stateOf(member)), DEAD), null);
@@ -169,7 +175,7 @@ export class MemberTable {
     return taken;
   }
 
-  /** V2. */
+  /** Refutes what others say about this member, with a higher incarnation (V2). */
   #refute(state: number): void {
     const own = this.stateOf(this.#self);
     if (state <= own || hasStatus(own, LEFT)) return;
@@ -207,7 +213,7 @@ export class MemberTable {
       return;
     }
     const isFirst = this.stateOf(member) === UNKNOWN && state === FIRST_ALIVE;
-    // In a long list, the exchange of tables carries this with fewer messages.
+    // In a long list, the table exchange spreads a member's first state with fewer messages.
     const isNews = !isFirst || this.#list.size <= limits.gossipPage;
     this.#set(member, state);
     suspicions.end(member);

@@ -6,7 +6,7 @@ export type SwimMessageType =
   | 'ack'
   /** Asks the receiver to ping another member, and to pass on its `ack`. */
   | 'pingRequest'
-  /** The member of a `pingRequest` has not answered. */
+  /** The target of a `pingRequest` has not responded. */
   | 'nack'
   /** Only carries updates. */
   | 'news';
@@ -15,7 +15,7 @@ export interface SwimMessage {
   readonly type: SwimMessageType;
   /** The number of the ping to which the message belongs. 0 in `news`. */
   readonly ping: number;
-  /** The member of a `pingRequest`. Otherwise 0. */
+  /** The target of a `pingRequest`, and 0 in other messages. */
   readonly target: number;
   /** The gossip period of the sender. */
   readonly period: number;
@@ -33,7 +33,7 @@ export interface SwimMessage {
 export interface MemberUpdate {
   readonly member: number;
   readonly state: number;
-  /** Who suspects the member. For other states, null. */
+  /** The member that raised the suspicion. Null for other states. */
   readonly witness: number | null;
 }
 

@@ -1,14 +1,14 @@
 /**
- * The updates that this member passes on, each with a limited number of messages (SWIM, section
- * 4.1). A newer state of the same member replaces an older one.
+ * The updates that this member passes on, each in a limited number of messages (SWIM, section 4.1).
+ * A newer state of the same member replaces an older one.
  */
 import { limits } from '../base/limits/limits.ts';
 import type { MemberUpdate } from './messages.ts';
 
 /**
- * If each of N members passes an update on to L others, it does not reach a part e^-L of them. With
- * L = ln N, that is one member. A few more make this rare, and the exchange of tables does the
- * rest.
+ * If each of N members passes an update on to L others, the update misses a fraction e^-L of them.
+ * With L = ln N, that is one member. A few more messages make a miss rare, and the table exchange
+ * does the rest.
  */
 const MORE_MESSAGES = 2;
 
@@ -18,7 +18,7 @@ interface SpreadingUpdate {
 }
 
 export class News {
-  /** By member and witness. Those that were sent last are at the end. */
+  /** The updates by member and witness, with the most recently sent ones last. */
   readonly #updates = new Map<number, SpreadingUpdate>();
   #messages = MORE_MESSAGES;
 
@@ -37,7 +37,7 @@ export class News {
     this.#updates.set(update.member * (limits.gossipMembers + 1) + witness, { update, sent: 0 });
   }
 
-  /** The updates for one message. `stateOf` returns the present state of a member. */
+  /** The updates for one message. `stateOf` returns the current state of a member. */
   take(stateOf: (member: number) => number): readonly MemberUpdate[] {
     const taken: MemberUpdate[] = [];
     for (const [key, spreading] of [...this.#updates]) {

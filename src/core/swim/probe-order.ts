@@ -1,11 +1,11 @@
 /**
- * Whom each member probes in a period. In SWIM (section 4.3) every member has a random order of its
- * own, so a member may not be probed for several periods, while others are probed by several. Here
- * all members have the same order: in a period, each probes the member that is a certain number of
- * places further in the list. So each member is probed by exactly one other.
+ * Which member each member probes in a period. In SWIM (section 4.3) every member has its own
+ * random order, so one member may go unprobed for several periods while another is probed by
+ * several. Here all members share one order: in each period, every member probes the one at a
+ * certain offset further down the list, so each member is probed by exactly one other.
  *
- * The distances are those of a round, in which each member probes every other one. Each round has
- * another random order. A step without a common factor with their number reaches all of them.
+ * The offsets form a round, in which each member probes every other one, and each round has a
+ * different random order. A step that is coprime to the number of offsets reaches all of them.
  */
 import { integerBetween, Prng } from '../base/prng.ts';
 
@@ -15,7 +15,7 @@ export class ProbeOrder {
   #first = 0;
   #step = 1;
 
-  /** The number of the member that `self` probes, of at least two. */
+  /** The number of the member that `self` probes. `members` must be at least two. */
   targetOf(self: number, period: number, members: number): number {
     const distances = members - 1;
     const round = Math.floor(period / distances);

@@ -1,6 +1,7 @@
 /**
- * Probes (SWIM, sections 3.1 and 4.1): a ping, and without an answer in time the request to a few
- * other members to ping as well. If nothing arrives, the member is suspected.
+ * Probes (SWIM, sections 3.1 and 4.1). A member pings its target and, if no response arrives in
+ * time, asks a few other members to ping it as well. If there is still no response, the target is
+ * suspected.
  */
 import { chance, integerBetween, type Random } from '../base/prng.ts';
 import type { LocalHealth } from './local-health.ts';
@@ -18,10 +19,10 @@ import {
   PROBE_TIMEOUT_MS,
 } from './timing.ts';
 
-/** A ping of this member for itself. */
+/** A ping that this member sends on its own behalf. */
 interface Probe {
   readonly member: number;
-  /** Null once helpers were asked. */
+  /** Null once the helpers have been asked. */
   askHelpersAtMs: number | null;
   readonly endAtMs: number;
   /** The helpers from which neither `ack` nor `nack` has arrived. */
@@ -29,7 +30,7 @@ interface Probe {
   hadHelpers: boolean;
 }
 
-/** A ping for another member. */
+/** A ping that this member sends on behalf of another member. */
 interface Relay {
   readonly requester: number;
   readonly ping: number;
@@ -50,14 +51,14 @@ export class Probes {
   readonly #order = new ProbeOrder();
   readonly #probes = new Map<number, Probe>();
   readonly #relays = new Map<number, Relay>();
-  /** Begins at random, so that an `ack` to an earlier process fits no probe. */
+  /** Starts at a random number, so that an `ack` meant for an earlier process matches no probe. */
   #lastPing: number;
   #nextProbeAtMs = 0;
-  /** The last ping of a period. The next period waits for its end. */
+  /** The latest periodic ping. The next period waits until it has finished. */
   #periodPing = 0;
-  /** The number of the present period, which is about the same for all members. */
+  /** The number of the current period, which is about the same for all members. */
   #period = 0;
-  /** The highest one of which another member has told. */
+  /** The highest period number that another member has reported. */
   #highestPeriod = 0;
   #firstProbesLeft = FIRST_PROBES;
 
@@ -98,7 +99,7 @@ export class Probes {
     return this.#period;
   }
 
-  /** Another member is in this period. */
+  /** Records the period that another member is in. */
   periodHeard(period: number): void {
     this.#highestPeriod = Math.max(this.#highestPeriod, period);
   }
@@ -123,7 +124,7 @@ export class Probes {
     this.#probes.get(ping)?.silentHelpers.delete(helper);
   }
 
-  /** The first member after a random one that should answer. */
+  /** The first reachable member from a random position in the list. */
   randomMember(except: ReadonlySet<number>): number | null {
     const { table, random } = this.#components;
     const { size } = table.list;
@@ -152,8 +153,8 @@ export class Probes {
   }
 
   /**
-   * Some members probe at once whom another one suspects. So the suspicion is refuted or confirmed
-   * soon.
+   * When a member becomes suspect, a few others probe it immediately, so that the suspicion is soon
+   * refuted or confirmed.
    */
   #probeSuspect(member: number): void {
     const { table, random } = this.#components;
@@ -195,7 +196,7 @@ export class Probes {
     if (isPresent(table.stateOf(member))) this.#failed(probe);
   }
 
-  /** Helpers that are silent, too, are a sign that this member itself hears badly. */
+  /** If the helpers are silent too, that suggests that this member itself has trouble receiving. */
   #failed({ member, silentHelpers, hadHelpers }: Probe): void {
     const { table, health } = this.#components;
     health.worsen(hadHelpers ? silentHelpers.size : 1);

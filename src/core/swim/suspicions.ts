@@ -1,7 +1,7 @@
 /**
- * The time that suspected members have to refute. It grows with the logarithm of the number of
- * members, because a refutation has to spread. It is long at first and shrinks with each other
- * member that confirms the suspicion (Lifeguard, "local health aware suspicion").
+ * The time that suspected members have to refute the suspicion. It grows with the logarithm of the
+ * number of members, because a refutation has to spread. It is long at first and shrinks with each
+ * other member that confirms the suspicion (Lifeguard, "local health aware suspicion").
  */
 import type { LocalHealth } from './local-health.ts';
 import { CONFIRMATIONS, SUSPICION_MS, UNCONFIRMED_FACTOR } from './timing.ts';
@@ -19,7 +19,7 @@ export class Suspicions {
   readonly #longestFactor: number;
   readonly #all = new Map<number, Suspicion>();
   #shortestMs = SUSPICION_MS;
-  /** The confirmations that the present members can give. */
+  /** The number of confirmations that the current members can give. */
   #expected = 0;
 
   constructor(health: LocalHealth, hasLifeguard: boolean) {
@@ -43,7 +43,7 @@ export class Suspicions {
     this.#all.delete(member);
   }
 
-  /** Returns whether this is news that can shorten the time. */
+  /** Returns whether the witness is new, and so can shorten the suspicion timeout. */
   addWitness(member: number, witness: number): boolean {
     const suspicion = this.#all.get(member);
     if (!suspicion || suspicion.witnesses.has(witness)) return false;
@@ -75,7 +75,7 @@ export class Suspicions {
     // The first witness raises the suspicion, and the others confirm it.
     const confirmations = Math.max(0, witnesses.size - 1);
     const expected = this.#expected;
-    // What several others have seen does not depend on how well this member hears.
+    // A suspicion that several others have confirmed does not depend on this member's local health.
     if (isConfirmed || (expected > 0 && confirmations >= expected))
       return sinceMs + this.#shortestMs;
     const share = expected === 0 ? 1 : Math.log(confirmations + 1) / Math.log(expected + 1);

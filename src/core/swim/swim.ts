@@ -46,7 +46,10 @@ export class Swim {
   readonly #suspicions: Suspicions;
   #effects: SwimEffect[] = [];
   #nextNewsAtMs = 0;
-  /** The time that this process was paused. For the parts of the protocol it did not pass. */
+  /**
+   * The total time for which this process was paused. The parts of the protocol do not see this
+   * time pass.
+   */
   #pausedMs = 0;
   #hasLeft = false;
   #isStarted = false;
@@ -83,7 +86,7 @@ export class Swim {
     return this.#effects;
   }
 
-  /** When time alone will next change something. */
+  /** When the next timeout is due. */
   nextWakeMs(): number {
     if (this.#hasLeft) return Number.POSITIVE_INFINITY;
     const newsAtMs = this.#news.isEmpty ? Number.POSITIVE_INFINITY : this.#nextNewsAtMs;
@@ -91,7 +94,7 @@ export class Swim {
     return nextMs + this.#pausedMs;
   }
 
-  /** V4. */
+  /** Advances the protocol's clock, leaving out the time for which the process was paused (V4). */
   #setTime(nowMs: number): void {
     const lateMs = nowMs - this.nextWakeMs();
     if (this.#isStarted && this.#init.hasLifeguard && lateMs > PAUSE_MIN_MS)
@@ -203,7 +206,7 @@ export class Swim {
         list: list.hash,
         sender: stateOf(self),
         receiver: isTold ? receiver : UNKNOWN,
-        // The bits of all members fill a datagram.
+        // A table with one bit for every member fills the datagram, so no updates are added.
         updates: table?.type === 'known' || this.#news.isEmpty ? [] : this.#news.take(stateOf),
         table,
       },

@@ -1,10 +1,10 @@
 /**
  * Anti-entropy: every ping carries a part of the sender's table, and its `ack` the same part of the
- * receiver's. So an update that has not reached a member arrives this way.
+ * receiver's, so an update that has missed a member still arrives this way.
  *
- * Usually the part is a page of states, and the next ping has the next page. A member that has not
- * heard of all others sends one bit for each member instead. These fit one datagram even with ten
- * thousand members, so after some log2 N periods each member knows all.
+ * Usually the part is a page of states, and the next ping carries the next page. A member that has
+ * not heard of all others sends one bit for each member instead. These bits fit into one datagram
+ * even with ten thousand members, so after about log2 N periods each member knows all others.
  */
 import { limits } from '../base/limits/limits.ts';
 import type { MemberTable } from './member-table.ts';
@@ -18,7 +18,7 @@ export class TableExchange {
     this.#table = table;
   }
 
-  /** The part for a ping. */
+  /** The part of the table to send with the next ping. */
   next(): TablePart {
     const { list, isComplete } = this.#table;
     if (!isComplete && list.size > limits.gossipPage) return this.#known();
@@ -27,7 +27,7 @@ export class TableExchange {
     return this.#page(from);
   }
 
-  /** The same part of this member's table. */
+  /** The part of this member's table that corresponds to `part`. */
   answerTo(part: TablePart): TablePart {
     return part.type === 'known' ? this.#known() : this.#page(part.from);
   }

@@ -1,22 +1,22 @@
 /**
- * The times of the protocol. A member that is cut off is known to a small cluster within 2 s, and
- * healthy members are hardly ever declared dead: `npm run bench -- gossip`.
+ * The timing of the protocol. A small cluster detects a partitioned member within 2 s, and healthy
+ * members are hardly ever declared dead: `npm run bench -- gossip`.
  */
 
 /**
- * Each member probes another one once in this time: the gossip period. Most of the cost of an idle
- * member is that it wakes up for messages.
+ * The gossip period, in which each member probes one other. Most of the cost of an idle member
+ * comes from waking up for messages.
  */
 export const PROBE_INTERVAL_MS = 1_000;
 /** The first periods after a start are shorter, until the member has heard of all others. */
 export const FIRST_PROBE_INTERVAL_MS = 250;
-/** So many. Some members may never start. */
+/** The maximum number of these shorter periods, because some members may never start. */
 export const FIRST_PROBES = 40;
-/** Time to answer a ping. After that, other members are asked to ping as well. */
+/** Time to respond to a ping, after which other members are asked to ping as well. */
 export const ACK_TIMEOUT_MS = 150;
-/** Time from a ping until its member is suspected. */
+/** Time from a ping until its target is suspected. */
 export const PROBE_TIMEOUT_MS = 400;
-/** The other members that are asked. */
+/** The number of other members that are asked to ping as well. */
 export const HELPERS = 3;
 /** Time to refute a suspicion that others confirm, in a cluster of up to ten members. */
 export const SUSPICION_MS = 700;
@@ -24,9 +24,9 @@ export const SUSPICION_MS = 700;
 export const UNCONFIRMED_FACTOR = 6;
 /** The confirmations after which a suspicion takes no longer than `SUSPICION_MS`. */
 export const CONFIRMATIONS = 3;
-/** The pause between two messages of the same updates. */
+/** The interval between two messages with the same updates. */
 export const NEWS_INTERVAL_MS = 100;
-/** The members that get such a message. */
+/** The number of members that receive each message with updates. */
 export const NEWS_RECEIVERS = 3;
-/** The members to which one says that it leaves. It cannot repeat this later. */
+/** The number of members that a leaving member notifies. It cannot repeat the message later. */
 export const LEAVE_RECEIVERS = 9;

@@ -43,26 +43,28 @@ export interface ChildStatus {
   readonly version: number;
   readonly summary: Summary;
   readonly instances: ReadonlyMap<string, InstanceReport>;
-  /** Changes when `instances` does. Undefined: they have to be compared each time. */
+  /**
+   * Changes whenever `instances` does. If undefined, the instances have to be compared each time.
+   */
   readonly instancesRevision?: number | undefined;
-  /** From a formed cluster. The same object while nothing has changed. */
+  /** The report of a formed cluster. Remains the same object while nothing has changed. */
   readonly formation?: FormationReport | undefined;
   /** Attempts that the parent has leased to the child. An unchanged report is the same object. */
   readonly tasks?: ReadonlyMap<string, TaskReport> | undefined;
   /**
-   * What nodes have as files. The same object while nothing has changed. A change waits for the
-   * next heartbeat.
+   * The configs and secrets that nodes have as files. Remains the same object while nothing has
+   * changed. A change is sent with the next heartbeat.
    */
   readonly contents?: readonly ContentsReport[] | undefined;
-  /** Published ports that could not be opened. As with `contents`. */
+  /** The published ports that could not be opened. Reported like `contents`. */
   readonly published?: readonly PortFailure[] | undefined;
-  /** Where published ports are open. As with `contents`. */
+  /** Where published ports are open. Reported like `contents`. */
   readonly publishedAt?: readonly PublishedAddress[] | undefined;
-  /** As with `contents`. */
+  /** The child's volumes. Reported like `contents`. */
   readonly volumes?: readonly VolumeReport[] | undefined;
-  /** Of a node: the last reading. A new one waits for the next heartbeat. */
+  /** The last reading of a node. A new one is sent with the next heartbeat. */
   readonly use?: NodeUse | undefined;
-  /** As with `use`. */
+  /** Reported like `use`. */
   readonly readings?: ChildReadings | undefined;
 }
 
@@ -74,13 +76,15 @@ export interface DesiredUpdate<Assigned = SentAssignment> {
   readonly all: boolean;
   readonly set: readonly Assigned[];
   readonly unset: readonly string[];
-  /** Those of `unset` that may have clients. */
+  /** The instances in `unset` that may have clients. */
   readonly withdrawn?: readonly string[] | undefined;
-  /** Those of `withdrawn` that end for lack of users. */
+  /** The instances in `withdrawn` that are stopped because they have no users. */
   readonly unused?: readonly string[] | undefined;
 }
 
-/** The result of a message from the parent. `nothing`: it completes no update. */
+/**
+ * The result of a message from the parent. `nothing` means that the message completes no update.
+ */
 export type ReceiveResult =
   | { readonly kind: 'desired'; readonly update: DesiredUpdate }
   | { readonly kind: 'nothing' }
@@ -90,7 +94,7 @@ export class UplinkSession {
   readonly #kind: 'node' | 'cluster';
   readonly #software: string;
   readonly #protocol: number;
-  /** null while there is no link. */
+  /** The id of the session, or null while there is no link. */
   #session: string | null = null;
   /** Whether the parent has answered the hello. */
   #isAnswered = false;
@@ -98,7 +102,7 @@ export class UplinkSession {
   #sentVersion = 0;
   #sentSummary: Summary | null = null;
   #sentReports = new Map<string, InstanceReport>();
-  /** Undefined: `#sentReports` may differ from the instances. */
+  /** Undefined if `#sentReports` may differ from the instances. */
   #sentRevision: number | undefined;
   /** The instances of the hello that have not been sent yet. */
   #restOfHello: InstanceReport[] = [];
@@ -112,13 +116,13 @@ export class UplinkSession {
   #sentUse: NodeUse | undefined;
   #sentReadings: ChildReadings | undefined;
   #lastHeartbeatMs = 0;
-  /** The assignments so far of a whole desired state that comes in several messages. */
+  /** The assignments received so far of a whole desired state that arrives in several messages. */
   #partialState: SentAssignment[] | null = null;
   /** The version to which the next message must apply (C3). */
   #desiredVersion = 0;
   /** The epochs received since a whole desired state that is not in effect yet (C7). */
   #awaitedEpochs: Set<string> | null = null;
-  /** The interval of the heartbeats, which the parent sets. */
+  /** The heartbeat interval, which the parent sets. */
   #heartbeatMs = 1_000;
   /** Whether the next report has to confirm a new interval. */
   #hasNewInterval = false;
@@ -184,10 +188,11 @@ export class UplinkSession {
       this.#isNextPartDue = this.#restOfHello.length > 0;
       return { kind: 'nothing' };
     }
-    // The first answer needs no confirmation, because no heartbeat was sent before it.
+    // The interval in the first response needs no confirmation, because no heartbeat was sent
+    // before it.
     this.#hasNewInterval ||= this.#isAnswered && message.heartbeatMs !== this.#heartbeatMs;
     this.#heartbeatMs = message.heartbeatMs;
-    // It changes nothing else, and must not count as a whole state that is empty.
+    // Such a message changes nothing else, and must not be mistaken for an empty desired state.
     if (message.tasks || message.contents || message.published || message.access)
       return { kind: 'nothing' };
     this.#isAnswered = true;
@@ -230,7 +235,7 @@ export class UplinkSession {
     };
   }
 
-  /** The changes that fit into one report. They count as sent. */
+  /** Returns the changes that fit into one report, and marks them as sent. */
   #takeChanges({ instances, instancesRevision }: ChildStatus) {
     if (instancesRevision !== undefined && instancesRevision === this.#sentRevision)
       return { changed: [], gone: [], isAll: true };
@@ -247,7 +252,7 @@ export class UplinkSession {
     return { changed, gone, isAll };
   }
 
-  /** The report to send now, with the changes. It is empty as a heartbeat. null: send nothing. */
+  /** The report to send now, or null if none is due. A report without changes is a heartbeat. */
   report(status: ChildStatus, nowMs: number): Report | null {
     if (this.#session === null) return null;
     if (!this.#isAnswered) return this.#isNextPartDue ? this.#nextPartOfHello(this.#session) : null;
@@ -313,7 +318,10 @@ export class UplinkSession {
       : this.#lastHeartbeatMs + this.#heartbeatMs; // C1
   }
 
-  /** All attempts. Results that do not fit into the hello follow with the next reports. */
+  /**
+   * The reports of all task attempts. Results that do not fit into the hello follow in the next
+   * reports.
+   */
   #allTasks(tasks: ReadonlyMap<string, TaskReport>): TaskReport[] {
     this.#sentTasks = new Set();
     const sent = new Set(this.#newResults(tasks));
@@ -351,7 +359,10 @@ function takePart<Item>(items: Item[], roomBytes: number): Item[] {
   return items.splice(0, count);
 }
 
-/** As JSON in UTF-8, at most: a character beyond ASCII takes up to three bytes. */
+/**
+ * An upper bound of the value's size as JSON in UTF-8, where a non-ASCII character takes up to
+ * three bytes.
+ */
 function sizeOf(value: unknown): number {
   const text = JSON.stringify(value);
   return text.length + 2 * (text.match(/[^ -~]/g)?.length ?? 0);

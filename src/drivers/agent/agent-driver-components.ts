@@ -25,7 +25,7 @@ export type MigrationEffect = Extract<AgentEffect, { type: 'migrateInstance' | '
 export interface AgentDriverComponents {
   readonly clock: Clock;
   readonly store: Store;
-  /** All that this node supports, available or not. This driver opens and closes them. */
+  /** All runtimes that this node supports, available or not. This driver opens and closes them. */
   readonly runtimes: readonly Runtime[];
   readonly meter: Omit<Meter, 'inventory'>;
   /** Called for the first self-organising service. Rejects if this machine cannot measure users. */
@@ -48,8 +48,8 @@ export interface AgentDriverComponents {
   readonly devices: MachineDevices;
   readonly logger: Logger;
   readonly onStreamRequest: (id: string) => void;
-  /** How long images stay that no instance uses, as the parent says. Null: for ever. */
+  /** Receives the parent's retention time for unused images. Null means indefinitely. */
   readonly onImageRetention: (retentionMs: number | null) => void;
-  /** The agent cannot continue: the process should end. Instances run on. */
+  /** Called when the agent cannot continue and the process should exit. Instances keep running. */
   readonly onFailure: (error: Error) => void;
 }

@@ -46,7 +46,7 @@ import { NodeRuntimes } from './node-runtimes.ts';
 import { OutputReader } from './output-reader.ts';
 import { StartTracker } from './start-tracker.ts';
 
-/** How often the free disk space is measured, at most. */
+/** The minimum interval between measurements of the free disk space. */
 const MEASURE_DISK_MS = 10_000;
 /** The longest sleep, so that a jump of the clock cannot delay anything for long. */
 const WAKE_MAX_MS = 60_000;
@@ -69,7 +69,7 @@ export class AgentDriver {
   readonly #readings: NodeReadings;
   readonly #file: AssignmentsFile;
   readonly #parentLink: ParentLink;
-  /** The tasks of this node, which are no instances. */
+  /** The tasks of this node, which are separate from its instances. */
   readonly tasks: TaskLoader;
   readonly #contents: NodeContentsDriver;
   readonly #networks: InstanceNetworks;
@@ -92,7 +92,7 @@ export class AgentDriver {
   parentConnected = false;
   parentProblem = '';
 
-  /** `address`: where this node's instances can be reached. */
+  /** `address` returns the address at which this node's instances can be reached. */
   constructor(components: AgentDriverComponents, init: AgentInit, address: () => string) {
     const { clock, logger, secrets, startNotes, store } = components;
     const output = new OutputReader(clock, (id) =>
@@ -182,7 +182,7 @@ export class AgentDriver {
     return this.#runtimes.get(name);
   }
 
-  /** Releases all resources of this process; the instances run on. */
+  /** Releases all resources of this process. The instances keep running. */
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#cancelWake?.();
@@ -308,7 +308,7 @@ export class AgentDriver {
     if (input.type === 'instanceRemoved') this.tasks.roomChanged();
   }
 
-  /** After `close`, the next start does what could not be done. */
+  /** Failures after `close` are ignored, because the next start finishes what is left. */
   readonly #failed = (error: Error): void => {
     if (this.#isClosed) return;
     this.#hasFailed = true;

@@ -31,13 +31,16 @@ export class AssignmentsFile {
     return this.#isDiskFull;
   }
 
-  /** null when nothing was ever saved. */
+  /** Returns null if nothing was ever saved. */
   async read(): Promise<StoredAssignments | null> {
     const content = await this.#store.read(DOCUMENT);
     return content ? readStoredAssignments(new TextDecoder().decode(content)) : null;
   }
 
-  /** Resolves once it is durable. The next write must wait for that: the newest state wins. */
+  /**
+   * Resolves once the state is durable. The next write must wait for that, so that the newest state
+   * wins.
+   */
   write(stored: StoredAssignments): Promise<void> {
     const content = new TextEncoder().encode(writeStoredAssignments(stored));
     return this.#retries.untilDone('saving assignments', () => this.#tryWrite(content));

@@ -1,4 +1,4 @@
-/** Completes an assignment on its node: with values of the node, and with opened secrets. */
+/** Completes an assignment on its node with the node's values and the unsealed secrets. */
 import { CodedError } from '../../core/model/errors.ts';
 import type { Assignment } from '../../core/model/messages/messages.ts';
 import { type PlaceValues, withNodeValues } from '../../core/model/spec/templates.ts';
@@ -7,14 +7,17 @@ import type { SecretOpener } from '../secrets/secret-opener.ts';
 
 export interface CompletedAssignment {
   readonly assignment: Assignment;
-  /** undefined: the instance has none. */
+  /** Undefined if the instance has no secrets. */
   readonly secrets: InstanceSecrets | undefined;
 }
 
 /** Throws if this node lacks a label that the service uses, or cannot open a secret. */
 export type CompleteAssignment = (assignment: Assignment) => CompletedAssignment;
 
-/** `variablesOf`: what the node adds to the environment. What the service declares counts more. */
+/**
+ * `variablesOf` returns what the node adds to the environment. Variables that the service declares
+ * take precedence.
+ */
 export function assignmentCompleter(
   node: PlaceValues,
   secrets: SecretOpener,

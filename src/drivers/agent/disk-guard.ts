@@ -34,13 +34,16 @@ export interface DiskGuardComponents {
 
 interface MeasurableWorkload extends DiskWorkload {
   readonly runtime: () => Runtime;
-  /** Relative to the data directory. Null: it has no volumes. */
+  /** Relative to the data directory. Null if the workload has no volumes. */
   readonly volumeFolder: string | null;
   readonly hasState: boolean;
 }
 
 export class DiskGuard {
-  /** What the parent has sent in the current session, or in the last one while it is offline. */
+  /**
+   * The quotas that the parent has sent in the current session, or in the last one while it is
+   * offline.
+   */
   readonly quotas = new DiskQuotas();
   readonly #components: DiskGuardComponents;
   readonly #take: (input: AgentInput) => void;
@@ -55,7 +58,7 @@ export class DiskGuard {
     this.#components = components;
   }
 
-  /** Returns the reasons of those instances that were stopped before a restart, by id. */
+  /** Returns, by id, the stop reasons of the instances that were stopped before a restart. */
   async start(ids: readonly string[]): Promise<DiskVerdict['stops']> {
     const { clock, meter, store } = this.#components;
     if (!meter.disk) return new Map();

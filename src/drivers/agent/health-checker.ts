@@ -1,6 +1,7 @@
 /**
- * Carries out the health checks of an agent, each with a timeout. What keeps this node from a check
- * says nothing about the instance: a Docker engine that restarts must not restart its containers.
+ * Runs the health checks of an agent, each with a timeout. If the node itself cannot run a check,
+ * that says nothing about the instance: a restart of the Docker engine must not restart its
+ * containers.
  */
 import { sleep } from '../../async/sleep.ts';
 import type { AgentEffect, AgentInput } from '../../core/agent/contract.ts';
@@ -65,7 +66,7 @@ export class HealthChecker {
     return { type: 'healthChecked', id, request, ...result, output };
   }
 
-  /** Ends all checks. */
+  /** Cancels all checks. */
   close(): void {
     for (const abort of this.#running) abort.abort();
   }
@@ -144,7 +145,7 @@ export class HealthChecker {
     return failed(`the command ${reason}${said}`);
   }
 
-  /** A long output is read slowly, so that it takes little of this program's time. */
+  /** Long output is read slowly, so that it takes little of tendril's CPU time. */
   async #endOf(output: AsyncIterable<Uint8Array>, signal: AbortSignal): Promise<OutputTail> {
     const tail = new OutputTail();
     let readBytes = 0;

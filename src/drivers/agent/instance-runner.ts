@@ -51,7 +51,7 @@ export interface InstanceRunnerComponents {
   readonly isParentConnected: () => boolean;
 }
 
-/** A start that fails with one of these may succeed on another node. */
+/** A start that fails with one of these codes may succeed on another node. */
 export const NODE_UNABLE: readonly ErrorCode[] = [
   'command_not_found',
   'device_missing',
@@ -59,7 +59,7 @@ export const NODE_UNABLE: readonly ErrorCode[] = [
   'runtime_missing',
 ];
 
-/** A download that fails with one of these may succeed when the link is better. */
+/** A download that fails with one of these codes may succeed when the link is better. */
 const INTERRUPTED: readonly ErrorCode[] = [
   'artifact_unavailable',
   'image_unavailable',
@@ -96,10 +96,10 @@ export class InstanceRunner {
     } catch (error) {
       const reason = messageOf(error);
       const code = error instanceof CodedError ? error.code : 'internal';
-      // The reason can quote the spec or the output of the program. Only its users get it.
+      // The reason can quote the spec or the program's output, so only the service's users see it.
       if (error instanceof CodedError) logger.warn({ instance: id, code }, 'did not start');
       else logDefect(logger, error, `start of ${id}`);
-      // Without a parent, no other node can take over. So this one waits for the device.
+      // Without a parent, no other node can take over, so this node waits for the device.
       const isNodeUnable =
         code === 'device_missing' ? isParentConnected() : NODE_UNABLE.includes(code);
       const isVolumeMissing = code === 'volume_missing';
@@ -152,7 +152,8 @@ export class InstanceRunner {
       completed = complete(declared);
     } catch (error) {
       if (!(error instanceof CodedError)) throw error;
-      // Only another assignment can help. Until then the instance continues with the old files.
+      // Only a new assignment can fix this. Until then the instance keeps running with the old
+      // files.
       logger.warn(
         { instance: id, problem: error.message },
         "cannot update the instance's files; keeping the old ones",

@@ -1,6 +1,6 @@
 /**
- * The configs and secrets that this node gets as files. They are also in a document, secrets
- * sealed. So the node has them after a reboot without its orchestrator.
+ * The configs and secrets that this node gets as files. They are also saved in a document, with the
+ * secrets sealed, so that the node has them after a reboot without its orchestrator.
  */
 import * as z from 'zod/mini';
 import { isEqual } from '../../core/base/equal.ts';
@@ -24,7 +24,7 @@ const DOCUMENT = 'contents.json';
 const storedSchema = tolerant(z.array(nodeContentsSchema));
 
 export interface NodeContentsSupport {
-  /** The same during the whole life of the node, also while it works in a formed cluster. */
+  /** The same store for the node's whole life, even while it works in a formed cluster. */
   readonly store: Store;
   readonly files: NodeFiles;
 }
@@ -32,7 +32,7 @@ export interface NodeContentsSupport {
 export interface NodeContentsComponents extends NodeContentsSupport {
   readonly retries: Retries;
   readonly node: PlaceValues;
-  /** Opens a text that was sealed to the key of this node. Throws if it was not. */
+  /** Unseals a string that was sealed to this node's key, and throws for any other string. */
   readonly open: (sealed: string) => string;
   readonly changed: (reports: readonly ContentsReport[]) => void;
   readonly failed: (error: Error) => void;
@@ -41,7 +41,7 @@ export interface NodeContentsComponents extends NodeContentsSupport {
 export class NodeContentsDriver {
   readonly #components: NodeContentsComponents;
   readonly #wanted = new Map<string, NodeContents>();
-  /** What the document has. Nothing else has files. */
+  /** The contents saved in the document. Only these have files. */
   #stored: readonly NodeContents[] = [];
   #isDue = false;
   #working: Promise<void> | null = null;
@@ -57,7 +57,7 @@ export class NodeContentsDriver {
     if (!stored.success) throw new CodedError('data_dir_corrupt', DOCUMENT);
     this.#stored = stored.data;
     for (const one of stored.data) this.#wanted.set(one.id, one);
-    // After a reboot, the memory has no secrets.
+    // Write the files again, because secrets are kept in memory and a reboot loses them.
     await this.#write().catch(() => this.refresh());
   }
 
@@ -67,13 +67,13 @@ export class NodeContentsDriver {
     this.refresh();
   }
 
-  /** Also called when the labels of the node have changed, which texts can contain. */
+  /** Also called when the node's labels have changed, because the files can contain them. */
   refresh(): void {
     this.#isDue = true;
     this.#working ??= this.#writeUntilDone();
   }
 
-  /** Call it after the retries have ended. */
+  /** Must be called after the retries have stopped. */
   async close(): Promise<void> {
     await this.#working;
   }
@@ -88,7 +88,7 @@ export class NodeContentsDriver {
     this.#working = null;
   }
 
-  /** Rejects if a repetition may help. */
+  /** Rejects if a retry may help. */
   async #write(): Promise<void> {
     this.#isDue = false;
     const { changed, files, store } = this.#components;
@@ -121,7 +121,10 @@ export class NodeContentsDriver {
     if (failure !== null) throw failure;
   }
 
-  /** Null: they are sealed for another key. The parent sends them again in the next session. */
+  /**
+   * Null if the values are sealed to a different key. The parent sends them again in the next
+   * session.
+   */
   #valuesOf({ data, sealed }: NodeContents): {
     readonly texts: Readonly<Record<string, string>>;
     readonly problem: string;
@@ -135,7 +138,8 @@ export class NodeContentsDriver {
         return null;
       }
     const { missing, spec } = withNodeValues({ env: data, files: [] }, node);
-    // The node does not know its name at the root, such as ulm/n2.
+    // The hint has a placeholder, because the node does not know its path from the root, such as
+    // ulm/n2.
     const how = 'tendril node label NODE KEY=VALUE';
     return { texts: spec.env, problem: missing === null ? '' : `has no ${missing}: ${how}` };
   }

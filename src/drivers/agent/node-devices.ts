@@ -1,5 +1,6 @@
 /**
- * Gives instances and tasks particular devices of the node (ADR 0039). The cores only count them.
+ * Assigns specific devices of the node to instances and tasks (ADR 0039). The cores only count
+ * devices.
  *
  * Invariants:
  *  DV1. A device has at most one user. A claim is durable before its user gets the device.
@@ -26,7 +27,7 @@ const DOCUMENT = 'devices.json';
 interface DeviceClaim {
   readonly user: string;
   readonly device: Device;
-  /** As they were before the claim. */
+  /** The device files as they were before the claim. */
   readonly files: readonly DeviceFile[];
 }
 
@@ -34,9 +35,9 @@ export interface NodeDevicesComponents {
   readonly machine: MachineDevices;
   readonly store: Store;
   readonly logger: Logger;
-  /** Gets all devices after each change. */
+  /** Called with all devices after each change. */
   readonly changed: (devices: readonly DeviceReport[]) => void;
-  /** A device has disappeared while `user` had it. */
+  /** Called when a device disappears while `user` holds it. */
   readonly lost: (user: string, reason: string) => void;
 }
 
@@ -51,8 +52,9 @@ export class NodeDevices {
   }
 
   /**
-   * Reads the claims from before a restart. `refresh` has to follow. `stopped`: the instances that
-   * have to start again. After a reboot, their devices are new files at the same paths (DV2).
+   * Reads the claims from before a restart, and must be followed by `refresh`. `stopped` lists the
+   * instances that have to start again. After a reboot, their devices are new files at the same
+   * paths (DV2).
    */
   async restore(stopped: readonly string[]): Promise<void> {
     const content = await this.#components.store.read(DOCUMENT);
@@ -70,12 +72,12 @@ export class NodeDevices {
       );
   }
 
-  /** Finds the devices that were plugged in or out. */
+  /** Detects the devices that were plugged in or unplugged. */
   refresh(): void {
     if (this.#components.machine.mayHaveChanged()) this.#list();
   }
 
-  /** undefined: the spec asks for none. Rejects with `device_missing`. */
+  /** Resolves to undefined if the spec requests no devices. Rejects with `device_missing`. */
   async claim({ id: user, spec }: Assignment): Promise<ClaimedDevices | undefined> {
     const wanted = Object.entries(spec.resources.devices ?? {});
     if (wanted.length === 0) return undefined;
@@ -95,7 +97,9 @@ export class NodeDevices {
     };
   }
 
-  /** Tells a program where its devices are. A guest has paths of its own. */
+  /**
+   * The environment variables that tell a program where its devices are. A guest has its own paths.
+   */
   variablesOf({ id: user, spec }: Assignment): Record<string, string> {
     if (spec.runtime === 'vm') return {};
     const variables: Record<string, string> = {};
@@ -109,12 +113,13 @@ export class NodeDevices {
     return variables;
   }
 
-  /** To be called when no process of the users runs any more. */
+  /** Must be called only when the users of the devices have no running processes left. */
   async release(isEnded: (user: string) => boolean): Promise<void> {
     const ended = this.#claims.filter(({ user }) => isEnded(user));
     if (ended.length === 0) return;
     this.#drop(ended);
-    // A full disk must not keep an instance from ending. The next start releases them again.
+    // A full disk must not keep an instance from stopping. The next start releases the devices
+    // again.
     await this.#save().catch((error) =>
       this.#components.logger.warn({ problem: String(error) }, `cannot write ${DOCUMENT}`),
     );
@@ -137,7 +142,7 @@ export class NodeDevices {
     return this.#claims.find(({ device }) => device.path === path)?.user;
   }
 
-  /** The free devices that `user` needs besides those that it has (DV2). */
+  /** Chooses the free devices that `user` needs in addition to those that it holds (DV2). */
   #choose(user: string, kind: string, count: number): readonly Device[] {
     const own = this.#claimsOf(user).filter(({ device }) => device.kind === kind);
     const missing = Math.max(0, count - own.length);
@@ -147,14 +152,18 @@ export class NodeDevices {
     throw new CodedError('device_missing', detail);
   }
 
-  /** `starting`: a user that is about to get new devices, and so loses nothing. */
+  /**
+   * `starting` is a user that is about to get new devices, and therefore does not count as losing
+   * any.
+   */
   #list(starting?: string): void {
     const { logger, lost, machine } = this.#components;
     const gone = this.#claims.filter(
       ({ device, files: [first] }) => !first || machine.inspect(device.path)?.inode !== first.inode,
     );
     this.#drop(gone);
-    // A device in use stays as it was claimed: its user may have taken it from its driver.
+    // A device in use is listed as it was when claimed, because its user may have detached it from
+    // its driver.
     const claimed = this.#claims.map(({ device }) => device);
     const free = machine.list().filter((device) => !this.#userOf(device));
     this.#present = withinLimits([...claimed, ...free]);
@@ -167,7 +176,7 @@ export class NodeDevices {
     }
   }
 
-  /** DV3. */
+  /** Drops the claims, and restores the group and the mode of their files (DV3). */
   #drop(claims: readonly DeviceClaim[]): void {
     const { logger, machine } = this.#components;
     for (const file of claims.flatMap(({ files }) => files)) {
@@ -197,13 +206,13 @@ export class NodeDevices {
   }
 }
 
-/** The parent would refuse a report with more. */
+/** Limits the list, because the parent would refuse a report with more devices. */
 function withinLimits(devices: readonly Device[]): readonly Device[] {
   const kinds = [...new Set(devices.map(({ kind }) => kind))].slice(0, limits.deviceKinds);
   return devices.filter(({ kind }) => kinds.includes(kind)).slice(0, limits.nodeDevices);
 }
 
-/** A function, so that a node without claims does not have it in memory. */
+/** A function, so that a node without claims does not keep the schema in memory. */
 function claimsSchema() {
   const [text, number] = [z.string(), z.number()];
   const device = z.object({

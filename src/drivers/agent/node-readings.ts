@@ -12,7 +12,10 @@ import type { Clock } from '../../ports/clock.ts';
 import type { Meter } from '../../ports/meter.ts';
 import type { NodeRuntimes } from './node-runtimes.ts';
 
-/** The CPU use is a difference. So a new instance is measured twice, this far apart. */
+/**
+ * CPU usage is the difference between two samples, so a new instance is measured twice, this far
+ * apart.
+ */
 const NEW_INSTANCE_MS = 3_000;
 
 export interface NodeReadingsComponents {
@@ -33,7 +36,7 @@ export class NodeReadings {
   readonly #components: NodeReadingsComponents;
   #minute = 0;
   #use: NodeUse = { cpu: 0, memory: 0, disk: 0 };
-  /** By instance. null: it could not be measured. */
+  /** The samples by instance. Null if the instance could not be measured. */
   #samples = new Map<string, InstanceSample | null>();
   #checkedMs = Number.NEGATIVE_INFINITY;
   #isMeasuring = false;
@@ -43,7 +46,9 @@ export class NodeReadings {
     this.#components = components;
   }
 
-  /** Returns what is new. The node is measured on the minute, so each minute has one reading. */
+  /**
+   * Returns the new readings. The node is measured on the minute, so each minute has one reading.
+   */
   take(): { readonly use: NodeUse | undefined; readonly readings: ChildReadings | undefined } {
     const { clock, meter } = this.#components;
     const minute = Math.floor(clock.nowMs() / READING_MS);
@@ -77,7 +82,7 @@ export class NodeReadings {
     this.#unsent = { instances: [] };
   }
 
-  /** One instance after the other, so that the node stays responsive. Never rejects. */
+  /** Measures one instance at a time, so that the node stays responsive. Never rejects. */
   async #measure(assignments: readonly Assignment[], isNewMinute: boolean): Promise<void> {
     this.#isMeasuring = true;
     const samples = new Map<string, InstanceSample | null>();
@@ -104,7 +109,7 @@ export class NodeReadings {
     const reserved = requirementOf(spec);
     const reading = {
       id,
-      // After a restart, the CPU time begins again.
+      // After a restart, the CPU time starts from zero again.
       cpuMilli: Math.round((1000 * Math.max(0, cpuMs - before.cpuMs)) / (atMs - before.atMs)),
       totalCpuMilli: reserved.cpuMilli,
       memoryBytes,

@@ -1,6 +1,6 @@
 /**
- * The runtimes of a node: lists the instances that they have, reports their exits with what they
- * have printed last, and finds runtimes that become available after the start.
+ * The runtimes of a node: lists their instances, reports exits along with the last output, and
+ * detects runtimes that become available after the start.
  */
 import { KeyedQueue } from '../../async/keyed-queue.ts';
 import type { RecoveredInstance } from '../../core/agent/contract.ts';
@@ -17,13 +17,13 @@ import type { OutputReader } from './output-reader.ts';
 export interface NodeRuntimesComponents {
   readonly clock: Clock;
   readonly logger: Logger;
-  /** All that this node supports, available or not. */
+  /** All runtimes that this node supports, available or not. */
   readonly runtimes: readonly Runtime[];
   readonly output: OutputReader;
 }
 
 export interface NodeRuntimesListener extends RuntimeListener {
-  /** `runtime` has become available, with these instances from before. */
+  /** Called when `runtime` has become available, with the instances that it already had. */
   appeared(runtime: RuntimeName, found: readonly RecoveredInstance[]): void;
   failed(error: Error): void;
 }
@@ -64,8 +64,8 @@ export class NodeRuntimes {
   }
 
   /**
-   * Resolves when the earlier exits of the instance were reported. Otherwise they could seem to be
-   * those of its next run.
+   * Resolves when the earlier exits of the instance have been reported, so that they are not
+   * mistaken for exits of its next run.
    */
   async exitsReported(id: string): Promise<void> {
     await this.#exits.run(id, async () => undefined);
@@ -105,7 +105,7 @@ export class NodeRuntimes {
     }
   }
 
-  /** null when the runtime does not answer: it counts as missing then. */
+  /** Returns null if the runtime does not respond, in which case it counts as missing. */
   async #list(runtime: Runtime): Promise<readonly RecoveredInstance[] | null> {
     const { logger } = this.#components;
     try {

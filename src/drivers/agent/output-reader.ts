@@ -1,19 +1,19 @@
 /**
- * Reads the end of the output of an instance: to say why it has failed, and to keep it after the
- * instance was removed. Output is a help, so an instance does not wait for it for long, and without
- * it all goes on.
+ * Reads the tail of an instance's output, to explain a failure and to keep it after the instance is
+ * removed. The output is only an aid, so an instance does not wait long for it, and everything
+ * proceeds without it.
  */
 import { limits } from '../../core/base/limits/limits.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { LogQuery, Runtime } from '../../ports/runtime.ts';
 import { OutputTail } from './output-tail.ts';
 
-/** Usually more than `limits.outputTailBytes`. */
+/** This many lines usually exceed `limits.outputTailBytes`. */
 const READ_LINES = 1_000;
-/** A container engine may not answer. */
+/** A timeout is needed because a container engine may not respond. */
 const READ_MS = 2_000;
 
-/** The values of the secrets of an instance. null: they cannot be opened. */
+/** Returns the secret values of an instance, or null if they cannot be unsealed. */
 export type SecretsOf = (id: string) => readonly string[] | null;
 
 export class OutputReader {
@@ -31,15 +31,15 @@ export class OutputReader {
   }
 
   /**
-   * The line of this output of the instance that explains a failure. More people can read reasons
-   * than secrets, so it contains no secret of the instance. Empty if these are not known.
+   * The line of the instance's output that explains a failure. More people can read reasons than
+   * secrets, so the instance's secrets are masked. Empty if its secrets are not known.
    */
   messageOf(id: string, output: OutputTail): string {
     const secrets = this.#secretsOf(id);
     return secrets === null ? '' : output.messageWithout(secrets);
   }
 
-  /** The end of this output of a task, without its secrets. Empty if these are not known. */
+  /** The tail of a task's output, with its secrets masked. Empty if its secrets are not known. */
   endOf(id: string, output: OutputTail): string {
     const secrets = this.#secretsOf(id);
     return secrets === null ? '' : output.endWithout(secrets, limits.taskOutputLength);
@@ -51,7 +51,7 @@ export class OutputReader {
     return tail;
   }
 
-  /** The last lines with their times, to keep them after the removal of the instance. */
+  /** Reads the last lines with their timestamps, to keep them after the instance is removed. */
   async readToKeep(runtime: Pick<Runtime, 'logs'>, id: string): Promise<Uint8Array> {
     const maxBytes = limits.removedOutputBytes;
     const chunks: Uint8Array[] = [];
@@ -64,7 +64,7 @@ export class OutputReader {
     });
     const output = Buffer.concat(chunks);
     if (bytes <= maxBytes) return output;
-    // A line without its beginning has no time.
+    // Cut at a line break, because a line without its beginning has no timestamp.
     const cut = output.indexOf('\n', bytes - maxBytes - 1);
     return output.subarray(cut < 0 ? bytes : cut + 1);
   }

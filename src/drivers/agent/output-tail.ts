@@ -1,4 +1,4 @@
-/** The end of the output of a program, and the line of it that explains a failure. */
+/** The tail of a program's output, and the line in it that explains a failure. */
 import { limits } from '../../core/base/limits/limits.ts';
 import { hideValues } from '../../core/model/spec/secrets.ts';
 

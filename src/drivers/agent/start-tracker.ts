@@ -1,26 +1,25 @@
 /**
- * Notes which instances are being started, so that the next life of tendril knows if a start has
- * ended this one (core/agent/crashed-starts.ts), and which instances have yet to become ready.
+ * Records which instances are being started, so that the next run of tendril knows whether a start
+ * crashed this one (core/agent/crashed-starts.ts), and which instances have yet to become ready.
  */
 import type { Clock } from '../../ports/clock.ts';
 import type { StartNotes } from '../../ports/start-notes.ts';
 
 /**
- * Delay before a finished start is removed from the notes: a crash may follow the start with a
- * delay.
+ * How long a finished start stays in the notes, because a crash may follow the start with a delay.
  */
 const KEPT_MS = 1_000;
 
 export class StartTracker {
   readonly #clock: Clock;
   readonly #notes: StartNotes;
-  /** How often in a row earlier lives have crashed during the start of an instance. */
+  /** For each instance, how many earlier runs of tendril in a row crashed while starting it. */
   readonly #crashes = new Map<string, number>();
-  /** Starts under way. */
+  /** The starts in progress. */
   readonly #begun = new Set<string>();
-  /** Starts that were over a moment ago, with an instance that runs or without. */
+  /** The starts that finished a moment ago, whether or not the instance is running. */
   readonly #finished = new Set<string>();
-  /** Not ready since their start. */
+  /** The instances that have not been ready since they started. */
   readonly #unready = new Set<string>();
   #cancelRemoval: (() => void) | null = null;
   #isClosed = false;
@@ -31,8 +30,8 @@ export class StartTracker {
   }
 
   /**
-   * How often in a row tendril has crashed during the start of an instance that does not run, and
-   * which running ones have not been ready.
+   * Returns how many times in a row tendril has crashed while starting each stopped instance, and
+   * which running instances have not been ready yet.
    */
   restore(
     stopped: Iterable<string>,
@@ -64,7 +63,7 @@ export class StartTracker {
     });
   }
 
-  /** The instance is ready. */
+  /** Records that the instance is ready. */
   ready(id: string): void {
     if (this.#unready.delete(id)) this.#write();
   }
@@ -74,7 +73,10 @@ export class StartTracker {
     this.#unready.delete(id);
   }
 
-  /** `isCrash`: tendril ends because of a defect, which one of the starts may have caused. */
+  /**
+   * `isCrash` means that tendril is exiting because of a defect, which one of the starts may have
+   * caused.
+   */
   close(isCrash: boolean): void {
     this.#isClosed = true;
     this.#cancelRemoval?.();
@@ -86,8 +88,8 @@ export class StartTracker {
   }
 
   /**
-   * As it will be if tendril crashes now. Instances that have yet to start keep the count of
-   * earlier lives.
+   * Writes the notes as they should be if tendril crashes now. Instances that have yet to start
+   * keep their count from earlier runs.
    */
   #write(): void {
     const crashes = new Map(this.#crashes);

@@ -1,6 +1,6 @@
 /**
- * Turns tokens into principals, and remembers where each token was used last. That is in memory
- * only, so a read writes nothing to the log (ADR 0041).
+ * Turns tokens into principals, and remembers where each token was last used. The uses are kept in
+ * memory only, so a read writes nothing to the log (ADR 0041).
  */
 import type { UserToken } from '../../core/access/access-index.ts';
 import { type Identity, type Principal, principalOfRole } from '../../core/access/principal.ts';
@@ -22,23 +22,26 @@ import type { Clock } from '../../ports/clock.ts';
 
 export interface AuthenticatorComponents {
   readonly clock: Clock;
-  /** Missing: this orchestrator accepts no ID tokens. */
+  /** If absent, this orchestrator accepts no ID tokens. */
   readonly oidcUserOf?: (token: string) => Result<OidcUser, RequestRefusal>;
-  /** Whether the token was signed for this cluster. Missing: no user from above is accepted. */
+  /**
+   * Checks whether the token was signed for this cluster. If absent, no user from above is
+   * accepted.
+   */
   readonly verifySiteToken?: (token: Token, siteKey: string) => boolean;
   readonly driver: { readonly core: Pick<Orchestrator, 'isInformed' | 'state'> };
 }
 
 export class Authenticator {
   readonly #components: AuthenticatorComponents;
-  /** By the id of the token, newest first. */
+  /** The uses by token id, newest first. */
   readonly #uses = new Map<string, readonly TokenUse[]>();
 
   constructor(components: AuthenticatorComponents) {
     this.#components = components;
   }
 
-  /** `address`: of the client, if this counts as a use of the token. */
+  /** `address` is the client's address, given if this call counts as a use of the token. */
   authenticate(tokenText: string, address?: string): Result<Principal, RequestRefusal> {
     const { driver, oidcUserOf } = this.#components;
     if (oidcUserOf && isIdToken(tokenText)) {
@@ -77,7 +80,7 @@ export class Authenticator {
     );
   }
 
-  /** The last used first. */
+  /** All tokens, the most recently used first. */
   tokens(): readonly TokenView[] {
     const lastUseMs = ({ lastUses }: TokenView) => lastUses?.[0]?.atMs ?? 0;
     return tokenViews(this.#state)
@@ -85,7 +88,10 @@ export class Authenticator {
       .sort((a, b) => lastUseMs(b) - lastUseMs(a));
   }
 
-  /** Users from above need a site token. Their own token would also work at the parent (ST1). */
+  /**
+   * Users from above need a site token, because their own token would also work at the parent
+   * (ST1).
+   */
   #check(token: Token): Result<UserToken | TokenRecord, TokenRefusal> {
     const { clock, verifySiteToken } = this.#components;
     const state = this.#state;

@@ -60,19 +60,23 @@ export class ChildStreams {
     });
   }
 
-  /** Call it when a child has connected. It has missed the requests from while it was away. */
+  /**
+   * Repeats the pending requests to a child that has just connected, because it missed them while
+   * it was offline.
+   */
   repeat(child: string): void {
     for (const [id, pending] of this.#pending)
       if (pending.child === child) this.#components.request(child, id);
   }
 
-  /** Whether this child has been asked for this stream. To be checked before an upgrade. */
+  /** Whether this child has been asked for this stream. Must be checked before the HTTP upgrade. */
   expects(id: string, child: string): boolean {
     return this.#pending.get(id)?.child === child;
   }
 
   arrived(id: string, stream: Duplex): void {
-    // The stream may fail before its user listens, and an unhandled error would end the process.
+    // The stream may fail before its consumer listens, and an unhandled error would crash the
+    // process.
     stream.on('error', () => stream.destroy());
     const pending = this.#pending.get(id);
     this.#pending.delete(id);

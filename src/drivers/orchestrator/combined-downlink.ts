@@ -1,4 +1,7 @@
-/** Combines several downlinks: that of the node in this process, and that of all others. */
+/**
+ * Combines several downlinks: the one to the node in this process, and the one to all other
+ * children.
+ */
 import type { DownMessage } from '../../core/model/messages/messages.ts';
 import type { Downlink, DownlinkListener } from '../../ports/uplink.ts';
 

@@ -33,8 +33,8 @@ export class InstanceOutputs {
   }
 
   /**
-   * `node`: the path to the node of an ended task. `isReadable`: the id may name something of the
-   * parent, which does not exist for a user of this cluster.
+   * `node` is the path to the node of a finished task. `isReadable` is needed because the id may
+   * refer to something of the parent's, which does not exist for a user of this cluster.
    */
   async read(
     id: string,
@@ -44,7 +44,8 @@ export class InstanceOutputs {
   ): Promise<Readable> {
     const { clock, driver } = this.#components;
     const { core } = driver;
-    // The id of an attempt has a dot. So has the id of a copy, for which no task is found.
+    // The id of a task attempt contains a dot. So does the id of a copy, for which no task is
+    // found.
     if (id.includes('.')) {
       // A cluster forgets a run when its parent has recorded the result, which contains the node.
       const task = node === undefined ? taskToRead(core.state.tasks, id) : outputOn(node, id);
@@ -66,8 +67,8 @@ export class InstanceOutputs {
   }
 
   /**
-   * A cluster moves and updates the copies of an instance of its parent, and the parent keeps its
-   * id. So the output continues with the next copy.
+   * A cluster moves and updates the copies of its parent's instance while the parent keeps the same
+   * id, so the output continues with the next copy.
    */
   async *#followCopies(
     first: InstanceRecord,
@@ -80,13 +81,13 @@ export class InstanceOutputs {
       yield* await this.#logsOf(copy.child, copy.id, { ...options, tailLines: undefined });
   }
 
-  /** Resolves when a node has the next copy. Null: there will be none. */
+  /** Resolves when a node has the next copy, or with null if there will be none. */
   async #nextCopy(ended: InstanceRecord, signal: AbortSignal): Promise<InstanceRecord | null> {
     const { clock, driver } = this.#components;
     while (!signal.aborted) {
       const { observations, state } = driver.core.viewContext(clock.nowMs());
       if (state.services.get(ended.service)?.deleting !== false) break;
-      // With a copy on each node, the output stays with its node.
+      // If there is a copy on each node, keep following the same node.
       const copy = state
         .instancesOf(ended.service)
         .find(({ leaving, lost, place }) => leaving === null && !lost && place === ended.place);

@@ -74,7 +74,7 @@ export class JoinHandler {
     this.#init = init;
   }
 
-  /** `body` is unchecked. Throws a CodedError with the reason of a refusal. */
+  /** `body` is not validated yet. Throws a CodedError with the reason for a refusal. */
   async join(body: unknown): Promise<JoinResponse> {
     const { registry, signer, clock, hashSecret } = this.#components;
     const {
@@ -90,7 +90,7 @@ export class JoinHandler {
     const { secretHash, tokenId } = readCredentials(tokenText, hashSecret);
     const token = registry.token({ name, tokenId });
     unwrap(checkToken(token, secretHash, nowMs));
-    // Reserved for the node in the process of the orchestrator, even if there is none now.
+    // This name is reserved for the node in the orchestrator's process, even if there is none now.
     if (name === this.#init.orchestratorName) throw new CodedError('name_taken', name);
     const { publicKeyFingerprint } = await signer.readRequest(csrPem);
     const request: AdmissionRequest = {

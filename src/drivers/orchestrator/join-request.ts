@@ -31,7 +31,10 @@ export function checkClocks(name: string, nodeMs: number, ownMs: number): void {
     );
 }
 
-/** The id and the hash of the secret in a token. Without a token: see A6 of admission.ts. */
+/**
+ * Extracts the id and the hash of the secret from a token. For joins without a token, see A6 in
+ * admission.ts.
+ */
 export function readCredentials(
   tokenText: string,
   hashSecret: (secret: string) => string,

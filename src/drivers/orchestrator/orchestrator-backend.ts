@@ -71,7 +71,7 @@ export interface BackendComponents
 export interface BackendInit {
   readonly software: string;
   readonly startedAtMs: number;
-  /** The name of the node in this process. Null without one. */
+  /** The name of the node in this process, or null if there is none. */
   readonly localNode: string | null;
 }
 
@@ -303,8 +303,9 @@ export class OrchestratorBackend {
   }
 
   /**
-   * If the instance already runs on the target node of a cluster, names only the cluster, so that
-   * it stays. The log does not contain the nodes of a cluster, so this cannot be decided later.
+   * If the instance already runs on the target node in a cluster, rewrites the request to name only
+   * the cluster, so that the instance stays. The log does not contain the nodes of a cluster, so
+   * this cannot be decided later.
    */
   #withoutMove(request: ClientRequest): ClientRequest {
     if (request.type !== 'migrateInstance' || request.node === undefined) return request;
@@ -350,7 +351,10 @@ export class OrchestratorBackend {
     return this.#components.driver.core.viewContext(this.#components.clock.nowMs());
   }
 
-  /** Null for a run: many can end at the same moment, so clients wait for single ones. */
+  /**
+   * Returns null for a run: many runs can finish at once, so clients wait for individual ones
+   * instead.
+   */
   #changeOf({ kind, name }: ChangedView): ViewChange | null {
     if (kind === 'run') return null;
     if (kind === 'resource') {

@@ -41,12 +41,12 @@ export interface OrchestratorDriverComponents {
   readonly onStreamRequest: (id: string) => void;
   /** Called after the core has processed the change. */
   readonly onLeadershipChanged?: (leadership: Leadership) => void;
-  /** On demand (ADR 0013): the other replicas. */
+  /** Access to the other replicas, for leadership on demand (ADR 0013). */
   readonly group?: {
     wantLeadership(): void;
     /**
-     * Sends the report of this replica's children to the leader. With `whileQuiesced`, to the
-     * replica that led last if there is no leader.
+     * Sends the report on this replica's children to the leader. With `whileQuiesced`, the report
+     * goes to the last leader if there is none now.
      */
     reportToLeader(options: { readonly whileQuiesced: boolean }): void;
   };
@@ -60,7 +60,7 @@ export interface OrchestratorDriverComponents {
   readonly onChildConnected?: (child: string) => void;
   /** Log entries or a snapshot have been applied to the state. */
   readonly onStateChanged?: () => void;
-  /** The log has failed for good. The process should end. */
+  /** Called when the log has failed permanently and the process should exit. */
   readonly onFailure: (error: Error) => void;
 }
 
@@ -188,32 +188,34 @@ export class OrchestratorDriver {
     return answer;
   }
 
-  /** On demand: another replica has reported its children. */
+  /** With leadership on demand: passes on another replica's report on its children. */
   peerReported(peer: string, report: PeerReport): void {
     this.#take({ type: 'peerReported', peer, report });
   }
 
-  /** On demand: `peers` are the names of the replicas that this one is connected with. */
+  /**
+   * With leadership on demand: `peers` are the names of the replicas that this one is connected to.
+   */
   peersConnected(peers: readonly string[]): void {
     this.#take({ type: 'peersConnected', peers });
   }
 
-  /** `voters`: the names of the replicas that vote now. */
+  /** `voters` are the names of the current voting replicas. */
   votersChanged(voters: readonly string[]): void {
     this.#take({ type: 'votersChanged', voters });
   }
 
-  /** The output files of a task are stored, or it has failed. */
+  /** Called when the output files of a task have been stored, or the task has failed. */
   outputsFetched(child: string, report: TaskReport): void {
     this.#take({ type: 'outputsFetched', child, report });
   }
 
-  /** All published ports that this replica could not open. */
+  /** Reports all published ports that this replica could not open. */
   portsClosed(ports: readonly PortFailure[]): void {
     this.#take({ type: 'portsClosed', ports });
   }
 
-  /** The node of this replica has heard it. */
+  /** Passes on a verdict that this replica's node has heard by gossip. */
   gossipHeard(verdict: Verdict): void {
     this.#take({ type: 'gossipHeard', verdict });
   }
@@ -231,7 +233,7 @@ export class OrchestratorDriver {
     return () => this.#watchers.delete(watcher);
   }
 
-  /** Call it when this replica has got the identity for the parent. */
+  /** Called once this replica has received its identity for the parent. */
   setParent(parent: ParentLinkComponents): void {
     if (this.#parentLink !== null || this.#isClosed) return;
     this.#parentLink = new ParentLink(parent, this.#parentListener());
@@ -253,7 +255,7 @@ export class OrchestratorDriver {
       ...effectHandlers.map((handler) => () => handler.close()),
       () => this.#parentLink?.close(),
       () => downlink.close(),
-      // An update of the links may have opened it again.
+      // A pending update of the links may have reopened the downlink.
       () => (this.#isUpdatingLinks ? this.#linksUpdated.then(() => downlink.close()) : undefined),
       () => log.close(),
       () => this.#answers.resolveAll(SHUTTING_DOWN),
@@ -347,7 +349,7 @@ export class OrchestratorDriver {
           changes.set(`${effect.kind}/${effect.name}`, effect);
           break;
         case 'happened':
-          // The events of users can quote the output of their programs.
+          // Only system events, because the events of users can quote the output of their programs.
           if (isSystemEvent(effect.event))
             logger[effect.event.level === 'warning' ? 'warn' : 'info'](
               { subject: effect.event.subject },

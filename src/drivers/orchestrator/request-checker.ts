@@ -1,4 +1,4 @@
-/** Answers requests that need no entry of the log: most of them cannot succeed. */
+/** Responds to requests that need no log entry, mostly because they cannot succeed. */
 
 import { limits } from '../../core/base/limits/limits.ts';
 import { ok, type Result, refused } from '../../core/base/result.ts';
@@ -19,9 +19,9 @@ import { certificateProblems } from '../../services/connections/node/certificate
 import type { OrchestratorDriver } from './orchestrator-driver.ts';
 
 export interface ArtifactChecker {
-  /** Null: a majority of the voters has all of these blobs on disk. */
+  /** Resolves to null once a majority of the voters has all of these blobs on disk. */
   copyToMajority(name: string, blobs: readonly BlobReference[]): Promise<RequestRefusal | null>;
-  /** The disk space that a folder takes on a node. The folder is here. */
+  /** The disk space that a folder takes on a node. The folder must be stored here. */
   sizeOf(folder: BlobReference): Promise<number>;
 }
 
@@ -29,7 +29,7 @@ export interface RequestCheckerComponents {
   readonly driver: OrchestratorDriver;
   readonly clock: Clock;
   readonly children: () => readonly ChildView[];
-  /** Null: the schedule has a start after this time. */
+  /** Returns null if the schedule has a start after `nowMs`. */
   readonly scheduleProblem: (schedule: TaskSchedule, nowMs: number) => ErrorDetail | null;
   readonly artifacts: ArtifactChecker;
   /** Whether the rest of the disk reserve must be kept for deletions (ADR 0050). */
@@ -38,7 +38,7 @@ export interface RequestCheckerComponents {
   readonly cipher: () => SecretCipher | null;
 }
 
-/** The requests that can store a lot. */
+/** The requests that can store a lot of data. */
 const GROWING: readonly ClientRequest['type'][] = [
   'applyService',
   'applyResource',
@@ -52,7 +52,7 @@ type MigrateRequest = Extract<ClientRequest, { type: 'migrateInstance' }>;
 
 export class RequestChecker {
   readonly #components: RequestCheckerComponents;
-  /** The node in this process. Null if it runs no work. */
+  /** The node in this process, or null if the process runs no workloads. */
   readonly #localNode: string | null;
   readonly #starts: TokenBucket;
 
@@ -66,7 +66,7 @@ export class RequestChecker {
     });
   }
 
-  /** Null: the request goes to the log. */
+  /** Returns null if the request has to go to the log. */
   answerEarly(request: ClientRequest): Result<RequestOutcome, RequestRefusal> | null {
     if (GROWING.includes(request.type) && this.#components.isReserveLow()) {
       const what = 'the remaining reserved space is kept for deletions';
@@ -97,8 +97,9 @@ export class RequestChecker {
       request.spec,
       this.#components.clock.nowMs(),
     );
-    // A missing label, runtime or node may be added later, so such a service waits. More resources
-    // than the largest machine has are probably a mistake, unless some nodes have yet to connect.
+    // A missing label, runtime or node may be added later, so such a service waits. Requesting more
+    // resources than the largest machine has is probably a mistake, unless some nodes have yet to
+    // connect.
     if (shortfalls.length === 0 || shortfalls.some(({ kind }) => kind !== 'resources')) return null;
     if (this.#components.children().some((child) => child.state === 'expected')) return null;
     const details = shortfalls.map(({ child, detail }) => ({ field: child, message: detail }));
@@ -125,7 +126,10 @@ export class RequestChecker {
     return refusal && refused(refusal);
   }
 
-  /** For quotas. The size goes into the log, so that all replicas count the same. */
+  /**
+   * Adds a folder's size to the request, for quotas. The size goes into the log, so that all
+   * replicas count the same.
+   */
   async withFolderBytes(request: ClientRequest): Promise<ClientRequest> {
     if (request.type !== 'applyResource' || request.kind !== 'Artifact') return request;
     const { artifacts } = this.#components;
@@ -165,7 +169,10 @@ export class RequestChecker {
     return problem ? refused({ code: 'invalid_manifest', what: '', details: [problem] }) : null;
   }
 
-  /** Only the users of a cluster know what their services are for. */
+  /**
+   * Refuses if a cluster of the topology runs services of its own users, because only they know
+   * what those are for.
+   */
   #checkOwnServices(topology: string): Result<RequestOutcome, RequestRefusal> | null {
     const { clock, driver } = this.#components;
     const clusters = clustersWithOwnServices(driver.core.viewContext(clock.nowMs()), topology);
@@ -178,7 +185,7 @@ export class RequestChecker {
     });
   }
 
-  /** Strangers cause these requests, by DNS questions. */
+  /** Rate-limits these requests, because unauthenticated clients cause them with DNS queries. */
   #limitStarts(name: string): Result<RequestOutcome, RequestRefusal> | null {
     const { replicas = 0 } = this.#components.driver.core.state.services.get(name) ?? {};
     if (replicas > 0) return ok({ effect: 'unchanged', name });
@@ -190,7 +197,7 @@ export class RequestChecker {
     });
   }
 
-  /** The log does not contain the state of an instance. */
+  /** Checked before the proposal, because the log does not contain the state of an instance. */
   #checkRunning({ instance, live }: MigrateRequest): Result<RequestOutcome, RequestRefusal> | null {
     const { clock, driver } = this.#components;
     const record = driver.core.state.instances.get(instance);

@@ -1,4 +1,4 @@
-/** Sums up an orchestrator, its children and its services, for `tendril status`. */
+/** Summarises an orchestrator, its children and its services, for `tendril status`. */
 import { isConnected } from '../../core/model/child-state.ts';
 import type { GroupView } from '../../core/model/views/replicas.ts';
 import type { ChildView, ServiceView, StatusView } from '../../core/model/views/views.ts';

@@ -22,7 +22,7 @@ export interface StepPacerComponents {
   readonly onFailure: (error: Error) => void;
 }
 
-/** Between two parts of a snapshot. In simulation, faults happen in this time. */
+/** The delay between two parts of a snapshot. In simulation, faults happen during this time. */
 const PAUSE_MS = 1;
 
 const encoder = new TextEncoder();
@@ -45,7 +45,7 @@ export class StepPacer {
     this.#apply(limits.logEntriesPerSnapshot);
   }
 
-  /** SN2: for all other inputs of the log. */
+  /** Passes on a log input other than an entry, after the entries that are waiting (SN2). */
   takeAfterEntries(input: OrchestratorInput): void {
     this.#apply(0);
     if (input.type === 'snapshotRestored') this.#giveUpSnapshot();
@@ -101,7 +101,7 @@ export class StepPacer {
     this.#cancelPart = this.#cancelEncoding = null;
   }
 
-  /** `mayWait`: this many entries may wait for an unfinished snapshot. */
+  /** `mayWait` is the number of entries that may wait for an unfinished snapshot. */
   #apply(mayWait: number): void {
     let hasApplied = false;
     while (this.#cancelPart === null || this.#waiting.length > mayWait) {

@@ -1,7 +1,8 @@
 /**
- * Chooses the replica that is the parent of the node in a replica's process. Under standing
- * leadership that is the leader. On demand it is the replica itself if it is a voter, otherwise a
- * connected voter: a learner does not vote, so no leader would get its reports.
+ * Chooses the replica that acts as the parent of the node in a replica's process. Under standing
+ * leadership, this is the leader. With leadership on demand, it is the replica itself if it is a
+ * voter, and otherwise a connected voter, because a learner does not vote, so no leader would get
+ * its reports.
  */
 import type { LeadershipMode } from '../../core/model/views/replicas.ts';
 import type { Membership, Replica, ReplicaId } from '../../core/raft/membership.ts';

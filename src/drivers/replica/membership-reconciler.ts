@@ -1,8 +1,8 @@
 /**
- * While this replica leads, brings the members of the group to the desired ones, one step at a
+ * While this replica leads, moves the group's membership towards the desired one, one step at a
  * time. nextGroupStep decides the step. If none is possible yet, for example because a learner is
- * still catching up, the reconciler tries again after a pause. It does nothing while the group is
- * as desired.
+ * still catching up, the reconciler retries after a back-off. It does nothing while the group is as
+ * desired.
  */
 import { Condition } from '../../async/condition.ts';
 import { backOffMs } from '../../core/base/back-off.ts';
@@ -17,9 +17,9 @@ import { type GroupState, nextGroupStep } from '../../core/raft/next-group-step.
 import type { Clock } from '../../ports/clock.ts';
 import type { RaftLog } from './raft-log.ts';
 
-/** How long a leader waits for its successor: enough for some elections. */
+/** How long a leader waits for its successor, which is enough for a few elections. */
 const HAND_OVER_MS = 1_000;
-/** The pause before another attempt. It doubles each time up to the maximum. */
+/** The initial back-off before a retry. It doubles each time up to the maximum. */
 const PAUSE_MS = 100;
 const PAUSE_MAX_MS = 10_000;
 
@@ -49,7 +49,7 @@ export class MembershipReconciler {
     this.#self = self;
   }
 
-  /** Call it when the desired replicas, the members or the leader may have changed. */
+  /** Must be called whenever the desired replicas, the members or the leader may have changed. */
   changed(): void {
     this.#groupCondition.notifyAll();
     this.#attempts = 0;
@@ -97,7 +97,7 @@ export class MembershipReconciler {
     if (step.type === 'transfer') await this.#handOverTo(step.to);
     else if (!(await this.#mustWait(step.change))) {
       const refusal = await log.changeMembership(step.change);
-      // An orchestrator of one replica logs its own address when it starts.
+      // No event for the address of a single replica, which records it at startup.
       const isNews = !isAlone || step.change.do !== 'setUrl';
       if (refusal === null && isNews)
         onEvent('group membership changed', { change: describe(step.change) });
@@ -131,8 +131,8 @@ export class MembershipReconciler {
   }
 
   /**
-   * On demand, a quiesced group has no leader to take the next step. A replica that sees a missing
-   * step becomes leader.
+   * With leadership on demand, a quiesced group has no leader to take the next step, so a replica
+   * that sees a pending step becomes leader.
    */
   #leadIfQuiesced(): void {
     const { log } = this.#components;

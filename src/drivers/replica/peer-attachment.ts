@@ -1,4 +1,7 @@
-/** The report of a replica on its children, as it goes with a vote (on demand, ADR 0013). */
+/**
+ * Encodes the report on its children that a replica attaches to its vote (leadership on demand, ADR
+ * 0013).
+ */
 import { limits } from '../../core/base/limits/limits.ts';
 import { type PeerReport, peerReportSchema } from '../../core/model/messages/peer-report.ts';
 import { filesOf } from '../../features/tasks/core/store-outputs.ts';
@@ -6,12 +9,15 @@ import type { TaskReport } from '../../features/tasks/core/task-messages.ts';
 
 type TaskResult = NonNullable<PeerReport['tasks']>[number];
 
-/** Results of tasks take at most this share, so that the leader learns of children, too. */
+/**
+ * The maximum share of a report that task results may take, so that the leader learns about
+ * children too.
+ */
 const TASKS_SHARE = 1 / 2;
 
 /**
- * Leaves out what does not fit. The leader places only on children that it knows. Further results
- * of tasks follow when it has recorded the first ones.
+ * Omits what does not fit. The leader places instances only on children that it knows. Further task
+ * results follow once it has recorded the first ones.
  */
 export function encodeReport(
   report: PeerReport,
@@ -24,7 +30,7 @@ export function encodeReport(
   }
 }
 
-/** Null: it is not valid. */
+/** Returns null if the attachment is invalid. */
 export function decodeReport(attachment: Uint8Array): PeerReport | null {
   try {
     const parsed = peerReportSchema.safeParse(JSON.parse(new TextDecoder().decode(attachment)));
@@ -34,7 +40,7 @@ export function decodeReport(attachment: Uint8Array): PeerReport | null {
   }
 }
 
-/** At least one, because the others wait for it. */
+/** Returns at least one result, because the others are queued behind it. */
 function firstResults(results: readonly TaskResult[], maxBytes: number): readonly TaskResult[] {
   const [first, ...others] = results;
   if (first === undefined) return [];
@@ -48,7 +54,10 @@ function firstResults(results: readonly TaskResult[], maxBytes: number): readonl
   return fitting;
 }
 
-/** With shorter texts if it is too large, and in the worst case without the results of nodes. */
+/**
+ * Shortens the strings of a result that is too large and, in the worst case, drops the results of
+ * its nodes.
+ */
 function shortened({ child, report }: TaskResult, maxBytes: number): TaskResult {
   for (let length: number = limits.taskOutputLength; length > 0; length = Math.floor(length / 2)) {
     const places = report.places?.map((place) => withTexts(place, length));

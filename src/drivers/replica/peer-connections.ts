@@ -1,7 +1,7 @@
 /**
- * The connections of a replica to its peers. Messages of the Raft protocol go to the core. The
- * others stay here: reports of children (peer-reporter.ts), and announcements of the members, from
- * which a replica that was away learns newer ones (peer-directory.ts).
+ * The connections of a replica to its peers. Raft messages go to the core. The other messages are
+ * handled here: reports on children (peer-reporter.ts), and membership announcements, from which a
+ * replica that was offline learns of newer members (peer-directory.ts).
  */
 import type { RaftInput } from '../../core/raft/contract.ts';
 import type { ReplicaId } from '../../core/raft/membership.ts';
@@ -50,7 +50,7 @@ export class PeerConnections {
     this.update();
   }
 
-  /** Connects to the present peers, and announces the members to them. */
+  /** Connects to the current peers, and announces the members to them. */
   update(): void {
     const { link, status } = this.#components;
     link.setPeers(this.#directory.peers(status()));

@@ -1,8 +1,8 @@
 /**
- * The replicas to connect to: those in this replica's log, and those that a member of the log has
- * announced. A replica that was away does not know newer members, and the leader may be one of
- * them, but a member that it knows does. Other replicas are not trusted: a removed one could
- * announce any replica.
+ * The replicas to connect to: those in this replica's log, and those that a member in the log has
+ * announced. A replica that was offline does not know the newer members, one of which may be the
+ * leader, but a member that it knows does. Other replicas are not trusted, because a removed one
+ * could announce any replica.
  */
 import type { Membership, ReplicaId } from '../../core/raft/membership.ts';
 
@@ -24,8 +24,8 @@ export class PeerDirectory {
   }
 
   /**
-   * Takes over the membership that `from` announces, if it is newer and `from` is a member. Returns
-   * whether it did.
+   * Adopts the membership that `from` announces, if it is newer and `from` is a member. Returns
+   * whether it was adopted.
    */
   receive(
     from: ReplicaId,

@@ -1,8 +1,8 @@
 /**
- * On demand: exchanges reports of children between replicas (ADR 0013). A report travels with each
- * vote. A replica that could not vote, or whose children have changed since, sends its report to
- * the new leader. An elected replica holds reports back until it leads, because they may name
- * children from entries that it has not delivered yet.
+ * Exchanges reports on children between replicas, for leadership on demand (ADR 0013). A report is
+ * attached to each vote. A replica that could not vote, or whose children have changed since, sends
+ * its report to the new leader. An elected replica holds reports back until it leads, because they
+ * may name children from entries that it has not delivered yet.
  */
 import type { GrantedVote } from '../../core/raft/contract.ts';
 import type { ReplicaId } from '../../core/raft/membership.ts';
@@ -12,10 +12,10 @@ import type { ReplicaLeadership } from './replica-leadership.ts';
 export interface PeerReporterComponents {
   readonly leadership: ReplicaLeadership;
   readonly send: (to: ReplicaId, message: PeerMessage) => void;
-  /** The report of this replica's children. Null if there is never one. */
+  /** Returns the report on this replica's children, or null if this replica never has one. */
   readonly attachment: () => Uint8Array | null;
   readonly onReport: (replica: string, attachment: Uint8Array) => void;
-  /** The name of a member. Null for others. */
+  /** Returns the name of a member, or null for any other id. */
   readonly nameOf: (id: ReplicaId) => string | null;
 }
 
@@ -40,8 +40,8 @@ export class PeerReporter {
   }
 
   /**
-   * Sends a report to the leader. With `whileQuiesced`, to the replica that quiesced the group if
-   * there is no leader.
+   * Sends a report to the leader. With `whileQuiesced`, the report goes to the replica that
+   * quiesced the group if there is no leader.
    */
   reportToLeader({ whileQuiesced }: { readonly whileQuiesced: boolean }): void {
     const { otherLeader, otherQuiescedLeader } = this.#components.leadership;
@@ -56,7 +56,7 @@ export class PeerReporter {
     if (attachment !== null) send(peer, { type: 'report', term: leadership.term, attachment });
   }
 
-  /** A vote with the present report leaves. */
+  /** Called when a vote with the current report is sent. */
   reportSentWithVote(): void {
     this.#hasUnsentChange = false;
   }
@@ -77,7 +77,7 @@ export class PeerReporter {
     else this.#pass(vote);
   }
 
-  /** This replica leads from now on. */
+  /** Called when this replica starts to lead. */
   startedLeading(): void {
     for (const vote of this.#heldReports.splice(0)) this.#pass(vote);
   }

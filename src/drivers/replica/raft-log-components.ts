@@ -20,13 +20,13 @@ export interface RaftLogComponents {
     decode(frame: Uint8Array): PeerMessage | null;
   };
   /**
-   * On demand: the report of this replica's children, for votes and on request. Null if there is
-   * none.
+   * With leadership on demand: returns the report on this replica's children, for votes and on
+   * request, or null if there is none.
    */
   readonly attachment: () => Uint8Array | null;
-  /** On demand: another replica has reported its children. */
+  /** With leadership on demand: called when another replica has reported its children. */
   readonly onPeerReport?: (name: string, attachment: Uint8Array) => void;
   readonly onMembershipChanged: (membership: Membership) => void;
-  /** A connection to another replica began or ended. */
+  /** Called when a connection to another replica opens or closes. */
   readonly onConnectionsChanged?: () => void;
 }

@@ -31,11 +31,11 @@ export class RaftLog implements Log {
   #listener: LogListener | null = null;
   #raft: Raft | null = null;
   readonly #queue: StepQueue;
-  /** Proposals that the core has accepted, and whose outcome is open. */
+  /** Proposals that the core has accepted, and whose outcome is not known yet. */
   readonly #pendingProposals = new Set<number>();
   #isClosing = false;
   #isOnlyVoterStarting = false;
-  /** Why the log accepts nothing more. Null while it works. */
+  /** Why the log no longer accepts anything. Null while it is working. */
   #closedReason: string | null = null;
   readonly #writes: WriteOrder;
   #restoring: Promise<StoredReplica> | null = null;
@@ -46,8 +46,8 @@ export class RaftLog implements Log {
   readonly #reporter: PeerReporter;
   #resolveLeading: () => void = () => undefined;
   /**
-   * For reads and, negated, for changes of membership. Starts at random: responses to an earlier
-   * process may still arrive.
+   * Numbers reads and, negated, membership changes. Starts at a random value, because responses to
+   * an earlier process may still arrive.
    */
   #nextNumber: number;
   readonly #reads = new PendingReplies<boolean>();
@@ -149,7 +149,7 @@ export class RaftLog implements Log {
 
   /**
    * Resolves with true once this replica has delivered everything that was committed before the
-   * call. False: ask again.
+   * call, or with false if the caller has to retry.
    */
   confirmRead(): Promise<boolean> {
     if (this.#closedReason !== null) return Promise.resolve(false);
@@ -162,20 +162,20 @@ export class RaftLog implements Log {
     this.#queue.addLater({ type: 'transferRequested', to });
   }
 
-  /** This replica has something to decide, or a request for the leader. */
+  /** Called when this replica has something to decide, or a request for the leader. */
   wantLeadership(): void {
     this.#queue.addLater({ type: 'leadershipWanted' });
   }
 
   /**
-   * On demand: asks the connected replicas for reports of their children. They arrive at
-   * `onPeerReport`.
+   * With leadership on demand: requests reports on their children from the connected replicas. The
+   * reports arrive at `onPeerReport`.
    */
   requestReports(): void {
     this.#reporter.requestReports(this.connected);
   }
 
-  /** On demand: reports a change among this replica's children to the leader. */
+  /** With leadership on demand: reports a change among this replica's children to the leader. */
   reportToLeader(options: { readonly whileQuiesced: boolean }): void {
     this.#reporter.reportToLeader(options);
   }
@@ -203,7 +203,7 @@ export class RaftLog implements Log {
   async close(): Promise<void> {
     this.#isClosing = true;
     for (const { proposal } of this.#queue.takeProposals()) this.#drop(proposal, CLOSED);
-    // Writes in progress may still end, and their entries be delivered. The outcome of other
+    // Writes in progress may still complete, and their entries be delivered. The outcome of other
     // proposals stays unknown.
     await Promise.allSettled([this.#restoring, this.#writes.idle()]);
     this.#end(CLOSED);
@@ -288,7 +288,8 @@ export class RaftLog implements Log {
   #sendPiece({ to, term, head, piece }: Extract<RaftEffect, { type: 'sendPiece' }>): void {
     this.#components.storage.readPiece(head.index, piece).then(
       (data) => {
-        // Null: a newer snapshot has replaced this one, and the follower receives that.
+        // `data` is null if a newer snapshot has replaced this one, which the follower then
+        // receives instead.
         if (this.#closedReason === null && data !== null)
           this.#peers.send(to, { type: 'snapshotPiece', term, head, piece, data });
       },

@@ -39,7 +39,7 @@ export interface ReplicaJoinHandlerComponents<Sealed> {
     submit(request: ClientRequest): Promise<Result<unknown, RequestRefusal>>;
   };
   readonly group: () => Membership;
-  /** Each throws `unavailable` on a replica that does not hold the authority. */
+  /** Each method throws `unavailable` on a replica that does not have the CA key. */
   readonly signer: {
     readRequest(csrPem: string): Promise<{ readonly publicKeyFingerprint: string }>;
     issue(request: {
@@ -70,7 +70,7 @@ export class ReplicaJoinHandler<Sealed> {
     this.#init = init;
   }
 
-  /** `body` is unchecked. Throws a CodedError with the reason of a refusal. */
+  /** `body` is not validated yet. Throws a CodedError with the reason for a refusal. */
   async join(body: unknown): Promise<ReplicaJoinResponse> {
     const { records, signer, clock, hashSecret } = this.#components;
     const request = parseBody(replicaJoinRequestSchema, body);
@@ -96,8 +96,8 @@ export class ReplicaJoinHandler<Sealed> {
       admitReplica({ ...replicaRequest, nowMs }, { token, replica, child: records.child(name) }),
       name,
     );
-    // Signing comes first: it fails for names that a certificate cannot contain, and then no record
-    // must remain.
+    // Sign before committing, because signing fails for names that a certificate cannot contain,
+    // and no record may remain in that case.
     const issued = await signer.issue({ csrPem, id, name, serverNames, nowMs });
     const registered = await records.submit({ type: 'registerReplica', ...replicaRequest });
     if (!registered.ok)
@@ -130,8 +130,9 @@ export class ReplicaJoinHandler<Sealed> {
    * Seals the secrets to the key of the sender. Throws `not_a_member`, `forbidden`, `unavailable`.
    */
   async secrets(peer: ReplicaPeer): Promise<Sealed> {
-    // This fails if this voter does not hold the secrets. A former voter deletes its copy only
-    // after a refusal of a voter that does (ReplicaMaintenance).
+    // Sealing comes first, and fails if this voter does not hold the secrets. A former voter
+    // deletes its copy only after it is refused by a voter that does hold them
+    // (ReplicaMaintenance).
     const sealed = await this.#components.signer.sealSecretsFor(peer.publicKeyPem);
     const { role } = this.#member(peer);
     if (role !== 'voter')
@@ -140,8 +141,7 @@ export class ReplicaJoinHandler<Sealed> {
   }
 
   /**
-   * Stores what the replica announces of itself. Throws `not_a_member`, or the refusal of
-   * the log.
+   * Stores what the replica announces about itself. Throws `not_a_member`, or the log's refusal.
    */
   async move(peer: ReplicaPeer, body: unknown): Promise<void> {
     const announcement = parseBody(replicaMoveRequestSchema, body);

@@ -1,13 +1,14 @@
 /**
- * Turns Raft's leadership into that of a log's listener. An elected replica may decide only once it
- * has delivered every entry that earlier leaders committed. That is so when
+ * Translates Raft's leadership into the leadership that the log's listener sees. An elected replica
+ * may decide only once it has delivered every entry that earlier leaders committed, which is the
+ * case when
  *
  *  - an entry of its own term is delivered (Raft paper, section 8), or
- *  - all entries are delivered that its log had when it was elected. A leader's log has every
+ *  - all entries that were in its log when it was elected are delivered. A leader's log has every
  *    committed entry (section 5.4).
  *
- * On demand, the second case also requires the votes of all connected voters, because votes carry
- * their reports.
+ * With leadership on demand, the second case also requires the votes of all connected voters,
+ * because votes carry their reports.
  */
 import type { Leadership } from '../../core/model/messages/leadership.ts';
 import type { RaftInit } from '../../core/raft/contract.ts';
@@ -77,15 +78,16 @@ export class ReplicaLeadership {
   }
 
   /**
-   * Entries up to one of this term are delivered. Returns whether this replica leads from now on.
+   * Records that an entry of `term` has been delivered. Returns whether this replica leads from now
+   * on.
    */
   delivered(term: number): boolean {
     return this.#begin(term === this.#term);
   }
 
   /**
-   * Whether this replica leads from now on, although no entry of its term is delivered. `index` is
-   * the last delivered one.
+   * Whether this replica leads from now on, although no entry of its term is delivered yet. `index`
+   * is the index of the last delivered entry.
    */
   canLeadEarly(
     index: number,
@@ -100,8 +102,8 @@ export class ReplicaLeadership {
 
   view(nameOf: (id: ReplicaId | null) => string | null): Leadership {
     const [leads, term] = [this.#leads, this.#term];
-    // While this replica is elected but may not decide, report no leader: it could not serve
-    // anyone.
+    // While this replica is elected but may not decide yet, report no leader, because it could not
+    // serve any client.
     const leader = nameOf(leads ? this.#self : this.otherLeader);
     const votes = [...this.#voters].flatMap((voter) => nameOf(voter) ?? []);
     if (!this.#isOnDemand) return { leads, term, leader };

@@ -9,11 +9,11 @@ import type { WriteOrder } from './write-order.ts';
 
 export interface StepQueueComponents {
   readonly writes: Pick<WriteOrder, 'lastRequested' | 'durable'>;
-  /** False before the log is open, and after it has ended. */
+  /** Returns false before the log is opened and after it is closed. */
   readonly canStep: () => boolean;
   /** Passes an input to the core and carries out the effects. */
   readonly step: (input: RaftInput) => void;
-  /** No input is left. */
+  /** Called when the queue has become empty. */
   readonly onEmpty: () => void;
 }
 

@@ -1,5 +1,5 @@
 /**
- * An uplink that can switch to another parent. The node in a replica's process needs it when
+ * An uplink that can switch to another parent. The node in a replica's process needs this when
  * another replica becomes its parent (local-parent.ts). Each switch ends the session (U2).
  */
 import type { UpMessage } from '../../core/model/messages/messages.ts';
@@ -10,7 +10,7 @@ export class SwitchingUplink implements Uplink {
   #isOpen = false;
   #listener: UplinkListener | null = null;
 
-  /** Null closes the uplink until the next switch. */
+  /** A null `next` closes the uplink until the next switch. */
   switchTo(next: Uplink | null, reason: string): void {
     const previous = this.#current;
     if (previous === next) return;

@@ -1,7 +1,7 @@
 /**
- * Keeps the order that the Raft core requires. A message leaves only once the write that it depends
- * on is durable. Writes are reported to the core in their order, even if the disk finishes several
- * at once; so a snapshot is restored before the entries after it are delivered.
+ * Keeps the order that the Raft core requires. A message is sent only once the write that it
+ * depends on is durable. Writes are reported to the core in order, even if the disk finishes
+ * several at once, so a snapshot is restored before the entries after it are delivered.
  */
 import type { RaftEffect } from '../../core/raft/contract.ts';
 
@@ -9,7 +9,7 @@ type Send = Extract<RaftEffect, { type: 'send' }>;
 
 export interface WriteOrderComponents {
   readonly send: (to: Send['to'], message: Send['message']) => void;
-  /** All writes up to this number are durable. */
+  /** Called when all writes up to this number are durable. */
   readonly onDurable: (write: number) => void;
   readonly onFailed: (error: unknown) => void;
 }
@@ -67,7 +67,7 @@ export class WriteOrder {
     return written;
   }
 
-  /** Resolves once all writes have ended and been reported, or have failed. */
+  /** Resolves once all writes have completed and been reported, or have failed. */
   async idle(): Promise<void> {
     await Promise.allSettled(this.#writing);
     await this.#lastReported;

@@ -1,6 +1,6 @@
 /**
- * Changes the key to which the secrets in a message are sealed. Each orchestrator on the way does
- * that (docs/adr/0023-secrets.md).
+ * Reseals the secrets in a message to a different key, as each orchestrator on the way does
+ * (docs/adr/0023-secrets.md).
  */
 import type { DesiredMessage } from '../../core/model/messages/messages.ts';
 import type { SecretValues } from '../../core/model/spec/secrets.ts';
@@ -8,7 +8,7 @@ import type { ServiceSpec } from '../../core/model/spec/service.ts';
 
 type Convert = (text: string) => string;
 
-/** The values of all secrets in the texts, in order. */
+/** Unseals `texts`, and returns the values of all secrets in order. */
 export function openTexts(texts: readonly string[], open: Convert): SecretValues[] {
   return texts.flatMap((text) => JSON.parse(open(text)) as SecretValues[]);
 }
@@ -23,7 +23,7 @@ export function hasSecrets({ contents, set, tasks }: DesiredMessage): boolean {
 
 /**
  * Seals once for each assignment, and once for all instances of a service. If `open` throws, the
- * instances get no texts, and their nodes report that.
+ * instances get no sealed values, which their nodes then report.
  */
 export function resealMessage(
   message: DesiredMessage,

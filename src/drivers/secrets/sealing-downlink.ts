@@ -1,7 +1,7 @@
 /**
- * The links of an orchestrator with its children, which seal the secrets of each child to its key.
- * So an external broker cannot read them. A child announces its public key in its hello, and the
- * fingerprint in its record proves that the key belongs to it.
+ * Wraps an orchestrator's links to its children, and seals the secrets for each child to its key,
+ * so that an external broker cannot read them. A child announces its public key in its hello, and
+ * the fingerprint in its record proves that the key belongs to it.
  */
 import type { DownMessage, UpMessage } from '../../core/model/messages/messages.ts';
 import type { GossipKeySource, SecretCipher } from '../../core/model/spec/secrets.ts';
@@ -22,9 +22,12 @@ export interface SealingDownlinkComponents {
 
 export class SealingDownlink implements Downlink {
   readonly #components: SealingDownlinkComponents;
-  /** What the connected children have announced. */
+  /** The public keys that the connected children have announced. */
   readonly #publicKeys = new Map<string, string>();
-  /** Created with the first secret for a child. The computation for a new key takes long. */
+  /**
+   * A seal is created only for a child's first secret, because the computation for a new key is
+   * slow.
+   */
   readonly #seals = new Map<string, Seal>();
 
   constructor(components: SealingDownlinkComponents) {
@@ -51,7 +54,7 @@ export class SealingDownlink implements Downlink {
       return;
     }
     const own = cipher();
-    // A new voter gets the key soon. The child connects again, and then gets this message.
+    // A new voter gets the key soon, and the child receives this message after it reconnects.
     if (own === null) {
       downlink.disconnect(child);
       return;

@@ -1,7 +1,6 @@
 /**
- * The link of a child with its parent, which seals secrets. It announces the public key of the
- * child. In a cluster, it also seals the received secrets to the key of the voters, before they
- * enter the log.
+ * Wraps a child's link to its parent for sealed secrets, and announces the child's public key. In a
+ * cluster, it also reseals the received secrets to the key of the voters before they enter the log.
  */
 import type { DesiredMessage, DownMessage, UpMessage } from '../../core/model/messages/messages.ts';
 import type { Uplink, UplinkListener } from '../../ports/uplink.ts';
@@ -10,8 +9,8 @@ import { hasSecrets } from './sealed-texts.ts';
 export interface SealingUplinkInit {
   readonly publicKey: string;
   /**
-   * Only in a cluster. Returns null if this replica cannot do it now. The parent then sends the
-   * message again in the next session.
+   * Set only in a cluster. Returns null if this replica cannot reseal now, in which case the parent
+   * sends the message again in the next session.
    */
   readonly reseal?: (message: DesiredMessage) => DesiredMessage | null;
 }

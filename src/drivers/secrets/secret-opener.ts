@@ -1,6 +1,7 @@
 /**
- * Opens the secrets of instances on the node that runs them. An assignment contains them sealed, on
- * the disk too. Their contents exist only while an instance is started or its files change.
+ * Unseals the secrets of instances on the node that runs them. Assignments contain them only in
+ * sealed form, even on disk. The plaintext exists only while an instance is being started or its
+ * files are being changed.
  */
 import { CodedError } from '../../core/model/errors.ts';
 import type { Assignment } from '../../core/model/messages/messages.ts';
@@ -11,7 +12,7 @@ import type { SecretFiles } from '../../ports/secret-files.ts';
 import { openTexts } from './sealed-texts.ts';
 
 export interface SecretOpenerComponents {
-  /** Opens a text that was sealed to the key of this node. Throws if it was not. */
+  /** Unseals a string that was sealed to this node's key, and throws for any other string. */
   readonly open: (sealed: string) => string;
   readonly files: SecretFiles;
 }
@@ -28,7 +29,7 @@ export class SecretOpener {
     this.#components = components;
   }
 
-  /** undefined: the instance has no secrets. */
+  /** Returns undefined if the instance has no secrets. */
   open({ id, spec: { sealed, variant } }: Assignment): InstanceSecrets | undefined {
     if (sealed === undefined) return undefined;
     const { files: secretFiles } = this.#components;
@@ -36,7 +37,7 @@ export class SecretOpener {
     return { env, imageLogin, writeFiles: (owner) => secretFiles.write(id, files, owner) };
   }
 
-  /** All values of the secrets in these assignments. null: some cannot be opened. */
+  /** All secret values in these assignments, or null if some cannot be unsealed. */
   valuesOf(assignments: readonly SecretUser[]): readonly string[] | null {
     const used = assignments.flatMap(({ spec }) => spec.sealed ?? []);
     try {
@@ -47,7 +48,7 @@ export class SecretOpener {
     }
   }
 
-  /** After a restart: removes the files of instances that do not exist any more. */
+  /** Removes the files of instances that no longer exist. Called after a restart. */
   keepFilesOf(instances: readonly string[]): void {
     this.#components.files.keepOnly(new Set(instances));
   }
@@ -68,8 +69,8 @@ export class SecretOpener {
   }
 
   /**
-   * The parent gets a failure as a refusal. It then assigns the instance again, sealed to the
-   * present key.
+   * A failure reaches the parent as a refusal, so it assigns the instance again, sealed to the
+   * current key.
    */
   #openTexts(texts: readonly string[]): SecretValues[] {
     try {

@@ -68,7 +68,8 @@ export function createBackend(
       scheduleProblem,
       positions,
       policyModule: components.policyModule,
-      // In a group, a replica whose disk is full exits instead, and another one leads.
+      // In a group, a replica whose disk is full exits instead, and another one takes over as
+      // leader.
       isReserveLow: () => components.reserve.isLow && group.otherVoters.length === 0,
       dialChild: (child) => dialChild(components, child),
       callNode: (child, call, input, options) =>

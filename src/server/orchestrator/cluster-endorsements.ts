@@ -29,13 +29,16 @@ export class ClusterEndorsements {
   #cancelTimer = (): void => undefined;
   #isStopped = false;
 
-  /** `caPem`: the CA of this cluster. */
+  /** `caPem` is this cluster's CA. */
   constructor(components: ClusterEndorsementsComponents, caPem: string) {
     this.#components = components;
     this.#caPem = caPem;
   }
 
-  /** From this cluster upwards. Strangers ask for them, so each certificate signs only once. */
+  /**
+   * The endorsements from this cluster upwards. Unauthenticated clients can request them, so each
+   * certificate signs only once.
+   */
   list(): Endorsement[] {
     const { identity } = this.#components.membership;
     if (this.#own?.certificatePem !== identity.certificatePem)

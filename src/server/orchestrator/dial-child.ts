@@ -12,7 +12,7 @@ export interface ChildDialer {
   readonly streams: ChildStreams;
 }
 
-/** On demand, another replica may be linked with the child. */
+/** With on-demand leadership, the child may be linked to another replica. */
 export async function dialChild(
   { core, group, identity, streams }: ChildDialer,
   child: string,

@@ -24,8 +24,7 @@ export interface FirstStartComponents {
 }
 
 /**
- * The operator's token. It is stored beside the log, so that a lost context of the command line can
- * be written again.
+ * The operator's token. It is stored beside the log, so that a lost CLI context can be recreated.
  */
 export class AdminToken implements Subsystem {
   readonly #components: FirstStartComponents;
@@ -37,7 +36,7 @@ export class AdminToken implements Subsystem {
     this.#profile = profile;
   }
 
-  /** Null on a replica that has joined others. */
+  /** Null on a replica that joined an existing group. */
   get text(): string | null {
     return this.#text;
   }

@@ -1,7 +1,7 @@
 /**
- * The connections that the TLS port accepts besides HTTP requests: uplinks of children, streams
- * that children dial back, and tunnels for the connections of services. On demand, also streams of
- * other replicas to children that are linked with this one.
+ * Handles the connections that the TLS port accepts besides HTTP requests: uplinks of children,
+ * streams that children dial back, and tunnels for service connections. With on-demand leadership,
+ * it also accepts streams from other replicas to children that are linked to this one.
  */
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
@@ -99,7 +99,9 @@ export function serveUpgrades(
   });
 }
 
-/** Null, with the upgrade refused, if the peer is no child or belongs to another replica. */
+/**
+ * Refuses the upgrade and returns null if the peer is not a child or belongs to another replica.
+ */
 function admitChild(
   { core, group, rejections }: UpgradeComponents,
   isOnDemand: boolean,
@@ -126,13 +128,13 @@ function admitChild(
   return null;
 }
 
-/** Null if the peer is no replica of this orchestrator. */
+/** Returns null if the peer is not a replica of this orchestrator. */
 function replicaOf({ core }: UpgradeComponents, request: IncomingMessage): ReplicaRecord | null {
   const peer = replicaPeerOf(request.socket);
   return peer === null || 'refused' in peer ? null : (core.state.replicas.get(peer.id) ?? null);
 }
 
-/** Null if this replica may connect another one with the child. */
+/** Returns null if this replica may connect the other replica to the child. */
 function refusalOfReplica(
   { core, group }: UpgradeComponents,
   request: IncomingMessage,
@@ -140,7 +142,8 @@ function refusalOfReplica(
 ): ErrorCode | null {
   const peer = replicaPeerOf(request.socket);
   if (peer === null || 'refused' in peer) return 'certificate_refused';
-  // The child takes the other end for its parent. A learner must not run programs there.
+  // The child treats the other end as its parent, and a learner must not be able to run programs on
+  // it.
   const isVoter = group.membership.some(({ id, role }) => id === peer.id && role === 'voter');
   if (!isVoter) return 'not_a_member';
   return core.state.children.has(child) && core.viaOf(child) === null ? null : 'not_found';

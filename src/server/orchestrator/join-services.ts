@@ -1,4 +1,4 @@
-/** The services behind the API's routes for joining, of children and of replicas. */
+/** The services behind the API routes with which children and replicas join. */
 import { peerOf } from '../../adapters/tls/secure-server.ts';
 import { hashSecret } from '../../adapters/tls/token-secret.ts';
 import type { FormationService, JoinService, ReplicaGroup } from '../../api/context.ts';

@@ -1,4 +1,7 @@
-/** The users of OpenID Connect. The first ID token loads the code that verifies it. */
+/**
+ * Authenticates OpenID Connect users. The verification code is loaded when the first ID token
+ * arrives.
+ */
 import type { IdTokens } from '../../adapters/oidc/id-tokens.ts';
 import type { OidcComponents } from '../../adapters/oidc/provider-keys.ts';
 import type { Result } from '../../core/base/result.ts';
@@ -16,7 +19,7 @@ export class Logins {
     this.#settings = settings;
   }
 
-  /** Resolves when `userOf` knows the token. Null: there is nothing to wait for. */
+  /** Resolves when `userOf` knows the token. Returns null if there is nothing to wait for. */
   verify(token: string | undefined): Promise<void> | null {
     const settings = this.#settings;
     if (!settings || token === undefined || !isIdToken(token)) return null;

@@ -1,5 +1,5 @@
 /**
- * Answers the HTTP requests of users, children and other replicas. They arrive at the TLS port, or
+ * Handles the HTTP requests of users, children and other replicas. They arrive at the TLS port, or
  * over connections that this replica has dialled to its parent.
  */
 

@@ -1,6 +1,6 @@
 /**
- * The TLS port of an orchestrator's replica. It opens after the log has been read: before, no token
- * and no child would be known.
+ * The TLS port of an orchestrator replica. It only opens after the log has been read, because until
+ * then no tokens or children are known.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { refuse } from '../../adapters/tls/leader-forwarding.ts';
@@ -24,8 +24,8 @@ export interface OrchestratorListenerComponents extends UpgradeComponents {
 
 export class OrchestratorListener implements Subsystem {
   /**
-   * Ends all connections. It stands first in the list, so that it stops last: the other subsystems
-   * still answer over their connections while they stop.
+   * Closes all connections. It comes first in the list so that it stops last, because the other
+   * subsystems still respond over their connections while they stop.
    */
   readonly connections: Subsystem = { stop: () => this.server.close() };
   readonly server: SecureServer;
@@ -62,7 +62,7 @@ export class OrchestratorListener implements Subsystem {
     if (verified === null) this.#route(request, response);
     else
       verified.then(
-        // A stream for a client that has left would never end.
+        // A stream for a client that has disconnected would never be closed.
         () => request.socket.destroyed || this.#route(request, response),
         () => response.destroy(),
       );
@@ -77,7 +77,7 @@ export class OrchestratorListener implements Subsystem {
   }
 }
 
-/** Each replica serves the dashboard itself, also without a leader. */
+/** Each replica serves the dashboard itself, even without a leader. */
 async function servePage(request: IncomingMessage, response: ServerResponse): Promise<void> {
   const { servePageFile } = await import('../../io/page-files.ts');
   if (!(await servePageFile(request, response))) refuse(response, 'not_found', null);

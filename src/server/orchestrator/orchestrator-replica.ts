@@ -45,7 +45,7 @@ export interface OrchestratorReplicaComponents {
   readonly store: Store;
   readonly reserve: DiskReserve;
   readonly identity: ReplicaIdentity;
-  /** Where users are. Null if the operator gave no file. */
+  /** The positions of users. Null if the operator supplied no file. */
   readonly positions: UserPositions | null;
   readonly policyModule: PolicyModule | null;
 }
@@ -125,7 +125,7 @@ export async function createReplica(
   events.on('peerReported', (replica, report) => driver.peerReported(replica, report));
   events.on('groupChanged', () => {
     group.desiredChanged();
-    // Only a formed cluster has to know
+    // Only a formed cluster needs to know its voters
     // (features/micro-clouds/core/orchestrator/decide-own-formation.ts).
     if (profile.formation !== undefined) driver.votersChanged(votersOf(group.membership));
   });
@@ -143,7 +143,7 @@ export async function createReplica(
   };
 }
 
-/** Their names. */
+/** The names of the voters. */
 function votersOf(members: ReplicatedGroup['membership']): readonly string[] {
   return members.flatMap(({ name, role }) => (role === 'voter' ? [name] : []));
 }

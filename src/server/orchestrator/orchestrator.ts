@@ -32,7 +32,10 @@ import { RejectionLog } from './rejection-log.ts';
 
 export interface RunningOrchestrator {
   readonly port: number;
-  /** Null on a replica that has joined others: its users have tokens from there. */
+  /**
+   * Null on a replica that joined an existing group, whose users already have tokens from that
+   * group.
+   */
   readonly adminToken: string | null;
   readonly caPem: string;
   readonly runtimes: RunningAgent['runtimes'];
@@ -85,7 +88,7 @@ export async function startOrchestrator(
   const port = new OrchestratorListener({ ...shared, api, localNode, relay }, profile);
   const maintenance = new ReplicaMaintenance({ ...shared, parent, port }, uid, settings);
   const adminToken = new AdminToken(shared, profile);
-  // Loaded only if it is used, because most orchestrators answer no DNS questions.
+  // Loaded only when needed, because most orchestrators serve no DNS queries.
   const dns =
     profile.dns &&
     (await import('../../services/self-organising/node/dns.ts')).createDns(

@@ -63,7 +63,7 @@ export class ParentConnection implements Subsystem {
     return this.#membership === null && this.#components.core.state.upstream !== null;
   }
 
-  /** Call it again when the identity has been stored. */
+  /** Call this again once the identity has been stored. */
   async start(): Promise<void> {
     const { store, driver } = this.#components;
     const parent = (await readProfile(store))?.parent ?? null;

@@ -1,4 +1,4 @@
-/** The latest readings of nodes, clusters and services, in the base units of Prometheus. */
+/** The latest readings of nodes, clusters and services, in Prometheus base units. */
 import { Gauge, type Registry } from 'prom-client';
 import type { Reading } from '../../core/model/messages/readings.ts';
 import type { LatestReadings } from '../../core/orchestrator/views/reading-sums.ts';

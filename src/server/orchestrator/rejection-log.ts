@@ -8,7 +8,10 @@ import { CodedError } from '../../core/model/errors.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Logger } from '../../ports/logger.ts';
 
-/** After this many lines at once, one line a second: an attacker must not fill the disk. */
+/**
+ * After a burst of this many lines, the rate drops to one per second, so that an attacker cannot
+ * fill the disk.
+ */
 const BURST = 20;
 
 export class RejectionLog {
@@ -34,7 +37,7 @@ export class RejectionLog {
     this.#omitted = 0;
   }
 
-  /** Passes `answer` on, and logs a refusal. */
+  /** Returns the outcome of `answer`, and logs it if it is a refusal. */
   async watch<T>(answer: Promise<T>, subject: string): Promise<T> {
     try {
       return await answer;
@@ -45,7 +48,7 @@ export class RejectionLog {
   }
 }
 
-/** The name in an unchecked request to join. */
+/** Extracts the name from an unvalidated join request. */
 export function nameIn(body: unknown): string {
   const name = typeof body === 'object' && body !== null && 'name' in body ? body.name : null;
   return typeof name === 'string' && isName(name) ? name : 'unknown';

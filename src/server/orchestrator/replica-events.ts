@@ -1,17 +1,17 @@
 /**
- * The events of an orchestrator's replica, for its subsystems. An event of a change has no content:
- * subscribers read the present state, so a repeated event does no harm.
+ * The events that an orchestrator replica emits to its subsystems. Change events have no payload:
+ * subscribers read the current state, so a repeated event does no harm.
  */
 import { EventEmitter } from 'node:events';
 import type { PeerReport } from '../../core/model/messages/peer-report.ts';
 import type { TaskReport } from '../../features/tasks/core/task-messages.ts';
 
 export class ReplicaEvents extends EventEmitter<{
-  /** The members of the group, or the connections with them. */
+  /** The members of the group, or the connections to them, have changed. */
   peersChanged: [];
-  /** The same, or the leader. */
+  /** The members, the connections to them or the leader have changed. */
   groupChanged: [];
-  /** On demand: another replica has reported its children. */
+  /** With on-demand leadership, another replica has reported its children. */
   peerReported: [replica: string, report: PeerReport];
   /** Log entries or a snapshot have changed the state. */
   stateChanged: [];

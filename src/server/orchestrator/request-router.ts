@@ -1,8 +1,9 @@
 /**
- * Decides which replica answers a request. Under standing leadership that is the leader, and the
- * others forward to it. On demand, the replica that receives a request is its gateway (Messina,
- * section 4). It forwards to the leader, or becomes leader itself if there is none. It answers
- * reads without a leader, after it has asked the other replicas for their reports.
+ * Decides which replica handles a request. With standing leadership the leader does, and the other
+ * replicas forward to it. With on-demand leadership, the replica that receives a request is its
+ * gateway (Messina, section 4): it forwards the request to the leader, or becomes leader itself if
+ * there is none. The gateway serves reads without a leader, after collecting the other replicas'
+ * reports.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import {
@@ -18,7 +19,7 @@ import type { Orchestrator } from '../../core/orchestrator/orchestrator.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { ReplicatedGroup } from '../replica/replicated-group.ts';
 
-/** Each replica answers these itself, with or without a leader. */
+/** Each replica serves these paths itself, with or without a leader. */
 const LOCAL_PATHS = new Set([
   '/v1/health',
   '/v1/ca',
@@ -30,11 +31,17 @@ const LOCAL_PATHS = new Set([
   '/v1/replicas/upgrade',
   '/openapi.json',
 ]);
-/** So are files of artifacts, which children and other replicas fetch with their certificates. */
+/**
+ * Artifact files are also served locally. Children and other replicas fetch them with their
+ * certificates.
+ */
 const BLOB_PATH = /^\/v1\/(?:children|replicas)\/blobs(?:\/|$)/;
-/** On demand, the replica with which the node is connected answers this. */
+/** With on-demand leadership, the replica to which the node is connected serves these paths. */
 const USAGE_PATH = /^\/v1\/(?:nodes\/([^/]+)\/usage|readings\/nodes\/([^/]+))$/;
-/** Enough for some elections, with back-off if several gateways want to lead at once. */
+/**
+ * Long enough for several elections, including the back-off if several gateways want to lead at
+ * once.
+ */
 const LEAD_TIMEOUT_MS = 8_000;
 const ELECTION_TIMEOUT_MS = 1_000;
 const REPORTS_TIMEOUT_MS = 300;
@@ -56,7 +63,7 @@ export interface RequestRouterComponents {
   readonly onDefect: (error: unknown, where: string) => void;
 }
 
-/** The replica that handles requests in place of this one, which does not lead. Null: unknown. */
+/** The replica that handles requests while this one is not the leader. Null if unknown. */
 export function knownLeader(
   { preferredLeader }: Pick<Orchestrator, 'preferredLeader'>,
   group: Pick<ReplicatedGroup, 'leader' | 'replicaNamed'>,
@@ -122,16 +129,17 @@ export class RequestRouter {
     if (LOCAL_PATHS.has(path) || BLOB_PATH.test(path)) handler(request, response);
     else if (node !== undefined) await this.#serveUsage(node, request, response);
     else if (!core.leads) await this.#routeWithoutLeading(request, response);
-    // Another replica may have been elected and have committed more. A write needs no
-    // confirmation: its commit fails then.
+    // Another replica may have been elected and committed more entries. A write needs no
+    // confirmation, because its commit would fail in that case.
     else if (!isRead(request.method, query) || (await group.log.confirmRead()))
       handler(request, response);
     else await this.#routeUnconfirmed(request, response);
   }
 
   /**
-   * On demand, each replica remembers the use of the nodes that are connected with it. Of others it
-   * has only what their replicas have reported, which has to do for the parent.
+   * With on-demand leadership, each replica keeps the usage history of the nodes connected to it.
+   * For other nodes it only has what their replicas have reported, which must suffice for requests
+   * from the parent.
    */
   async #serveUsage(
     node: string,
@@ -211,7 +219,10 @@ export class RequestRouter {
     return this.#components.isParent(request) || this.#components.isKnown(request);
   }
 
-  /** On demand: this replica leads if no other one does. Gives up after a timeout. */
+  /**
+   * With on-demand leadership, makes this replica the leader if there is none. Gives up after a
+   * timeout.
+   */
   ensureLeader(): Promise<void> {
     if (!this.#hasLeader()) this.#components.group.log.wantLeadership();
     return this.#untilLeader(LEAD_TIMEOUT_MS);
@@ -226,7 +237,10 @@ export class RequestRouter {
     return this.#groupCondition.waitUntil(clock, timeoutMs, () => this.#hasLeader());
   }
 
-  /** On demand: resolves when all connected replicas have reported, or after a timeout. */
+  /**
+   * With on-demand leadership, resolves when all connected replicas have reported, or after a
+   * timeout.
+   */
   collectReports(): Promise<void> {
     const { clock, group } = this.#components;
     this.#missingReports = new Set(group.connected);
@@ -247,7 +261,7 @@ export class RequestRouter {
   }
 }
 
-/** Whether the request is answered from the state, without a log entry. */
+/** Whether the request is served from the state, without a log entry. */
 function isRead(method: string | undefined, query: string): boolean {
   return (
     method === 'GET' || method === 'HEAD' || new URLSearchParams(query).get('dryRun') === 'true'

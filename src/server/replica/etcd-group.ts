@@ -20,7 +20,7 @@ const LOG_ID = 'etcd-log';
 export interface EtcdGroupInit {
   readonly id: ReplicaId;
   readonly name: string;
-  /** Applies until the log names members. */
+  /** The initial membership, which applies until the log names members. */
   readonly membership: Membership;
   readonly access: EtcdAccess;
   readonly logName: string;
@@ -32,7 +32,7 @@ export class EtcdGroup implements ReplicatedGroup {
   readonly #components: GroupComponents;
   readonly #init: EtcdGroupInit;
   #leadership: Leadership | null = null;
-  /** As last seen, to notice a change. */
+  /** The members as last seen, to detect a change. */
   #members = '';
 
   constructor(components: GroupComponents, init: EtcdGroupInit) {
@@ -157,7 +157,7 @@ export class EtcdGroup implements ReplicatedGroup {
     };
   }
 
-  /** Adds to `listener` that the group learns who leads. */
+  /** Wraps `listener` so that the group also learns who the leader is. */
   #withLeadership(listener: LogListener): LogListener {
     return {
       restored: (snapshot, index) => listener.restored(snapshot, index),

@@ -42,7 +42,7 @@ export function logName(settings: LogSettings): string {
   return parseEtcdAddress(settings.address).name;
 }
 
-/** The name of the log, for the answer to a joining replica. */
+/** The name of the log, for the response to a joining replica. */
 export function sharedLog({ log }: Profile): { readonly log?: string } {
   return log === undefined ? {} : { log: logName(log) };
 }

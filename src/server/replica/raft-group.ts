@@ -38,7 +38,7 @@ import type { ReplicatedGroup } from './replicated-group.ts';
 /** The election timeout grows with the measured round trip, within these limits (ADR 0010). */
 const ELECTION_TIMEOUT_MIN_MS = 150;
 const ELECTION_TIMEOUT_MAX_MS = 3_000;
-/** On demand: the group quiesces after this time without a decision. */
+/** With on-demand leadership, the group quiesces after this time without a decision. */
 const QUIET_MS = 1_000;
 
 export interface RaftGroupInit {

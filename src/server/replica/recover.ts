@@ -27,7 +27,7 @@ export interface RecoveryPlan {
   /** The names of the members, according to this disk. */
   readonly group: readonly string[];
   readonly lastIndex: number;
-  /** Whether this replica is the only one. Then there is nothing to recover. */
+  /** Whether this replica is the only one, in which case there is nothing to recover. */
   readonly isAlone: boolean;
 }
 

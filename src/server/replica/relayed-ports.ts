@@ -1,7 +1,7 @@
 /**
- * Local ports that lead to replicas which this one reaches only through a relay. Forwarded
- * requests, artifacts and the uplink of the node in this process take them. So they need not know
- * of relays, and the certificates are checked as on a direct connection.
+ * Opens local ports for the replicas that this one can only reach through a relay. Forwarded
+ * requests, artifact transfers and the in-process node's uplink use these ports, so they need no
+ * knowledge of relays, and certificates are checked as on a direct connection.
  */
 import type { Duplex } from 'node:stream';
 import { join } from '../../adapters/streams/join.ts';
@@ -15,7 +15,7 @@ export interface RelayedPortsComponents {
 
 export class RelayedPorts {
   readonly #components: RelayedPortsComponents;
-  /** Null: it does not listen yet. */
+  /** The value is null until the port is listening. */
   readonly #listeners = new Map<ReplicaId, Listener | null>();
 
   constructor(components: RelayedPortsComponents) {

@@ -83,7 +83,7 @@ export class ReplicaIdentity {
     this.#authority = caKeyPem === null ? null : new Authority({ caPem, caKeyPem });
   }
 
-  /** Reads the identity from disk. At the first start of an orchestrator, creates an authority. */
+  /** Reads the identity from disk. Creates a CA at the first start of an orchestrator. */
   static async open(
     store: Store,
     init: ReplicaIdentityInit,
@@ -135,13 +135,13 @@ export class ReplicaIdentity {
     return this.#authority;
   }
 
-  /** Throws `unavailable` if this replica does not hold the authority. */
+  /** Throws `unavailable` if this replica does not have the CA key. */
   get signer(): Authority {
     if (this.#authority) return this.#authority;
     throw new CodedError('unavailable', 'this replica does not have the CA key; only voters do');
   }
 
-  /** Seals the secrets of services. Null if this replica does not hold the authority. */
+  /** Seals the secrets of services. Null if this replica does not have the CA key. */
   get cipher(): VoterCipher | null {
     if (this.#caKeyPem === null) return null;
     this.#cipher ??= new VoterCipher(this.#caKeyPem);
@@ -182,7 +182,7 @@ export class ReplicaIdentity {
     };
   }
 
-  /** Without the authority, `askVoter` requests the new certificates from a voter. */
+  /** Without the CA key, `askVoter` requests the new certificates from a voter. */
   async renew(
     nowMs: number,
     askVoter?: (request: ReplicaIdentity['request']) => Promise<IssuedCertificates>,
@@ -202,7 +202,7 @@ export class ReplicaIdentity {
     this.#issued = issued;
   }
 
-  /** For a new voter: the key of the authority, and the orchestrator's identity at its parent. */
+  /** Seals the CA key and the orchestrator's identity at its parent for a new voter. */
   async sealSecretsFor(publicKeyPem: string): Promise<SealedSecrets> {
     if (this.#caKeyPem === null)
       throw new CodedError('unavailable', 'this replica does not have the CA key; only voters do');
@@ -213,7 +213,10 @@ export class ReplicaIdentity {
     return sealFor(publicKeyPem, JSON.stringify(secrets));
   }
 
-  /** With the secrets of another voter, this replica can sign and can connect to the parent. */
+  /**
+   * Stores the secrets from another voter, which let this replica sign certificates and connect to
+   * the parent.
+   */
   async takeSecrets(sealed: SealedSecrets): Promise<void> {
     const { caKeyPem, parent } = readSecrets(openSealed(this.#keyPem, sealed));
     if (parent) await writeParentIdentity(this.#store, parent);
@@ -223,7 +226,8 @@ export class ReplicaIdentity {
   }
 
   /**
-   * For a replica that is no voter any more. Copies may exist: see docs/explanations/security.md.
+   * For a replica that is no longer a voter. Copies may still exist: see
+   * docs/explanations/security.md.
    */
   async dropSecrets(): Promise<void> {
     this.#authority = null;
@@ -313,8 +317,8 @@ async function storeCertificates(store: Store, issued: IssuedCertificates): Prom
 }
 
 /**
- * Stores the answer to a joining replica. The certificate of the authority is written last, because
- * it says that the replica has joined.
+ * Stores the response to this replica's join request. The CA certificate is written last, because
+ * it marks the replica as joined.
  */
 export async function storeJoined(
   store: Store,
@@ -325,7 +329,7 @@ export async function storeJoined(
   await writeText(store, CA, caPem);
 }
 
-/** Null if this data directory does not contain the key of the authority. */
+/** Returns null if this data directory does not contain the CA key. */
 export async function readCaKey(store: Store, keyPem: string): Promise<string | null> {
   const text = await readText(store, SECRETS);
   if (text === null) return null;

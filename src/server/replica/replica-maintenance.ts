@@ -1,7 +1,7 @@
 /**
- * Keeps a replica's duties to its group, besides the log. A voter fetches the secrets of the
- * orchestrator from another voter, a learner deletes them, and each replica reports its address. It
- * checks them after each change, and retries until they are done.
+ * Performs a replica's duties to its group other than the log: a voter fetches the orchestrator's
+ * secrets from another voter, a learner deletes them, and every replica reports its address. The
+ * duties are checked after each change and retried until they are done.
  */
 import type { X509Certificate } from 'node:crypto';
 import * as z from 'zod/mini';
@@ -172,8 +172,8 @@ export class ReplicaMaintenance implements Subsystem {
   }
 
   /**
-   * The last copy must not be deleted. A voter that holds the secrets refuses them to this replica.
-   * One that lacks them answers `unavailable` instead.
+   * Guards against deleting the last copy. A voter that holds the secrets refuses them to this
+   * replica, whereas one that lacks them responds with `unavailable`.
    */
   async #doesAnotherVoterHoldSecrets(): Promise<boolean> {
     for (const voter of this.#components.group.otherVoters) {
@@ -190,7 +190,7 @@ export class ReplicaMaintenance implements Subsystem {
     return false;
   }
 
-  /** Returns the first valid answer. */
+  /** Returns the first valid response. */
   async #askVoters<T extends z.core.$ZodType>(
     path: string,
     body: unknown,

@@ -19,11 +19,14 @@ export interface ReplicatedLog extends Log {
    * delivered. Resolves with false if this replica does not lead any more.
    */
   confirmRead(): Promise<boolean>;
-  /** On demand: starts an election if no replica leads. Standing: wakes an idle group. */
+  /**
+   * With on-demand leadership, starts an election if there is no leader. With standing leadership,
+   * wakes an idle group.
+   */
   wantLeadership(): void;
-  /** On demand: sends the report of this replica's children to the leader. */
+  /** With on-demand leadership, sends the report about this replica's children to the leader. */
   reportToLeader(options: { readonly whileQuiesced: boolean }): void;
-  /** On demand: asks the other replicas for their reports. */
+  /** With on-demand leadership, asks the other replicas for their reports. */
   requestReports(): void;
 }
 
@@ -38,7 +41,10 @@ export interface ReplicatedGroup {
   /** The names of the replicas that this one is connected with. */
   readonly connected: readonly string[];
   replicaNamed(name: string): LeaderAddress | null;
-  /** Where this replica connects to another one. `url` is for others. */
+  /**
+   * The URL at which this replica dials another one. The replica's `url` is the one given to
+   * others.
+   */
   dialUrl(replica: Pick<Replica, 'id' | 'url'>): string;
   view(): GroupView;
   /** Accepts the other replicas at `/peer` of the TLS port. */

@@ -1,7 +1,7 @@
 /**
- * Joins an orchestrator: as a worker, as a cluster, or as a replica. Start scripts repeat their
- * options, so a node that has joined with the same token does not join again. Another token means
- * that it should: for example, the node was removed.
+ * Joins an orchestrator as a worker, a cluster or a replica. Start scripts repeat their options, so
+ * a node that has already joined with the same token does not join again. A different token means
+ * that it should rejoin, for example because the node was removed.
  */
 import { serverNames } from '../../adapters/tls/server-names.ts';
 import { CodedError } from '../../core/model/errors.ts';

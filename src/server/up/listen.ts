@@ -40,8 +40,8 @@ export function parsePublicUrl(text: string): string {
 }
 
 /**
- * The members until the log contains a membership: those of the joined group, or this replica
- * alone. Sorted by id, as in the log.
+ * The initial membership until the log contains one: the members of the joined group, or this
+ * replica alone. Sorted by id, as in the log.
  */
 export function groupOf(profile: Profile): Membership {
   const { uid: id, name, group } = profile;

@@ -9,7 +9,7 @@ import { CodedError } from '../../core/model/errors.ts';
 
 export const logSettingsSchema = z.object({
   address: z.string(),
-  /** Files, with their absolute paths. */
+  /** Absolute file paths. */
   ca: z.optional(z.string()),
   certificate: z.optional(z.string()),
   key: z.optional(z.string()),

@@ -14,7 +14,7 @@ type StoredOidcSettings = z.output<typeof oidcSettingsSchema>;
 const GROUPS_CLAIM = 'groups';
 
 export interface OidcFlags {
-  /** false: `--no-oidc-issuer`. */
+  /** False for `--no-oidc-issuer`. */
   readonly oidcIssuer?: string | false | undefined;
   readonly oidcClientId?: string | undefined;
   readonly oidcGroupsClaim?: string | undefined;
@@ -28,7 +28,7 @@ export function addOidcFlags(command: Command): void {
     .option('--no-oidc-issuer', 'stop accepting OpenID Connect users');
 }
 
-/** Undefined: there is no provider. Throws `invalid_request`. */
+/** Returns undefined if there is no provider. Throws `invalid_request`. */
 export function settleOidc(
   flags: OidcFlags,
   stored?: StoredOidcSettings,

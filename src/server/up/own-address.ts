@@ -6,7 +6,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { networkInterfaces } from 'node:os';
 import { addressBytes } from '../../core/base/networks.ts';
 
-/** The IPv4 address for machines near `host`, otherwise loopback. */
+/** This machine's IPv4 address as seen from the direction of `host`, or loopback if it has none. */
 export function ownAddress(host = ''): string {
   const own = Object.entries(networkInterfaces()).flatMap(([device, addresses = []]) =>
     addresses.flatMap(({ address, family, internal }) =>
@@ -30,9 +30,9 @@ function readRoutes(): string {
 }
 
 /**
- * The network device through which packets to `host` leave, or if that is no IPv4 address, packets
- * to the Internet. `routes`: /proc/net/route, where addresses are little-endian numbers. Of the
- * routes to `host`, the one with the longest mask counts, then the one with the lowest metric.
+ * The network device that routes packets to `host`, or to the Internet if `host` is not an IPv4
+ * address. `routes` is the content of /proc/net/route, where addresses are little-endian numbers.
+ * The route with the longest mask wins, then the one with the lowest metric.
  */
 export function deviceTowards(host: string, routes: string): string | undefined {
   const bytes = addressBytes(host);

@@ -19,9 +19,9 @@ const profileSchema = z.object({
   /** Marks the instances of this node, as another node may run on the same machine. */
   uid: z.string().check(z.regex(/^[0-9a-f]{16}$/)),
   name: nameSchema,
-  /** Whether it is the orchestrator of a cluster, or of the root. */
+  /** Whether the node is the orchestrator of a cluster or of the root. */
   orchestrates: z.boolean(),
-  /** Whether it runs work. */
+  /** Whether the node runs workloads. */
   works: z.boolean(),
   /** The orchestrator that the node has joined, and the id of the token that it used. */
   parent: z.nullable(
@@ -30,11 +30,14 @@ const profileSchema = z.object({
       name: z.string(),
       broker: z.optional(z.string()),
       joinedWith: z.optional(z.string()),
-      /** Whether this node is in the pool of the orchestrator, and gets no work. */
+      /** Whether this node is in the orchestrator's pool of free nodes, where it gets no work. */
       isFree: z.optional(z.boolean()),
     }),
   ),
-  /** For a node in a formed cluster: the first number of its formation, and its orchestrator. */
+  /**
+   * For a node in a formed cluster: the cluster's first formation number, and the name of its
+   * orchestrator.
+   */
   formation: z.optional(z.int()),
   orchestratorName: z.optional(nameSchema),
   /** Only for orchestrators. */
@@ -63,11 +66,11 @@ const profileSchema = z.object({
   publicUrl: z.optional(z.string()),
   /** An external broker for the uplinks of an orchestrator's children. */
   broker: z.optional(z.string()),
-  /** Only for an orchestrator that answers DNS questions. */
+  /** Only for an orchestrator that serves DNS queries. */
   dns: z.optional(dnsSettingsSchema),
   /** Only for an orchestrator whose users sign in with OpenID Connect. */
   oidc: z.optional(oidcSettingsSchema),
-  /** A file with the positions of users. Its absolute path. */
+  /** The absolute path of a file with the positions of users. */
   userPositions: z.optional(z.string()),
   policy: z.enum(PLACEMENT_POLICIES),
   /** The absolute path of the operator's policy module. */
@@ -77,11 +80,11 @@ const profileSchema = z.object({
   /** A file with the position of a machine that moves. */
   positionFrom: z.optional(z.string()),
   address: z.optional(z.string()),
-  /** Where it accepts connections of services from other nodes. 0 or missing: nowhere. */
+  /** The port for service connections from other nodes. If 0 or missing, the node accepts none. */
   peerPort: z.optional(z.int()),
-  /** The weights of the load of this machine. */
+  /** The weights of CPU and memory in this machine's load. */
   load: z.optional(z.object({ cpu: z.number(), memory: z.number() })),
-  /** A file with the load, for experiments. */
+  /** A file from which the load is read, for experiments. */
   loadFrom: z.optional(z.string()),
   /** Limits in percent that differ from the default. */
   overload: z.optional(z.partialRecord(z.enum(MEASURED_RESOURCES), z.number())),
@@ -95,12 +98,12 @@ const profileSchema = z.object({
 /** Kept between starts, so that a restart needs no options. */
 export type Profile = z.output<typeof profileSchema>;
 
-/** For object literals: leaves a property out if its value is undefined. */
+/** For object literals: omits a property if its value is undefined. */
 export function optional<K extends string, V>(key: K, value: V | undefined): { [P in K]?: V } {
   return (value === undefined ? {} : { [key]: value }) as { [P in K]?: V };
 }
 
-/** An orchestrator has the name of its first replica, unless it was formed. */
+/** An orchestrator is named after its first replica, unless it belongs to a formed cluster. */
 export function orchestratorName(profile: Profile): string {
   return profile.group?.name ?? profile.orchestratorName ?? profile.name;
 }

@@ -26,11 +26,11 @@ export interface NodeSettings {
   readonly formation?: Formation | undefined;
   readonly software: string;
   readonly protocol: number;
-  /** The same one at each call. */
+  /** Returns the same upgrader on every call. */
   readonly openUpgrader: () => Promise<Upgrader>;
   readonly dockerHost: string | undefined;
   readonly certificateLifetimeMs: number | undefined;
-  /** The node cannot go on. The process should end. */
+  /** Called when the node cannot continue. The process should exit. */
   readonly onFailure: (error: Error) => void;
 }
 
@@ -39,7 +39,10 @@ export interface NodeParts {
   /** How to reach the API of an orchestrator. Null on a worker. */
   readonly api: {
     readonly url: string;
-    /** Null on a replica that has joined others: its users have tokens from there. */
+    /**
+     * Null on a replica that joined an existing group, whose users already have tokens from that
+     * group.
+     */
     readonly token: string | null;
     readonly caPem: string;
   } | null;

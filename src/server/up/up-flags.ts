@@ -283,7 +283,7 @@ function replicaRole(text: string): ReplicaRole {
   return role;
 }
 
-/** Throws `invalid_request` if the flag has another value. */
+/** Throws `invalid_request` if the value is not one of `allowed`. */
 export function oneOf<T extends string>(allowed: readonly T[], value: string, flag: string): T {
   const found = allowed.find((one) => one === value);
   if (found !== undefined) return found;

@@ -3,13 +3,13 @@ import type { Clock } from '../../ports/clock.ts';
 import type { Logger } from '../../ports/logger.ts';
 import type { Uplink } from '../../ports/uplink.ts';
 
-/** The start of a node waits no longer than this for the orchestrator. */
+/** The longest that a starting node waits for the orchestrator's first response. */
 const FIRST_ANSWER_MS = 2_000;
 
 export interface RefusalAwareUplink {
-  /** The same uplink. It logs refusals before it calls its listener. */
+  /** Wraps the uplink to log refusals before its listener is called. */
   readonly uplink: Uplink;
-  /** Whether the first answer is a refusal. Call it after `uplink.open`. */
+  /** Whether the first response is a refusal. Call this after `uplink.open`. */
   isRefused(): Promise<boolean>;
 }
 
@@ -41,7 +41,8 @@ export function observeRefusals(
                 'the orchestrator rejects this node, so it gets no work',
               );
             wasRefused = isRefused;
-            // A follower has not decided anything. The uplink tries the next replica at once.
+            // A follower's refusal is not a decision, and the uplink tries the next replica
+            // immediately.
             if (!reason.includes('(not_leading)')) answered(isRefused);
             listener.closed(reason, silentMs);
           },

@@ -9,7 +9,7 @@ import type { Logger } from '../../ports/logger.ts';
 import { warningsOf } from '../worker/agent.ts';
 import type { RunningNode } from './up.ts';
 
-/** Lines for a person: what runs, and where. */
+/** Human-readable lines that describe what is running and where. */
 export function describeNode({
   profile,
   api,
@@ -70,8 +70,8 @@ export function describeContext(context: string): string[] {
 }
 
 /**
- * Writes the context with which the CLI reaches this orchestrator. Returns its name, or an empty
- * text after a failure: the orchestrator runs without it too.
+ * Writes the context with which the CLI reaches this orchestrator, and returns its name. Returns an
+ * empty string on failure, because the orchestrator also runs without a context.
  */
 export async function writeContext(
   { profile, api, firstStart }: RunningNode,

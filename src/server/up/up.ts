@@ -18,7 +18,9 @@ export interface UpContext {
   /** Returns the logger for the node with this name. */
   readonly loggerOf: (node: string) => Logger;
   readonly software: string;
-  /** The protocol version to announce. On trial, that of the previous program (UP6). */
+  /**
+   * The protocol version to announce. During a trial, this is the previous program's version (UP6).
+   */
   readonly protocol: number;
   readonly openUpgrader: (logger: Logger) => Promise<Upgrader>;
   readonly onFailure: (error: Error) => void;
@@ -31,7 +33,7 @@ export interface RunningNode extends Omit<NodeParts, 'stop'> {
   close(): Promise<void>;
 }
 
-/** If it rejects with a CodedError, everything is released. */
+/** Releases all resources before it rejects with a CodedError. */
 export async function up(options: UpOptions, context: UpContext): Promise<RunningNode> {
   const directory = await openDataDirectory(options.directory);
   try {

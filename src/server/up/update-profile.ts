@@ -35,7 +35,7 @@ export interface UpOptions extends OidcFlags {
   /** The file that contains the token. A node that has joined does not need the file any more. */
   readonly tokenFile?: string | undefined;
   /**
-   * The token from the environment. It may be meant for the command line, so a node that has joined
+   * The token from the environment. It may be meant for the CLI, so a node that has already joined
    * ignores it.
    */
   readonly environmentToken?: string | undefined;
@@ -46,12 +46,12 @@ export interface UpOptions extends OidcFlags {
   readonly broker?: string | undefined;
   /** Only for an orchestrator with its log outside its data directory. */
   readonly log?: LogSettings | undefined;
-  /** Only for an orchestrator. Null: it answers no DNS questions any more. */
+  /** Only for an orchestrator. Null turns the DNS server off. */
   readonly dns?: Partial<DnsSettings> | null | undefined;
   /** Only for an orchestrator: a file with the positions of users. */
   readonly userPositions?: string | undefined;
   readonly policy?: PlacementPolicyName | undefined;
-  /** Only for an orchestrator: the file of a policy module. Null: it has none any more. */
+  /** Only for an orchestrator: the file of a policy module. Null removes the module. */
   readonly policyModule?: string | null | undefined;
   readonly labels?: Readonly<Record<string, string>> | undefined;
   readonly position?: Position | undefined;
@@ -121,14 +121,14 @@ export async function updateProfile(
     : url === undefined
       ? base
       : { ...base, parent: await joinParent(components, base, { url, token }) };
-  // A node must not forget that it has joined. Other changes are stored once the node runs with
-  // them: a new port may be in use.
+  // Stored now, because a node must not forget that it has joined. Other changes are only stored
+  // once the node runs with them, since a new port may be in use.
   if (stored === null || profile.parent !== parent || profile.group !== stored.group)
     await writeProfile(store, profile);
   return profile;
 }
 
-/** Why the given token has no effect. Null: it has one, or there is no token. */
+/** Why the given token has no effect. Null if it has an effect, or if no token was given. */
 export function tokenProblem({ join, parent, token, tokenFile }: UpOptions): string | null {
   return (token ?? tokenFile) !== undefined && (join ?? parent) === undefined
     ? 'a token needs an address: --join URL for a worker, or --parent URL for a cluster'
@@ -141,7 +141,8 @@ function checkOptions(options: UpOptions, stored: Profile | null): void {
       'invalid_request',
       '--join starts a worker and --parent starts a cluster: use only one of them',
     );
-  // A new node would become a root. An existing node has to start, also with its old flags.
+  // A new node would become a root by mistake. An existing node must still start, even with its old
+  // flags.
   const problem = tokenProblem(options);
   if (problem !== null && stored === null) throw new CodedError('invalid_request', problem);
   const name = options.name ?? stored?.name ?? defaultName();
@@ -210,8 +211,8 @@ function mergeSettings(
 }
 
 /**
- * The id of a joining replica comes from its key, which is stored first. So it is the same replica
- * if it joins again after a lost answer.
+ * A joining replica's id is derived from its key, which is stored first, so a retry after a lost
+ * response joins as the same replica.
  */
 async function newUid(store: Store, isReplica: boolean): Promise<string> {
   return isReplica ? replicaIdOf(await readReplicaKey(store)) : randomBytes(8).toString('hex');

@@ -62,7 +62,7 @@ import type { NodeCallContext } from './call-handlers.ts';
 import { NodeLogs } from './node-logs.ts';
 
 export interface RunningAgent {
-  /** All that this program supports, also those that this machine lacks. */
+  /** All runtimes that this program supports, including those that this machine lacks. */
   readonly runtimes: readonly (Detection & { readonly name: string })[];
   callHandlers(): Promise<readonly NodeCallHandler[]>;
   serveTunnel(socket: Duplex, head: Buffer): Promise<void>;
@@ -70,8 +70,8 @@ export interface RunningAgent {
 }
 
 /**
- * Where the instances of a machine are, and what marks them. A node of a formed cluster keeps those
- * of its whole life, so they run on when its part changes (ADR 0025).
+ * The directory of a machine's instances, and the uid that marks them. A node of a formed cluster
+ * keeps both for its whole life, so its instances keep running when its part changes (ADR 0025).
  */
 export interface InstanceHome {
   readonly directory: string;
@@ -280,8 +280,8 @@ function objectSupport(
 }
 
 /**
- * Tasks have runtimes of their own, so that the agent does not take them for instances that nothing
- * wants. A node that has never had a task loads none of it.
+ * Tasks have their own runtimes, so that the agent does not mistake them for unwanted instances. A
+ * node that has never had a task loads none of this code.
  */
 function taskSupport(
   components: RuntimeComponents & Pick<AgentComponents, 'logger' | 'request'>,
@@ -307,7 +307,7 @@ function taskSupport(
   };
 }
 
-/** Labels of the operator replace those of the machine. */
+/** The operator's labels override the machine's. */
 function labelsOf({ labels }: Profile, { gpu, os }: MachineInventory): Labels {
   return withChanges(gpu === null ? { os } : { os, gpu }, labels);
 }

@@ -153,7 +153,7 @@ export class LocalNode implements Subsystem {
     this.#uplink.switchTo(this.#remote.uplink, `switched to ${parent.name}`);
   }
 
-  /** Also its own replica is reached over TLS. */
+  /** The node reaches even its own replica over TLS. */
   get #parentUrl(): string {
     const { host, port } = parseListen(this.#init.profile.listen);
     return this.#remote?.url ?? `https://${isAnyAddress(host) ? '127.0.0.1' : host}:${port}`;
@@ -182,7 +182,10 @@ export class LocalNode implements Subsystem {
   }
 }
 
-/** The address of this machine is the one that faces this host. Empty if any address will do. */
+/**
+ * The host that determines this machine's address: the address facing it is used. Empty if any
+ * address will do.
+ */
 function parentHostOf({ parent, listen }: Profile): string {
   if (parent) return new URL(parent.url).hostname;
   const { host } = parseListen(listen);

@@ -1,4 +1,4 @@
-/** Finds an output on this node: of a task, of an instance, or of a removed instance. */
+/** Finds the output of a task, an instance or a removed instance on this node. */
 import { sleep } from '../../async/sleep.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type { RuntimeName } from '../../core/model/spec/service.ts';
@@ -8,7 +8,10 @@ import type { Clock } from '../../ports/clock.ts';
 import type { RemovedOutputs } from '../../ports/removed-outputs.ts';
 import type { LogQuery, Runtime } from '../../ports/runtime.ts';
 
-/** While a user follows an instance that has not started yet, its runtime is asked this often. */
+/**
+ * While a user follows an instance that has not started yet, its runtime is polled at this
+ * interval.
+ */
 const START_POLL_MS = 250;
 
 export interface NodeLogsComponents {
@@ -29,7 +32,7 @@ export class NodeLogs {
     this.#components = components;
   }
 
-  /** Throws `not_found` at once, so that an answer can still have that status. */
+  /** Throws `not_found` immediately, so that the response can still have that status. */
   read(id: string, query: LogQuery): AsyncIterable<Uint8Array> {
     const { agent, removedOutputs } = this.#components;
     const ofTask = agent.tasks.logs(id, query);
@@ -49,17 +52,18 @@ export class NodeLogs {
     const { agent, clock, removedOutputs } = this.#components;
     for (let name = agent.core.runtimeOf(id); name; name = agent.core.runtimeOf(id)) {
       const hasStarted = yield* readIfStarted(agent.runtime(name).logs(id, query));
-      // After a regular end, the reader would take the instance for removed, and not come back.
+      // If the stream ended normally, the reader would assume that the instance was removed, and
+      // not reconnect.
       if (this.#isClosed) throw new CodedError('unavailable', 'the node is stopping');
       if (hasStarted || !query.follow || query.signal.aborted) return;
       await sleep(clock, START_POLL_MS, query.signal);
     }
-    // It may have started and ended between two attempts.
+    // The instance may have started and exited between two attempts.
     yield* selectLines([removedOutputs.read(id) ?? new Uint8Array(0)], query);
   }
 }
 
-/** A runtime does not know an instance that has never started. Then this returns false. */
+/** Returns false for an instance that has never started, which its runtime does not know. */
 async function* readIfStarted(
   logs: AsyncIterable<Uint8Array>,
 ): AsyncGenerator<Uint8Array, boolean> {

@@ -1,4 +1,7 @@
-/** Asks before an action, and shows its command. A refusal stays in the dialog. */
+/**
+ * A confirmation dialog for an action, which also shows the equivalent command. A refusal is shown
+ * in the dialog.
+ */
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import { request } from '../api/client.ts';
@@ -15,7 +18,7 @@ export interface Closable {
 interface DialogButtonProps {
   readonly label: string;
   readonly isPrimary?: boolean;
-  /** Returns the dialog. Each time it opens, it starts with a new state. */
+  /** Renders the dialog, which starts with fresh state each time it opens. */
   readonly children: (close: () => void) => ComponentChildren;
 }
 
@@ -37,10 +40,10 @@ export function DialogButton({ label, isPrimary, children }: DialogButtonProps) 
 }
 
 interface ActionDialogProps extends Closable {
-  /** On the button, and in the title. */
+  /** Shown on the button and in the title. */
   readonly verb: string;
   readonly subject: string;
-  /** null: the fields are not complete. */
+  /** Null while the fields are incomplete. */
   readonly action: Action | null;
   /** What the action does, and its fields. */
   readonly children: ComponentChildren;

@@ -1,10 +1,10 @@
-/** Each action as data: its request to the API, and the command that does the same. */
+/** Describes each action as data: its API request and the equivalent command. */
 import type { ChildKind } from '../../../src/core/model/messages/membership.ts';
 
 export interface Action {
-  /** The words after `tendril`. */
+  /** The arguments after `tendril`. */
   readonly command: readonly string[];
-  /** Of a POST request. */
+  /** The path of the POST request. */
   readonly path: string;
   readonly body?: object;
 }
@@ -37,7 +37,7 @@ export function rollBack(service: string, to: number): Action {
   return onService('rollback', service, ['--to', String(to)], { to });
 }
 
-/** `target` null: any other node. */
+/** A null `target` means any other node. */
 export function migrate(instance: string, target: ChosenPlace | null, isLive: boolean): Action {
   const to = target ? ['--to', `${target.kind}/${target.name}`] : [];
   return {
@@ -70,8 +70,8 @@ export function commandLine(words: readonly string[], cluster: readonly string[]
 }
 
 /**
- * A cluster chooses the names that it reports. A terminal obeys a pasted control character also
- * inside quotes, and fish obeys a backslash there.
+ * Names reported by a cluster are untrusted. A terminal interprets a pasted control character even
+ * inside quotes, and fish interprets a backslash there.
  */
 function quoteForShell(word: string): string {
   if (/^[\w@%+=:,./-]+$/.test(word)) return word;

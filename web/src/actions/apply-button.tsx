@@ -8,9 +8,9 @@ import { DialogButton } from './action-dialog.tsx';
 import { LazyDialog } from './lazy-dialog.tsx';
 
 interface ApplyButtonProps {
-  /** For the kind that the view shows. */
+  /** The permission for the kind that the view shows. */
   readonly needs: Permission;
-  /** The dialog starts with its manifest. */
+  /** The service whose manifest prefills the dialog. */
   readonly service?: ServiceView;
 }
 

@@ -32,7 +32,7 @@ spec:
 
 interface ApplyFormProps extends Closable {
   readonly service: ServiceView | undefined;
-  /** For resources that name none. */
+  /** The default for resources that name no namespace. */
   readonly namespace: string;
 }
 

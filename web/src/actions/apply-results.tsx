@@ -1,4 +1,4 @@
-/** What applying does to each resource: as a difference before, and as an outcome afterwards. */
+/** Shows what applying does to each resource: a diff beforehand, and the outcome afterwards. */
 import { structuredPatch } from 'diff';
 import { useMemo } from 'preact/hooks';
 import type { ApplyResult } from '../../../src/api/schemas.ts';

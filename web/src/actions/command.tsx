@@ -1,4 +1,4 @@
-/** The command that does the same as an action, for the cluster that the page shows. */
+/** Shows the command equivalent to an action, for the cluster that the page shows. */
 import './actions.css';
 import { useState } from 'preact/hooks';
 import { clusterPath } from '../state/router.ts';

@@ -1,4 +1,4 @@
-/** Drains a node or a cluster, or lets it take instances again. */
+/** Drains a node or a cluster, or lets it accept instances again. */
 import { useState } from 'preact/hooks';
 import { whyBound } from '../../../src/cli/texts/services.ts';
 import type { ChildView } from '../../../src/core/model/views/views.ts';
@@ -9,7 +9,7 @@ import { drain, uncordon } from './actions.ts';
 
 const BOUND_SHOWN = 10;
 
-/** `child`: of the orchestrator that the page shows. */
+/** `child` is a child of the orchestrator that the page shows. */
 export function DrainButton({ child }: { readonly child: ChildView }) {
   const { kind, name, state } = child;
   const subject = `${kind} ${name}`;

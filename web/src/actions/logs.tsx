@@ -12,9 +12,9 @@ const RETRY_MS = 3_000;
 const AT_END_PX = 8;
 
 interface LogsProps {
-  /** Of an instance, or of an attempt of a task. */
+  /** The id of an instance or of a task attempt. */
   readonly id: string;
-  /** Of an ended task: the path to its node. */
+  /** For a finished task, the path to its node. */
   readonly node?: string | undefined;
   /** A stream ends with its process. It is opened again when this value changes. */
   readonly revision?: string;
@@ -29,7 +29,7 @@ export function Logs({ id, node, revision }: LogsProps) {
   const [{ text, error }, setOutput] = useState<ShownOutput>({ text: '', error: null });
   const path = logsPath(id, { follow: true, tail: TAIL_LINES, node });
   const isVisible = useIsVisible();
-  // An orchestrator that stops may end the stream as if the process had ended.
+  // A stopping orchestrator may close the stream as if the process had exited.
   const isConnected = connectionError.value === null;
   useEffect(() => {
     // A browser opens only six connections to a host, for all its tabs.

@@ -14,7 +14,7 @@ import { request } from '../api/client.ts';
 import { RequestError } from '../api/error.ts';
 
 export interface ManifestText {
-  /** Of the file. null: the user has typed the text. */
+  /** The file name, or null if the user has typed the text. */
   readonly name: string | null;
   readonly text: string;
 }

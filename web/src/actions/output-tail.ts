@@ -1,4 +1,4 @@
-/** The end of the output of an instance, within limits that keep the page fast. */
+/** The tail of an instance's output, within limits that keep the page fast. */
 
 export const TAIL_LINES = 1_000;
 export const TAIL_CHARACTERS = 256 * 1024;

@@ -76,7 +76,7 @@ export class ShellSession {
     if (this.#phase === 'open') this.#end({ health: 'bad', label: 'Connection lost' });
     if (this.#phase === 'ended') return;
     // A browser hides why a WebSocket was refused. A plain request is refused for the same reasons,
-    // and otherwise only because it is no WebSocket.
+    // and otherwise only because it is not a WebSocket.
     const { code, message, hint } = toRequestError(await request(this.#path).catch((e) => e));
     const label =
       code === 'invalid_request'

@@ -17,16 +17,16 @@ interface RequestOptions {
   readonly clusters?: readonly string[];
 }
 
-/** The orchestrator answers it without its children. */
+/** The orchestrator serves this path without contacting its children. */
 const STATUS_PATH = '/v1/status';
 
-/** Returns the parsed answer. Throws a `RequestError`. */
+/** Returns the parsed response. Throws a `RequestError`. */
 export async function request<T>(path: string, options: RequestOptions = {}): Promise<T> {
   const response = await send(path, options);
   return response.json().catch((error: unknown) => Promise.reject(toRequestError(error)));
 }
 
-/** Yields the text of an answer as it arrives. Throws a `RequestError`. */
+/** Yields the text of a response as it arrives. Throws a `RequestError`. */
 export async function* streamText(
   path: string,
   options: RequestOptions = {},
@@ -73,7 +73,8 @@ async function send(path: string, options: RequestOptions): Promise<Response> {
   const error = await readError(response);
   if (response.status !== 401 || sent !== credential.peek()) throw error;
   if (path === STATUS_PATH && clusters.length === 0) signOut(error);
-  // The answer may be from a cluster or a node, which must not write on the sign-in page.
+  // The response may come from a cluster or a node, which must not be able to put text on the
+  // sign-in page.
   else await request(STATUS_PATH, { clusters: [] });
   throw error;
 }

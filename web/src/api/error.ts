@@ -1,4 +1,4 @@
-/** A request that has failed, in the words of the API. */
+/** A failed request, as the API describes it. */
 import type { ErrorBody } from '../../../src/api/schemas.ts';
 
 type Fields = ErrorBody['error'];
@@ -16,7 +16,7 @@ export class RequestError extends Error {
   }
 }
 
-/** Failures that the API has not explained are failures of the connection. */
+/** Failures that the API has not explained are treated as connection failures. */
 export function toRequestError(cause: unknown): RequestError {
   if (cause instanceof RequestError) return cause;
   return new RequestError({

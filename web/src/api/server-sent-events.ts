@@ -11,7 +11,7 @@ export const EVENT_CHARACTERS = 2 ** 24;
 export class EventParser {
   #rest = '';
 
-  /** Returns the events that `text` completes. Heartbeats are no events. Throws on bad text. */
+  /** Returns the events that `text` completes, ignoring heartbeats. Throws on malformed input. */
   push(text: string): ReceivedEvent[] {
     const blocks = (this.#rest + text).split('\n\n');
     this.#rest = blocks.pop() ?? '';

@@ -8,11 +8,11 @@ import { type RequestError, readError, toRequestError } from './error.ts';
 const KEY = 'tendril-key';
 const TOKEN = 'tendril-token';
 
-/** null: the user has to sign in. */
+/** Null if the user has to sign in. */
 export const credential = signal<string | null>(null);
 /** Why the last credential was refused. */
 export const signInError = signal<RequestError | null>(null);
-/** Whether `tendril dashboard` serves the page. It accepts no tokens. */
+/** Whether `tendril dashboard` serves the page, in which case tokens are not accepted. */
 export const isProxied = signal(false);
 
 export async function startSession(): Promise<void> {
@@ -25,7 +25,8 @@ export async function startSession(): Promise<void> {
 
 async function exchangeCode(): Promise<void> {
   const code = new URLSearchParams(location.hash.slice(1)).get('code');
-  // On the TLS port, the link of a stranger would hide the form and the button to sign out.
+  // On the TLS port, a link from a third party could otherwise hide the form and the sign-out
+  // button.
   if (code === null || location.protocol !== 'http:') return;
   history.replaceState(null, '', '#/');
   isProxied.value = true;
@@ -58,7 +59,7 @@ export async function signIn(token: string): Promise<void> {
   }
 }
 
-/** `error` null: the user has asked for it. */
+/** `error` is null if the user asked to sign out. */
 export function signOut(error: RequestError | null): void {
   sessionStorage.removeItem(TOKEN);
   signInError.value = error;

@@ -1,4 +1,4 @@
-/** Reads what `/v1/watch` does not send. */
+/** Polls the data that `/v1/watch` does not send. */
 import { useEffect, useState } from 'preact/hooks';
 import type { NodeList } from '../../../src/api/schemas.ts';
 import { joinNodePages, readPages } from '../../../src/cli/api/pages.ts';
@@ -8,21 +8,23 @@ import { request } from './client.ts';
 import { type RequestError, toRequestError } from './error.ts';
 
 export interface PolledAnswer<T> {
-  /** The last answer; null: none has come yet. */
+  /** The last response, or null if none has arrived yet. */
   readonly value: T | null;
-  /** null: the last request has not failed. */
+  /** Null unless the last request failed. */
   readonly error: RequestError | null;
 }
 
 type Getter<T> = (path: string, options: { readonly signal: AbortSignal }) => Promise<T>;
 
 const EVERY_MS = 3_000;
-/** A large answer is read less often: the pause is at least this many times its duration. */
+/**
+ * A large response is polled less often: the interval is at least this multiple of its duration.
+ */
 const PAUSE_FACTOR = 10;
 const PAUSE_MAX_MS = 30_000;
 const TIMEOUT_MS = 60_000;
 
-/** Reads `path` again and again while the component is shown. `path` null: reads nothing. */
+/** Polls `path` while the component is shown. A null `path` disables polling. */
 export function useAnswer<T>(
   path: string | null,
   everyMs = EVERY_MS,
@@ -45,7 +47,7 @@ export function useAllNodes(everyMs: number): PolledAnswer<NodeList> {
   );
 }
 
-/** Returns the function that stops it. A hidden tab reads only once. */
+/** Returns a function that stops the polling. A hidden tab reads only once. */
 export function poll<T>(
   path: string,
   everyMs: number,

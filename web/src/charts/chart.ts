@@ -1,4 +1,4 @@
-/** Draws one figure over time. Import it with `await import()`: uPlot is large. */
+/** Draws one metric over time. Import it with `await import()`, because uPlot is large. */
 import 'uplot/dist/uPlot.min.css';
 import uPlot from 'uplot';
 import { type ChartSeries, formatMinute } from './series.ts';
@@ -9,7 +9,7 @@ export interface ChartLook {
   readonly format: (value: number) => string;
   /** Ticks are multiples of a power of two. */
   readonly isBinary: boolean;
-  /** null: the pointer has left. */
+  /** `index` is null when the pointer leaves the chart. */
   readonly onPoint: (index: number | null) => void;
 }
 
@@ -19,7 +19,7 @@ const POWERS_OF_TWO = Array.from({ length: 60 }, (_, exponent) => 2 ** exponent)
 /** Returns the function that removes the chart. */
 export function drawChart(element: HTMLElement, series: ChartSeries, look: ChartLook): () => void {
   const { width, height, format, isBinary, onPoint } = look;
-  // A canvas knows no variables of CSS, so the element has the colours as properties.
+  // A canvas cannot read CSS variables, so the colours come from the element's properties.
   const { color, borderColor, accentColor } = getComputedStyle(element);
   const axis = { stroke: color, font: FONT, ticks: { show: false }, gap: 3 };
   const chart = new uPlot(

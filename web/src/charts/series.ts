@@ -13,7 +13,7 @@ export interface ChartSeries {
 /** A shorter history still fills a chart. */
 const STEPS_MIN = 10;
 
-/** The last `spanMs` of the readings. `limit` null: the field is a percentage. */
+/** The last `spanMs` of the readings. If `limit` is null, the field is a percentage. */
 export function seriesOf(
   { firstMs, stepMs, series }: ReadingsView,
   [field, limit]: readonly [ReadingField, ReadingField | null],

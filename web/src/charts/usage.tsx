@@ -71,7 +71,7 @@ function Chart({ figure: { title, fields, format }, readings, spanMs }: ChartPro
   const series = useMemo(() => seriesOf(readings, fields, spanMs), [readings, fields, spanMs]);
   const [library, setLibrary] = useState<typeof import('./chart.ts') | null>(null);
   useEffect(() => {
-    // Without the drawing, the present value is still of use.
+    // The current value is still useful without the chart.
     import('./chart.ts').then(setLibrary).catch(() => undefined);
   }, []);
   useEffect(() => {

@@ -6,7 +6,7 @@ const HIGH = 0.9;
 interface MeterProps {
   /** From 0 to 1. */
   readonly ratio: number;
-  /** A full bar is the aim, and no reason for a warning. */
+  /** Marks a progress bar, for which being full is the goal rather than a warning. */
   readonly isProgress?: boolean;
   /** Default: the percentage. */
   readonly children?: ComponentChildren;

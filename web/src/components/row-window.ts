@@ -1,7 +1,7 @@
 /** Long lists draw only the rows near their visible part. */
 import { useState } from 'preact/hooks';
 
-/** As `--row` in tokens.css. */
+/** Must match `--row` in tokens.css. */
 export const ROW_PX = 34;
 /** More than a list shows at once. */
 const VISIBLE_ROWS = 40;

@@ -7,18 +7,18 @@ import { Empty } from './states.tsx';
 
 export interface TableColumn<Row> {
   readonly title: string;
-  /** Sorts the rows. The filter searches texts, but not numbers. */
+  /** The sort key of a row. The filter searches strings, but not numbers. */
   readonly value: (row: Row) => string | number;
   /** Default: the value. */
   readonly cell?: (row: Row) => ComponentChildren;
-  /** In CSS, such as `8rem`. Columns without it share the rest. */
+  /** A CSS length, such as `8rem`. Columns without a width share the remaining space. */
   readonly width?: string;
   /** Hidden when the table is narrow. */
   readonly isOptional?: boolean;
 }
 
 interface TableProps<Row> {
-  /** What the rows are, in the plural: `nodes`. No two tables of a view have the same. */
+  /** A plural noun for the rows, such as `nodes`. Must be unique among the tables of a view. */
   readonly label: string;
   readonly rows: readonly Row[];
   readonly columns: readonly TableColumn<Row>[];

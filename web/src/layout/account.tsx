@@ -14,7 +14,7 @@ export function NamespaceSelect() {
   const chosen = chosenNamespace.value;
   const names = new Set([
     ...declared.map(({ name }) => name),
-    // A cluster has not declared the namespaces of its parent.
+    // A cluster does not declare its parent's namespaces, so these are taken from the services.
     ...services.value.map(({ name }) => scopeOfName(name).namespace),
     ...(chosen === '' ? [] : [chosen]),
   ]);

@@ -23,7 +23,7 @@ export function App() {
 function Frame() {
   const main = useRef<HTMLElement>(null);
   const address = formatAddress(route.value);
-  // As after loading a page, the keyboard and screen readers continue at the new content.
+  // Moves keyboard and screen reader focus to the new content, as a page load would.
   useEffect(() => {
     main.current?.focus({ preventScroll: true });
     scrollTo(0, 0);
@@ -109,7 +109,7 @@ function Connection() {
 }
 
 function Content() {
-  // Preact calls the function as a method, and `reportError` throws if it is called so.
+  // Preact calls the function as a method, and `reportError` throws when called that way.
   const [defect] = useErrorBoundary((error) => reportError(error));
   const error = connectionError.value;
   if (defect)

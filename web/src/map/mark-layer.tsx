@@ -1,4 +1,4 @@
-/** The marks of a map: the shape and colour of the worst health, and the size of the weight. */
+/** Draws the marks of a map. Shape and colour show the worst health, and size shows the weight. */
 import { useMemo } from 'preact/hooks';
 import { HEALTH_SHAPES } from '../components/badge.tsx';
 import { worstOf } from '../state/health.ts';

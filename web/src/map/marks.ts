@@ -16,10 +16,10 @@ export interface MarkGroup<Mark> extends MapPoint {
   readonly marks: Mark[];
 }
 
-/** The least distance of two groups. */
+/** The minimum distance between two groups. */
 const APART_PX = 48;
 
-/** A group is at its first mark. The time grows linearly with the number of marks. */
+/** Each group is positioned at its first mark. Runs in time linear in the number of marks. */
 export function groupMarks<Mark extends MapPoint>(
   marks: readonly Mark[],
   scale: number,
@@ -45,7 +45,7 @@ export function groupMarks<Mark extends MapPoint>(
   return groups;
 }
 
-/** `eu` for `eu/a/n1` and `eu/b/n2`; empty: the names share no path. */
+/** Returns `eu` for `eu/a/n1` and `eu/b/n2`, or an empty string if the names share no path. */
 export function sharedPath(names: readonly string[]): string {
   let shared = names[0]?.split('/') ?? [];
   for (const name of names) {

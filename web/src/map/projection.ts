@@ -1,7 +1,7 @@
 /** The Mercator projection, and the part of the world that a map shows. */
 import type { Position } from '../../../src/core/model/spec/service.ts';
 
-/** In the square of the world, from 0 to 1; or on the screen, in pixels. */
+/** Either world coordinates from 0 to 1, or screen coordinates in pixels. */
 export interface MapPoint {
   readonly x: number;
   readonly y: number;
@@ -60,7 +60,7 @@ export function panCamera({ x, y, scale }: Camera, by: MapPoint): Camera {
   return { x: clamp(x - by.x / scale, 0, 1), y: clamp(y - by.y / scale, 0, 1), scale };
 }
 
-/** `fixed`: the pixel that stays in its place, from the centre of the map. */
+/** `fixed` is the pixel that stays in place, relative to the centre of the map. */
 export function zoomCamera(camera: Camera, factor: number, fixed = { x: 0, y: 0 }): Camera {
   const scale = clamp(camera.scale * factor, SCALE.min, SCALE.max);
   const growth = scale / camera.scale - 1;

@@ -76,7 +76,7 @@ export function WorldMap({ label, marks, include, overlay, children }: WorldMapP
 function Land({ camera, size }: { readonly camera: Camera; readonly size: MapSize }) {
   const [outlines, setOutlines] = useState<Outlines | null>(null);
   useEffect(() => {
-    // Without outlines, the marks are still of use.
+    // The marks are still useful without outlines.
     import('./outlines.ts').then((loaded) => setOutlines(loaded.outlines)).catch(() => undefined);
   }, []);
   if (outlines === null) return null;

@@ -6,9 +6,9 @@
 export interface ViewAddress {
   /** From the orchestrator that serves the page down to the current cluster. */
   readonly clusters: readonly string[];
-  /** Empty: the overview. */
+  /** Empty for the overview. */
   readonly view: string;
-  /** Empty: the list. */
+  /** Empty for the view's list. */
   readonly name: string;
 }
 
@@ -26,12 +26,12 @@ export function formatAddress({ clusters, view, name }: ViewAddress): string {
   return `#/${[...above, view, encode(name)].filter(Boolean).join('/')}`;
 }
 
-/** A cluster can report a name with a lone surrogate, at which `encodeURIComponent` throws. */
+/** A cluster can report a name with a lone surrogate, on which `encodeURIComponent` throws. */
 function encode(name: string): string {
   return encodeURIComponent(name.replace(/\p{Cs}/gu, '-'));
 }
 
-/** Names become parts of the paths of requests, in which dots alone would lead elsewhere. */
+/** Names become segments of request paths, where a name of only dots would lead elsewhere. */
 function decode(part: string): string {
   try {
     return decodeURIComponent(part).replace(/^\.+$/, '-');

@@ -1,7 +1,9 @@
-/** DB5: the time of the orchestrator, from the `Date` headers of its answers. */
+/** The orchestrator's time, from the `Date` headers of its responses (DB5). */
 import { signal } from '@preact/signals';
 
-/** The header has whole seconds, and an answer takes time. Smaller differences are not errors. */
+/**
+ * The header has whole seconds and a response takes time, so smaller differences are not errors.
+ */
 const TOLERANCE_MS = 1_500;
 
 let offsetMs = 0;

@@ -1,8 +1,10 @@
-/** The states of all things on one scale, which has a colour and a shape for each step. */
+/**
+ * Maps the states of all resources to one health scale, with a colour and a shape for each level.
+ */
 import type { InstanceState } from '../../../src/core/model/instance-state.ts';
 import type { ChildView, InstanceView, ServiceView } from '../../../src/core/model/views/views.ts';
 
-/** From best to worst. busy: it changes as expected. idle: it does nothing, as expected. */
+/** From best to worst. `busy` means changing as expected, and `idle` means inactive as expected. */
 const HEALTH_LEVELS = ['idle', 'good', 'busy', 'warning', 'bad'] as const;
 export type HealthLevel = (typeof HEALTH_LEVELS)[number];
 

@@ -39,7 +39,7 @@ const lists = signal<Partial<Record<WatchedKind, readonly unknown[]>>>({});
 
 /** Whether the state has arrived. It stays when the connection is lost. */
 export const isLoaded = signal(false);
-/** null: the state is current, or on its way. */
+/** Null while the state is current or loading. */
 export const connectionError = signal<RequestError | null>(null);
 export const status = signal<StatusView | null>(null);
 
@@ -55,7 +55,7 @@ export const children = watched<ChildView>('child');
 /** Oldest first. */
 export const events = watched<EventView>('event');
 
-/** The same in the chosen namespace. */
+/** The same lists, filtered by the chosen namespace. */
 export const chosen = {
   services: computed(() => services.value.filter(({ name }) => isChosen(scopeOfName(name)))),
   instances: computed(() => instances.value.filter(({ id }) => isChosen(scopeOfInstance(id)))),
@@ -123,7 +123,7 @@ async function watch(clusters: readonly string[], stopped: AbortSignal): Promise
   let silenceTimer = expectText();
   let isDrawPlanned = false;
   let isSynced = false;
-  // A watch ends when its user loses a right, so the next one asks again.
+  // A watch closes when its user loses a permission, so each new watch reads the user again.
   const asked = readUser(clusters, signal);
   asked.catch(() => undefined);
   try {

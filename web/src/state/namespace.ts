@@ -6,7 +6,7 @@ import { user } from './user.ts';
 
 const STORED = 'tendril-namespace';
 
-/** Empty: all that the user may read. */
+/** Empty for all namespaces that the user may read. */
 export const chosenNamespace = signal(sessionStorage.getItem(STORED) ?? '');
 
 export function chooseNamespace(namespace: string): void {
@@ -14,14 +14,16 @@ export function chooseNamespace(namespace: string): void {
   chosenNamespace.value = namespace;
 }
 
-/** `scope` null: it belongs to the system, which all namespaces depend on. */
+/** A null `scope` means that the item belongs to the system, which all namespaces depend on. */
 export function isChosen(scope: Scope | null): boolean {
   return (
     chosenNamespace.value === '' || scope === null || scope.namespace === chosenNamespace.value
   );
 }
 
-/** For manifests that name none: the chosen namespace, or else the user's only one. */
+/**
+ * The default for manifests that name no namespace: the chosen one, or else the user's only one.
+ */
 export const namespaceOfManifests = computed(() => {
   const named = new Set(user.value?.grants.flatMap(({ namespaces }) => namespaces ?? [null]));
   const [only] = named.size === 1 ? named : [];

@@ -1,4 +1,4 @@
-/** Light or dark: as the system says, until the user chooses. */
+/** The light or dark theme, which follows the system setting until the user chooses one. */
 import { effect, signal } from '@preact/signals';
 
 const KEY = 'tendril-theme';

@@ -8,7 +8,7 @@ import type { Whoami } from '../../../src/core/model/views/whoami.ts';
 import { request } from '../api/client.ts';
 import { toRequestError } from '../api/error.ts';
 
-/** null: not known yet, or the release of the cluster has no users. */
+/** Null if not known yet, or if the cluster's release has no users. */
 export const user = signal<Whoami | null>(null);
 
 /** Throws a `RequestError`. */
@@ -22,7 +22,7 @@ export function readUser(
   });
 }
 
-/** Without a namespace: in at least one. */
+/** Without `namespace`, checks for the permission in at least one namespace. */
 export function may(permission: Permission, namespace?: string): boolean {
   return (
     user.value?.grants.some(

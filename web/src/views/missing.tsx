@@ -1,4 +1,4 @@
-/** The page of something that does not exist, or whose answer has not come. */
+/** The page for a resource that does not exist, or whose response has not arrived. */
 import type { RequestError } from '../api/error.ts';
 import { Page } from '../components/page.tsx';
 import { Empty, ErrorNotice, Loading } from '../components/states.tsx';
@@ -22,7 +22,7 @@ export function Missing({ noun, name, view }: MissingProps) {
   );
 }
 
-/** `error` null: the first request is under way. */
+/** `error` is null while the first request is in progress. */
 export function Unanswered({ error, ...props }: MissingProps & { error: RequestError | null }) {
   if (error?.code === 'not_found') return <Missing {...props} />;
   return <Page title={props.name}>{error ? <ErrorNotice error={error} /> : <Loading />}</Page>;

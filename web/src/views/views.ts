@@ -20,7 +20,7 @@ import { TaskList, TaskPage } from './tasks/task-list.tsx';
 
 interface DashboardView {
   readonly title: string;
-  /** Without it, the view is not in the navigation. */
+  /** A view without an icon does not appear in the navigation. */
   readonly icon?: IconName;
   /** At `#/VIEW`. */
   readonly List: ComponentType;
@@ -46,7 +46,9 @@ export const VIEWS: ReadonlyMap<string, DashboardView> = new Map<string, Dashboa
   ['events', { title: 'Events', icon: 'events', List: EventList }],
 ]);
 
-/** A view needs one of these. The other views show what their user may see. */
+/**
+ * Each listed view needs one of its permissions. The other views show whatever the user may see.
+ */
 const NEEDS: ReadonlyMap<string, readonly Permission[]> = new Map([
   ['nodes', ['nodes.read']],
   ['services', ['services.read']],

@@ -12,7 +12,7 @@ type Variables = Readonly<Record<string, string | undefined>>;
 
 export interface EngineDiagnosis {
   readonly finding: string;
-  /** undefined: the engine works. */
+  /** Undefined if the engine works. */
   readonly advice?: string;
 }
 

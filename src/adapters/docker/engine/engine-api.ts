@@ -2,8 +2,8 @@
  * The calls of the Docker Engine API that tendril needs, over the engine's unix socket. Podman has
  * a compatible API. Reference: docs.docker.com/reference/api/engine.
  *
- * Expected outcomes are values. Any other refusal becomes `runtime_failed` with the engine's
- * message, and an engine that does not answer becomes `unavailable`.
+ * Expected outcomes are returned as values. Any other error response becomes `runtime_failed` with
+ * the engine's message, and an engine that does not respond becomes `unavailable`.
  */
 import type { IncomingMessage } from 'node:http';
 import { isIPv4 } from 'node:net';
@@ -45,9 +45,9 @@ export interface EngineInfo {
   readonly isPodman: boolean;
   readonly osType: string;
   readonly architecture: string;
-  /** Whether the kernel supports limits of memory. */
+  /** Whether the kernel supports memory limits. */
   readonly memoryLimit: boolean;
-  /** Whether the kernel supports limits of CPU. */
+  /** Whether the kernel supports CPU limits. */
   readonly cpuLimit: boolean;
 }
 
@@ -87,7 +87,7 @@ const LOG_ATTEMPTS = 20;
 const LINK_MODE = 2 ** 27;
 
 export class EngineApi {
-  /** For the calls that have files of their own. */
+  /** For the API calls that are implemented in other files. */
   readonly calls: EngineCalls = {
     call: (call) => this.#call(call),
     stream: (call) => this.#stream(call),
@@ -112,7 +112,7 @@ export class EngineApi {
     return this.#version;
   }
 
-  /** To be called when the engine has gone: another version may replace it. */
+  /** Call this when the engine goes down, because it may come back as a different version. */
   forgetVersion(): void {
     this.#version = null;
   }
@@ -142,7 +142,7 @@ export class EngineApi {
     if (reply.status < 400)
       return { kind: 'created', containerId: parseReply(createdSchema, reply.text).Id };
     const message = refusalMessage(reply);
-    // Podman answers 500.
+    // Podman responds with 500 instead of 409.
     if (reply.status === 409 || /name is already in use/.test(message))
       return { kind: 'name_taken' };
     throw startRefusal(message);
@@ -153,15 +153,15 @@ export class EngineApi {
     const reply = await this.#call({ method: 'POST', path: `/containers/${container}/start` });
     if (reply.status < 400) return { kind: 'started' };
     const message = refusalMessage(reply);
-    // The engine also answers 404 if the program inside does not exist.
+    // The engine also returns 404 if the program in the container does not exist.
     if (reply.status === 404 && /no such container|no container with/i.test(message))
       return { kind: 'no_container' };
     return { kind: 'refused', message };
   }
 
   /**
-   * Sends SIGTERM, and SIGKILL after `graceSeconds`. Resolves when the container has stopped; with
-   * false when there is no such container.
+   * Sends SIGTERM, then SIGKILL after `graceSeconds`. Resolves when the container has stopped, or
+   * with false if there is no such container.
    */
   async stopContainer(container: string, graceSeconds: number): Promise<boolean> {
     const reply = await this.#call({
@@ -193,7 +193,10 @@ export class EngineApi {
     succeeded(await this.#call({ method: 'PUT', path, query: { path: '/' }, body: tarOf(files) }));
   }
 
-  /** The archive of a file, or null if there is none. The container need not run. */
+  /**
+   * Returns a file as a tar archive, or null if there is no such file. The container need not be
+   * running.
+   */
   async getFile(container: string, path: string): Promise<IncomingMessage | null> {
     const archive = `/containers/${container}/archive`;
     const response = await this.#stream({ method: 'GET', path: archive, query: { path } });
@@ -233,7 +236,7 @@ export class EngineApi {
     return bridges.find(({ gateway }) => isIPv4(gateway)) ?? null;
   }
 
-  /** Includes containers that do not run. Without a label: all of them. */
+  /** Includes stopped containers. Without `label`, lists all containers. */
   async listContainers(label?: string): Promise<readonly ListedContainer[]> {
     const filters = label === undefined ? {} : { label: [label] };
     const query = { all: 'true', filters: JSON.stringify(filters) };
@@ -266,14 +269,16 @@ export class EngineApi {
     const read = query.timestamps ? timedPayloadOf : payloadOf;
     if (response.statusCode === 200) return read(response);
     const reply = await readRefusal(response);
-    // 409: it is being removed.
+    // 409: the container is being removed.
     if (reply.status === 404 || reply.status === 409) return null;
     if (attempts > 1 && /not a valid container log line/.test(reply.text))
       return await this.containerLogs(container, query, attempts - 1);
     throw new CodedError('runtime_failed', refusalMessage(reply));
   }
 
-  /** Later events. The stream ends, with or without an error, when the engine goes away. */
+  /**
+   * Streams future events. The stream ends, with or without an error, when the engine goes down.
+   */
   async events(
     filters: Filters,
   ): Promise<{ readonly events: AsyncIterable<EngineEvent>; close(): void }> {
@@ -312,7 +317,7 @@ export class EngineApi {
   }
 }
 
-/** For a link, Podman sends the file to which it leads. Only this header tells. */
+/** For a symbolic link, Podman sends the target file, and only this header reveals the link. */
 function isLink({ headers }: IncomingMessage): boolean {
   const stat = Buffer.from(String(headers['x-docker-container-path-stat']), 'base64').toString();
   return (parseReply(pathStatSchema, stat).mode & LINK_MODE) !== 0;

@@ -40,8 +40,8 @@ export class EngineExecs {
   }
 
   /**
-   * Starts the command. The connection takes its input and returns its output: as frames, or as it
-   * is if the command has a terminal.
+   * Starts the command. The connection carries its input and output. The output is framed, or raw
+   * if the command has a terminal.
    */
   async start(exec: string, { signal, streams }: CommandRequest): Promise<Duplex> {
     const response: IncomingMessage = await this.#engine.stream({
@@ -55,7 +55,7 @@ export class EngineExecs {
     throw new CodedError('runtime_failed', refusalMessage(await readRefusal(response)));
   }
 
-  /** Does nothing if the command has ended. */
+  /** Does nothing if the command has exited. */
   async resize(exec: string, { rows, columns }: TerminalSize): Promise<void> {
     const query = { h: String(rows), w: String(columns) };
     await this.#engine.call({ method: 'POST', path: `/exec/${exec}/resize`, query });

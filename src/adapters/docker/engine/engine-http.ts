@@ -1,8 +1,9 @@
 /**
  * HTTP/1.1 to the container engine over its unix socket. Short requests share a few persistent
- * connections. Each stream (events, logs, pulls) has its own, so that it delays no request.
+ * connections. Each stream (events, logs, pulls) has its own, so that it does not delay requests.
  *
- * If there is no answer, calls reject with `unavailable`. An answer of any status is a result.
+ * Calls reject with `unavailable` if there is no response, and resolve for a response of any
+ * status.
  */
 import type { Agent, IncomingMessage } from 'node:http';
 import { Readable } from 'node:stream';
@@ -26,7 +27,7 @@ export interface EngineCall {
   readonly headers?: Readonly<Record<string, string>>;
   /** Sent as JSON; a buffer or a stream is sent as a tar archive. */
   readonly body?: object | Buffer | Readable;
-  /** The call fails if the engine sends nothing for this long. 0: no limit. */
+  /** The call fails if the engine sends nothing for this long. 0 means no limit. */
   readonly idleTimeoutMs?: number;
   readonly signal?: AbortSignal;
 }
@@ -36,7 +37,7 @@ export interface EngineReply {
   readonly text: string;
 }
 
-/** Calls in the version of the API that the engine supports. */
+/** Makes calls with the API version that the engine supports. */
 export type EngineCalls = Pick<EngineHttp, 'call' | 'stream'>;
 
 export class EngineHttp {
@@ -59,8 +60,8 @@ export class EngineHttp {
   }
 
   /**
-   * Resolves when the headers have arrived, with any status. The response ends with an error when
-   * the engine goes away. After an upgrade, the caller uses its socket.
+   * Resolves when the headers have arrived, whatever the status. The response fails if the engine
+   * goes down. After an upgrade, the caller uses the response's socket.
    */
   async stream(call: EngineCall): Promise<IncomingMessage> {
     const response = await this.#send({ idleTimeoutMs: 0, ...call });
@@ -95,8 +96,7 @@ export class EngineHttp {
     try {
       return await sendRequest(request);
     } catch (error) {
-      // The engine closed an idle connection just when it was used again. All calls may be
-      // repeated.
+      // The engine closed an idle connection just as it was reused. All calls are safe to retry.
       if (wasReused && ['ECONNRESET', 'EPIPE'].includes(systemCode(error)))
         return await sendRequest(request).catch((again: unknown) =>
           Promise.reject(this.#unanswered(again)),
@@ -127,7 +127,7 @@ function contentOf({ body }: EngineCall): {
   return { body: bytes, headers: { 'content-type': type } };
 }
 
-/** Reads the rest of a stream that the engine has refused. */
+/** Reads the body of an error response to a streaming call. */
 export async function readRefusal(response: IncomingMessage): Promise<EngineReply> {
   return { status: response.statusCode ?? 0, text: await readBounded(response) };
 }
@@ -141,7 +141,7 @@ async function readBounded(response: IncomingMessage): Promise<string> {
   }
 }
 
-/** Throws `runtime_failed` if the reply does not have the form of `schema`. */
+/** Throws `runtime_failed` if the reply does not match `schema`. */
 export function parseReply<T extends z.ZodMiniType>(schema: T, text: string): z.output<T> {
   let json: unknown;
   try {
@@ -158,18 +158,18 @@ export function parseReply<T extends z.ZodMiniType>(schema: T, text: string): z.
   );
 }
 
-/** Throws `runtime_failed` with the engine's message if it has refused. */
+/** Throws `runtime_failed` with the engine's message if the reply is an error. */
 export function succeeded(reply: EngineReply): EngineReply {
   if (reply.status >= 200 && reply.status < 400) return reply;
   throw new CodedError('runtime_failed', refusalMessage(reply));
 }
 
-/** The same, but 404 is false. */
+/** Like `succeeded`, but returns false for 404. */
 export function found(reply: EngineReply): boolean {
   return reply.status === 404 ? false : succeeded(reply) === reply;
 }
 
-/** The engine's explanation of a refusal. */
+/** The message in an error response from the engine. */
 export function refusalMessage(reply: EngineReply): string {
   try {
     return parseReply(refusalSchema, reply.text).message;
@@ -178,7 +178,7 @@ export function refusalMessage(reply: EngineReply): string {
   }
 }
 
-/** Parses a stream of JSON objects, one in each line. */
+/** Parses a stream of JSON objects, one per line. */
 export async function* jsonLines<T extends z.ZodMiniType>(
   schema: T,
   stream: AsyncIterable<Buffer>,

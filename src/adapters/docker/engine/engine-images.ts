@@ -23,7 +23,7 @@ import {
 export interface ImageTransfer {
   /** Called whenever the engine reports progress. */
   readonly onProgress: () => void;
-  /** Ends the transfer. The call rejects then. */
+  /** Aborts the transfer, which makes the call reject. */
   readonly signal: AbortSignal;
 }
 
@@ -58,7 +58,8 @@ export class EngineImages {
   }
 
   /**
-   * Removes the name, and the image if it has no other one. Returns false if a container uses it.
+   * Removes the name, and the image too if it has no other name. Returns false if a container uses
+   * the image.
    */
   async remove(image: string): Promise<boolean> {
     const reply = await this.#requests.call({ method: 'DELETE', path: pathOf(image) });
@@ -67,7 +68,7 @@ export class EngineImages {
     return true;
   }
 
-  /** Fetches an image from its registry. A refusal has the message of the engine. */
+  /** Pulls an image from its registry. A refusal carries the engine's message. */
   async pull(
     image: string,
     login: ImageLogin | null,
@@ -87,12 +88,12 @@ export class EngineImages {
     const call = { path: '/images/load', query: { quiet: 'false' }, body: archive };
     const said = await this.#transfer(call, transfer);
     if (!said.ok) return said;
-    // Docker has a line for each image. Podman has one line, with commas.
+    // Docker prints one line per image, and Podman a single comma-separated line.
     const lists = said.value.flatMap((text) => /^Loaded image[^:]*: (.+)/.exec(text)?.[1] ?? []);
     return ok(lists.flatMap((list) => list.split(',')));
   }
 
-  /** Returns the texts that the engine has written for users. */
+  /** Returns the messages that the engine printed for users. */
   async #transfer(
     call: Omit<EngineCall, 'method'>,
     { onProgress, signal }: ImageTransfer,

@@ -1,5 +1,5 @@
 /**
- * The parts of the Docker Engine's answers that tendril reads. The schemas are loose, because
+ * The parts of the Docker Engine's responses that tendril reads. The schemas are loose, because
  * engines add fields and Podman omits some.
  */
 import * as z from 'zod/mini';
@@ -82,9 +82,9 @@ export const createdSchema = z.looseObject({ Id: text });
 /** GET /exec/{id}/json */
 export const execSchema = z.looseObject({
   Running: z.boolean(),
-  /** null while it runs. */
+  /** Null while the command is running. */
   ExitCode: z._default(z.nullable(z.int()), null),
-  /** Of its process, on the engine's machine; 0 before it runs. */
+  /** The command's pid on the engine's machine; 0 until it starts. */
   Pid: z._default(z.int(), 0),
 });
 export type InspectedExec = z.output<typeof execSchema>;
@@ -116,5 +116,5 @@ export const eventSchema = z.looseObject({
   time: z.optional(z.number()),
 });
 
-/** The body of any refusal. */
+/** The body of any error response. */
 export const refusalSchema = z.looseObject({ message: text });

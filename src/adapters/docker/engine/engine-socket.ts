@@ -9,7 +9,7 @@ export function engineSocketPath(dockerHost: string | undefined): Result<string,
   if (dockerHost === undefined || dockerHost === '') return ok(DEFAULT_SOCKET);
   const path = /^unix:\/\/(\/.+)$/.exec(dockerHost)?.[1];
   if (path !== undefined) return ok(path);
-  // The value is not repeated: it may hold a password.
+  // Do not echo the value, because it may contain a password.
   const scheme = /^([a-z]+):/.exec(dockerHost)?.[1];
   return refused(
     `DOCKER_HOST is ${scheme ? `of kind ${scheme}://` : 'no address'}; only unix:///path is supported`,

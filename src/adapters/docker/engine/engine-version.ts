@@ -18,7 +18,10 @@ export interface EngineVersion {
   readonly api: string;
 }
 
-/** `answer`: that of GET /version. Throws `runtime_missing` if there is no such version. */
+/**
+ * `answer`: the response to GET /version. Throws `runtime_missing` if both sides have no API
+ * version in common.
+ */
 export function chooseVersion(answer: z.output<typeof versionSchema>): EngineVersion {
   const isPodman = answer.Components?.some((component) => /podman/i.test(component.Name)) ?? false;
   const name = `${isPodman ? 'Podman' : 'Docker'} ${answer.Version}`;

@@ -1,11 +1,9 @@
 /**
- * Keeps the engine's event stream open. Events that happen while it is closed are lost. So each
- * time it opens, `onOpened` compares the known state with the present one, and only then does
- * `ensure` resolve.
+ * Keeps the engine's event stream open. Events are lost while the stream is closed, so each time it
+ * opens, `onOpened` compares the known state with the current one before `ensure` resolves.
  *
- * When the stream breaks, it is opened again with growing delays while `isNeeded` returns true.
- * Otherwise the next `ensure` opens it. So an idle node on a machine without an engine does
- * nothing.
+ * A broken stream is reopened with back-off as long as `isNeeded` returns true, and otherwise by
+ * the next `ensure`. An idle node on a machine without an engine therefore does nothing.
  */
 import { backOffMs } from '../../../core/base/back-off.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
@@ -39,9 +37,7 @@ export class EngineWatch {
     this.#init = init;
   }
 
-  /**
-   * Resolves once no later event can be missed. Rejects when the engine does not answer.
-   */
+  /** Resolves once no later event can be missed. Rejects if the engine does not respond. */
   ensure(): Promise<void> {
     this.#connection ??= this.#connect().catch((error: unknown) => {
       this.#lost();
@@ -64,7 +60,7 @@ export class EngineWatch {
     const reading = this.#read(events);
     await this.#init.onOpened();
     this.#failures = 0;
-    // A stream that breaks earlier rejects `ensure`, which handles it.
+    // If the stream breaks before this point, the failure is handled in `ensure`, which rejects.
     void reading.then(() => this.#lost());
   }
 
@@ -72,7 +68,7 @@ export class EngineWatch {
     try {
       for await (const event of events) if (!this.#closed) this.#init.onEvent(event);
     } catch {
-      // The reason does not matter: the next attempt has its own.
+      // The cause does not matter, because the next attempt reports its own error.
     }
   }
 

@@ -20,7 +20,7 @@ export class LogFrames {
     return this.#header[0] === STDERR;
   }
 
-  /** Whether the part that `payload` has yielded last completes a frame. */
+  /** Whether the last chunk that `payload` yielded completes a frame. */
   get isAtFrameEnd(): boolean {
     return this.#payloadLeft === 0;
   }
@@ -53,8 +53,9 @@ export class LogFrames {
 }
 
 /**
- * Reads output that was requested with `timestamps`. The engine puts a time before each frame, also
- * within a long line, and Docker and Podman write it in different forms. Here each line gets one.
+ * Reads output that was requested with `timestamps`. The engine timestamps each frame, even in the
+ * middle of a long line, and Docker and Podman use different formats. This yields exactly one
+ * timestamp per line.
  */
 export async function* timedPayloadOf(chunks: AsyncIterable<Buffer>): AsyncGenerator<Uint8Array> {
   const frames = new LogFrames();

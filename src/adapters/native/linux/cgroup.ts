@@ -4,14 +4,14 @@
  *
  * Memory has a hard limit. When an instance exceeds it, the kernel kills a process of that instance
  * (with version 2 the whole instance, `memory.oom.group`). CPU has a weight in proportion to the
- * reservation, not a quota. On a busy node each instance gets its share, and on an idle node a
- * small service may use a whole core. A quota of a tenth of a core would stop every request for
- * most of each period of 100 ms.
+ * reservation rather than a quota, so each instance gets its share on a busy node, and a small
+ * service may use a whole core on an idle one. A quota of a tenth of a core would stall every
+ * request for most of each 100 ms period.
  *
- * The groups are below tendril's own group, so that the limits of tendril also apply to its
+ * The groups are created below tendril's own group, so that tendril's limits also apply to its
  * instances. With version 2, only the root and groups without processes may contain groups with
- * limits. Then the groups are below the root. Under systemd the unit needs `Delegate=yes`, and
- * `KillMode=process` so that instances survive a restart.
+ * limits, so the groups may have to be created below the root instead. Under systemd the unit needs
+ * `Delegate=yes`, and `KillMode=process` so that instances survive a restart.
  */
 import {
   accessSync,
@@ -27,9 +27,9 @@ import { dirname, join, resolve } from 'node:path';
 import { ioErrorCode } from '../io-errors.ts';
 
 export interface ResourceLimits {
-  /** Cores. */
+  /** In cores. */
   readonly cpu: number;
-  /** Bytes; 0 or undefined: no limit. */
+  /** In bytes. 0 or undefined means no limit. */
   readonly memory?: number | undefined;
 }
 
@@ -37,7 +37,7 @@ export interface ResourceLimits {
 export interface CgroupMount {
   readonly version: 1 | 2;
   readonly controllers: readonly ('memory' | 'cpu')[];
-  /** Directories in which groups can be created, the best first. */
+  /** Directories in which groups can be created, in order of preference. */
   readonly parents: readonly string[];
 }
 
@@ -112,7 +112,8 @@ export class Cgroups {
       // A kernel without control groups.
     }
     const sites: CgroupRoot[] = [];
-    // Version 2 first: a hybrid system has both, and each controller in one of them only.
+    // Try version 2 first. A hybrid system has both versions, and each controller is in only one of
+    // them.
     for (const mount of [...mounts].sort((a, b) => b.version - a.version)) {
       const taken = sites.flatMap((site) => site.controllers);
       const wanted = mount.controllers.filter((controller) => !taken.includes(controller));
@@ -123,8 +124,8 @@ export class Cgroups {
   }
 
   /**
-   * Creates the groups of an instance and returns their directories. Removes them again if one
-   * fails.
+   * Creates the groups of an instance and returns their directories. If one cannot be created,
+   * removes the others again.
    */
   create(id: string, limits: ResourceLimits): string[] {
     const groups: string[] = [];
@@ -144,7 +145,9 @@ export class Cgroups {
     return groups;
   }
 
-  /** Groups of this node that belong to no instance in `known`. A crash leaves such groups. */
+  /**
+   * This node's groups that belong to no instance in `known`. A crash can leave such groups behind.
+   */
   leftovers(known: ReadonlySet<string>): string[] {
     return this.#sites.flatMap((site) =>
       existsSync(site.directory)
@@ -157,9 +160,9 @@ export class Cgroups {
 }
 
 /**
- * Creates a group inside those of an instance, so that the processes of a command can be told from
- * the others. Returns null if there is no group for it. The memory group of version 1 is none,
- * because its limit may not apply to inner groups.
+ * Creates a group nested in one of the instance's groups, so that a command's processes can be told
+ * from the others. Returns null if no group is suitable. The memory group of version 1 is not,
+ * because its limit may not apply to nested groups.
  */
 export function createInnerGroup(groups: readonly string[], name: string): string | null {
   const outer = groups.find((group) => !existsSync(join(group, controlFile(1, 'memory'))));
@@ -173,7 +176,7 @@ export function createInnerGroup(groups: readonly string[], name: string): strin
   }
 }
 
-/** Returns false while a process is in it. */
+/** Returns false while the group still contains a process. */
 export function removeInnerGroup(inner: string): boolean {
   return removeDirectory(inner);
 }
@@ -188,7 +191,7 @@ export function innerGroups(groups: readonly string[]): readonly string[] {
   );
 }
 
-/** Ids of the living processes in the groups. */
+/** The ids of the live processes in the groups. */
 export function cgroupMembers(groups: readonly string[]): number[] {
   const members = new Set<number>();
   for (const group of [...groups, ...innerGroups(groups)])
@@ -208,7 +211,7 @@ export function ranOutOfMemory(groups: readonly string[]): boolean {
   });
 }
 
-/** Returns false while a process is in one of them. */
+/** Returns false while one of the groups still contains a process. */
 export function removeCgroups(groups: readonly string[]): boolean {
   for (const inner of innerGroups(groups)) removeInnerGroup(inner);
   return groups.every((group) => {

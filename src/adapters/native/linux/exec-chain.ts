@@ -1,6 +1,6 @@
 /**
- * The programs that run one after another in the process of an instance. Each replaces the one
- * before by exec, so none stays.
+ * The programs that run one after another in the process of an instance. Each replaces the previous
+ * one by exec, so none stays in memory.
  *
  *   sh        limits the number of processes, enters the control groups, raises oom_score_adj,
  *             closes tendril's files
@@ -10,11 +10,11 @@
  *
  * An instance without a user of its own needs neither nsenter nor setpriv.
  *
- * The environment of the spec must not reach a program that runs as root: `LD_PRELOAD` would load
- * code there. Until the last `sh`, its variables have names without a meaning.
+ * The spec's environment must not reach a program that runs as root, where `LD_PRELOAD` would load
+ * code. Its variables therefore have meaningless names until the last `sh`.
  *
- * Tendril's files must not reach the instance, which could write to them. Node closes its own at
- * exec, LevelDB does not.
+ * Tendril's open files must not reach the instance, which could write to them. Node's own files are
+ * closed on exec, but LevelDB's are not.
  */
 import { existsSync, readFileSync } from 'node:fs';
 import { limits } from '../../../core/base/limits/limits.ts';
@@ -29,8 +29,8 @@ export interface Chain {
 export interface UserSwitch {
   readonly words: readonly string[];
   /**
-   * A descriptor of the mount namespace. The child gets it as NAMESPACE_FD, because tendril may end
-   * before the child uses it.
+   * A descriptor of the mount namespace. The child inherits it as NAMESPACE_FD, because tendril may
+   * exit before the child uses it.
    */
   readonly namespace: number;
   /** Whether the user id belongs to this instance alone. */
@@ -42,9 +42,9 @@ export const NAMESPACE_FD = 3;
 const CLOSE = `eval "exec \${file##*/}>&-"`;
 
 /**
- * The kernel counts the processes of a user id, so only an instance with an id of its own can have
- * a limit. dash has `-p` for it, other shells `-u`. Both fail if tendril itself runs under a lower
- * limit, which then applies.
+ * The kernel counts processes per user id, so only an instance with its own id can have a limit.
+ * The option is `-p` in dash and `-u` in other shells. Both fail if tendril itself runs under a
+ * lower limit, which then applies.
  */
 const LIMIT_PROCESSES = `{ ulimit -p ${limits.instanceProcesses} || ulimit -u ${limits.instanceProcesses}; } 2> /dev/null;`;
 
@@ -52,9 +52,9 @@ const LIMIT_PROCESSES = `{ ulimit -p ${limits.instanceProcesses} || ulimit -u ${
 const OOM_SCORE_MAX = 1000;
 
 /**
- * The last shell stays, and writes the exit code of the program to a file. So the code is known
- * although tendril has restarted meanwhile. The program can neither write to this file nor end the
- * shell by the signal with which tendril asks both to end.
+ * The last shell keeps running and writes the program's exit code to a file, so the code is known
+ * even if tendril restarts meanwhile. The program can neither write to this file nor terminate the
+ * shell with the signal that tendril uses to stop both.
  */
 const RUN_AND_NOTE_EXIT = [
   'exec 4>"$1" 5>&2; shift; trap : TERM;',
@@ -64,8 +64,8 @@ const RUN_AND_NOTE_EXIT = [
 ].join(' ');
 
 /**
- * Without an entrance the program runs as tendril's user. `exitFile`: where its exit code is
- * written, as a path in the mount namespace of the instance.
+ * Without `entrance`, the program runs as tendril's user. `exitFile`: where the program's exit code
+ * is written, as a path in the instance's mount namespace.
  */
 export function chainTo(
   { executable, args, workingDir }: Launch,
@@ -89,7 +89,7 @@ export function chainTo(
   };
 }
 
-/** Put before a command, these words close all files but standard input, output and error. */
+/** A command prefix that closes all files except standard input, output and error. */
 export function withoutFiles(): readonly string[] {
   return ['/bin/sh', '-c', closeFiles(3), 'sh'];
 }
@@ -106,7 +106,7 @@ function closeFiles(first: number): string {
   return `exec ${low}; ${forHigh(`exec ${able} -c '${forHigh(CLOSE)}' sh "$@"`)}`;
 }
 
-/** Uses no shell variables: the instance's environment may have one of the same name. */
+/** Uses no shell variables, because the instance's environment may have one of the same name. */
 function enterGroups(count: number): string {
   const entering = Array.from(
     { length: count },
@@ -115,7 +115,7 @@ function enterGroups(count: number): string {
   return `{ echo "$1" > /proc/self/oom_score_adj; } 2> /dev/null; ${entering.join('')}shift ${count + 1};`;
 }
 
-/** Renames the variables. The script gives them their own names back. */
+/** Renames the variables. The script restores their original names. */
 function hide(environment: Readonly<Record<string, string>>): {
   environment: Record<string, string>;
   script: string;
@@ -138,8 +138,8 @@ function hide(environment: Readonly<Record<string, string>>): {
 }
 
 /**
- * These keep their names: the marks by which tendril finds the process, and variables that scripts
- * cannot set in some shells.
+ * Whether a variable keeps its name. This applies to the marks by which tendril finds the process,
+ * and to variables that scripts cannot set in some shells.
  */
 function isHarmless(name: string): boolean {
   return name.startsWith('TENDRIL_') || ['EUID', 'PPID', 'UID'].includes(name);

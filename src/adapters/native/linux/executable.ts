@@ -10,14 +10,14 @@ import type { ServiceUser } from './service-user.ts';
 
 /** The user whose permissions apply, and a mapping from the instance's paths to tendril's. */
 export interface FileView {
-  /** null: tendril's user. */
+  /** Null for tendril's user. */
   readonly user: ServiceUser | null;
   hostPath(instancePath: string): string;
 }
 
-/** As the kernel: path_resolution(7). */
+/** The same limit as the kernel's: path_resolution(7). */
 const LINKS_MAX = 40;
-/** Characters of a command in an error message. */
+/** How many characters of a command an error message shows. */
 const SHOWN_LENGTH = 80;
 
 /** `command`: the program and its arguments, as an instance of the service would start them. */
@@ -72,7 +72,10 @@ function checkWorkingDir(workingDir: string, view: FileView): void {
     throw new CodedError('command_not_found', `${what} is not accessible${byUser(view)}`);
 }
 
-/** Omits generated user ids: they change with every attempt, and the reason must stay the same. */
+/**
+ * Omits generated user ids, because they change with every attempt and the failure reason must stay
+ * the same.
+ */
 function byUser(view: FileView | null): string {
   if (!view?.user) return '';
   return view.user.name === null ? " by the instance's own user" : ` by ${view.user.name}`;
@@ -91,8 +94,8 @@ function lookUp(path: string, view: FileView | null): Stats | 'out of reach' | n
 }
 
 /**
- * path_resolution(7) with the permissions of `user`: tendril, as root, could enter every folder.
- * Throws when there is no file.
+ * Resolves a path as in path_resolution(7), with the permissions of `user`, because tendril itself
+ * runs as root and could enter every folder. Throws if the file does not exist.
  */
 function walk(path: string, { hostPath }: FileView, user: ServiceUser): Stats | 'out of reach' {
   let names = namesOf(path);
@@ -130,7 +133,7 @@ function mayExecute(path: string, stats: Stats, view: FileView | null): boolean 
   }
 }
 
-/** By the permissions of owner, group and others. Access control lists are ignored. */
+/** Checks the permission bits of owner, group and others. Access control lists are ignored. */
 function isExecutableBy({ mode, uid, gid }: Stats, user: ServiceUser): boolean {
   if (uid === user.uid) return (mode & 0o100) !== 0;
   if (gid === user.gid || user.groups.includes(gid)) return (mode & 0o010) !== 0;

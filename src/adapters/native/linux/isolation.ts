@@ -74,7 +74,7 @@ export async function detectProtection(): Promise<Protection> {
   }
 }
 
-/** Put before a command, these words execute it as `user`. */
+/** A command prefix that runs the command as `user`. */
 export function wordsToBecome(user: ServiceUser | null): readonly string[] {
   return user === null
     ? []
@@ -84,7 +84,7 @@ export function wordsToBecome(user: ServiceUser | null): readonly string[] {
 export interface IsolationInit {
   /** The runtime's own directory, with a folder for each instance. */
   readonly directory: string;
-  /** The directory of volumes. Without it, no instance has any. */
+  /** The directory of volumes. If it is not set, instances have no volumes. */
   readonly volumes?: string;
   /** Distinguishes the runtime's instances from those of other runtimes on the machine. */
   readonly owner: string;
@@ -99,7 +99,10 @@ interface Namespace {
 
 export class Isolation {
   readonly #init: IsolationInit;
-  /** By the identity of the mounted directories. Running instances may still use earlier ones. */
+  /**
+   * Keyed by the identity of the mounted directories. Running instances may still use older
+   * namespaces.
+   */
   readonly #namespaces = new Map<string, Promise<Namespace>>();
 
   constructor(init: IsolationInit) {
@@ -165,8 +168,8 @@ export class Isolation {
   }
 
   /**
-   * Generated user ids of instances other than `living`. Processes that still run under these ids
-   * must be killed.
+   * The generated user ids of instances that are not in `living`. Processes that still run under
+   * these ids must be killed.
    */
   strayIds(living: ReadonlySet<string>): ReadonlySet<number> {
     const owners = new Set([...living].map((id) => this.#ownerOf(id)));
@@ -232,7 +235,7 @@ export class Isolation {
     const tools = findTools();
     for (const { source, target } of this.#mounts) {
       mkdirSync(target, { recursive: true });
-      // Instances may pass through the directory, but not list it.
+      // Instances may traverse the directory, but not list it.
       chmodSync(source, 0o711);
     }
     chmodSync(dirname(MOUNT_POINT), 0o755);
@@ -253,7 +256,9 @@ function identifyDirectory(path: string): string {
   return `${dev}:${ino}`;
 }
 
-/** Put before a command, these words give it a mount namespace with `source` at `target`. */
+/**
+ * A command prefix that runs the command in a mount namespace with `source` mounted at `target`.
+ */
 function wordsToMount({ unshare, mount }: Tools, source: string, target: string): string[] {
   const script = '"$1" --bind "$2" "$3" && shift 3 && exec "$@"';
   const shell = ['/bin/sh', '-c', script, 'sh', mount, source, target];
@@ -261,9 +266,9 @@ function wordsToMount({ unshare, mount }: Tools, source: string, target: string)
 }
 
 /**
- * Creates a mount namespace with these mounts, and returns its descriptor. They are recursive,
- * because a volume may be on a disk of its own, and `nodev`, because a container engine may have
- * put a device file into a volume.
+ * Creates a mount namespace with these mounts, and returns its descriptor. The mounts are
+ * recursive, because a volume may be on its own disk, and `nodev`, because a container engine may
+ * have put a device file into a volume.
  */
 async function openNamespace({ unshare, mount }: Tools, mounts: readonly Mount[]): Promise<number> {
   const script =
@@ -298,8 +303,8 @@ async function openNamespace({ unshare, mount }: Tools, mounts: readonly Mount[]
 
 let obstacle: Promise<string | null> | null = null;
 /**
- * Why instances cannot be isolated on this machine; null when they can. No instance can change the
- * answer.
+ * Why instances cannot be isolated on this machine, or null if they can. No instance can influence
+ * the result.
  */
 function obstacleToIsolation(): Promise<string | null> {
   obstacle ??= findObstacle().catch((error: unknown) => {
@@ -320,7 +325,7 @@ async function findObstacle(): Promise<string | null> {
     closeSync(await openNamespace(findTools(), [{ source: '/', target: '/' }]));
     return null;
   } catch (error) {
-    // In some containers. The last message is that of a chroot.
+    // These errors occur in some containers. The last message comes from a chroot.
     if (
       /permission denied|not permitted|change root filesystem propagation/i.test(
         (error as Error).message,
@@ -336,9 +341,9 @@ function isPrivileged(): boolean {
 }
 
 /**
- * Changes the owner of the folder and its contents; null: to tendril's user. The folder comes last,
- * so that an interrupted change is repeated. `folder` may be a link to another disk, so only root
- * may be able to write to its parent.
+ * Changes the owner of the folder and its contents to `user`, or to tendril's user if it is null.
+ * The folder itself is changed last, so that an interrupted change is repeated. `folder` may be a
+ * link to another disk, so its parent must be writable only by root.
  */
 export async function changeOwner(folder: string, user: ServiceUser | null): Promise<void> {
   const { uid, gid } = user ?? { uid: process.getuid?.() ?? 0, gid: process.getgid?.() ?? 0 };

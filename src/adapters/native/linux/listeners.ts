@@ -25,7 +25,7 @@ interface Listener {
 }
 
 interface SharedRead {
-  /** The process whose tables are read. */
+  /** The process whose socket tables are read. */
   readonly pid: number;
   readonly listeners: Promise<readonly Listener[] | null>;
 }
@@ -41,17 +41,17 @@ export class Listeners {
   }
 
   /**
-   * The ports in the network namespace of the process, over IPv4 and IPv6, at some time after the
-   * call; null when they cannot be read. With `uid`, only those on which a program of this user id
-   * listens. Ports of root do not count then: an instance with its own user id gets no socket from
-   * root, and other services of the machine listen as root.
+   * The listening ports in the process's network namespace, over IPv4 and IPv6, as of some time
+   * after the call. Null if they cannot be read. With `uid`, returns only the ports on which that
+   * user listens. Root's ports are then excluded, because an instance with its own user id gets no
+   * socket from root, and other services of the machine listen as root.
    */
   async portsOf(pid: number, uid: number | null = null): Promise<ReadonlySet<number> | null> {
     const namespace = namespaceOf(pid);
     if (namespace === null) return null;
     const next = this.#next.get(namespace) ?? this.#startRead(namespace, pid);
     const listeners = await next.listeners;
-    // The process of another request has ended before its tables were read.
+    // The shared read used another request's process, which exited before its tables were read.
     if (listeners === null && next.pid !== pid) return this.portsOf(pid, uid);
     return (
       listeners &&

@@ -5,22 +5,22 @@
 import { closeSync, openSync, readdirSync, readFileSync, readSync } from 'node:fs';
 
 export interface ProcessStat {
-  /** Z (zombie) or X (dead) when the first thread has ended; see `isEnded`. */
+  /** Z (zombie) or X (dead) once the first thread has exited; see `isEnded`. */
   readonly state: string;
   readonly parent: number;
   readonly session: number;
-  /** The running threads, and the first thread even if it has ended. */
+  /** The number of running threads, plus the first thread even if it has exited. */
   readonly threads: number;
   /**
-   * In clock ticks since boot. Process ids are used again; id, boot and start time together
-   * identify a process.
+   * In clock ticks since boot. Process ids are reused, so it takes the id, the boot and the start
+   * time to identify a process.
    */
   readonly startTicks: number;
 }
 
 /**
- * Parses `/proc/<pid>/stat`. The name in it may contain blanks and brackets, so fields count from
- * the last bracket.
+ * Parses `/proc/<pid>/stat`. The process name may contain spaces and parentheses, so fields are
+ * counted from the last parenthesis.
  */
 export function parseStat(text: string): ProcessStat | null {
   const fields = text.slice(text.lastIndexOf(')') + 2).split(' ');
@@ -42,7 +42,10 @@ export function readStat(pid: number): ProcessStat | null {
   return text === null ? null : parseStat(text);
 }
 
-/** A process whose first thread has ended is also in state Z while its other threads run. */
+/**
+ * State Z alone is not enough: a process whose first thread has exited is in that state while its
+ * other threads still run.
+ */
 export function isEnded(stat: ProcessStat | null): boolean {
   return stat === null || stat.state === 'X' || (stat.state === 'Z' && stat.threads <= 1);
 }
@@ -55,16 +58,16 @@ export function bootId(): string {
 export interface MarkedProcess {
   readonly pid: number;
   readonly session: number;
-  /** Its environment at the time of exec. */
+  /** The process's environment at the time of exec. */
   readonly environment: ReadonlyMap<string, string>;
 }
 
-/** A service may fill its environment with megabytes to delay its readers. */
+/** A service could fill its environment with megabytes to slow down readers. */
 const ENVIRONMENT_BYTES = 1024 * 1024;
 
 /**
  * Returns the running processes whose environment has all `marks`, or that belong to `session`. Any
- * process can set such marks, so `believes` decides for which users they count.
+ * process can set such marks, so `believes` decides which users' marks to trust.
  */
 export function findProcesses(
   marks: Readonly<Record<string, string>>,
@@ -119,7 +122,7 @@ export function processesOf(uids: ReadonlySet<number>): number[] {
     .filter((pid) => Number.isInteger(pid) && uids.has(userOf(pid)) && !isEnded(readStat(pid)));
 }
 
-/** Not the owner of /proc/PID: that is root if the process cannot be dumped. */
+/** Does not use the owner of /proc/PID, which is root for a process that is not dumpable. */
 function userOf(pid: number): number {
   return Number(/^Uid:\t(\d+)/m.exec(readOrNull(`/proc/${pid}/status`) ?? '')?.[1] ?? -1);
 }
@@ -129,12 +132,12 @@ function splitEntry(entry: string): [string, string] {
   return [entry.slice(0, at), entry.slice(at + 1)];
 }
 
-/** Sends a signal. Ignores processes that have ended or belong to another user. */
+/** Sends a signal. Ignores processes that have exited or belong to another user. */
 export function signalProcess(pid: number, signal: NodeJS.Signals): void {
   try {
     process.kill(pid, signal);
   } catch {
-    // ESRCH: it has ended. EPERM: it has changed its user, and ends with its leader.
+    // ESRCH: the process has exited. EPERM: it has changed its user, and exits with its leader.
   }
 }
 

@@ -1,4 +1,4 @@
-/** Ends the processes of instances, and waits until the kernel has removed them. */
+/** Terminates the processes of instances, and waits until the kernel has removed them. */
 import { sleep } from '../../../async/sleep.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { RuntimeName } from '../../../core/model/spec/service.ts';
@@ -13,8 +13,8 @@ import { findProcesses, processesOf, signalProcess } from './proc.ts';
 /** How often a process that is being stopped is checked, after the first checks. */
 const END_CHECK_MS = 20;
 /**
- * How long the kernel may take to end a killed process. A process that waits for a device may never
- * end.
+ * How long the kernel may take to remove a killed process. A process that is blocked on a device
+ * may never exit.
  */
 const KILL_BOUND_MS = 10_000;
 
@@ -33,7 +33,7 @@ export class ProcessKiller {
     this.#init = init;
   }
 
-  /** Asks all processes of the instance to end, and waits for that at most `graceMs`. */
+  /** Asks all processes of the instance to exit, and waits at most `graceMs` for them. */
   async terminate(
     { id, folders }: NativeInstance,
     run: InstanceRun,
@@ -42,7 +42,7 @@ export class ProcessKiller {
   ): Promise<void> {
     const members = () => this.#members(id, run, run);
     const asking = new AbortController();
-    // An instance that cannot be asked is killed after the same time.
+    // If the stop request fails, the instance is killed after the same grace period.
     if (askToStop) askToStop(folders, asking.signal).catch(() => undefined);
     else for (const pid of members()) signalProcess(pid, 'SIGTERM');
     try {
@@ -68,8 +68,8 @@ export class ProcessKiller {
   }
 
   /**
-   * Kills the processes of this runtime that belong to no instance in `living`: those with its
-   * marks, those in `cgroups`, and those of the users `uids`.
+   * Kills this runtime's processes that belong to no instance in `living`. They are found by the
+   * runtime's marks, by `cgroups`, and by the users in `uids`.
    */
   async killStrays(
     living: ReadonlySet<string>,
@@ -102,7 +102,7 @@ export class ProcessKiller {
     while (!isMet()) {
       if (this.#isClosed) throw new CodedError('unavailable', 'the runtime is closed');
       if (waitedMs >= boundMs) return false;
-      // Most processes end within a millisecond or two.
+      // Most processes exit within a millisecond or two.
       const pauseMs = Math.min(Math.max(1, waitedMs), END_CHECK_MS, boundMs - waitedMs);
       await sleep(this.#clock, pauseMs);
       waitedMs += pauseMs;

@@ -1,7 +1,7 @@
 /**
- * Ends a command with all processes that it has started. They are found by the control group of the
- * command. Without one, they are its session and its descendants. A process that has left the
- * session and whose parent has ended is then not found. It ends with its instance.
+ * Kills a command and all processes that it has started. They are found by the command's control
+ * group or, if it has none, by session and ancestry. In that case a process that has left the
+ * session and whose parent has exited is missed, and is killed only with its instance.
  */
 import { readdirSync } from 'node:fs';
 import { sleep } from '../../../async/sleep.ts';
@@ -12,12 +12,12 @@ import { isEnded, readStat, signalProcess } from './proc.ts';
 export interface ProcessTree {
   readonly pid: number;
   readonly startTicks: number;
-  /** Has only processes of this tree, and is removed with them. */
+  /** Contains only processes of this tree, and is removed with them. */
   readonly cgroup: string | null;
 }
 
 const PAUSE_MS = 10;
-/** A process that waits for a device may never end. */
+/** A process that is blocked on a device may never exit. */
 const ATTEMPTS = 100;
 
 export async function endProcesses(clock: Clock, pid: number): Promise<void> {
@@ -31,7 +31,7 @@ export async function endProcessTree(clock: Clock, tree: ProcessTree): Promise<v
     await sleep(clock, PAUSE_MS);
 }
 
-/** Returns whether none was left. A process may start another while it is killed. */
+/** Returns true if no process was left. A process may fork while it is being killed. */
 export function killProcessTree(tree: ProcessTree): boolean {
   const { pid, startTicks, cgroup } = tree;
   const present = readStat(pid);
@@ -44,7 +44,7 @@ export function killProcessTree(tree: ProcessTree): boolean {
 
 function descendantsOf({ pid: session, startTicks }: ProcessTree): ReadonlySet<number> {
   const present = readStat(session);
-  // The kernel gives the id to another process only when no member of the session is left.
+  // The kernel reuses the id only when no member of the session is left.
   if (present !== null && present.startTicks !== startTicks) return new Set();
   const members = new Set([session]);
   const children = new Map<number, number[]>();
@@ -54,7 +54,7 @@ function descendantsOf({ pid: session, startTicks }: ProcessTree): ReadonlySet<n
     if (stat.session === session) members.add(pid);
     children.set(stat.parent, [...(children.get(stat.parent) ?? []), pid]);
   }
-  // A set also visits what is added meanwhile.
+  // Iterating over a Set also visits the elements that are added meanwhile.
   for (const pid of members) for (const child of children.get(pid) ?? []) members.add(child);
   members.delete(session);
   return members;

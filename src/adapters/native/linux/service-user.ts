@@ -3,9 +3,9 @@
  * has, or the user that the spec names.
  *
  * Generated ids come from a range that no distribution, container engine or directory service uses
- * (docs/adr/0016-service-users.md). All nodes on a machine share the range: a link in `/run` names
- * the instance that has claimed an id. The files of an instance belong to its id. So it keeps the
- * id after a restart, and after a reboot, when `/run` is empty.
+ * (docs/adr/0016-service-users.md). All nodes on a machine share the range, and a link in `/run`
+ * names the instance that has claimed an id. An instance's files are owned by its id, so the
+ * instance keeps the id after a restart, and even after a reboot has emptied `/run`.
  */
 import { randomInt } from 'node:crypto';
 import {
@@ -50,7 +50,10 @@ export function idRange(): IdRange | null {
   return range;
 }
 
-/** user_namespaces(7): each line has the first id inside, the first outside, and how many. */
+/**
+ * user_namespaces(7): each line has the first id inside the namespace, the first id outside, and
+ * the number of ids.
+ */
 export function chooseRange(uidMap: string): IdRange | null {
   const mapped = uidMap.split('\n').map((line) => line.trim().split(/\s+/).map(Number));
   const isMapped = ({ first, count }: IdRange) =>
@@ -75,7 +78,7 @@ export function isInstanceId(uid: number): boolean {
   return ids !== null && uid > ids.first && uid < ids.first + ids.count;
 }
 
-/** Claims an id for `owner`: the earlier one if no other instance has claimed it. */
+/** Claims an id for `owner`, preferring `earlier` if no other instance has claimed it. */
 export function claimId(owner: string, earlier: number): number {
   mkdirSync(CLAIMS, { recursive: true });
   if (isInstanceId(earlier) && claim(earlier, owner)) return earlier;
@@ -106,8 +109,8 @@ export function claimedIds(prefix: string): ReadonlyMap<string, number> {
 }
 
 /**
- * A user in `/etc/passwd`, passwd(5), and its groups, group(5). Throws a CodedError when there is
- * no such user, or it is root.
+ * Looks up a user in `/etc/passwd` (passwd(5)) along with its groups (group(5)). Throws a
+ * CodedError if there is no such user, or if the user is root.
  */
 export function namedUser(
   name: string,

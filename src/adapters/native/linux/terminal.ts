@@ -8,8 +8,9 @@ import type { CommandRequest, CommandStreams, RunningCommand } from '../../../po
 type StartCommand = (request: CommandRequest) => Promise<RunningCommand>;
 
 /**
- * `script` starts `$SHELL`, which may be missing or no POSIX shell. The command gets the original
- * value back. It reports the name of its terminal on descriptor 3, the standard error of `script`.
+ * `script` starts `$SHELL`, which may be missing or not a POSIX shell, so the variable is
+ * overridden and then restored for the command. The command reports the name of its terminal on
+ * descriptor 3, the standard error of `script`.
  */
 const OUTER =
   'TENDRIL_SHELL=$SHELL SHELL=/bin/sh exec script --quiet --return --command "$1" /dev/null 3>&2';
@@ -28,7 +29,7 @@ export async function startInTerminal(
   let device: string | undefined;
   let wanted: TerminalSize | undefined;
   let resizing = Promise.resolve();
-  /** Sizes that arrive while `stty` runs replace each other. */
+  /** Of the sizes that arrive while `stty` runs, only the last is applied. */
   const resize = (size = wanted): void => {
     wanted = size;
     resizing = resizing

@@ -5,7 +5,7 @@ import { type FileHandle, open } from 'node:fs/promises';
 export const CHUNK_BYTES = 64 * 1024;
 const PAGE_BYTES = 4 * 1024;
 const TO_READ = constants.O_RDONLY | constants.O_NONBLOCK;
-/** How many chunks are copied synchronously at most. */
+/** The maximum number of chunks that are copied synchronously. */
 const LAST_ROUNDS = 8;
 
 /** Positions in the source. */
@@ -35,7 +35,10 @@ export async function readRange(
   }
 }
 
-/** Synchronous: for the output of a short task, the thread pool costs ten times the read. */
+/**
+ * Synchronous, because for the output of a short task the thread pool costs ten times as much as
+ * the read.
+ */
 function readPage(path: string, position: number, length: number): Uint8Array {
   let file: number;
   try {

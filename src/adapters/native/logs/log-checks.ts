@@ -5,7 +5,7 @@ import { LOG_CHECK_MIN_MS, type LogFile, nextCheckMs } from './log-file.ts';
 
 export interface LogChecksInit {
   readonly logs: () => readonly LogFile[];
-  /** After a check that `start` has scheduled. Calls `start` again if instances run. */
+  /** Called after a check that `start` scheduled. Calls `start` again if instances are running. */
   readonly onChecked: () => void;
 }
 

@@ -36,11 +36,16 @@ import type { LogIndex, Timestamper } from './log-index.ts';
 
 export const LOG_FILE = 'output.log';
 
-/** How much of a flood is kept. Copying more takes so long that the disk could fill meanwhile. */
+/**
+ * How much of a flood of output is kept. Copying more takes so long that the disk could fill
+ * meanwhile.
+ */
 const FLOOD_KEPT_BYTES = 256 * 1024;
 /** A burst is a flood when the file is larger than this many times its limit. */
 const FLOOD_FACTOR = 8;
-/** With longer delays between checks, it is unknown whether the instance writes without a pause. */
+/**
+ * If checks are further apart than this, they cannot tell whether the instance writes continuously.
+ */
 const CONTINUOUS_MS = 40;
 const NEWLINE = 0x0a;
 
@@ -50,9 +55,9 @@ export const LOG_CHECK_MIN_MS = 20;
 const LOG_CHECK_MAX_MS = 1_000;
 
 /**
- * Returns the delay before the next check. If the output grows as during the last `sinceMs`, it
- * grows by at most `maxBytes` until then. The delay at most doubles each time. A flood that begins
- * during the longest delay is detected after a second.
+ * Returns the delay before the next check, chosen so that output that keeps growing as it did
+ * during the last `sinceMs` grows by at most `maxBytes`. The delay at most doubles each time. A
+ * flood that begins during the longest delay is detected after a second.
  */
 export function nextCheckMs(sinceMs: number, grownBytes: number, maxBytes: number): number {
   const fullMs = (sinceMs * maxBytes) / Math.max(grownBytes, 1);
@@ -60,7 +65,8 @@ export function nextCheckMs(sinceMs: number, grownBytes: number, maxBytes: numbe
 }
 
 /**
- * Non-blocking, because a program of tendril's user could hold a lease on its output (fcntl(2)).
+ * Non-blocking, because a program that runs as tendril's user could hold a lease on its output
+ * (fcntl(2)).
  */
 const APPEND = constants.O_WRONLY | constants.O_APPEND | constants.O_CREAT | constants.O_NONBLOCK;
 
@@ -100,7 +106,7 @@ export class LogFile {
   }
 
   /**
-   * Cuts both files to their limit. Wakes followers, because some file systems do not report
+   * Trims both files to their limit, and wakes followers because some file systems do not report
    * changes. Returns how much the output has grown since the last check, `sinceMs` ago.
    */
   async check(sinceMs = LOG_CHECK_MAX_MS): Promise<number> {
@@ -117,14 +123,14 @@ export class LogFile {
     return grownBytes;
   }
 
-  /** Call it before each start. From the second start on, earlier output counts as previous. */
+  /** Call this before each start. From the second start on, earlier output counts as previous. */
   async beginRun(): Promise<void> {
     if (existsSync(this.#current)) await this.#withIndex((index) => index.markRestart());
   }
 
   /**
-   * Returns the stored output, oldest first. With `follow`, it continues until the log is closed or
-   * the signal aborts. `previous` ends where the present run has begun.
+   * Returns the stored output, oldest first. With `follow`, continues until the log is closed or
+   * the signal aborts. With `previous`, stops where the current run began.
    */
   async *read(query: LogQuery): AsyncGenerator<Uint8Array> {
     if (query.signal.aborted) return;
@@ -179,7 +185,8 @@ export class LogFile {
     const start = await this.#positionOfTail(tailLines, end);
     const since = sinceMs ? await this.#withIndex((index) => index.positionAt(sinceMs)) : 0;
     if (since <= start) return { start, end };
-    // A program that buffers its output writes parts of lines. The whole line counts as new.
+    // A program that buffers its output writes partial lines, in which case the whole line counts
+    // as new.
     return { start: since < end ? await this.#positionOfTail(1, since + 1) : end, end };
   }
 
@@ -217,7 +224,9 @@ export class LogFile {
     }
   }
 
-  /** Returns null if the system has no more watches. Then only `check` wakes the reader. */
+  /**
+   * Returns null if the system has run out of watches, in which case only `check` wakes the reader.
+   */
   #watch(changed: () => void): FSWatcher | null {
     closeSync(this.openForAppend());
     try {
@@ -238,8 +247,8 @@ export class LogFile {
   }
 
   /**
-   * Moves the output from `first` on to the older file (only the end of a flood), and empties the
-   * current file.
+   * Moves the output from `first` on to the older file, and empties the current file. Of a flood,
+   * only the end is moved.
    */
   async #moveToOlder(source: FileHandle, first: number, isFlood: boolean): Promise<CopyProgress> {
     const temporary = `${this.#older}.new`;
@@ -268,7 +277,7 @@ export class LogFile {
         await target.close();
       }
     } catch {
-      // Most likely the disk is full. Then room matters more than old output.
+      // The disk is most likely full, so free space matters more than old output.
       const end = fstatSync(source.fd).size;
       await source.truncate(0);
       await rm(temporary, { force: true });
@@ -320,7 +329,10 @@ export class LogFile {
   }
 }
 
-/** Returns size 0 also if the instance has replaced the file. It then loses only its own output. */
+/**
+ * Also returns size 0 if the instance has replaced the file, which loses only the instance's own
+ * output.
+ */
 function statOf(path: string): { readonly size: number; readonly mtimeMs: number } {
   const none = { size: 0, mtimeMs: 0 };
   try {

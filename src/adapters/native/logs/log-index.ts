@@ -1,14 +1,14 @@
 /**
- * When an instance has written which part of its output (ADR 0034). The output does not pass
- * through this program, so it has no times. The index, `output.index`, gets a line whenever this
- * program sees that the output has grown:
+ * Records when an instance wrote each part of its output (ADR 0034). The output does not pass
+ * through this program, so it has no timestamps. Instead the index, `output.index`, gets a line
+ * whenever this program sees that the output has grown:
  *
  *   4096 1767225600000   the output up to byte 4096 was written by then
- *   4096 restart         the present run has begun at byte 4096
+ *   4096 restart         the current run began at byte 4096
  *
- * The time is the modification time of the output. The index file counts bytes from the beginning
- * of the stored output, but the methods take positions of a `LogFile`. Calls must not overlap.
- * Failed writes are ignored: the output then gets the next time that was stored.
+ * The time is the output file's modification time. The index file counts bytes from the beginning
+ * of the stored output, but the methods accept `LogFile` positions. Calls must not overlap. Failed
+ * writes are ignored, and the affected output gets the next stored time.
  */
 import { constants } from 'node:fs';
 import { readFile, writeFile } from 'node:fs/promises';
@@ -19,11 +19,11 @@ import { replaceFile } from '../../../io/replace-file.ts';
 
 const NEWLINE = 0x0a;
 const LINE = /^(\d{1,15}) (\d{1,15}|restart)\n/gm;
-/** A program of tendril's user could replace the index with a pipe. */
+/** A program that runs as tendril's user could replace the index with a pipe. */
 const READ = constants.O_RDONLY | constants.O_NONBLOCK;
 const WRITE = constants.O_WRONLY | constants.O_CREAT | constants.O_NONBLOCK;
 
-/** The output before `end`, and after the mark before this one, was written by `atMs`. */
+/** The output between the previous mark and `end` was written by `atMs`. */
 export interface TimeMark {
   readonly end: number;
   readonly atMs: number;
@@ -40,7 +40,7 @@ export interface StoredRange {
 
 export class LogIndex {
   readonly #path: string;
-  /** The position that the index file calls byte 0. */
+  /** The position that corresponds to byte 0 in the index file. */
   #origin = 0;
   #count = 0;
   /** Only the last marks are in memory. They are enough for a reader that follows the output. */
@@ -60,7 +60,7 @@ export class LogIndex {
     return index;
   }
 
-  /** The position at which the present run has begun. Null: it is the first run. */
+  /** The position at which the current run began. Null during the first run. */
   get restart(): number | null {
     return this.#restart;
   }
@@ -72,7 +72,7 @@ export class LogIndex {
     else if (start !== this.#origin || this.#count >= limits.logIndexEntries)
       await this.#rewrite(start, end);
     if (end <= this.#end) return;
-    // Times never decrease, also if the clock was set back.
+    // Times never decrease, even if the clock was set back.
     const atMs = Math.max(Math.floor(modifiedMs), this.#latest.at(-1)?.atMs ?? 0);
     this.#latest = [...this.#latest.slice(-1), { end, atMs }];
     this.#count += 1;
@@ -147,13 +147,13 @@ export class LogIndex {
 }
 
 /**
- * Makes room in a full index. The newest quarter of the marks stays. Of the others, it drops those
- * that are closest in time to the next mark, so the times get as little later as possible.
+ * Frees space in a full index. Keeps the newest quarter of the marks, and of the others drops those
+ * closest in time to their next mark, so that timestamps shift as little as possible.
  */
 function thin(marks: readonly TimeMark[]): readonly TimeMark[] {
   const dropCount = limits.logIndexEntries / 4;
   if (marks.length <= limits.logIndexEntries - dropCount) return marks;
-  // Every second mark stays, so a gap at most doubles.
+  // At least every other mark is kept, so a gap at most doubles.
   const gaps = marks
     .slice(0, -dropCount)
     .flatMap(({ atMs }, at) =>
@@ -164,7 +164,7 @@ function thin(marks: readonly TimeMark[]): readonly TimeMark[] {
   return marks.filter((_, at) => !dropped.has(at));
 }
 
-/** Puts its time before each line of one reader. A line has the time of its first byte. */
+/** Prefixes each line of one reader with a timestamp: the time of the line's first byte. */
 export class Timestamper {
   readonly #marksFrom: (position: number) => Promise<readonly TimeMark[]>;
   #marks: readonly TimeMark[] = [];

@@ -1,8 +1,8 @@
 /**
  * Reads the headers of kernels and disk images, and creates the overlay of a disk.
  *
- *  VM3. QEMU opens no file that an image names. No program reads an image with the rights of
- *       tendril, except for the few fields here.
+ *  VM3. QEMU opens no file that an image refers to. No program reads an image with tendril's
+ *       privileges, except for the few fields that are read here.
  */
 import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
@@ -35,19 +35,20 @@ const LINUX_VERSION_WITH_SIZE = 0x20a;
 
 export interface KernelImage {
   readonly isLinux: boolean;
-  /** With less memory it cannot unpack itself, and prints nothing. 0: unknown. */
+  /** With less memory, the kernel cannot decompress itself and prints nothing. 0 if unknown. */
   readonly neededBytes: number;
 }
 
 export interface DiskImage {
   readonly format: DiskFormat;
-  /** As the guest sees it. */
+  /** The size of the disk as the guest sees it. */
   readonly bytes: number;
 }
 
 /**
- * By the marks of the boot protocols. On x86-64 it rejects other files with `invalid_manifest`:
- * QEMU would take them for a very old Linux, and the guest would hang without a word.
+ * Identifies a kernel by the magic numbers of the boot protocols. On x86-64, rejects other files
+ * with `invalid_manifest`, because QEMU would treat them as a very old Linux and the guest would
+ * hang silently.
  */
 export async function inspectKernel(
   path: string,
@@ -72,7 +73,9 @@ export async function inspectKernel(
   );
 }
 
-/** Every file that is not in the format qcow2 is a raw image. Rejects with `invalid_manifest`. */
+/**
+ * Every file that is not in qcow2 format counts as a raw image. Rejects with `invalid_manifest`.
+ */
 export async function inspectDisk(path: string): Promise<DiskImage> {
   const { header, size } = await readHeader(path);
   const isQcow2 = hasText(header, 0, QCOW2_MAGIC);

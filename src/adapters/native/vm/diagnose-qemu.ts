@@ -6,11 +6,14 @@ import { probeUser } from '../linux/service-user.ts';
 import { tryKvm } from './kvm.ts';
 import { findOnNode, findQemu, nodeArchitecture } from './vm-runtime.ts';
 
-/** The machine types of qemu-arguments.ts came with this version. */
+/** The version that introduced the machine types in qemu-arguments.ts. */
 const OLDEST = { major: 7, minor: 2 };
 const VERSION_TIMEOUT_MS = 10_000;
 
-/** For a node that runs as the present user. `advice`: what to do if something is missing. */
+/**
+ * Diagnoses QEMU for a node that runs as the current user. `advice`: what to do if something is
+ * missing.
+ */
 export async function diagnoseQemu(): Promise<{ finding: string; advice?: string }> {
   const install = `For virtual machines, install QEMU ${OLDEST.major}.${OLDEST.minor} or newer.`;
   const qemu = findQemu(nodeArchitecture());

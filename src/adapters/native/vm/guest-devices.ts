@@ -2,7 +2,8 @@
 import { CodedError } from '../../../core/model/errors.ts';
 import type { Device } from '../../../ports/devices.ts';
 
-// Paths decide, because operators can give devices any kind. None can add an option (VM1).
+// Devices are recognised by path, because operators can give them any kind. No matching path can
+// inject an option (VM1).
 const SERIAL_PORT = /^\/dev\/(tty\w+|pts\/\d+)$/;
 const USB_DEVICE = /^\/dev\/bus\/usb\/\d+\/\d+$/;
 

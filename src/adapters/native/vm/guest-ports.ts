@@ -1,13 +1,16 @@
 /**
- * Finds out whether a guest listens. QEMU accepts every connection to a forwarded port, and then
- * opens a second one to the guest. So a check connects, and asks QEMU about the second connection.
+ * Checks whether a guest is listening. QEMU accepts every connection to a forwarded port and then
+ * opens a second one to the guest, so a check connects and asks QEMU about that second connection.
  */
 import { sleep } from '../../../async/sleep.ts';
 import { dial } from '../../../io/dial.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { QmpClient } from './qmp.ts';
 
-/** A guest without a network does not refuse connections. After this time its port is closed. */
+/**
+ * A guest without a network does not refuse connections, so its port counts as closed after this
+ * timeout.
+ */
 const ANSWER_MS = 500;
 const POLL_MS = 10;
 
@@ -17,7 +20,7 @@ export async function isGuestListening(
   hostPort: number,
 ): Promise<boolean> {
   const earlier = await listAccepted(qmp, hostPort);
-  // A half-open connection stays in the table of QEMU, also if the guest closes it at once.
+  // A half-open connection stays in QEMU's table even if the guest closes it immediately.
   const socket = dial({ host: '127.0.0.1', port: hostPort, allowHalfOpen: true });
   let isClosed = false;
   const noteClosed = () => {
@@ -31,7 +34,7 @@ export async function isGuestListening(
       const accepted = await listAccepted(qmp, hostPort);
       if (accepted.some((descriptor) => !earlier.includes(descriptor))) return true;
       if (wasClosed) return false;
-      // The connection may have got the descriptor of an earlier one.
+      // The connection may have reused the descriptor of an earlier one.
       if (isLate) return accepted.length > 0;
       await sleep(clock, POLL_MS);
     }

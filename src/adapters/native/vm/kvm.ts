@@ -1,6 +1,7 @@
 /**
- * Finds out whether guests can use KVM. A device file is not enough: inside another virtual machine
- * it may exist and run no guest. So QEMU tries it, with the rights that instances will have.
+ * Checks whether guests can use KVM. The device file proves nothing, because inside another virtual
+ * machine it may exist and still not run guests. So QEMU does a trial run, with the permissions
+ * that instances will have.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -17,7 +18,7 @@ const GROUP_READ_WRITE = 0o060;
 const OTHERS_READ_WRITE = 0o006;
 
 export type KvmAccess =
-  /** `groups`: which the user needs besides its own. */
+  /** `groups`: the supplementary groups that the user needs. */
   | { readonly isUsable: true; readonly groups: readonly number[] }
   | { readonly isUsable: false; readonly reason: string };
 
@@ -45,7 +46,7 @@ export async function tryKvm(
   const device = statSync(DEVICE, { throwIfNoEntry: false });
   if (device === undefined) return unusable(`${DEVICE} does not exist`);
   const needsGroup = user !== null && (device.mode & OTHERS_READ_WRITE) !== OTHERS_READ_WRITE;
-  // The group of root would open many other files.
+  // Membership in root's group would give access to many other files.
   if (needsGroup && (device.gid === 0 || (device.mode & GROUP_READ_WRITE) !== GROUP_READ_WRITE))
     return unusable(`${DEVICE} needs mode 660 and a dedicated group, such as kvm`);
   const groups = needsGroup ? [device.gid] : [];

@@ -1,4 +1,6 @@
-/** The Unix sockets over which QEMU sends and receives a machine. Only its user reaches them. */
+/**
+ * The Unix sockets over which QEMU sends and receives a machine. Only QEMU's user can access them.
+ */
 import { once } from 'node:events';
 import { chmodSync, chownSync, closeSync, openSync, rmSync, statSync } from 'node:fs';
 import { createServer, type Socket } from 'node:net';
@@ -9,7 +11,7 @@ import { openSocket } from './qmp.ts';
 
 const CONNECT_MS = 10_000;
 
-/** To a socket at which QEMU listens. */
+/** Connects to a socket on which QEMU listens. */
 export async function connectToQemu({ work }: InstanceFolders, name: string): Promise<Socket> {
   const file = openSocket(join(work, name));
   try {
@@ -22,8 +24,9 @@ export async function connectToQemu({ work }: InstanceFolders, name: string): Pr
 }
 
 /**
- * Listens for one connection of QEMU. `ask` makes QEMU connect, and gets the path for that. The
- * socket is outside the working folder, where the instance could replace it with a link.
+ * Accepts one connection from QEMU. `ask` receives the socket path and makes QEMU connect to it.
+ * The socket is kept outside the working folder, because there the instance could replace it with a
+ * link.
  */
 export async function acceptFromQemu(
   { own, work }: InstanceFolders,

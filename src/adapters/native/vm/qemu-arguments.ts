@@ -1,10 +1,10 @@
 /**
  * The command line of QEMU (qemu(1)), as a pure function.
  *
- *  VM1. The only text of a user in it is the value of `-append`, which QEMU does not parse. Files
- *       have fixed names, so nothing can add an option.
+ *  VM1. The only user-supplied string in the command line is the value of `-append`, which QEMU
+ *       does not parse. Files have fixed names, so nothing can inject an option.
  *  VM2. The guest sees the same machine on each node and with each version of QEMU, so it can
- *       migrate. Only KVM on arm64 needs the processor of the node.
+ *       migrate. Only KVM on arm64 needs the node's own processor model.
  */
 import type { PortSpec } from '../../../core/model/spec/service.ts';
 import type { BootFile } from '../../../core/model/spec/vm.ts';
@@ -13,7 +13,10 @@ import type { GuestArchitecture } from './vm-runtime.ts';
 
 /** In the working folder of the instance. */
 export const QMP_SOCKET = 'qmp';
-/** A live migration keeps its connection, and QEMU serves one on each socket. */
+/**
+ * A separate socket, because a live migration holds its connection and QEMU serves only one per
+ * socket.
+ */
 export const MIGRATION_QMP_SOCKET = 'qmp-migration';
 /** The name of the overlay in commands for QEMU. */
 export const DISK_NODE = 'disk';
@@ -37,17 +40,17 @@ export interface VirtualMachine {
   readonly hasKvm: boolean;
   readonly memoryBytes: number;
   readonly processors: number;
-  /** Null: the firmware boots from the disk. */
+  /** Null if the firmware boots from the disk. */
   readonly kernel: {
     readonly isLinux: boolean;
     readonly hasInitrd: boolean;
     readonly commandLine: string;
   } | null;
   readonly disk: DiskFormat | null;
-  /** A path on the node. Null: QEMU's own. */
+  /** A path on the node, or null for QEMU's own firmware. */
   readonly firmware: string | null;
   readonly ports: readonly ForwardedPort[];
-  /** It does not boot, because it is the target of a live migration. */
+  /** Whether the machine is the target of a live migration, and so does not boot. */
   readonly awaitsGuest?: boolean;
 }
 
@@ -87,7 +90,7 @@ export function qemuArguments(machine: VirtualMachine): string[] {
   const memoryKib = 1024 * Math.ceil(memoryBytes / 2 ** 20) + (hasKvm ? 0 : EMULATION_EXTRA_KIB);
   const devices = [
     ...board.devices,
-    // The boot ROM for networks would only delay the start.
+    // The network boot ROM would only delay the start.
     'virtio-net-pci,netdev=network,romfile=',
     ...['virtio-rng-pci', 'virtio-serial-pci,max_ports=8', 'virtconsole,chardev=console'],
   ];
@@ -95,14 +98,15 @@ export function qemuArguments(machine: VirtualMachine): string[] {
     ...['-nodefaults', '-no-user-config', '-display', 'none', '-sandbox', SANDBOX],
     ...['-machine', board.machine, '-accel', hasKvm ? 'kvm' : EMULATION, '-cpu', board.cpu(hasKvm)],
     ...['-m', `${memoryKib}K`, '-smp', String(processors)],
-    // A reboot ends the instance, and so does a disk that cannot boot. Then `restart` decides.
+    // A reboot or an unbootable disk makes the instance exit, and the `restart` policy decides what
+    // happens next.
     ...['-no-reboot', '-boot', 'reboot-timeout=0'],
     ...['-chardev', 'stdio,id=console,mux=on,signal=off', '-serial', 'chardev:console'],
     ...[QMP_SOCKET, MIGRATION_QMP_SOCKET].flatMap((path) => [
       '-qmp',
       `unix:${path},server=on,wait=off`,
     ]),
-    // Without -S, QEMU would continue the guest as soon as it has arrived (ADR 0038).
+    // Without -S, QEMU would resume the guest as soon as it has arrived (ADR 0038).
     ...(machine.awaitsGuest ? ['-incoming', 'defer', '-S'] : []),
     ...['-chardev', `pipe,id=events,path=../${EVENTS_FILES}`, '-mon', 'events,mode=control'],
     ...['-fw_cfg', `name=opt/tendril/env,file=/proc/self/fd/${ENVIRONMENT_FD}`],
@@ -122,7 +126,7 @@ function forwardingOf({ protocol, reach, hostPort, guestPort }: ForwardedPort): 
 function kernelArguments({ architecture, kernel }: VirtualMachine): string[] {
   if (kernel === null) return [];
   const { isLinux, hasInitrd, commandLine } = kernel;
-  // Without these, Linux prints nothing to the log, and waits for ever after a panic.
+  // Without these, Linux prints nothing to the log and hangs forever after a panic.
   const defaults = isLinux ? `console=${BOARDS[architecture].console} panic=-1 ` : '';
   return [
     ...['-kernel', FILES.kernel, '-append', `${defaults}${commandLine}`.trimEnd()],
@@ -130,7 +134,7 @@ function kernelArguments({ architecture, kernel }: VirtualMachine): string[] {
   ];
 }
 
-/** Formats and backing files are all given, so QEMU takes none from the header of an image. */
+/** All formats and backing files are explicit, so QEMU reads none of them from an image header. */
 function diskArguments({ disk }: VirtualMachine): string[] {
   if (disk === null) return [];
   const image = {

@@ -36,7 +36,7 @@ import { withQmp } from './qmp.ts';
 import { ERRORS_FILE, EVENTS_FILES, LOG_FILE, LOG_START_FILE } from './vm-exit.ts';
 import { findQemu, type GuestArchitecture } from './vm-runtime.ts';
 
-/** What QEMU needs besides the memory of the guest, with room for emulation and its disk cache. */
+/** The memory that QEMU needs on top of the guest's, including emulation and its disk cache. */
 const QEMU_MEMORY_BYTES = 128 * 2 ** 20;
 /** Page tables grow with the memory of the guest. */
 const QEMU_MEMORY_SHARE = 1 / 64;
@@ -45,7 +45,7 @@ const ARM_FIRMWARE = '/usr/share/qemu-efi-aarch64/QEMU_EFI.fd';
 /** A guest that is still booting misses the power button. */
 const PRESS_EACH_MS = 1_000;
 
-/** Has the command without which a monitor sends no events. */
+/** Supplies the command that a monitor needs before it sends events. */
 const COMMAND_FD = ENVIRONMENT_FD + 1;
 
 /** A here-document is a pipe (VM4). The shell replaces itself with QEMU. */
@@ -59,7 +59,7 @@ unset TENDRIL_GUEST_ENV; exec "$@"`;
 export class QemuLauncher {
   readonly #clock: Clock;
   readonly #architecture: GuestArchitecture | null;
-  /** By whether instances have users of their own. */
+  /** Keyed by whether instances have their own users. */
   readonly #kvm = new Map<boolean, Promise<KvmAccess>>();
 
   constructor(clock: Clock, architecture: GuestArchitecture | null) {
@@ -103,10 +103,10 @@ export class QemuLauncher {
     };
   }
 
-  /** Presses it again and again, until `signal` aborts. */
+  /** Presses the power button repeatedly until `signal` aborts. */
   async pressPowerButton(folders: InstanceFolders, signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
-      // QEMU may not listen yet, or no longer.
+      // QEMU may not be listening yet, or may have stopped listening.
       await withQmp(this.#clock, qmpPathOf(folders), (qmp) =>
         qmp.execute('system_powerdown'),
       ).catch(() => undefined);
@@ -174,13 +174,13 @@ function prepareExit(runAs: RunAs): void {
   writeScript(LOG_START_FILE, String(log?.size ?? 0), runAs);
   for (const name of [ERRORS_FILE, `${EVENTS_FILES}.out`])
     chmodSync(hostPath(writeScript(name, '', runAs)), user === null ? 0o600 : 0o660);
-  // QEMU opens the pipe for writing, too. So its input never ends.
+  // QEMU also opens the pipe for writing, so its input never ends.
   const commands = hostPath(join(folders.own, `${EVENTS_FILES}.in`));
   rmSync(commands, { force: true });
   symlinkSync(`/proc/self/fd/${COMMAND_FD}`, commands);
 }
 
-/** A script for a POSIX shell. `PORT` is the port in the guest. */
+/** The guest's environment as a POSIX shell script. `PORT` is the port inside the guest. */
 function guestEnvironment({ assignment, secrets }: StartRequest): string {
   const ports = assignment.spec.ports.map((port) => [port.name, guestPortOf(port)] as const);
   const variables = {

@@ -24,7 +24,9 @@ import { QmpClient } from './qmp.ts';
 
 /** The name of the job that copies the disk, and of the node to which it writes. */
 const MIRROR = 'mirror';
-/** By default QEMU sends at most 128 MiB/s. Here the link is the limit. */
+/**
+ * By default QEMU sends at most 128 MiB/s. This value leaves the network link as the only limit.
+ */
 const BYTES_PER_SECOND = 2 ** 34;
 const PROGRESS_EACH_MS = 250;
 const CONNECT_EACH_MS = 20;
@@ -56,7 +58,7 @@ type Answer<Query extends keyof typeof answers> = z.output<(typeof answers)[Quer
 
 const ENDED = ['none', 'completed', 'failed', 'cancelled'];
 
-/** Null: QEMU does not run. After its start, it needs a moment until it listens. */
+/** Returns null if QEMU is not running. A freshly started QEMU needs a moment before it listens. */
 export async function openQemuMachine(
   clock: Clock,
   folders: InstanceFolders,
@@ -84,7 +86,7 @@ export async function openQemuMachine(
 interface QemuMachineComponents {
   readonly clock: Clock;
   readonly qmp: QmpClient;
-  /** Those of QEMU. */
+  /** The events that QEMU emits. */
   readonly events: {
     readonly count: number;
     readonly stoppedAtMs: number;
@@ -93,21 +95,23 @@ interface QemuMachineComponents {
 }
 
 interface CopyRequest {
-  /** Opens the stream to the other machine. The result joins the stream of this one with it. */
+  /**
+   * Opens the stream to the other machine. The returned function joins this machine's stream to it.
+   */
   readonly connect: () => Promise<(own: Duplex) => void>;
   readonly onProgress: (progress: TransferProgress) => void;
-  /** Ends the waiting, but not the copy. */
+  /** Aborts the wait, but not the copy. */
   readonly signal: AbortSignal;
 }
 
-/** Each call rejects if QEMU refuses it or has ended. */
+/** Each call rejects if QEMU refuses it or has exited. */
 export class QemuMachine {
-  /** Resolves when QEMU has ended, or after `close`. */
+  /** Resolves when QEMU has exited, or after `close`. */
   readonly closed: Promise<void>;
   readonly #components: QemuMachineComponents;
   readonly #qmp: QmpClient;
   readonly #folders: InstanceFolders;
-  /** From QEMU, as a source. */
+  /** The connections that QEMU has opened as the source of a migration. */
   readonly #sockets = new Set<Socket>();
 
   constructor(components: QemuMachineComponents, folders: InstanceFolders) {
@@ -125,14 +129,16 @@ export class QemuMachine {
     return { architecture, accelerator: hasKvm ? 'KVM' : 'emulation', processor, qemu };
   }
 
-  /** `empty`: it was started as a target, and does not have the whole guest yet. */
+  /**
+   * `empty` means that the machine was started as a target and does not have the whole guest yet.
+   */
   async state(): Promise<'empty' | 'paused' | 'running'> {
     const { status } = await this.#query('query-status');
     if (status === 'inmigrate') return 'empty';
     return status === 'running' ? 'running' : 'paused';
   }
 
-  /** Resolves when the target has the changes to the disk. Later changes follow at once. */
+  /** Resolves when the target has the disk's changes. Later changes are mirrored immediately. */
   async copyDisk(request: CopyRequest): Promise<void> {
     if (!(await this.#hasNode(DISK_NODE))) return;
     await this.#send('disk', request, (path) =>
@@ -161,7 +167,7 @@ export class QemuMachine {
     });
   }
 
-  /** Resolves when QEMU has paused the guest, to the time since then. */
+  /** Resolves when QEMU has paused the guest, with the time elapsed since the pause. */
   async copyMemory(request: CopyRequest): Promise<number> {
     await this.#enable('events', 'auto-converge', 'pause-before-switchover');
     await this.#qmp.execute('migrate-set-parameters', {
@@ -219,7 +225,7 @@ export class QemuMachine {
     return this.#until(signal, async () => (await this.state()) !== 'empty');
   }
 
-  /** Ends all copies, and continues the guest if it is paused. */
+  /** Cancels all copies, and resumes the guest if it is paused. */
   async resume(): Promise<void> {
     const signal = AbortSignal.timeout(limits.migrationSilenceMs);
     for (const socket of this.#sockets) socket.destroy();
@@ -227,13 +233,13 @@ export class QemuMachine {
     await this.#until(signal, async () =>
       ENDED.includes((await this.#query('query-migrate')).status),
     );
-    // It fails unless this QEMU was a target with a disk.
+    // This command fails unless this QEMU was a target with a disk.
     await this.#qmp.execute('nbd-server-stop').catch(() => undefined);
     if ((await this.state()) === 'paused') await this.#qmp.execute('cont');
     await this.#removeMirror(signal);
   }
 
-  /** QEMU runs on. */
+  /** Leaves QEMU running. */
   close(): void {
     this.#qmp.close();
     for (const socket of this.#sockets) socket.destroy();
@@ -242,7 +248,7 @@ export class QemuMachine {
   async #removeMirror(signal: AbortSignal): Promise<void> {
     const status = async () => (await this.#query('query-jobs'))[0]?.status;
     if ((await status()) !== undefined) {
-      // It fails if the job has ended already.
+      // This command fails if the job has already finished.
       await this.#qmp.execute('job-cancel', { id: MIRROR }).catch(() => undefined);
       await this.#until(signal, async () => (await status()) === 'concluded');
       await this.#qmp.execute('job-dismiss', { id: MIRROR });
@@ -265,7 +271,7 @@ export class QemuMachine {
     await acceptFromQemu(this.#folders, `outgoing-${name}`, accept, ask);
   }
 
-  /** Undefined: there is no disk. Rejects if the copy has failed. */
+  /** Returns undefined if there is no disk. Rejects if the copy has failed. */
   async #mirror(): Promise<Answer<'query-jobs'>[number] | undefined> {
     const [job] = await this.#query('query-jobs');
     if (job?.error === undefined) return job;
@@ -290,7 +296,10 @@ export class QemuMachine {
     await this.#qmp.execute('migrate-set-capabilities', { capabilities });
   }
 
-  /** Asks again at each event of QEMU, so that the pause of a guest includes no polling. */
+  /**
+   * Rechecks at each QEMU event, so that no polling interval adds to the time for which the guest
+   * is paused.
+   */
   async #until(signal: AbortSignal, isDone: () => Promise<boolean>): Promise<void> {
     const { clock, events } = this.#components;
     for (;;) {

@@ -1,6 +1,6 @@
 /**
- * A client of the QEMU Machine Protocol (docs/interop/qmp-spec of QEMU). QEMU serves one client at
- * a time on each socket, and others wait. So close a connection when it is no longer needed.
+ * A client for the QEMU Machine Protocol (docs/interop/qmp-spec of QEMU). QEMU serves one client at
+ * a time on each socket while others wait, so close a connection as soon as it is no longer needed.
  */
 import { closeSync, constants, fstatSync, openSync, statSync } from 'node:fs';
 import type { Socket } from 'node:net';
@@ -12,7 +12,7 @@ import { CodedError } from '../../../core/model/errors.ts';
 import { dial } from '../../../io/dial.ts';
 import type { Clock } from '../../../ports/clock.ts';
 
-/** open(2). Node has no name for it. */
+/** See open(2). Node does not define this constant. */
 const O_PATH = 0o1000_0000;
 
 const messageSchema = z.object({
@@ -41,7 +41,7 @@ export async function withQmp<T>(
 }
 
 export class QmpClient {
-  /** Resolves when QEMU has ended, or after `close`. */
+  /** Resolves when QEMU has exited, or after `close`. */
   readonly closed: Promise<void>;
   readonly #clock: Clock;
   readonly #socket: Socket;
@@ -50,7 +50,7 @@ export class QmpClient {
   #lastId = 0;
   #unread = '';
 
-  /** Rejects with `runtime_failed`, also if QEMU has not created the socket yet. */
+  /** Rejects with `runtime_failed`, including when QEMU has not created the socket yet. */
   static async connect(
     clock: Clock,
     path: string,
@@ -76,7 +76,7 @@ export class QmpClient {
     this.#onEvent = onEvent;
     this.closed = new Promise((resolve) => socket.once('close', () => resolve()));
     socket.setEncoding('utf8').on('data', (text: string) => this.#receive(text));
-    // The event `close` follows.
+    // A `close` event always follows.
     socket.on('error', () => undefined);
     socket.on('close', () => {
       for (const answer of [...this.#waiting.values()]) answer(CLOSED);
@@ -126,8 +126,8 @@ const CLOSED: QmpMessage = { error: { desc: 'the connection was closed' } };
 const LATE: QmpMessage = { error: { desc: 'no response' } };
 
 /**
- * The user of the instance owns the folder, and could put a link to the socket of another program
- * there. So the file must be a socket of this user.
+ * Requires the file to be a socket owned by the instance's user, because that user owns the folder
+ * and could put a link to another program's socket there.
  */
 export function openSocket(path: string): number {
   let file: number | undefined;

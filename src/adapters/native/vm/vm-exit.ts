@@ -1,9 +1,9 @@
 /**
- * Turns the exit code of QEMU into that of its guest.
+ * Translates QEMU's exit code into the guest's.
  *
- *   0       the guest has powered off, has rebooted, or has crashed. The last event says which.
+ *   0       the guest has powered off, rebooted or crashed. The last event says which.
  *   2n + 1  the guest has written n to `isa-debug-exit`
- *   1       also: QEMU has failed. Only then it has written an error.
+ *   1       also means that QEMU has failed, but only if it has written an error
  */
 import { closeSync, fstatSync, openSync, readSync, statSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
@@ -14,15 +14,15 @@ import type { InstanceFolders } from '../launcher.ts';
 /** The standard error of QEMU. */
 export const ERRORS_FILE = 'qemu-errors';
 /**
- * A monitor of QEMU reads commands from this name with `.in`, and writes its events to this name
- * with `.out`. So they are kept also while tendril does not run.
+ * A QEMU monitor reads commands from this name plus `.in`, and writes events to this name plus
+ * `.out`, so events are recorded even while tendril is not running.
  */
 export const EVENTS_FILES = 'qemu-events';
-/** Contains the size that the log had when the present run began. */
+/** Contains the size of the log at the start of the current run. */
 export const LOG_START_FILE = 'log-start';
 export const LOG_FILE = 'output.log';
 
-/** A panic with its stack trace is shorter. */
+/** Enough for a panic with its stack trace. */
 const TAIL_BYTES = 16 * 1024;
 /** Higher codes stand for signals. */
 const EXIT_CODE_MAX = 127;
@@ -40,7 +40,7 @@ export function guestExit(exit: RuntimeExit, { own }: InstanceFolders): RuntimeE
     .split('\n')
     .find((line) => line !== '' && !/warning/i.test(line));
   if (exitCode === 1 && error !== undefined) {
-    // QEMU repeats the option before the problem, and that of the disk is long.
+    // QEMU repeats the offending option before the problem, and the disk option is long.
     const line = error.replace(/[^ -~]/g, '');
     const start = line.indexOf('-blockdev {');
     const end = start < 0 ? -1 : line.indexOf('}: ', start);
@@ -52,8 +52,8 @@ export function guestExit(exit: RuntimeExit, { own }: InstanceFolders): RuntimeE
 }
 
 /**
- * A guest can cause events and errors without end. QEMU goes on at its old position, so an emptied
- * file keeps its size, but takes no space.
+ * A guest can cause unlimited events and errors. QEMU keeps writing at its old offset, so a
+ * truncated file keeps its size but takes no space.
  */
 export function trimQemuFiles({ own }: InstanceFolders): void {
   for (const name of [ERRORS_FILE, `${EVENTS_FILES}.out`])
@@ -82,7 +82,7 @@ function readTail(path: string, start = 0): string {
     const file = openSync(path, 'r');
     try {
       const { size } = fstatSync(file);
-      // A rotation has emptied a log that is now shorter than `start`.
+      // If the log is now shorter than `start`, a rotation has emptied it.
       const position = Math.max(size - TAIL_BYTES, start <= size ? start : 0);
       const bytes = Buffer.alloc(size - position);
       return bytes.toString('latin1', 0, readSync(file, bytes, 0, bytes.length, position));

@@ -15,7 +15,7 @@ export type GuestArchitecture = 'x86_64' | 'aarch64';
 /** Debian's packages. */
 const PACKAGES = { x86_64: 'qemu-system-x86', aarch64: 'qemu-system-arm' } as const;
 
-/** Null: it runs no guests. */
+/** Null if the node's architecture cannot run guests. */
 export function nodeArchitecture(): GuestArchitecture | null {
   if (process.arch === 'x64') return 'x86_64';
   return process.arch === 'arm64' ? 'aarch64' : null;
@@ -42,7 +42,7 @@ export function findQemu(architecture: GuestArchitecture | null): Qemu {
     : { executable, architecture };
 }
 
-/** `architecture`: that of the guests. */
+/** `architecture`: the architecture of the guests. */
 export function createVmRuntime(
   components: NativeComponents,
   init: NativeInit,

@@ -1,18 +1,21 @@
 /**
  * The program that runs WebAssembly modules with WASI preview 1, in the process of an instance.
  *
- * The user of an instance cannot reach the files of tendril, so it gets the text of these functions
- * as a script. They must use nothing of this file but each other, and import only types.
+ * An instance's user cannot read tendril's files, so it gets the source of these functions as a
+ * script. The functions may therefore refer only to each other, and this file may import only
+ * types.
  *
- *   node host.cjs MODULE once ARGUMENT...   runs the module, and ends with its exit code
+ *   node host.cjs MODULE once ARGUMENT...   runs the module, and exits with its exit code
  *   node host.cjs MODULE serve SOCKET       runs it once for each `WasmJob` that arrives
  */
 
-/** One line of JSON. The answer is the exit code in one byte, or the end of the process. */
+/**
+ * Sent as one line of JSON. The response is the exit code as one byte, unless the process exits.
+ */
 export interface WasmJob {
   readonly args: readonly string[];
   readonly env: Readonly<Record<string, string | undefined>>;
-  /** The module sees it as `/`. */
+  /** The folder that the module sees as `/`. */
   readonly folder: string;
   readonly outputFile: string;
   readonly exitFile: string;
@@ -27,7 +30,7 @@ interface NodeModules {
 
 interface ModuleExit {
   readonly exitCode: number;
-  /** A line for the output; empty if the module has ended by itself. */
+  /** A line for the output; empty if the module exited on its own. */
   readonly problem: string;
 }
 
@@ -37,7 +40,7 @@ interface ModuleMemory {
   readonly buffer: ArrayBuffer;
 }
 
-/** Node has this object, but its types come only with those of browsers. */
+/** Node has this object, but its types are only part of the browser typings. */
 declare const WebAssembly: {
   readonly Module: {
     new (bytes: Uint8Array): object;
@@ -81,7 +84,7 @@ function main(node: NodeModules): void {
   }
 }
 
-/** If tendril ends, the present job goes on, and its exit code is in its file. */
+/** If tendril exits, the current job continues and writes its exit code to its file. */
 function serve(node: NodeModules, module: object | string, path: string): void {
   const { fs, net, readline } = node;
   const append = (path: string, text: string) => {
@@ -95,7 +98,7 @@ function serve(node: NodeModules, module: object | string, path: string): void {
   const freeMemory = createMemoryFreer();
   jobs.on('line', (line) => {
     const job: WasmJob = JSON.parse(line);
-    // Such as a full disk. The process ends, and its own output is not kept.
+    // An uncaught error, such as a full disk, terminates the process, whose own output is not kept.
     process.removeAllListeners('uncaughtExceptionMonitor');
     process.on('uncaughtExceptionMonitor', (error) => append(job.outputFile, `${error}\n`));
     const output = () => openToAppend(node, job.outputFile);
@@ -109,8 +112,9 @@ function serve(node: NodeModules, module: object | string, path: string): void {
 }
 
 /**
- * The memory of ended instances would count against the limit of the next one. The function frees
- * it, and returns false if V8 still holds it, as happens at times. Then the process has to end.
+ * The memory of finished instances would count against the next one's limit. The returned function
+ * frees that memory, and returns false if V8 still holds it, which sometimes happens. The process
+ * must then exit.
  */
 function createMemoryFreer(): () => boolean {
   const [collectedFromBytes, keptMaxBytes] = [8 * 2 ** 20, 16 * 2 ** 20];
@@ -118,11 +122,11 @@ function createMemoryFreer(): () => boolean {
   return () => {
     const beforeBytes = cleanBytes;
     if (process.memoryUsage.rss() < (beforeBytes ?? 0) + collectedFromBytes) return true;
-    // V8 frees it in the background. The second collection waits for that.
+    // V8 frees the memory in the background, and the second collection waits for that.
     globalThis.gc?.();
     globalThis.gc?.();
     cleanBytes = process.memoryUsage.rss();
-    // The first job also compiles the code, which stays.
+    // The first job also compiles the code, which stays in memory.
     return beforeBytes === null || cleanBytes < beforeBytes + keptMaxBytes;
   };
 }
@@ -172,7 +176,7 @@ function runModule(
     returnOnExit: true,
   });
   const calls = wasi.wasiImport;
-  // WASI gives out the lowest free number, so none is as high as this count.
+  // WASI allocates the lowest free descriptor, so every descriptor is below this count.
   let descriptors = 3 + Object.keys(preopens).length;
   const instance = instantiate(module, {
     ...calls,
@@ -182,15 +186,15 @@ function runModule(
     },
     // A link could lead out of the folder. 58 is `notsup`.
     path_symlink: () => 58,
-    // SIGUSR1 would open the debugger of Node to all users of the machine.
+    // SIGUSR1 would expose Node's debugger to all users of the machine.
     proc_raise: () => 58,
   });
   let exitCode: number;
   let problem = '';
-  // The codes are that of shells for a file that cannot be executed, and of wasmtime for a trap.
+  // The exit codes follow shells for a file that cannot be executed, and wasmtime for a trap.
   if (typeof instance === 'string') {
     [exitCode, problem] = [126, `${args[0]} cannot run: ${instance}\n`];
-    // Without a memory, WASI closes no file.
+    // WASI cannot close files until it has been initialised with a memory.
     wasi.initialize({ exports: { memory: new WebAssembly.Memory({ initial: 0 }) } });
   } else {
     try {
@@ -203,7 +207,7 @@ function runModule(
   return { exitCode, problem };
 }
 
-/** Returns the instance, or why there is none. */
+/** Returns the instance, or the reason why instantiation failed. */
 function instantiate(module: object | string, calls: WasiCalls): object | string {
   if (typeof module === 'string') return module;
   try {
@@ -218,11 +222,11 @@ function instantiate(module: object | string, calls: WasiCalls): object | string
 }
 
 /**
- * Node only compares the beginnings of paths. So it takes `../work..` for a path below `work`, and
- * opens the folder above. These calls refuse each path that leaves the folder of its descriptor.
+ * Node only compares path prefixes, so it treats `../work..` as a path below `work` and opens the
+ * parent folder. The returned calls refuse any path that leaves the folder of its descriptor.
  */
 function checkPaths(calls: WasiCalls, memoryOf: () => ModuleMemory | undefined): WasiCalls {
-  // The parameters that are the address of a path. The next one is its length.
+  // The parameters that hold the address of a path. The following parameter holds its length.
   const addresses = {
     path_create_directory: [1],
     path_remove_directory: [1],

@@ -1,12 +1,12 @@
 /**
- * The warm processes of a node, its runners (ADR 0037). Each is an instance of the supervisor, with
- * a user id and control groups of its own, and runs one task at a time.
+ * The warm processes of a node, called runners (ADR 0037). Each is an instance of the supervisor,
+ * with its own user id and control groups, and runs one task at a time.
  *
  *  W1. Tasks share a runner only if they have the same namespace, module, user and resources.
- *  W2. While tasks wait, the number of their runners doubles from time to time. It exceeds the
- *      number of cores only if no task has ended meanwhile. So short tasks need few runners, and
- *      long ones run side by side.
- *  W3. A runner without a task ends after `limits.wasmIdleMs`.
+ *  W2. While tasks wait, the number of their runners doubles periodically. It exceeds the number of
+ *      cores only if no task has finished meanwhile, so short tasks need few runners and long ones
+ *      run in parallel.
+ *  W3. An idle runner exits after `limits.wasmIdleMs`.
  */
 import { randomBytes } from 'node:crypto';
 import { availableParallelism } from 'node:os';
@@ -22,13 +22,13 @@ import { type NativeComponents, type NativeInit, NativeRuntime } from '../superv
 import { launchHost, type WasmSpec, wasmSpecOf } from './wasm.ts';
 import { WasmRunner } from './wasm-runner.ts';
 
-/** About as long as the start of a runner takes. A shorter wait is not worth a new one. */
+/** Roughly the time that a runner takes to start. A shorter wait does not justify a new runner. */
 const PATIENCE_MS = 100;
 
 export interface WasmPoolListener {
-  /** The job of this runner has ended. The runner stays taken until `release`. */
+  /** The runner's job has finished. The runner stays reserved until `release`. */
   finished(runner: string, exitCode: number): void;
-  /** The process has ended by itself. */
+  /** The runner's process has exited on its own. */
   died(runner: string, exit: RuntimeExit): void;
 }
 
@@ -54,13 +54,13 @@ interface Member {
 }
 
 export class WasmPool {
-  /** Its instances are the runners. */
+  /** The runtime whose instances are the runners. */
   readonly supervisor: Runtime;
   readonly #clock: Clock;
   readonly #listener: WasmPoolListener;
   readonly #groups = new Map<string, RunnerGroup>();
   readonly #members = new Map<string, Member>();
-  /** With the function that cancels the end. The longest idle comes first. */
+  /** The idle runners, longest idle first, each with the function that cancels its idle timeout. */
   readonly #idle = new Map<Member, () => void>();
 
   constructor(components: NativeComponents, init: NativeInit, listener: WasmPoolListener) {
@@ -81,7 +81,7 @@ export class WasmPool {
     return this.supervisor.open({ exited: (id, exit) => this.#exited(id, exit) });
   }
 
-  /** A runner for one task, until `release` or `end`. Rejects with a CodedError. */
+  /** Reserves a runner for one task, until `release` or `end`. Rejects with a CodedError. */
   take(task: string, spec: WasmSpec, module: PlacedArtifact): Promise<WasmRunner> {
     const { isolation, resources, user } = spec;
     const scope = scopeOfAttempt(task);
@@ -95,7 +95,7 @@ export class WasmPool {
       cancelGrowth: null,
     };
     this.#groups.set(key, group);
-    // The last used one, so that the others become idle for long enough to end.
+    // Pick the most recently used runner, so that the others stay idle long enough to exit.
     const idle = [...this.#idle.keys()].findLast((member) => member.group === group);
     if (idle) {
       this.#cancelIdleEnd(idle);
@@ -107,7 +107,7 @@ export class WasmPool {
     });
   }
 
-  /** The runner can take the next task. */
+  /** Makes the runner available for the next task. */
   release(id: string): void {
     const member = this.#members.get(id);
     if (!member) return;
@@ -133,7 +133,7 @@ export class WasmPool {
     return this.supervisor.remove(id);
   }
 
-  /** Busy runners end after their present tasks. */
+  /** Busy runners exit after their current tasks. */
   async close(): Promise<void> {
     for (const { waiters } of this.#groups.values())
       for (const waiter of waiters.splice(0))
@@ -149,7 +149,7 @@ export class WasmPool {
     this.end(id).catch(() => undefined);
   }
 
-  /** W2 */
+  /** Adds runners for waiting tasks (W2). */
   #grow(group: RunnerGroup): void {
     const { members, waiters } = group;
     if (waiters.length === 0) return;
@@ -183,7 +183,7 @@ export class WasmPool {
       .start({
         assignment: { id, service: 'runner', spec },
         artifacts: [group.module],
-        // With a note, its exit code is known after a restart.
+        // Setting a note makes the runner's exit code available after a restart.
         hostPorts: {},
         address: '',
         note: '',

@@ -1,4 +1,4 @@
-/** A warm process that runs tasks of one module, as tendril sees it. */
+/** Tendril's handle on a warm process that runs the tasks of one module. */
 import { once } from 'node:events';
 import { chmodSync, chownSync, closeSync } from 'node:fs';
 import { createServer, type Socket } from 'node:net';
@@ -27,12 +27,15 @@ export class WasmRunner {
     this.#listener = listener;
   }
 
-  /** Known from `listen` on. */
+  /** Available once `listen` has been called. */
   get runAs(): RunAs {
     return must(this.#runAs, `user of ${this.id}`);
   }
 
-  /** Waits for one connection of its user. Returns the path of the socket for the process. */
+  /**
+   * Listens for one connection from the runner's user. Returns the socket path for the runner's
+   * process.
+   */
   async listen(runAs: RunAs): Promise<string> {
     this.#runAs = runAs;
     // The path of a socket has at most 107 bytes, so both sides use short ones.
@@ -58,7 +61,7 @@ export class WasmRunner {
     this.#socket?.write(`${JSON.stringify(job)}\n`);
   }
 
-  /** The process ends after its present job. */
+  /** The process exits after its current job. */
   close(): void {
     this.#stopListening?.();
     this.#socket?.destroy();
@@ -67,7 +70,7 @@ export class WasmRunner {
   #accept(socket: Socket): void {
     this.#stopListening?.();
     this.#socket = socket;
-    // The supervisor reports the end of the process.
+    // The supervisor reports the exit of the process.
     socket.on('error', () => undefined);
     socket.on('data', ([exitCode = 0]: Buffer) => this.#listener.finished(exitCode));
     this.#listener.connected();

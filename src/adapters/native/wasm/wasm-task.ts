@@ -1,6 +1,6 @@
 /**
- * The files of one WebAssembly task. They are those of any native instance, but its record names a
- * runner instead of a process. Nothing is synced, for the reasons in record.ts.
+ * The files of one WebAssembly task. They are the same as for any native instance, except that the
+ * record names a runner instead of a process. Nothing is synced, for the reasons in record.ts.
  */
 import {
   chmodSync,
@@ -37,7 +37,7 @@ export class WasmTask {
   readonly id: string;
   readonly folders: InstanceFolders;
   readonly log: LogFile;
-  /** Null when it has ended. */
+  /** Null once the task has finished. */
   runner: string | null = null;
   exitCode: number | null = null;
   #note: string | undefined;
@@ -54,7 +54,7 @@ export class WasmTask {
     return { ...found, endpoints: [], ...(this.#note !== undefined && { note: this.#note }) };
   }
 
-  /** Returns the runner that has got it; null if its start was not finished. */
+  /** Returns the runner that received the task, or null if the task's start never finished. */
   readRecord(): string | null {
     try {
       const text = readFileSync(join(this.folders.own, RECORD), 'utf8');
@@ -75,7 +75,8 @@ export class WasmTask {
     const own = volumePath(folders.own);
     const seen = { own, work: `${own}/work` };
     const runAs: RunAs = { ...runner.runAs, folders: seen };
-    // The usual case needs no turn of the event loop, during which the runner would be idle.
+    // Synchronous, so that the usual case does not leave the runner idle for a turn of the event
+    // loop.
     const isNew = mkdirSync(folders.own, { recursive: true, mode: 0o700 }) !== undefined;
     mkdirSync(folders.work, { recursive: true, mode: 0o700 });
     if (!isNew) await changeOwner(folders.work, user);
@@ -107,9 +108,10 @@ export class WasmTask {
     const { own, work } = this.folders;
     this.log.close();
     try {
-      // Most tasks leave only these. To search their folders would cost more than their run.
+      // Most tasks leave only these files, and scanning their folders would cost more than running
+      // them.
       for (const name of [RECORD, EXIT_FILE, LOG_FILE]) unlinkSync(`${own}/${name}`);
-      // These free blocks, which can wait for the disk.
+      // These calls free blocks and may wait for the disk.
       await rmdir(work);
       await rmdir(own);
     } catch {
@@ -117,7 +119,10 @@ export class WasmTask {
     }
   }
 
-  /** The next tasks of its runner have the same user id, and must not reach its files. */
+  /**
+   * Later tasks on the same runner have the same user id, and must not be able to access this
+   * task's files.
+   */
   end(exitCode: number | null): void {
     this.runner = null;
     this.exitCode = exitCode;

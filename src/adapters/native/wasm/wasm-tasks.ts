@@ -1,9 +1,10 @@
 /**
- * The runtime `wasm` for tasks. A task has folders and an output of its own, as a process has, but
- * it runs in a warm process of wasm-pool.ts. To stop a task is to kill that process.
+ * The runtime `wasm` for tasks. Like a process, a task has its own folders and output, but it runs
+ * in a warm process from wasm-pool.ts. Stopping a task kills that process.
  *
- * When tendril ends, a runner finishes its task, writes the exit code to a file, and ends. So after
- * a restart a task has its code, or it runs for as long as its runner does.
+ * When tendril exits, a runner finishes its task, writes the exit code to a file, and exits. After
+ * a restart, a task therefore either has an exit code or keeps running for as long as its runner
+ * does.
  */
 import { mkdirSync, readdirSync } from 'node:fs';
 import { join, normalize } from 'node:path';
@@ -177,7 +178,7 @@ export class WasmTasks implements Runtime {
       this.#pool.release(runner.id);
       throw error;
     }
-    // An idle runner was killed, perhaps for lack of memory. It has not begun the task.
+    // The runner was killed while idle, perhaps for lack of memory, and has not begun the task.
     if (!this.#pool.has(runner.id)) return this.#start(task, request);
     task.runner = runner.id;
     task.exitCode = null;
@@ -235,11 +236,11 @@ function exitWith(exitCode: number): RuntimeExit {
   return { exitCode, reason: `exited with code ${exitCode}` };
 }
 
-/** The exit of a task whose runner has ended with `exit`. */
+/** The exit of a task whose runner has exited with `exit`. */
 function exitAfterRunner({ folders }: WasmTask, exit: RuntimeExit): RuntimeExit {
   const written = readExitCode(folders);
   if (written !== null) return exitWith(written);
-  // With 0, the runner has lost its connection before the task arrived.
+  // Exit code 0 means that the runner lost its connection before the task arrived.
   if (!exit.exitCode) return { exitCode: null, reason: 'its process exited without a result' };
   writeExitCode(folders, exit.exitCode);
   return exit;

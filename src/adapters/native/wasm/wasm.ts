@@ -9,7 +9,7 @@ import { hostScript } from './wasm-host.ts';
 export type WasmSpec = Extract<ServiceSpec, { runtime: 'wasm' }>;
 
 const PAGE_BYTES = 2 ** 16;
-/** All that 32 bits can address. */
+/** The number of pages in a 32-bit address space. */
 const PAGES_MAX = 2 ** 16;
 
 export function wasmSpecOf(spec: ServiceSpec): WasmSpec {

@@ -8,7 +8,9 @@ export class FairQueue {
   /** The waiting tasks by owner. The first owner is next. */
   readonly #waiting = new Map<string, (() => void)[]>();
 
-  /** `schedule` runs a function after the events that wait already, as `setImmediate` does. */
+  /**
+   * `schedule` runs a function after the events that are already pending, as `setImmediate` does.
+   */
   constructor(schedule: (next: () => void) => void) {
     this.#schedule = schedule;
   }

@@ -1,5 +1,5 @@
 /**
- * A binary heap, which finds the best of many items again and again without sorting them. Each item
+ * A binary heap, for repeatedly finding the best of many items without sorting them. Each item
  * knows its position, so it can be removed or replaced.
  */
 import { assert } from '../assert.ts';
@@ -13,7 +13,7 @@ export class Heap<T extends HeapItem> {
   readonly #items: T[];
   readonly #before: (a: T, b: T) => boolean;
 
-  /** The heap changes `items` itself. */
+  /** The heap modifies `items` in place. */
   constructor(items: T[], before: (a: T, b: T) => boolean) {
     this.#items = items;
     this.#before = before;
@@ -53,7 +53,7 @@ export class Heap<T extends HeapItem> {
     this.#settle(by, at);
   }
 
-  /** All items, the best first. None is removed. The cost depends on how many are read. */
+  /** Yields all items, best first, without removing them. The cost depends on how many are read. */
   *inOrder(): Iterable<T> {
     const items = this.#items;
     const next: T[] = items.slice(0, 1); // the best is last

@@ -1,6 +1,6 @@
 /**
- * Keeps the latest `capacity` items. `Array.shift` would move all other items each time: with
- * thousands of items, that was a tenth of the CPU time of a follower.
+ * Keeps the latest `capacity` items. `Array.shift` would move all other items each time, which with
+ * thousands of items took a tenth of a follower's CPU time.
  */
 export class RingBuffer<T> {
   readonly #capacity: number;
@@ -22,7 +22,7 @@ export class RingBuffer<T> {
     return this.#items[(this.#start + index) % this.length];
   }
 
-  /** Returns the item that is displaced, if there is one. */
+  /** Returns the evicted item, if there is one. */
   push(item: T): T | undefined {
     if (this.length < this.#capacity) {
       this.#items.push(item);

@@ -12,7 +12,7 @@ export const accessLimits = {
   bindingNameLength: 256,
   /** Valid tokens of one user. Protects the log from a user who creates tokens in a loop. */
   tokensPerUser: 20,
-  /** The life of a user's token. Protects from a token that was copied and forgotten. */
+  /** The lifetime of a user's token. Protects against a token that was copied and forgotten. */
   userTokenLifeMs: 365 * 86_400_000,
   /** Addresses that are remembered for one token. Protects the memory of the API. */
   tokenAddresses: 4,

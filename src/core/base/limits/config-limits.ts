@@ -21,6 +21,6 @@ export const configLimits = {
    * child is compared with all of them.
    */
   nodeConfigs: 100,
-  /** Nodes that lack such a config, by name. Protects the size of reports. */
+  /** Nodes that are listed by name as lacking such a config. Protects the size of reports. */
   lackingNodes: 10,
 } as const;

@@ -1,7 +1,7 @@
 /** The limits of containers and their engine: a part of limits.ts. */
 export const containerLimits = {
   /**
-   * Mounts of one container, and also its devices and its folders in memory. Protects the log and
+   * Mounts of one container, and likewise its devices and its tmpfs mounts. Protects the log and
    * the messages to nodes.
    */
   mounts: 32,
@@ -9,24 +9,24 @@ export const containerLimits = {
   capabilities: 64,
   /** Entries of each list in `allow` of a namespace. Protects the log. */
   hostAllowances: 64,
-  /** Short requests to the container engine at once. Protects small machines. */
+  /** Concurrent short requests to the container engine. Protects small machines. */
   engineConnections: 8,
   /** Images whose check for device files a node remembers. Protects memory. */
   checkedImages: 1_000,
   /** A path in an image. Protects the check for device files, which a longer path could evade. */
   imagePathBytes: 3_072,
   /**
-   * Time for an answer of the container engine. Protects tendril from an engine that hangs. An
-   * engine under load on an SD card can take long.
+   * Time for a response from the container engine. Protects tendril from an engine that hangs. An
+   * engine under load on an SD card can be slow.
    */
   engineReplyTimeoutMs: 120_000,
   /**
    * Time without progress while an image is pulled or loaded. Protects a start from registries that
-   * hang. It ends before the default deadline of an update.
+   * hang. It expires before the default deadline of an update.
    */
   imagePullIdleMs: 180_000,
-  /** First pause between attempts to reach a container engine. Protects the CPU. */
+  /** Initial back-off between attempts to reach a container engine. Protects the CPU. */
   engineRetryMinMs: 100,
-  /** Longest pause between attempts to reach a container engine. Protects reports from delay. */
+  /** Longest back-off between attempts to reach a container engine. Protects reports from delay. */
   engineRetryMaxMs: 5_000,
 } as const;

@@ -3,10 +3,13 @@ export const deviceLimits = {
   /** Devices of one node. Protects its reports. The node ignores further ones, and says so. */
   nodeDevices: 64,
   /**
-   * Kinds of devices in one spec, node or cluster. Protects the size of summaries. With more, the
-   * totals of a cluster leave out kinds that operators have named.
+   * Kinds of devices in one spec, node or cluster. Protects the size of summaries. Above the limit,
+   * a cluster's totals omit kinds that operators have named.
    */
   deviceKinds: 32,
-  /** Variants of one service. Protects the log, and the messages to children, which carry all. */
+  /**
+   * Variants of one service. Protects the log, and the messages to children, which carry all
+   * variants.
+   */
   variants: 8,
 } as const;

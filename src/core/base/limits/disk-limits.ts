@@ -10,11 +10,11 @@ export const diskLimits = {
   /** With fewer free inodes than this, a disk counts as full. Protects against many empty files. */
   freeInodesMin: 64,
   /**
-   * A disk is low with less free space than a tenth of its size, or than this. Then the node stops
-   * what grows beyond its limit. Protects the log and the other services.
+   * A disk is low when its free space is below a tenth of its size, capped at this value. The node
+   * then stops workloads that grow beyond their limit. Protects the log and the other services.
    */
   lowDiskMaxBytes: 512 * 1024 * 1024,
-  /** The grace period of such a stop, at most. Protects against a program that keeps writing. */
+  /** The longest grace period for such a stop. Protects against a program that keeps writing. */
   diskStopGraceMs: 10_000,
   /** Time to measure one folder. Protects the checks of the other instances. */
   diskMeasureMs: 120_000,

@@ -6,13 +6,13 @@ export const etcdLimits = {
    */
   etcdEndpoints: 9,
   /**
-   * Time for an answer of etcd. Protects the leader's lease: a leader can try three members before
-   * it expires.
+   * Time for a response from etcd. Protects the leader's lease: a leader can try three members
+   * before it expires.
    */
   etcdRequestTimeoutMs: 3_000,
   /**
    * Lifetime of a leader's lease in etcd. Protects the orchestrator from a failed leader, which
-   * another replica replaces after this time. The leader renews the lease three times as often.
+   * another replica replaces after this time. The leader renews the lease three times per lifetime.
    */
   etcdLeaseSeconds: 10,
   /**
@@ -20,15 +20,18 @@ export const etcdLimits = {
    * when both machines boot together.
    */
   etcdOpenMs: 30_000,
-  /** First pause between attempts to reach etcd. Protects etcd from many requests. */
+  /** Initial back-off between attempts to reach etcd. Protects etcd from a flood of requests. */
   etcdRetryMinMs: 50,
-  /** Longest pause between attempts to reach etcd. Protects requests, which wait for it. */
+  /** Longest back-off between attempts to reach etcd. Protects the requests that wait for etcd. */
   etcdRetryMaxMs: 2_000,
   /** One value in etcd. Protects the memory: a page of values is read at once. */
   etcdRecordBytes: 256 * 1024,
   /** Log entries kept in etcd behind a snapshot. Protects the small storage of etcd. */
   etcdTailBytes: 8 * 1024 * 1024,
-  /** One write to etcd. Protects it from refusal: by default etcd accepts 1.5 MiB. */
+  /**
+   * Size of one write to etcd. Protects the write from being refused: by default etcd accepts 1.5
+   * MiB.
+   */
   etcdTransactionBytes: 1024 * 1024,
   /**
    * Values in one read from etcd. Protects `responseBodyBytes`: values of the largest size take 8

@@ -1,8 +1,8 @@
 /** The limits of gossip between the members of a cluster. They are a part of limits.ts. */
 export const gossipLimits = {
   /**
-   * Members of a cluster that gossip. Protects the size of datagrams: one bit for each fits into
-   * one. It is as many as `children`.
+   * Members of a cluster that gossip, the same number as `children`. Protects the size of
+   * datagrams: one bit per member fits into one datagram.
    */
   gossipMembers: 10_000,
   /** A datagram between members. Protects it from fragmentation on most links. */
@@ -13,17 +13,22 @@ export const gossipLimits = {
    */
   datagramContentBytes: 1_290,
   /**
-   * Processes of other members from which a member has heard. Protects its memory. The one that was
-   * silent for the longest time is forgotten, and its datagrams could be repeated.
+   * Sessions of other members' processes that a member remembers. Protects its memory. The session
+   * that has been silent longest is forgotten, after which its datagrams could be replayed.
    */
   gossipSessions: 20_000,
   /**
-   * Keys of a cluster that are valid at once, while they are changed. Protects the members from an
+   * Keys of a cluster that are valid at once during a rotation. Protects the members from an
    * endless list.
    */
   gossipKeys: 8,
-  /** News in one datagram. Protects its size. The others follow with the next ones. */
+  /**
+   * Updates in one datagram. Protects its size. The remaining updates follow in later datagrams.
+   */
   gossipUpdates: 24,
-  /** Members whose state a ping carries. Protects its size. Those of others follow in turn. */
+  /**
+   * Members whose state one ping carries. Protects its size. The states of the other members follow
+   * in turn.
+   */
   gossipPage: 64,
 } as const;

@@ -43,7 +43,9 @@ export const limits = {
   strangerBodyBytes: 32 * 1024,
   /** Time to send one request. Protects the API from clients that never finish theirs. */
   requestTimeoutMs: 30_000,
-  /** An inline script. Protects the log and the messages to nodes, which carry it. */
+  /**
+   * Size of an inline script. Protects the log and the messages to nodes, which contain the script.
+   */
   scriptBytes: 256 * 1024,
   /** Instances of one service. Protects the orchestrator from a typing error. */
   replicas: 1_000,
@@ -51,22 +53,22 @@ export const limits = {
   instances: 100_000,
   /** Services of one orchestrator. Protects its memory and its snapshots. */
   services: 10_000,
-  /** Versions of a service that it can return to. Protects the size of snapshots. */
+  /** Earlier versions that a service can roll back to. Protects the size of snapshots. */
   serviceVersions: 10,
-  /** The specs of these versions together. Protects the size of snapshots. */
+  /** Total size of the specs that a service can roll back to. Protects the size of snapshots. */
   serviceVersionsBytes: 1024 * 1024,
   /** Nodes and clusters of one orchestrator. Protects its memory. */
   children: 10_000,
   /**
-   * Heartbeats that an orchestrator handles in a second. Protects its CPU time: with more children,
-   * each sends them less often.
+   * Heartbeats that an orchestrator handles per second. Protects its CPU time: the more children it
+   * has, the less often each of them sends a heartbeat.
    */
   heartbeatsPerSecond: 500,
-  /** Replicas of one orchestrator. Protects the leader, which sends each the log. */
+  /** Replicas of one orchestrator. Protects the leader, which sends the log to every replica. */
   orchestratorReplicas: 32,
   /**
-   * Replicas that vote. Protects the speed of commits: each waits for a majority. More than seven
-   * voters hardly improve the safety.
+   * Voting replicas. Protects commit latency, because every commit waits for a majority. More than
+   * seven voters add little safety.
    */
   orchestratorVoters: 7,
   /** Tokens without a user in one orchestrator. Protects its memory and its snapshots. */
@@ -75,51 +77,53 @@ export const limits = {
   labels: 64,
   /** Characters of a label's value. Protects the size of summaries. */
   labelValueLength: 253,
-  /** Characters of a label selector. Protects the CPU: each free node is compared with it. */
+  /**
+   * Characters of a label selector. Protects the CPU, because the selector is matched against every
+   * free node.
+   */
   selectorLength: 2_048,
   /** Environment variables of a service. Protects the log and the messages to nodes. */
   envEntries: 256,
   /** One environment variable. Protects the log and the messages to nodes. */
   envValueBytes: 32 * 1024,
   /**
-   * Minimum of the first pause between restarts of a failing instance, even if its service sets
+   * Lower bound of the initial restart back-off of a failing instance, even if its service sets
    * less. Protects the node's CPU.
    */
   restartBackoffMinMs: 100,
   /**
-   * Minimum of the longest pause between restarts of a failing instance, even if its service sets
-   * less. Protects the node's CPU: a few instances that restart more than once a second could use
-   * all of it.
+   * Lower bound of the maximum restart back-off of a failing instance, even if its service sets
+   * less. Protects the node's CPU, which a few instances could saturate by restarting more than
+   * once a second.
    */
   restartMaxBackoffMinMs: 1_000,
-  /**
-   * Minimum of the time between two health checks of an instance, and of their timeout. Protects
-   * the node's CPU.
-   */
+  /** Minimum interval and minimum timeout of a health check. Protects the node's CPU. */
   healthCheckMinMs: 100,
-  /** Maximum of both. Protects users from a typing error. */
+  /** Maximum interval and maximum timeout of a health check. Protects users from a typing error. */
   healthCheckMaxMs: 3_600_000,
-  /** The headers of an answer to a health check. Protects the node's memory. */
+  /** Size of the response headers of a health check. Protects the node's memory. */
   healthHeaderBytes: 16 * 1024,
   /**
-   * Output of a command that checks an instance. Protects the node's CPU: more is read slowly, so
-   * the command may reach its timeout.
+   * Output of a health check command. Protects the node's CPU: further output is read slowly, so
+   * the command may time out.
    */
   healthOutputBytes: 64 * 1024,
   /** Characters of the line of output that explains a failure. Protects the size of reports. */
   outputLineLength: 200,
-  /** A program and its arguments. Protects the log and the messages to nodes. */
+  /**
+   * Words of a command: the program and its arguments. Protects the log and the messages to nodes.
+   */
   commandWords: 256,
   /** One argument of a command. Protects the log and the messages to nodes. */
   commandWordBytes: 32 * 1024,
   /**
    * Added to the kernel's out-of-memory score of instances, in thousandths of the machine's memory.
-   * Protects tendril: the kernel ends an instance first.
+   * Protects tendril, because the kernel kills an instance first.
    */
   instanceOomScore: 500,
   /**
    * Processes and threads of an instance that has its own user id. Protects the node from fork
-   * bombs. It is an eighth of what a small machine allows.
+   * bombs. The limit is an eighth of what a small machine allows.
    */
   instanceProcesses: 4_096,
   ...formationLimits,
@@ -147,24 +151,24 @@ export const limits = {
    */
   uplinkMessageBytes: 4 * 1024 * 1024,
   /**
-   * Lists and objects that any message between a child and its parent may have. Protects the memory
-   * of the receiver: many small values take much more memory than their text. Longer messages may
-   * have more, see `uplinkValueBytes`.
+   * Arrays and objects allowed in a message between a child and its parent, whatever its length.
+   * Protects the memory of the receiver, because many small values take much more memory than their
+   * JSON text. Longer messages may have more, see `uplinkValueBytes`.
    */
   uplinkMessageValues: 4_096,
   /**
-   * A message may have one more list or object for this much text. Protects the memory of the
-   * receiver, as `uplinkMessageValues` does. The densest honest value, an endpoint, takes 40 bytes.
+   * Message bytes needed for each additional array or object. Protects the memory of the receiver,
+   * as `uplinkMessageValues` does. The densest legitimate value, an endpoint, takes 40 bytes.
    */
   uplinkValueBytes: 16,
   /**
-   * Data that waits for a child, a parent or a watcher that reads too slowly. Protects the memory
-   * of the sender, which closes the link. Two messages of the largest size fit.
+   * Data buffered for a child, a parent or a watcher that reads too slowly. Protects the memory of
+   * the sender, which closes the link at this limit. Two messages of the maximum size fit.
    */
   uplinkOutgoingBytes: 8 * 1024 * 1024,
   /**
-   * Addresses of an orchestrator's replicas that a client keeps. Protects clients from an endless
-   * list. It is as large as `orchestratorReplicas`.
+   * Addresses of an orchestrator's replicas that a client keeps. Protects clients from an unbounded
+   * list. Equal to `orchestratorReplicas`.
    */
   orchestratorAddresses: 32,
   /**
@@ -173,8 +177,8 @@ export const limits = {
    */
   addressLength: 512,
   /**
-   * Connections that only watch, for one certificate, beside the connection of the node itself.
-   * Protects the broker from one node that opens many.
+   * Watch-only connections per certificate, in addition to the node's own connection. Protects the
+   * broker from a node that opens many.
    */
   uplinkWatchers: 8,
   /**
@@ -183,16 +187,18 @@ export const limits = {
    */
   desiredBatch: 500,
   /**
-   * Characters of the assignments in one `desired` message, if there are several. Protects
+   * Characters of the assignments in a `desired` message that has more than one. Protects
    * `uplinkMessageBytes`: in UTF-8 a character takes at most three bytes.
    */
   desiredBatchLength: 1024 * 1024,
   /**
-   * Characters of the reason in the report of an instance. Protects the size of reports: a message
-   * of a container engine can have several pages.
+   * Characters of the reason in an instance's report. Protects the size of reports, because a
+   * message from a container engine can be several pages long.
    */
   reasonLength: 1024,
-  /** Characters of the path to a node. Protects the size of reports. Names of four levels fit. */
+  /**
+   * Characters of the path to a node. Protects the size of reports. A path with four levels fits.
+   */
   nodePathLength: 255,
   /** Characters of a program's version. Protects the size of messages. */
   softwareLength: 256,
@@ -215,22 +221,25 @@ export const limits = {
    */
   decisionsPerRound: 256,
   /**
-   * Instances of one service that get their places together with those of others (`near`). The
-   * others follow. Protects the orchestrator from long rounds.
+   * Instances of one service that are placed together with the instances of other services
+   * (`near`); the rest are placed afterwards. Protects the orchestrator from long rounds.
    */
   groupInstances: 32,
   /**
-   * Different requirements for which an orchestrator keeps a ranking of its children. Protects its
-   * memory: each ranking has one item for every child.
+   * Distinct requirements for which an orchestrator caches a ranking of its children. Protects its
+   * memory: each ranking has one entry for every child.
    */
   placementRankings: 16,
   ...placementLimits,
   /**
-   * Results of requests that an orchestrator remembers, for clients that repeat a request after a
-   * lost answer. Protects its memory and the size of its snapshots.
+   * Results of requests that an orchestrator remembers, for clients that retry after a lost
+   * response. Protects its memory and the size of its snapshots.
    */
   rememberedRequests: 4_096,
-  /** Log entries between two snapshots. Protects the time of a start, which applies them again. */
+  /**
+   * Log entries between two snapshots. Protects the startup time, because they are replayed at
+   * startup.
+   */
   logEntriesPerSnapshot: 4_096,
   /**
    * Size of the log entries between two snapshots, unless the last snapshot was larger. Protects
@@ -243,36 +252,36 @@ export const limits = {
    */
   logEntryBytes: 4 * 1024 * 1024,
   /**
-   * Log entries of one disk sync. Protects their delay: more gain nothing (bench/log.ts).
+   * Log entries per disk sync. Protects their latency; larger batches gain nothing (bench/log.ts).
    */
   logBatchEntries: 512,
-  /** Size of the entries of one disk sync. Protects the memory, which has them twice. */
+  /** Size of the log entries in one disk sync. Protects memory, which holds two copies of them. */
   logBatchBytes: 4 * 1024 * 1024,
   /** Proposals that wait for the disk. Protects the memory of the leader. */
   logQueueEntries: 16_384,
   /** Size of the proposals that wait for the disk. Protects the memory of the leader. */
   logQueueBytes: 32 * 1024 * 1024,
   /**
-   * Unanswered messages with log entries to one follower. Protects the memory of both. It is high
-   * enough to use a link with a long delay fully.
+   * Unacknowledged messages with log entries to one follower. Protects the memory of leader and
+   * follower. The limit is high enough to saturate a high-latency link.
    */
   raftMessagesInFlight: 64,
   /**
-   * Size of the unanswered messages with log entries to one follower. Protects the memory of the
-   * leader from a follower that stops reading.
+   * Size of the unacknowledged messages with log entries to one follower. Protects the memory of
+   * the leader from a follower that stops reading.
    */
   raftBytesInFlight: 16 * 1024 * 1024,
   /**
    * Log entries that are kept although a snapshot contains them. Protects the network: a replica
-   * that was away for a moment needs no snapshot.
+   * that was briefly offline does not need a snapshot.
    */
   logTailEntries: 1_024,
-  /** Size of the log entries that a snapshot contains too. Protects the memory. */
+  /** Size of the log entries that are kept although a snapshot contains them. Protects memory. */
   logTailBytes: 4 * 1024 * 1024,
   /**
-   * The log may grow to this many times its length between two snapshots, for a replica that is
-   * catching up. Protects the memory of the leader: a longer log is cut, and the replica gets a new
-   * snapshot.
+   * Factor by which the log may exceed its usual length between two snapshots while a replica is
+   * catching up. Protects the memory of the leader: a longer log is truncated, and the replica gets
+   * a new snapshot.
    */
   raftSnapshotsHeld: 4,
   /** Reads that wait until a quorum confirms the leader. Protects the memory of the leader. */
@@ -283,18 +292,18 @@ export const limits = {
    */
   peerFrameBytes: 4 * 1024 * 1024 + 64 * 1024,
   /**
-   * Data that waits for a replica that reads too slowly. Protects the memory of the sender, which
-   * drops further messages. It is above `raftBytesInFlight` by more than one batch.
+   * Data buffered for a replica that reads too slowly. Protects the memory of the sender, which
+   * drops further messages. The limit exceeds `raftBytesInFlight` by more than one batch.
    */
   peerOutgoingBytes: 24 * 1024 * 1024,
   /**
-   * Links between other replicas that a replica passes on. Protects its memory and its network. It
-   * is enough for seven voters, of which six reach only this one.
+   * Links between other replicas that one replica relays. Protects its memory and its network. This
+   * is enough for seven voters, six of which can reach only this replica.
    */
   relayedPeerLinks: 32,
   /**
-   * The report on its children that a replica sends with its vote. Protects the memory of the
-   * receiver. A hundred nodes with labels and instances fit.
+   * Size of the report about its children that a replica sends with its vote. Protects the memory
+   * of the receiver. A hundred nodes with labels and instances fit.
    */
   peerAttachmentBytes: 256 * 1024,
   /**
@@ -303,7 +312,9 @@ export const limits = {
    */
   peerMembershipBytes: 32 * 1024,
   ...etcdLimits,
-  /** One piece of a snapshot. Protects proposals, which wait for one piece only. */
+  /**
+   * One piece of a snapshot. Protects the latency of proposals, which wait for at most one piece.
+   */
   snapshotPieceBytes: 1024 * 1024,
   /**
    * One document in a node's store, such as its desired state. Protects the node's memory and disk.
@@ -315,8 +326,8 @@ export const limits = {
   ...oidcLimits,
   ...deviceLimits,
   /**
-   * A certificate, key or certificate request as text. Protects the memory of the receiver. It is
-   * ten times the usual size, so many names fit.
+   * A certificate, key or certificate request in PEM form. Protects the memory of the receiver. The
+   * limit is ten times the usual size, so many names fit.
    */
   pemBytes: 16 * 1024,
   /**
@@ -324,7 +335,7 @@ export const limits = {
    * On a machine with more addresses, only some are in the certificate.
    */
   certificateNames: 128,
-  /** A response that a client reads as a whole. Protects the client's memory. */
+  /** A response that a client reads into memory in full. Protects the client's memory. */
   responseBodyBytes: 16 * 1024 * 1024,
   /** Time for a TLS handshake. Protects the server from unfinished connections. */
   handshakeTimeoutMs: 10_000,
@@ -336,43 +347,49 @@ export const limits = {
    */
   strangersPerAddress: 256,
   /**
-   * Time in which a new connection without a valid certificate is not closed in favour of newer
-   * ones. Protects honest clients: a handshake and a request take less.
+   * Grace period during which a new connection without a valid certificate is not evicted by newer
+   * ones. Protects legitimate clients, whose handshake and request take less time.
    */
   strangerGraceMs: 2_000,
   /**
-   * Elections on demand that unauthenticated requests can cause at once, such as requests to join.
+   * Burst of on-demand elections that unauthenticated requests, such as join requests, can trigger.
    * Protects the replicas from needless elections. Further requests are refused.
    */
   strangerWakes: 5,
-  /** Time until such requests can cause one more election. Protects the replicas as well. */
+  /**
+   * Time until unauthenticated requests can trigger one more election. Protects the replicas from
+   * needless elections.
+   */
   strangerWakeEachMs: 10_000,
-  /** Unanswered requests on one connection. Protects the memory of the API. */
+  /** Pipelined requests on one connection that await a response. Protects the memory of the API. */
   pipelinedRequests: 8,
   /**
-   * Connections that wait until the server accepts them. Protects clients when many connect at
-   * once. It is the default maximum of Linux; further clients try again after 1, 3 and 7 seconds.
+   * Connections waiting for the server to accept them. Protects clients when many connect at once.
+   * This is the default maximum on Linux; further clients retry after 1, 3 and 7 seconds.
    */
   acceptQueue: 4_096,
   /** Open connections at the TLS port. Protects the server's memory. */
   connections: 32_768,
   /** Open watch and log streams at one API. Protects its memory. */
   openStreams: 256,
-  /** Open watch and log streams of one token. Protects those of other tokens. */
+  /** Open watch and log streams of one token. Protects the streams of other tokens. */
   openStreamsPerToken: 64,
-  /** Time between the checks of a stream's user. Protects data from a user who has lost a role. */
+  /**
+   * Interval at which the permissions of a stream's user are checked again. Protects data from a
+   * user who has lost a role.
+   */
   streamRightsMs: 5_000,
   /**
-   * Changes that wait for a client which reads a watch too slowly. Protects the memory of the API,
-   * which closes the stream. Only the last change of each resource waits.
+   * Changes queued for a client that reads a watch too slowly. Protects the memory of the API,
+   * which closes the stream at this limit. Only the latest change of each resource is queued.
    */
   watchBacklog: 10_000,
   /**
-   * Time between heartbeats on a stream without data. Protects the API from clients that have gone:
-   * it closes a stream after two unread heartbeats.
+   * Time between heartbeats on an idle stream. Protects the API from clients that have disappeared:
+   * a stream is closed after two unread heartbeats.
    */
   streamHeartbeatMs: 15_000,
-  /** Time to read the last response. Protects the server from idle connections. */
+  /** Time for a client to read the last response. Protects the server from idle connections. */
   lingerMs: 5_000,
   /** Time for a cluster to answer a forwarded request. Protects the waiting client. */
   childAnswerMs: 3_000,
@@ -383,6 +400,6 @@ export const limits = {
   ...readingLimits,
   ...migrationLimits,
   ...quotaLimits,
-  /** Mistakes that an error lists. Protects the reader, and the size of the response. */
+  /** Problems listed in one error. Protects the reader, and the size of the response. */
   errorDetails: 50,
 } as const;

@@ -1,18 +1,22 @@
 /** Limits of the audit trail and of quotas (ADR 0043). They are part of `limits`. */
 export const quotaLimits = {
   /**
-   * Characters of all audit records together. Protects the memory and the snapshots of an
-   * orchestrator. The user with the most loses the oldest.
+   * Total characters of all audit records. Protects the memory and the snapshots of an
+   * orchestrator. At the limit, the user with the most audit data loses their oldest records.
    */
   auditLength: 2 * 1024 * 1024,
   /** Chains of audit records. Protects snapshots. Further users share one chain. */
   auditChains: 1_000,
-  /** Changed fields that an audit record lists. Protects other records. The rest is counted. */
+  /**
+   * Changed fields that an audit record lists; the rest are only counted. Protects other records.
+   */
   auditFields: 24,
   /** Characters of a name or a value in an audit record. Protects other records. */
   auditTextLength: 160,
-  /** Audit records in one answer. Protects the memory of the API. */
+  /** Audit records in one response. Protects the memory of the API. */
   auditPage: 10_000,
-  /** Parts of runs that wait in a namespace with a quota. Protects the queue of the others. */
+  /**
+   * Queued parts of task runs in a namespace with a quota. Protects the queue for other namespaces.
+   */
   quotaWaitingParts: 20_000,
 } as const;

@@ -1,11 +1,15 @@
 /** The limits that keep the load of a parent independent of the nodes below its children. */
 export const treeLimits = {
   /**
-   * Nodes of a cluster that reports each change at once. Protects its parent: a larger cluster
-   * collects the changes of its summary, and the progress of services that run on each node.
+   * Nodes up to which a cluster reports each change immediately. Protects its parent: a larger
+   * cluster batches the changes of its summary, and the progress of services that run on every
+   * node.
    */
   smallClusterNodes: 16,
-  /** Time for which a larger cluster collects these changes. Protects its parent and its link. */
+  /**
+   * Time for which a cluster above `smallClusterNodes` batches its changes. Protects its parent and
+   * its link.
+   */
   largeClusterReportMs: 1_000,
   /**
    * Groups of similar nodes in a summary. Protects the size of reports to the parent. If there are
@@ -25,8 +29,8 @@ export const treeLimits = {
    */
   summaryPointsInAll: 1_024,
   /**
-   * Work on the merge of summaries in one step, in amounts of free capacity. Protects other
-   * requests, which wait meanwhile. The summary of a node counts as about 12.
+   * Work spent on merging summaries in one step, counted in amounts of free capacity. Protects
+   * other requests, which wait meanwhile. The summary of a node counts as about 12.
    */
   summaryWorkPerStep: 2_048,
   /**
@@ -34,6 +38,8 @@ export const treeLimits = {
    * other children, which wait while it reads the message. About 500 instances fit.
    */
   reportPartBytes: 128 * 1024,
-  /** Time between two parts of a hello. Protects the memory of the parent, which keeps them. */
+  /**
+   * Time between two parts of a hello. Protects the memory of the parent, which buffers the parts.
+   */
   helloPartTimeoutMs: 30_000,
 } as const;

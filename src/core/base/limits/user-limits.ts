@@ -11,8 +11,8 @@ export const userLimits = {
    */
   siblingGrids: 64,
   /**
-   * Networks whose users an instance reports. Protects the size of reports. Those with the most
-   * users come first, and the others follow when these are served well.
+   * Networks whose users an instance reports. Protects the size of reports. The networks with the
+   * most users come first, and the others follow once those are served well.
    */
   reportedNetworks: 64,
   /** TCP ports on one node whose users are measured. Protects the memory of the kernel. */
@@ -23,11 +23,11 @@ export const userLimits = {
    */
   changedConnections: 4_096,
   /**
-   * Addresses of users whose round trips a node keeps for one instance. Protects the node's memory.
-   * Further users are not measured until others have left.
+   * User addresses for which a node keeps round-trip times, per instance. Protects the node's
+   * memory. Further users are not measured until others have left.
    */
   measuredUsers: 4_096,
-  /** Latest round trips of one user that a node keeps. Protects the node's memory. */
+  /** Most recent round-trip times that a node keeps for one user. Protects the node's memory. */
   windowValues: 64,
   /**
    * Networks of one service whose users were moved to another instance. Protects the size of
@@ -39,52 +39,75 @@ export const userLimits = {
    * whole file.
    */
   userPositionBytes: 256 * 1024 * 1024,
-  /** The same in CSV. Protects the orchestrator, which waits while it reads the file. */
+  /**
+   * The file with the positions of users, if it is CSV. Protects the orchestrator, which is blocked
+   * while it reads the file.
+   */
   userPositionTextBytes: 10 * 1024 * 1024,
-  /** Lines of this file in CSV. Protects the orchestrator as well. */
+  /**
+   * Lines of the CSV file with the positions of users. Protects the orchestrator, which is blocked
+   * while it reads the file.
+   */
   userPositionLines: 100_000,
-  /** A question over DNS. Protects the memory of the DNS server. Most take less than 100 bytes. */
+  /**
+   * Size of a DNS query. Protects the memory of the DNS server. Most queries take less than 100
+   * bytes.
+   */
   dnsQuestionBytes: 4_096,
   /**
-   * An answer over UDP. Protects it from fragmentation, at which resolvers lose answers. A longer
-   * answer is sent over TCP.
+   * Size of a DNS response over UDP. Protects against fragmentation, which makes resolvers lose
+   * responses. A longer response is sent over TCP.
    */
   dnsDatagramBytes: 1_232,
   /**
-   * DNS questions from one network (/24 or /56) that are answered at once. Protects the
-   * orchestrator from floods, and others from answers to false senders. Above it, a resolver has
-   * to ask over TCP, where each address has the same limit.
+   * Burst of DNS queries from one network (/24 or /56) that are answered. Protects the orchestrator
+   * from floods, and third parties from responses to spoofed queries. Above the limit, a resolver
+   * has to use TCP, where each address has the same limit.
    */
   dnsQuestionsPerNetwork: 200,
-  /** Time until one more such question is answered. Protects both as well. */
+  /**
+   * Time until one more DNS query from the same network is answered. Protects the orchestrator from
+   * floods, and third parties from responses to spoofed queries.
+   */
   dnsQuestionPerNetworkMs: 10,
-  /** Networks for which these limits are counted. Protects the memory of the DNS server. */
+  /** Networks whose DNS query rate is tracked. Protects the memory of the DNS server. */
   dnsNetworks: 4_096,
   /**
-   * DNS questions of all networks that are answered at once, over UDP and over TCP each. Protects
-   * the orchestrator.
+   * Burst of DNS queries from all networks that are answered, counted separately for UDP and TCP.
+   * Protects the orchestrator.
    */
   dnsQuestions: 2_000,
-  /** Time until one more of them is answered. Protects the orchestrator from floods. */
+  /**
+   * Time until one more DNS query from any network is answered. Protects the orchestrator from
+   * floods.
+   */
   dnsQuestionMs: 1,
-  /** DNS questions that wait for an instance or for the leader. Protects the memory. */
+  /** DNS queries that wait for an instance or for the leader. Protects memory. */
   dnsWaiting: 1_000,
   /**
-   * The same for one service. Protects the questions for other services. Above it, the last known
-   * instances are the answer, or `SERVFAIL` without any.
+   * Waiting DNS queries for one service. Protects the queries for other services. Above the limit,
+   * the response lists the last known instances, or is `SERVFAIL` if there are none.
    */
   dnsWaitingPerService: 100,
   /** Open TCP connections of the DNS server. Protects its memory. */
   dnsConnections: 256,
-  /** The same from one address. Protects the connections of other addresses. */
+  /**
+   * TCP connections from one address to the DNS server. Protects the connections of other
+   * addresses.
+   */
   dnsConnectionsPerAddress: 32,
-  /** Lifetime of such a connection. Protects the others from clients that never close theirs. */
+  /**
+   * Lifetime of a TCP connection to the DNS server. Protects other clients from those that never
+   * close their connections.
+   */
   dnsConnectionMs: 10_000,
   /**
-   * First instances that DNS questions start at once, in one orchestrator. Protects its machines:
-   * all strangers can ask.
+   * Burst of first instances that DNS queries can start in one orchestrator. Protects its machines,
+   * because any unauthenticated client can send queries.
    */
   dnsStarts: 10,
-  /** Time until a question can start one more. Protects the machines as well. */
+  /**
+   * Time until a DNS query can start one more first instance. Protects the orchestrator's machines.
+   */
   dnsStartMs: 6_000,
 } as const;

@@ -1,17 +1,23 @@
 /** The limits of virtual machines: a part of limits.ts. */
 export const vmLimits = {
-  /** The least memory of a guest. Protects users from a typing error: the firmware needs some. */
+  /**
+   * Minimum memory of a guest, whose firmware alone needs some. Protects users from a typing error.
+   */
   vmMemoryMinBytes: 16 * 1024 ** 2,
   /** The command line of a kernel. Protects the log. Linux reads 2,048 characters. */
   vmCommandLineLength: 4_096,
-  /** The size of a disk as its guest sees it. Protects the memory of QEMU from a false header. */
+  /** The size of a disk as its guest sees it. Protects the memory of QEMU from a forged header. */
   vmDiskBytes: 2 * 1024 ** 4,
   /** Processors of a guest. Protects the node: each is a thread of QEMU. */
   vmProcessors: 64,
-  /** One message of QEMU. Protects the memory of the node from a guest that has taken QEMU over. */
+  /**
+   * One message from QEMU. Protects the memory of the node from a guest that has compromised QEMU.
+   */
   qmpMessageBytes: 1024 * 1024,
-  /** The stored events of QEMU, and its errors. Protects the disk from a guest that causes many. */
+  /**
+   * Size of the stored events and errors of QEMU. Protects the disk from a guest that causes many.
+   */
   qemuOutputBytes: 256 * 1024,
-  /** Time for an answer of QEMU. Protects tendril from a QEMU that hangs. */
+  /** Time for QEMU to respond. Protects tendril from a QEMU that hangs. */
   qmpReplyTimeoutMs: 30_000,
 } as const;

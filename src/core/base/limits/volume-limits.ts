@@ -3,8 +3,8 @@ export const volumeLimits = {
   /** Volumes of one service. Protects the log and the messages to nodes. */
   volumes: 32,
   /**
-   * Instances of one orchestrator whose volumes are kept, also those of deleted services. Protects
-   * its memory and its snapshots.
+   * Instances of one orchestrator whose volumes are kept, including instances of deleted services.
+   * Protects the orchestrator's memory and snapshots.
    */
   volumeSets: 10_000,
   /** Volumes that one node or cluster reports. Protects the memory and the log of its parent. */
@@ -19,6 +19,8 @@ export const volumeLimits = {
   hostFolderTimeoutMs: 10_000,
   /** Volume ids in one assignment. Protects the messages to a cluster with many nodes. */
   assignedVolumeIds: 256,
-  /** Removed children whose volume ids are kept for their return. Protects the snapshots. */
+  /**
+   * Removed children whose volume ids are kept in case they rejoin. Protects the size of snapshots.
+   */
   formerVolumeHolders: 1_024,
 } as const;

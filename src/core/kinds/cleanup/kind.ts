@@ -41,7 +41,7 @@ function cleanupView({
   spec,
   updatedAtMs,
 }: ResourceRecord): CleanupView {
-  // Parsed when it was applied.
+  // The cast is safe: the spec was parsed when it was applied.
   return { name, labels, createdAtMs, updatedAtMs, spec: writtenSpec(spec as CleanupSpec) };
 }
 

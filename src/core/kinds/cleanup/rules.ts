@@ -1,4 +1,4 @@
-/** Applies and deletes the policy. The leader then cleans up by it (orchestrator/cleanup.ts). */
+/** Applies and deletes the cleanup policy, which the leader enforces (orchestrator/cleanup.ts). */
 import { isEqual } from '../../base/equal.ts';
 import { ok, refused } from '../../base/result.ts';
 import type { ResourceRules } from '../kind.ts';

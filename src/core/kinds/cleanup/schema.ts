@@ -6,7 +6,7 @@ import { labelsSchema } from '../../model/labels.ts';
 import { quantity } from '../../model/spec/fields.ts';
 import { API_VERSION } from '../../model/spec/service.ts';
 
-/** The only name, so that two policies cannot contradict each other. */
+/** The only allowed name, so that two policies cannot contradict each other. */
 export const POLICY_NAME = 'default';
 
 const keptFor = (hint: string, maxMs: number) =>
@@ -15,13 +15,13 @@ const keptFor = (hint: string, maxMs: number) =>
   );
 
 const cleanupSpecSchema = z.strictObject({
-  /** Operations that have ended. */
+  /** How long finished operations are kept. */
   operations: keptFor('30d, at least 1m', limits.cleanupMs),
-  /** Clusters whose topology was deleted without them. */
+  /** How long clusters are kept after their topology was deleted without them. */
   orphans: keptFor('24h, at least 1m', limits.cleanupMs),
-  /** Images that tendril has pulled, since an instance has used them last. */
+  /** How long images that tendril has pulled are kept after an instance last used them. */
   images: keptFor('7d, at least 1m', limits.cleanupMs),
-  /** The use of CPU, memory and disk of nodes. */
+  /** How long the CPU, memory and disk usage of nodes is kept. */
   metrics: keptFor('24h, at least 1m and at most 30d', limits.retentionMs),
 });
 export type CleanupSpec = z.output<typeof cleanupSpecSchema>;
@@ -41,7 +41,7 @@ export const cleanupViewSchema = z.strictObject({
   labels: labelsSchema,
   createdAtMs: z.number(),
   updatedAtMs: z.number(),
-  /** As in a manifest. */
+  /** The spec as it is written in a manifest. */
   spec: z.record(z.string(), z.string()),
 });
 export type CleanupView = z.output<typeof cleanupViewSchema>;

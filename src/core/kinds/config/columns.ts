@@ -1,7 +1,7 @@
 import { formatLabels, type KindColumn } from '../kind.ts';
 import type { ConfigView } from './schema.ts';
 
-/** Only for those that nodes get as files. */
+/** These columns are filled only for resources that nodes receive as files. */
 export const progressColumns: readonly KindColumn<Pick<ConfigView, 'progress'>>[] = [
   {
     head: 'NODES',

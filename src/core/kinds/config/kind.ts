@@ -40,6 +40,6 @@ function configView(record: ResourceRecord, context: ViewContext): ConfigView {
   const { name, labels, spec, createdAtMs, updatedAtMs } = record;
   const progress = progressForNodes(record, context);
   const usedBy = usersOf(context.state, `Config/${name}`).map(({ key }) => key);
-  // Parsed when it was applied.
+  // The cast is safe: the spec was parsed when it was applied.
   return { name, labels, createdAtMs, updatedAtMs, usedBy, progress, spec: spec as ConfigSpec };
 }

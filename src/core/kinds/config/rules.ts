@@ -21,7 +21,7 @@ type ForNodes = Pick<ConfigSpec, 'nodes'>;
 export interface ContentsKind<Spec> {
   readonly kind: 'Config' | 'Secret' | 'Artifact';
   readonly singular: string;
-  /** How many there can be in one orchestrator. */
+  /** The maximum number of resources of this kind in one orchestrator. */
   readonly max: number;
   hasSameContents(before: Spec, after: Spec): boolean;
 }
@@ -80,7 +80,7 @@ export function contentsRules<Spec extends ForNodes>({
       const present = state.resource(kind, name);
       if (!present) return refused({ code: 'not_found', what: `${singular} ${name}`, details: [] });
       const resource = `${kind}/${name}`;
-      // Another team cannot keep the owner from deleting what it shares no longer.
+      // Another team cannot block the deletion of a resource that is no longer shared with it.
       const mayUseIt = (user: string) =>
         mayUse(namespaceOf(user), namespaceOf(name), present.spec as Shared);
       // The owner must not see the names of another team.
@@ -113,7 +113,7 @@ function countForNodes(state: OrchestratorState): number {
     .filter(({ spec }) => (spec as ForNodes).nodes !== undefined).length;
 }
 
-/** Tasks whose next runs will use it. */
+/** The tasks whose next runs will use `resource`. */
 function tasksThatUse(state: OrchestratorState, resource: string): string[] {
   return state
     .resourcesOf('Task')
@@ -122,8 +122,8 @@ function tasksThatUse(state: OrchestratorState, resource: string): string[] {
 }
 
 /**
- * Services that use a resource such as `Config/web`. The instances of one that is being deleted
- * have the contents already.
+ * The services that use a resource such as `Config/web`. A service that is being deleted does not
+ * count, because its instances already have the contents.
  */
 export function usersOf(state: OrchestratorState, resource: string): ServiceRecord[] {
   return [...state.services.values()].filter(

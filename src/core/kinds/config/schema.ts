@@ -1,4 +1,4 @@
-/** A Config: named values and texts that services use as environment variables or files. */
+/** A Config: named values that services use as environment variables or files. */
 import * as z from 'zod/mini';
 import { limits } from '../../base/limits/limits.ts';
 import { labelsSchema } from '../../model/labels.ts';
@@ -44,9 +44,9 @@ export const configViewSchema = z.strictObject({
   labels: labelsSchema,
   createdAtMs: z.number(),
   updatedAtMs: z.number(),
-  /** Services that use it. */
+  /** The services that use this config. */
   usedBy: z.array(z.string()),
-  /** If nodes get it as files: how many have it. */
+  /** How many nodes have the config, if nodes receive it as files. */
   progress: z.optional(contentsProgressSchema),
   spec: configSpecSchema,
 });

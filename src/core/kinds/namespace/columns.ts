@@ -2,7 +2,7 @@ import { formatQuotaAmount, type QuotaResource } from '../../model/quota.ts';
 import { formatLabels, type KindColumn } from '../kind.ts';
 import type { NamespaceView } from './schema.ts';
 
-/** `2/8`: the use and the quota. */
+/** Shows the usage and the quota, such as `2/8`. */
 function useOf(resource: QuotaResource): KindColumn<NamespaceView>['value'] {
   return ({ spec, use }) =>
     [use[resource], spec.quota?.[resource] ?? []]

@@ -1,4 +1,7 @@
-/** Tells an administrator what keeps its access to machines after an allowance has ended (HA3). */
+/**
+ * Warns an administrator about workloads that keep their host access after the allowance was
+ * withdrawn (HA3).
+ */
 
 import { type DeclaredTask, workOf } from '../../../features/tasks/core/task.ts';
 import {
@@ -15,7 +18,7 @@ import type { Changes } from '../../orchestrator/state/changes.ts';
 import type { OrchestratorState } from '../../orchestrator/state/state.ts';
 import type { NamespaceSpec } from './schema.ts';
 
-/** Call it before the namespace gets its new spec. */
+/** Must be called before the namespace's new spec is stored. */
 export function warnOfKeptAccess(
   state: OrchestratorState,
   namespace: string,

@@ -52,6 +52,6 @@ function namespaceView(
 ): NamespaceView {
   const services = servicesIn(state, name).length;
   const use = useOf(state, name);
-  // Parsed when it was applied.
+  // The cast is safe: the spec was parsed when it was applied.
   return { name, labels, createdAtMs, updatedAtMs, services, use, spec: spec as NamespaceSpec };
 }

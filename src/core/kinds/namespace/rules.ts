@@ -41,7 +41,7 @@ export const namespaceRules: ResourceRules<NamespaceSpec> = {
     const answer = records.store(state, declaration, atMs, changes, present);
     const excess = explainExcess(state, name, spec.quota);
     if (excess !== null) changes.event(`namespace/${name}`, excess, 'warning');
-    // Their limits and their reasons to wait depend on the quota.
+    // The limits of the namespace's services, and the reasons why they wait, depend on the quota.
     for (const { key } of servicesIn(state, name)) changes.changedServices.add(key);
     return answer;
   },

@@ -10,7 +10,7 @@ import { API_VERSION } from '../../model/spec/service.ts';
 const namespaceSpecSchema = z.strictObject({
   quota: z.optional(quotaSchema),
   rateLimit: z.optional(rateLimitSchema),
-  /** The access to machines that its services and tasks may have (ADR 0044). */
+  /** The host access that the namespace's services and tasks may have (ADR 0044). */
   allow: z.optional(hostAllowanceSchema),
 });
 export type NamespaceSpec = z.output<typeof namespaceSpecSchema>;
@@ -30,9 +30,9 @@ export const namespaceViewSchema = z.strictObject({
   labels: labelsSchema,
   createdAtMs: z.number(),
   updatedAtMs: z.number(),
-  /** How many services are declared in it. */
+  /** The number of services declared in the namespace. */
   services: z.int(),
-  /** What counts against its quota. */
+  /** The usage that counts against the namespace's quota. */
   use: quotaUseSchema,
   spec: namespaceSpecSchema,
 });

@@ -34,6 +34,6 @@ export const roleBindingKind: ResourceKind<RoleBindingSpec, RoleBindingView> = {
 
 function roleBindingView(record: ResourceRecord): RoleBindingView {
   const { createdAtMs, labels, name, spec, updatedAtMs } = record;
-  // Parsed when it was applied.
+  // The cast is safe: the spec was parsed when it was applied.
   return { name, labels, createdAtMs, updatedAtMs, spec: spec as RoleBindingSpec };
 }

@@ -19,11 +19,14 @@ function listOf(item: z.ZodMiniString<string>) {
 const roleBindingSpecSchema = z.strictObject({
   role: nameSchema,
   users: listOf(nameSchema),
-  /** Groups of OpenID Connect. */
+  /** OpenID Connect groups. */
   groups: listOf(groupSchema),
-  /** Empty: all namespaces, and the system. */
+  /** If empty, the role applies to all namespaces and to the system. */
   namespaces: listOf(nameSchema),
-  /** The role holds in these clusters and below them. Empty: here and in all clusters. */
+  /**
+   * The role applies in these clusters and below them. If empty, it applies here and in all
+   * clusters.
+   */
   clusters: listOf(clusterPathSchema),
 });
 export type RoleBindingSpec = z.output<typeof roleBindingSpecSchema>;

@@ -21,7 +21,7 @@ export function bindingsOfRole(state: OrchestratorState, role: string): string[]
   return bindingsIn(state).flatMap(({ name, spec }) => (spec.role === role ? name : []));
 }
 
-/** `bindings`: the names of the role bindings that need `what`. */
+/** `bindings` are the names of the role bindings that depend on `what`. */
 export function refuseBound(what: string, bindings: readonly string[]) {
   if (bindings.length === 0) return null;
   const names = bindings.join(', ');

@@ -21,7 +21,7 @@ export const roleViewSchema = z.strictObject({
   createdAtMs: z.number(),
   updatedAtMs: z.number(),
   isBuiltIn: z.boolean(),
-  /** The role bindings that name it. */
+  /** The role bindings that refer to this role. */
   usedBy: z.array(z.string()),
   /** A newer orchestrator may know more permissions than its client. */
   spec: z.strictObject({ permissions: z.array(z.string()) }),

@@ -61,7 +61,7 @@ function secretView(record: ResourceRecord, context: ViewContext): SecretView {
   const { name, labels, spec, createdAtMs, updatedAtMs } = record;
   const progress = progressForNodes(record, context);
   const usedBy = usersOf(context.state, `Secret/${name}`).map(({ key }) => key);
-  // Sealed when it was applied.
+  // The cast is safe: the spec was sealed when it was applied.
   const { digests, nodes } = spec as SealedSecretSpec;
   const data = Object.fromEntries(Object.keys(digests).map((key) => [key, null]));
   return { name, labels, createdAtMs, updatedAtMs, usedBy, progress, spec: { nodes, data } };

@@ -1,4 +1,4 @@
-/** A Secret: texts that only the instances of services can read. */
+/** A Secret: values that only the instances of services can read. */
 import * as z from 'zod/mini';
 import { limits } from '../../base/limits/limits.ts';
 import { labelsSchema } from '../../model/labels.ts';
@@ -7,7 +7,7 @@ import { metadataSchema } from '../../model/names.ts';
 import { API_VERSION } from '../../model/spec/service.ts';
 import { nodesSchema } from '../config/schema.ts';
 
-/** The messages must not quote a value. */
+/** Validation errors must not quote a secret value. */
 const valueSchema = z
   .string({
     error: ({ input }) =>
@@ -49,7 +49,7 @@ export interface SealedSecretSpec {
   readonly nodes?: SecretSpec['nodes'];
   /** A keyed digest of each value. */
   readonly digests: Readonly<Record<string, string>>;
-  /** The same for all values together. */
+  /** A keyed digest of all values together. */
   readonly digest: string;
   /** All values as JSON, sealed with the key of the voters. */
   readonly text: string;
@@ -60,7 +60,7 @@ export const secretViewSchema = z.strictObject({
   labels: labelsSchema,
   createdAtMs: z.number(),
   updatedAtMs: z.number(),
-  /** Services that use it. */
+  /** The services that use this secret. */
   usedBy: z.array(z.string()),
   /** See `ConfigView`. */
   progress: z.optional(contentsProgressSchema),

@@ -1,6 +1,6 @@
 /**
- * The order in which the services of one request are applied: before each of them comes what uses
- * it with `near`. So the first ones wait, and all start together with the last one (U5).
+ * The order in which the services of one request are applied. A service comes after the services
+ * that use it with `near`, so those wait and all start together with the last one (U5).
  */
 import { type SpecWithMounts, sharesFolder } from '../../model/spec/host-folders.ts';
 import type { Nearness } from '../../model/spec/nearness.ts';
@@ -17,7 +17,7 @@ export function inApplyOrder<T extends NamedService>(services: readonly T[]): T[
   const byName = new Map(services.map((service) => [service.metadata.name, service]));
   const seen = new Set<T>();
   const reversed: T[] = [];
-  // Depth first. Also in a circle, something that uses the rest comes before the last service.
+  // Depth first, so that even in a cycle, a service that uses the others precedes the last one.
   const visit = (service: T) => {
     if (seen.has(service)) return;
     seen.add(service);
@@ -29,7 +29,7 @@ export function inApplyOrder<T extends NamedService>(services: readonly T[]): T[
   };
   for (const service of groupByFolders(services).toReversed()) visit(service);
   const ordered = reversed.toReversed();
-  // Another namespace can name a service only once it is shared.
+  // Another namespace can refer to a service only once it is shared.
   const isShared = ({ spec }: T) => spec.sharedWith !== undefined;
   return [...ordered.filter(isShared), ...ordered.filter((service) => !isShared(service))];
 }

@@ -1,5 +1,6 @@
 /**
- * Services: what a user wants to run. Their rules are the orchestrator's own (core/orchestrator).
+ * Services: what a user wants to run. Their rules are part of the orchestrator itself
+ * (core/orchestrator).
  */
 
 import { withContents } from '../../../services/reconcile/core/contents.ts';
@@ -48,7 +49,10 @@ export const serviceKind: ResourceKind<ServiceSpec, ServiceView> = {
   },
 };
 
-/** Whether a new instance can only start where the old one was, or is meant to. */
+/**
+ * Whether an update leaves a gap, because a new instance can only start, or is meant to start, in
+ * the place of the old one.
+ */
 function hasUpdateGap(spec: ServiceSpec, { children }: OrchestratorState): boolean {
   const { order, strategy } = spec.update;
   if (strategy === 'recreate' || order === 'stop-first') return true;

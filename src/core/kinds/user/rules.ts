@@ -11,7 +11,7 @@ export const userRules: ResourceRules<UserSpec> = {
   delete(state, name, atMs, changes) {
     const refusal = refuseLastAdministrator(state, { user: name }, atMs);
     if (refusal) return refusal;
-    // A later user of the same name must not get the tokens or the roles.
+    // A user created later with the same name must not inherit the tokens or the roles.
     for (const { id, user } of state.tokens.values()) if (user === name) state.tokens.delete(id);
     for (const binding of bindingsIn(state)) {
       if (!binding.spec.users.includes(name)) continue;

@@ -18,7 +18,7 @@ export const userViewSchema = z.strictObject({
   labels: labelsSchema,
   createdAtMs: z.number(),
   updatedAtMs: z.number(),
-  /** Each with its scope: `developer in namespace shop`. */
+  /** The user's roles, each with its scope, such as `developer in namespace shop`. */
   roles: z.array(z.string()),
   /** The number of tokens that have not expired. */
   tokens: z.int(),

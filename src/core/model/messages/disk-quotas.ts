@@ -8,7 +8,7 @@ const diskQuotaSchema = z.strictObject({
   namespace: nameSchema,
   /** How many levels above the sender the namespace was declared. */
   level: z.int().check(z.minimum(0)),
-  /** Null: it no longer has a quota. */
+  /** Null if the namespace no longer has a quota. */
   bytes: z.nullable(z.number().check(z.minimum(0))),
 });
 export type DiskQuota = z.output<typeof diskQuotaSchema>;

@@ -1,4 +1,4 @@
-/** What a node measures of its disk, and what it concludes (ADR 0050). */
+/** A node's measurements of its disk, and the verdicts that it derives from them (ADR 0050). */
 
 export interface DiskCapacity {
   readonly freeBytes: number;
@@ -13,7 +13,7 @@ export interface DiskUse {
   readonly keepsData?: boolean;
 }
 
-/** Reasons for people to read, by the id of the workload. */
+/** Human-readable reasons, keyed by workload id. */
 export interface DiskVerdict {
   readonly warnings: ReadonlyMap<string, string>;
   readonly stops: ReadonlyMap<string, string>;

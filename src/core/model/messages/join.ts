@@ -2,7 +2,7 @@
  * The messages by which a child joins a parent and renews its certificate, over HTTPS:
  *
  *   GET  /v1/ca     the certificate authority. It needs no authentication: the child compares the
- *                   answer with the fingerprint in its token.
+ *                   response with the fingerprint in its token.
  *   POST /v1/join   a certificate, for a token and a certificate request
  *   POST /v1/renew  a new certificate for the same key, over mutual TLS
  *
@@ -20,7 +20,7 @@ import { LEADERSHIP_MODES, REPLICA_ROLES } from '../views/replicas.ts';
 import { CHILD_KINDS } from './membership.ts';
 
 const pem = boundedString(limits.pemBytes).check(z.startsWith('-----BEGIN ', 'a PEM document'));
-/** The largest time of a `Date`. */
+/** The maximum is the latest time that a `Date` can represent. */
 const timeMs = z.number().check(z.minimum(0), z.maximum(8.64e15));
 
 /** See formats/endorsements.ts. */
@@ -34,7 +34,7 @@ export type Endorsement = z.output<typeof endorsementSchema>;
 export const caResponseSchema = z.object({
   caPem: pem,
   nowMs: timeMs,
-  /** From a cluster: one for each level above it. */
+  /** Sent by a cluster: one endorsement for each level above it. */
   endorsements: z.optional(z.array(endorsementSchema).check(maxItems(limits.endorsements))),
 });
 
@@ -52,7 +52,10 @@ export const joinResponseSchema = z.object({
   certificatePem: pem,
   caPem: pem,
   orchestratorName: boundedString(63),
-  /** The address of an external broker, `mqtts://host:port`; without it, the parent's own. */
+  /**
+   * The address of an external broker, `mqtts://host:port`. If absent, the parent's own broker is
+   * used.
+   */
   broker: z.optional(boundedString(512)),
   /** The node is in the pool of its parent, and gets no work. */
   isFree: z.optional(z.boolean()),
@@ -64,14 +67,14 @@ const replicaUrl = boundedString(512).check(
 );
 const serverNames = z.array(boundedString(253)).check(maxItems(limits.certificateNames));
 
-/** From a new replica of the orchestrator. `id` identifies its data directory. */
+/** The join request of a new orchestrator replica. `id` identifies the replica's data directory. */
 export const replicaJoinRequestSchema = z.object({
   token: boundedString(256),
   id: z.string().check(z.regex(/^[a-z0-9]{1,32}$/)),
   name: nameSchema,
   url: replicaUrl,
   role: z.enum(REPLICA_ROLES),
-  /** Whether its process also runs instances. */
+  /** Whether the replica's process also runs instances. */
   works: z.boolean(),
   serverNames,
   csrPem: pem,
@@ -89,7 +92,7 @@ export const replicaJoinResponseSchema = z.object({
   orchestratorName: boundedString(63),
   broker: z.optional(boundedString(512)),
   leadership: z.enum(LEADERSHIP_MODES),
-  /** The name of the log in etcd; without it, the replicas keep the log themselves. */
+  /** The name of the log in etcd. If absent, the replicas keep the log themselves. */
   log: z.optional(nameSchema),
   /** All replicas, including the new one. */
   group: z

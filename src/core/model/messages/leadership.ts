@@ -5,18 +5,20 @@ export interface Leadership {
   /** Whether this replica is the leader. Proposals of other replicas are dropped. */
   readonly leads: boolean;
   readonly term: number;
-  /** The name of the leader; null: this replica knows none. */
+  /** The name of the leader, or null if this replica knows of none. */
   readonly leader: string | null;
-  /** On demand: the names of the replicas that voted for the leader. */
+  /** With leadership on demand: the names of the replicas that voted for the leader. */
   readonly votes?: readonly string[];
-  /** On demand: the name of the last leader while the group has nothing to decide. */
+  /**
+   * With leadership on demand: the name of the last leader, while the group has nothing to decide.
+   */
   readonly quiescedLeader?: string | null;
 }
 
 /** The leadership of an orchestrator with a single replica. */
 export const ALONE: Leadership = { leads: true, term: 1, leader: null };
 
-/** What becomes of a dropped proposal: it is never delivered, or this replica cannot know. */
+/** The outcome of a dropped proposal: either it is never delivered, or this replica cannot tell. */
 export type ProposalFate = 'never' | 'unknown';
 
 /** In the response of a follower: the URL of the leader, if it is known. */

@@ -1,4 +1,7 @@
-/** The live migration of a virtual machine, as orchestrators and nodes speak of it (ADR 0038). */
+/**
+ * The messages that orchestrators and nodes exchange about the live migration of a virtual machine
+ * (ADR 0038).
+ */
 import * as z from 'zod/mini';
 import { boundedString } from '../../base/length-checks.ts';
 import { limits } from '../../base/limits/limits.ts';
@@ -9,15 +12,18 @@ export const MIGRATION = 'tendril-migration';
 /** The problem of a migration that a user has cancelled. */
 export const CANCELLED = 'the move was cancelled';
 
-/** The id of a migration is that of the successor, at the orchestrator that has decided it. */
+/**
+ * A migration is identified by the id of the successor instance at the orchestrator that ordered
+ * the migration.
+ */
 const id = boundedString(127);
 const amount = z.optional(z.int().check(z.minimum(0)));
 
-/** The part of an instance in a migration. */
+/** The role of an instance in a migration. */
 export const migrationOrderSchema = z.strictObject({
   id,
   role: z.enum(['source', 'target']),
-  /** The source gives up, unless it has handed the machine over already. */
+  /** The source aborts the migration, unless it has already handed the machine over. */
   isCancelled: z.optional(z.literal(true)),
 });
 export type MigrationOrder = z.output<typeof migrationOrderSchema>;
@@ -35,7 +41,10 @@ export const migrationReportSchema = z.strictObject({
     'resumed', // target
     'failed', // the target will not continue the guest
   ]),
-  /** Of the disk or the memory. The guest may change what was sent, so the rest can grow. */
+  /**
+   * The bytes of disk or memory left to send. This can grow, because the guest may modify data that
+   * was already sent.
+   */
   remainingBytes: amount,
   totalBytes: amount,
   /** How long the guest ran on neither node. */
@@ -45,7 +54,7 @@ export const migrationReportSchema = z.strictObject({
 export type MigrationReport = z.output<typeof migrationReportSchema>;
 export type MigrationPhase = MigrationReport['phase'];
 
-/** Whether the guest of a source does not run, although its instance counts as ready. */
+/** Whether the guest on the source is not running, although its instance still counts as ready. */
 export function isSwitchingOver(report: MigrationReport | undefined): boolean {
   return report?.phase === 'paused' || report?.phase === 'left';
 }

@@ -9,29 +9,37 @@ export interface TokenRecord {
   /** sha256 of the secret, hex. */
   readonly secretHash: string;
   readonly role: TokenRole;
-  /** With the role `user`. */
+  /** The user that the token belongs to, if its role is `user`. */
   readonly user?: string | undefined;
-  /** With the role `user`: the public key with which clusters verify its site tokens. */
+  /**
+   * For a token with the role `user`: the public key with which clusters verify its site tokens.
+   */
   readonly siteKey?: string | undefined;
   readonly createdAtMs: number;
-  /** null: it does not expire. */
+  /** Null if the token does not expire. */
   readonly expiresAtMs: number | null;
-  /** How many more children can join with it; null: any number, as for tokens of users. */
+  /** How many more children can join with the token. Null means unlimited, as for user tokens. */
   readonly usesLeft: number | null;
-  /** Only the owner of this key can use it. */
+  /** If set, only the owner of this key can use the token. */
   readonly publicKeyFingerprint?: string | undefined;
 }
 
-/** A member. Its key identifies it, so it stays the same member with a renewed certificate. */
+/**
+ * A child that has joined. It is identified by its key, so it remains the same member after its
+ * certificate is renewed.
+ */
 export interface ChildRecord {
   readonly name: string;
   readonly kind: ChildKind;
   /** sha256 of the public key's SubjectPublicKeyInfo in DER, hex. */
   readonly publicKeyFingerprint: string;
   readonly joinedAtMs: number;
-  /** The token of its last join. A repeated request with the same token does not count as a use. */
+  /**
+   * The token with which the child last joined. A retry with the same token does not count as
+   * another use.
+   */
   readonly joinedWith: string;
-  /** It has joined as a free node: it gets no work here, but may belong to a formed cluster. */
+  /** The child joined as a free node: it gets no work here, but may belong to a formed cluster. */
   readonly isFree?: true | undefined;
 }
 
@@ -45,8 +53,8 @@ export interface ChildPeer {
 }
 
 /**
- * A valid certificate is not enough: it stays valid after its child was removed. The record of the
- * child must exist, too.
+ * A valid certificate is not enough, because it stays valid after its child was removed. The
+ * child's record must exist too.
  */
 export function isMember(child: ChildRecord | undefined, peer: ChildPeer): child is ChildRecord {
   return (

@@ -62,8 +62,8 @@ const heartbeatMs = z.int().check(z.minimum(100), z.maximum(3_600_000));
 const instanceId = z.string().check(z.regex(ID_PATTERN));
 
 /**
- * Users read these texts in terminals, where control characters of a hostile node could overwrite
- * other output.
+ * Users read these strings in terminals, where control characters from a hostile node could
+ * overwrite other output.
  */
 const printable = z.regex(/^\P{Cc}*$/u, 'no control characters');
 
@@ -74,7 +74,7 @@ export const endpointSchema = z.strictObject({
 });
 export type Endpoint = z.output<typeof endpointSchema>;
 
-/** `address`: of the machine. Other machines do not reach each port. */
+/** `address` is the address of the machine. Not every port is reachable from other machines. */
 export function endpointOf(
   { name, reach }: Pick<PortSpec, 'name' | 'reach'>,
   { address, port }: Omit<Endpoint, 'name'>,
@@ -84,16 +84,19 @@ export function endpointOf(
 
 const reason = boundedString(limits.reasonLength).check(printable);
 
-/** Why a run of an instance has ended or did not start, and when, on the clock of its node. */
+/** Why an instance exited or failed to start, and when, by the clock of its node. */
 export const failureSchema = z.strictObject({ reason, atMs: z.number().check(z.minimum(0)) });
 
 /** The observed state of an instance, from the child that runs it. */
 export const instanceReportSchema = z.strictObject({
   id: instanceId,
   state: z.enum(INSTANCE_STATES),
-  /** The reason for the state, for a person to read; may be empty. */
+  /** A human-readable reason for the state. May be empty. */
   reason,
-  /** The path from the child to the node that runs it: empty for a node, `n2` for a cluster. */
+  /**
+   * The path from the child to the node that runs the instance: empty for a node, `n2` for a
+   * cluster.
+   */
   node: boundedString(limits.nodePathLength).check(printable),
   endpoints: z.array(endpointSchema).check(maxItems(limits.ports)),
   restarts: z.int().check(z.minimum(0)),
@@ -106,7 +109,7 @@ export const instanceReportSchema = z.strictObject({
   variant: z.optional(variantNameSchema),
   /** Set while a RUNNING instance fails its readiness check. */
   ready: z.optional(z.literal(false)),
-  /** Answers `isStaging`: its node has everything that the instance needs to start. */
+  /** The reply to `isStaging`: the node has everything that the instance needs to start. */
   isStaged: z.optional(z.literal(true)),
   /**
    * Set by a cluster that has restarted, while the nodes with the instance have not connected. What
@@ -114,8 +117,8 @@ export const instanceReportSchema = z.strictObject({
    */
   isUnheard: z.optional(z.literal(true)),
   /**
-   * If a cluster runs several instances for it: the ids of the ready ones on their nodes. Services
-   * at other sites choose among them.
+   * If a cluster runs several copies for this assignment: the ids that the ready copies have on
+   * their nodes. Services at other sites choose among them.
    */
   readyCopies: z.optional(z.array(instanceId).check(maxItems(limits.listedCopies))),
   /** For a self-organising service. */
@@ -126,20 +129,23 @@ export const instanceReportSchema = z.strictObject({
    */
   updateFailures: z.optional(z.int().check(z.minimum(0))),
   /**
-   * With an instance for each place: the remaining work of the cluster waits for nodes that are
-   * offline or cordoned, so a rollout skips the cluster.
+   * For a service with one instance per place: the cluster's remaining work is waiting for offline
+   * or cordoned nodes, so a rollout skips the cluster.
    */
   isDeferred: z.optional(z.literal(true)),
-  /** With an instance for each place: how many a cluster has, and would have without a quota. */
+  /**
+   * For a service with one instance per place: how many copies the cluster has, and how many it
+   * would have without a quota.
+   */
   copies: z.optional(z.strictObject({ present: copyCount, wanted: copyCount })),
-  /** While its assignment has the order of a live migration. */
+  /** Present while the instance's assignment orders a live migration. */
   migration: z.optional(migrationReportSchema),
 });
 export type InstanceReport = z.output<typeof instanceReportSchema>;
 
 /**
- * The beginning of a cluster's reason if it refuses an instance only because its suitable nodes
- * have too few free resources.
+ * The prefix of the reason that a cluster gives when it refuses an instance only because its
+ * suitable nodes lack capacity.
  */
 export const NO_ROOM = 'no capacity';
 
@@ -155,7 +161,7 @@ export function reportedReason(reason: string): string {
     : `${line.slice(0, limits.reasonLength - 4)} ...`;
 }
 
-/** The reason of a failure, with what the program has printed last. */
+/** The reason for a failure, with the program's last output. */
 export function reasonWithOutput(reason: string, output: string): string {
   return output === '' ? reason : `${reason}: "${output}"`;
 }
@@ -167,27 +173,30 @@ export const assignmentSchema = z.strictObject({
   service: fullNameSchema,
   spec: storedSpecSchema,
   /**
-   * If it stands for several instances of a cluster: the number of the last restart that the user
-   * has requested. With a new number, the cluster replaces them.
+   * If the assignment stands for several instances in a cluster: the number of the last restart
+   * that the user requested. When the number changes, the cluster replaces the instances.
    */
   restart: z.optional(z.int()),
   /**
-   * The instance at this child that it replaces. A cluster runs the successor near the same users.
-   * With `isStaging`, the successor may also take over the place of that instance.
+   * The instance on this child that the new one replaces. A cluster runs the successor near the
+   * same users. With `isStaging`, the successor may also take over the place of that instance.
    */
   replaces: z.optional(instanceId),
   /** The node downloads the image and the artifacts, but does not start the instance yet. */
   isStaging: z.optional(z.literal(true)),
-  /** For a cluster, with an instance for each place: how many a quota allows there. */
+  /**
+   * For a service with one instance per place: how many copies the quota allows in the receiving
+   * cluster.
+   */
   allowedCopies: z.optional(copyCount),
-  /** During a live migration. */
+  /** Present during a live migration. */
   migration: z.optional(migrationOrderSchema),
-  /** The volumes of its service that the child has reported before. Missing: none. */
+  /** The volumes of this service that the child has reported before. Absent if there are none. */
   knownVolumes: z.optional(knownVolumesSchema),
 });
-/** Its spec may have variants. */
+/** An assignment as the parent sends it, whose spec may still have variants. */
 export type SentAssignment = z.output<typeof assignmentSchema>;
-/** On a node, which has chosen the variant. */
+/** An assignment on a node, after the variant has been chosen. */
 export interface Assignment extends Omit<SentAssignment, 'spec'> {
   readonly spec: PlainSpec;
 }
@@ -208,23 +217,29 @@ export const helloSchema = z.strictObject({
   publicKey: z.optional(boundedString(limits.pemBytes)),
   summary: summarySchema,
   instances: z.array(instanceReportSchema).check(maxItems(limits.instances)),
-  /** Further instances follow in reports, each after the parent has asked with `nextPart`. */
+  /** More instances follow in reports, each sent after the parent requests it with `nextPart`. */
   more: z.optional(z.literal(true)),
-  /** From a cluster that was formed from free nodes. */
+  /** Sent by a cluster that was formed from free nodes. */
   formation: z.optional(formationReportSchema),
   /** The attempts that the child has leased, and whose results the parent may not have recorded. */
   tasks: z.optional(z.array(taskReportSchema)),
-  /** The configs and secrets that it has as files. Missing: none. */
+  /** The configs and secrets that the child has as files. Absent if there are none. */
   contents: z.optional(z.array(contentsReportSchema)),
-  /** Its volumes. A cluster lists only the volumes of services from above. Missing: none. */
+  /**
+   * The child's volumes, if it has any. A cluster lists only the volumes of services declared above
+   * it.
+   */
   volumes: z.optional(volumeReportsSchema),
-  /** From a cluster: the digest of the users and role bindings from above. Missing: none. */
+  /**
+   * Sent by a cluster: the digest of the users and role bindings that it received from above, if
+   * any.
+   */
   access: z.optional(boundedString(64)),
-  /** Published ports that it could not open. Missing: none. */
+  /** The published ports that the child could not open. Absent if there are none. */
   published: z.optional(z.array(closedPortSchema).check(maxItems(limits.closedPorts))),
-  /** Where it opens published ports. Missing: nowhere. */
+  /** The addresses at which the child opens published ports. Absent if there are none. */
   publishedAt: z.optional(publishedAddressesSchema),
-  /** From a member of a formed cluster: where others reach it over UDP. */
+  /** Sent by a member of a formed cluster: the address at which other members reach it over UDP. */
   gossipAddress: z.optional(gossipAddressSchema),
 });
 export type Hello = z.output<typeof helloSchema>;
@@ -242,21 +257,21 @@ export const reportSchema = z.strictObject({
   changed: z.array(instanceReportSchema).check(maxItems(limits.instances)),
   /** Instances that the child has removed completely. */
   gone: z.array(instanceId).check(maxItems(limits.instances)),
-  /** It is a part of the hello, and not the last one. */
+  /** This report is part of the hello, and more parts follow. */
   more: z.optional(z.literal(true)),
   /** See `Hello`. Sent when it changes. */
   formation: z.optional(formationReportSchema),
-  /** Attempts that have ended. */
+  /** Task attempts that have finished. */
   tasks: z.optional(z.array(taskReportSchema)),
-  /** All of them, when one has changed. */
+  /** The complete list, sent when any entry has changed. */
   contents: z.optional(z.array(contentsReportSchema)),
-  /** See `Hello`. All of them, when one has changed. */
+  /** See `Hello`. The complete list, sent when any entry has changed. */
   published: z.optional(z.array(closedPortSchema).check(maxItems(limits.closedPorts))),
   publishedAt: z.optional(publishedAddressesSchema),
   volumes: z.optional(volumeReportsSchema),
   /** From a node, with its first heartbeat after each measurement. */
   use: z.optional(nodeUseSchema),
-  /** What its instances use, and a cluster as a whole. As with `use`. */
+  /** The resource usage of the child's instances, and of a cluster as a whole. Sent like `use`. */
   readings: z.optional(childReadingsSchema),
 });
 export type Report = z.output<typeof reportSchema>;
@@ -265,7 +280,7 @@ export const desiredSchema = z.strictObject({
   type: z.literal('desired'),
   session,
   epoch: boundedString(64).check(z.minLength(1)),
-  /** The version to which the changes apply; 0: they replace the whole desired state. */
+  /** The version to which the changes apply, or 0 if they replace the whole desired state. */
   from: version,
   to: version,
   /**
@@ -275,13 +290,11 @@ export const desiredSchema = z.strictObject({
   more: z._default(z.boolean(), false),
   set: z.array(assignmentSchema).check(maxItems(limits.instances)),
   unset: z.array(instanceId).check(maxItems(limits.instances)),
-  /**
-   * Those of `unset` that may have clients. Their node stops them a few seconds later.
-   */
+  /** The instances in `unset` that may have clients. Their node stops them a few seconds later. */
   withdrawn: z.optional(z.array(instanceId).check(maxItems(limits.instances))),
   /**
-   * By assignment of a self-organising service: where its instances outside this cluster are. Sent
-   * to clusters when it changes.
+   * For each assignment of a self-organising service: where the service's instances outside this
+   * cluster are. Sent to clusters when it changes.
    */
   siblings: z.optional(
     z
@@ -289,8 +302,8 @@ export const desiredSchema = z.strictObject({
       .check(z.refine((grids) => Object.keys(grids).length <= limits.siblingGrids)),
   ),
   /**
-   * Those of `withdrawn` that end for lack of users. If one has users again, its node stops it only
-   * after they have left.
+   * The instances in `withdrawn` that are stopped because they have no users. If one has users
+   * again, its node stops it only after they have left.
    */
   unused: z.optional(z.array(instanceId).check(maxItems(limits.instances))),
   /**
@@ -298,36 +311,36 @@ export const desiredSchema = z.strictObject({
    * each session, and when it changes.
    */
   formation: z.optional(formationSchema),
-  /** Attempts to start or cancel. Such a message changes nothing else. */
+  /** Task attempts to start or cancel. A message with this field changes nothing else. */
   tasks: z.optional(taskOrdersSchema),
-  /** Changes of the configs and secrets that nodes get as files. Sent as `tasks` is. */
+  /** Changes of the configs and secrets that nodes get as files. Sent like `tasks`. */
   contents: z.optional(contentsOrdersSchema),
-  /** Changes of users and role bindings. Sent to clusters . */
+  /** Changes of users and role bindings. Sent to clusters. */
   access: z.optional(accessOrdersSchema),
-  /** All ports of its services that a cluster has to open. Sent as `tasks` is. */
+  /** All published ports that the receiving cluster has to open. Sent like `tasks`. */
   published: z.optional(z.array(publishedPortSchema).check(maxItems(limits.publishedPorts))),
   /**
-   * The labels that operators have changed, for the templates of services. Sent to nodes with
-   * the answer to a hello, and after changes.
+   * The labels that operators have changed, for the templates of services. Sent to nodes in
+   * response to a hello, and after changes.
    */
   labels: z.optional(labelChangesSchema),
   /**
-   * How long nodes keep images that no instance uses. Null: for ever. Sent with
-   * the answer to a hello, and after changes.
+   * How long nodes keep unused images, or null to keep them indefinitely. Sent in response to a
+   * hello, and after changes.
    */
   imageRetentionMs: z.optional(
     z.nullable(z.int().check(z.minimum(0), z.maximum(limits.cleanupMs))),
   ),
-  /** Changed `disk` quotas of the namespaces that run there. Sent again in each session. */
+  /** Changed `disk` quotas of the namespaces that run on the child. Sent again in each session. */
   diskQuotas: z.optional(diskQuotasSchema),
-  /** Asks for the next part of the hello. Such a message changes nothing else. */
+  /** Requests the next part of the hello. A message with this field changes nothing else. */
   nextPart: z.optional(z.literal(true)),
   /** The time between the child's heartbeats. */
   heartbeatMs,
   /** Sent to members of a formed cluster, when it changes. */
   gossip: z.optional(gossipSettingsSchema),
   /**
-   * The addresses of the parent's replicas, the leader first. Sent with the answer to a hello, and
+   * The addresses of the parent's replicas, the leader first. Sent in response to a hello, and
    * after changes.
    */
   orchestrators: z.optional(

@@ -6,7 +6,7 @@ import * as z from 'zod/mini';
 import { boundedString, maxItems } from '../../base/length-checks.ts';
 import { limits } from '../../base/limits/limits.ts';
 
-/** The name of a value, which is also that of its file. */
+/** The name of a value, which is also its file name. */
 export const valueNameSchema = boundedString(253).check(
   z.regex(
     /^\.*[A-Za-z0-9_-][A-Za-z0-9._-]*$/,
@@ -20,9 +20,9 @@ const digest = boundedString(128).check(z.minLength(1));
 export const nodeContentsSchema = z.strictObject({
   /** Such as `Config/motd`. */
   id,
-  /** Labels of the nodes that get it. */
+  /** A label selector for the nodes that receive the files. */
   select: boundedString(limits.selectorLength),
-  /** The same as long as the values and `select` are. */
+  /** Changes only when the values or `select` change. */
   digest,
   /** The values of a config. */
   data: z._default(z.record(valueNameSchema, z.string()), {}),
@@ -41,17 +41,17 @@ export type ContentsOrders = z.output<typeof contentsOrdersSchema>;
 const lackingNodeSchema = z.strictObject({
   /** The path to the node: empty for the node itself, `n2` for a node of a cluster. */
   node: boundedString(limits.nodePathLength),
-  /** Why it lacks them, for a person to read; may be empty. */
+  /** A human-readable reason why the node lacks the contents. May be empty. */
   reason: boundedString(limits.reasonLength),
 });
 
-/** How far these contents have come. */
+/** The progress of distributing these contents to nodes. */
 export const contentsProgressSchema = z.strictObject({
-  /** Nodes that have the present ones. */
+  /** The number of nodes that have the current contents. */
   ready: z.int().check(z.minimum(0)),
-  /** Nodes that match and do not have them. */
+  /** The number of matching nodes that lack the current contents. */
   lacking: z.int().check(z.minimum(0)),
-  /** The first of these nodes. */
+  /** The first few nodes that lack the contents. */
   examples: z.array(lackingNodeSchema).check(maxItems(limits.lackingNodes)),
 });
 export type ContentsProgress = z.output<typeof contentsProgressSchema>;

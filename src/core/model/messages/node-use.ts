@@ -1,5 +1,5 @@
 /**
- * The use of a node's CPU, memory and disk. Each node reports it once a minute, and its
+ * The CPU, memory and disk usage of a node. Each node reports it once a minute, and its
  * orchestrator keeps the readings in memory for a while.
  */
 import * as z from 'zod/mini';
@@ -9,10 +9,13 @@ export type UsedResource = (typeof USED_RESOURCES)[number];
 
 const percent = z.int().check(z.minimum(0), z.maximum(100));
 
-/** A higher load counts as this one, so that it fits into a byte. */
+/** The load is capped at this value, so that it fits into a byte. */
 export const LOAD_MAX_PERCENT = 250;
 
-/** In percent: the mean of the CPU since the reading before, and the present use of the others. */
+/**
+ * Percentages: the mean CPU usage since the previous reading, and the current usage of memory and
+ * disk.
+ */
 export const nodeUseSchema = z.strictObject({
   cpu: percent,
   memory: percent,
@@ -33,23 +36,23 @@ const figuresSchema = z.strictObject({
 });
 export type UseFigures = z.output<typeof figuresSchema>;
 
-/** Figures are null if there was no reading in their time. */
+/** Figures are null if there was no reading in their period. */
 const seriesSchema = z.strictObject({
   lastHour: z.nullable(figuresSchema),
   all: z.nullable(figuresSchema),
-  /** One for each minute, the newest last. null: there was none. */
+  /** One reading for each minute, the newest last. Null for a minute without a reading. */
   readings: z.array(z.nullable(percent)),
 });
 export type UseSeries = z.output<typeof seriesSchema>;
 
-/** What an orchestrator knows of the use of a node. */
+/** The resource usage of a node, as its orchestrator knows it. */
 export const nodeUsageViewSchema = z.strictObject({
   name: z.string(),
-  /** When the newest reading came. null: there is none yet. */
+  /** When the newest reading arrived, or null if there is none yet. */
   lastReadingMs: z.nullable(z.number()),
   /** How long readings are kept. */
   retentionMs: z.number(),
-  /** null: there is no reading yet. */
+  /** Null until the first reading arrives. */
   use: z.nullable(z.strictObject({ cpu: seriesSchema, memory: seriesSchema, disk: seriesSchema })),
 });
 export type NodeUsageView = z.output<typeof nodeUsageViewSchema>;

@@ -37,10 +37,10 @@ const childReportSchema = z.strictObject({
   gossipAddress: z.optional(gossipAddressSchema),
   contents: z.optional(z.array(contentsReportSchema)),
   volumes: z.optional(volumeReportsSchema),
-  /** Of a node: its last reading. */
+  /** The last reading, if the child is a node. */
   use: z.optional(nodeUseSchema),
   readings: z.optional(childReadingsSchema),
-  /** What features add, by their names. Each feature validates its own entry. */
+  /** Data added by features, keyed by feature name. Each feature validates its own entry. */
   features: z.optional(z.record(z.string(), z.unknown())),
 });
 

@@ -1,4 +1,6 @@
-/** What nodes, clusters and services use, in the same figures for all three (ADR 0036). */
+/**
+ * The resource usage of nodes, clusters and services, in the same form for all three (ADR 0036).
+ */
 import * as z from 'zod/mini';
 import { boundedString, maxItems } from '../../base/length-checks.ts';
 import { limits } from '../../base/limits/limits.ts';
@@ -9,23 +11,25 @@ const upTo = (max: number) => z.number().check(z.minimum(0), z.maximum(max));
 const amount = upTo(SUMMARY_MAX.amount);
 
 const figures = {
-  /** Thousandths of a core: the mean since the reading before. */
+  /** The mean since the previous reading, in thousandths of a core. */
   cpuMilli: amount,
   /** The totals are the capacity of nodes, or the reservation of instances. */
   totalCpuMilli: amount,
   memoryBytes: amount,
   totalMemoryBytes: amount,
-  /** The fullest disk of the nodes. For instances: of the nodes that run them. */
+  /**
+   * The usage of the fullest disk among the nodes or, for instances, among the nodes that run them.
+   */
   diskPercent: upTo(100),
-  /** The load average of the same nodes for each core. Above 100 %, processes have to wait. */
+  /** The load average per core of the same nodes. Above 100 %, processes have to wait. */
   loadPercent: upTo(LOAD_MAX_PERCENT),
 };
 const readingSchema = z.strictObject(figures);
 export type Reading = z.output<typeof readingSchema>;
 
-/** From a child, about once a minute. */
+/** Sent by a child about once a minute. */
 export const childReadingsSchema = z.strictObject({
-  /** Of a cluster: the sum of its nodes. A node reports its `NodeUse` instead. */
+  /** The sum over the nodes of a cluster. A node reports its `NodeUse` instead. */
   total: z.optional(readingSchema),
   instances: z
     .array(z.strictObject({ id: boundedString(128), ...figures }))

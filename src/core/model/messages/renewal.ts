@@ -3,7 +3,7 @@
  * while the parent cannot be reached.
  */
 export interface Validity {
-  /** By the clock of the issuer. */
+  /** Measured by the issuer's clock. */
   readonly issuedAtMs: number;
   readonly notAfterMs: number;
 }
@@ -18,9 +18,9 @@ export function renewAtMs(validity: Validity, jitter: number): number {
 }
 
 /**
- * The pause after a failed attempt: an hour, but at most a tenth of the remaining lifetime, so that
- * several attempts are left. After the expiry, it grows with the `failures` in a row, up to a
- * minute.
+ * The back-off after a failed renewal: an hour, but at most a tenth of the remaining lifetime,
+ * which leaves time for several attempts. Once the certificate has expired, the back-off grows with
+ * the number of consecutive `failures`, up to a minute.
  */
 export function renewRetryDelayMs(
   validity: Validity,

@@ -19,8 +19,8 @@ import { nameSchema, positionSchema } from '../spec/service.ts';
 export const UNCLEAR = '*';
 
 /**
- * Limits far above all real values, and so low that sums cannot overflow. So a merged summary is
- * valid even if a child reports false values.
+ * Limits far above all real values, but low enough that sums cannot overflow. A merged summary is
+ * therefore valid even if a child reports false values.
  */
 export const SUMMARY_MAX = { amount: 1e24, nodes: 1e9, load: 1e6, radiusKm: 20_040 } as const;
 
@@ -32,7 +32,7 @@ export const resourceVectorSchema = z.strictObject({
   cpuMilli: whole,
   memoryBytes: whole,
   diskBytes: whole,
-  /** By kind. Missing: none. */
+  /** Device counts by kind. Absent if there are no devices. */
   devices: z.optional(deviceCountsSchema(SUMMARY_MAX.nodes)),
 });
 export type ResourceVector = z.output<typeof resourceVectorSchema>;
@@ -51,11 +51,14 @@ export type FreePoint = z.output<typeof pointSchema>;
 const groupSchema = z.strictObject({
   /** `UNCLEAR` if the nodes differ. */
   architecture: boundedString(32),
-  /** If `UNCLEAR` is one of them, some nodes have only some of these runtimes. */
+  /** If the list contains `UNCLEAR`, some nodes have only some of these runtimes. */
   runtimes: z.array(boundedString(32)).check(maxItems(16)),
   /** The labels that all nodes have. */
   labels: labelsSchema,
-  /** The keys of labels in which the nodes differ. `UNCLEAR`: all keys that `labels` lacks. */
+  /**
+   * The keys of labels in which the nodes differ. `UNCLEAR` stands for all keys that `labels`
+   * lacks.
+   */
   unclearLabels: z.array(boundedString(128)).check(maxItems(limits.labels)),
   /** The mean position of the nodes. */
   position: z.optional(positionSchema),
@@ -85,22 +88,22 @@ export const summarySchema = z.strictObject({
   nodes: nodeCount.check(z.minimum(0)),
   total: resourceVectorSchema,
   free: resourceVectorSchema,
-  /** What the tasks of the parent have reserved. It is not in `free`. */
+  /** The resources that the parent's tasks have reserved, which `free` does not include. */
   taskRoom: z.optional(resourceVectorSchema),
   /** The mean measured CPU load of the nodes, 0 to 1. It serves only to rank candidates. */
   load: z.number().check(z.minimum(0), z.maximum(SUMMARY_MAX.load)),
   groups: z.array(groupSchema).check(maxItems(limits.summaryGroups)),
-  /** Of a node: the round trip to its parent, in milliseconds. Missing: it is not known yet. */
+  /** For a node: the round-trip time to its parent, in milliseconds. Absent until it is known. */
   roundTripMs: z.optional(whole),
-  /** Of a node: its devices, for people to read. Missing: it has none. */
+  /** For a node: a human-readable list of its devices. Absent if it has none. */
   devices: z.optional(z.array(deviceReportSchema).check(maxItems(limits.nodeDevices))),
   /** The names of the nodes, up to `limits.summaryNodes`. */
   nodeNames: z.array(nameSchema).check(maxItems(limits.summaryNodes)),
   /** Whether `nodeNames` contains all nodes. */
   namesComplete: z.boolean(),
   /**
-   * Whether the disk of any node is full. Its point has no free resources, because the node could
-   * not save an assignment.
+   * Whether the disk of any node is full. The point of such a node has no free resources, because
+   * the node could not save an assignment.
    */
   isDiskFull: z.optional(z.literal(true)),
   /** Whether Docker has lost its firewall rules on any node, so containers are cut off there. */

@@ -11,7 +11,7 @@ export const VOLUME_ID_PATTERN = /^[0-9a-f]{16}$/;
 const id = boundedString(16).check(z.regex(VOLUME_ID_PATTERN));
 
 const volumeReportSchema = z.strictObject({
-  /** `db/data`, as the receiver calls it. */
+  /** The volume's name at the receiver, such as `db/data`. */
   name: boundedString(200).check(z.regex(VOLUME_PATTERN)),
   id,
   /**
@@ -29,7 +29,9 @@ export const volumeReportsSchema = z
   .array(volumeReportSchema)
   .check(maxItems(limits.reportedVolumes));
 
-/** Omits the `folders` that exceed the limit. Their volume still binds its service to the child. */
+/**
+ * Omits the `folders` that exceed the limit. The volume itself still pins its service to the child.
+ */
 export function limitFolders(reports: readonly VolumeReport[]): VolumeReport[] {
   let length = 0;
   return reports.map((report) => {
@@ -53,7 +55,10 @@ export const knownVolumesSchema = z
   .array(knownVolumeSchema)
   .check(maxItems(limits.assignedVolumeIds));
 
-/** What a user can do about a missing volume. `service`: its name where it was declared. */
+/**
+ * Tells a user what to do about a missing volume. `service` is the service's name at the
+ * orchestrator where it was declared.
+ */
 export function describeWayOut(service: string, name: string): string {
   return `restore the data, or accept the loss: tendril volume accept-loss ${service}/${name}`;
 }

@@ -26,7 +26,7 @@ export type BlobReference = z.output<typeof blobReferenceSchema>;
 /** A client that uploads a blob. */
 export interface BlobSender {
   readonly name: string;
-  /** Whether it may learn that the blob is stored already, and so skip the upload. */
+  /** Whether the client may learn that the blob is already stored, and so skip the upload. */
   readonly maySkip: boolean;
 }
 
@@ -34,13 +34,13 @@ export interface BlobSender {
 export const fileBlobSchema = z.strictObject({ sha256: hashSchema, bytes: blobBytesSchema });
 export type FileBlob = z.output<typeof fileBlobSchema>;
 
-/** What an instance gets of an artifact. Only the orchestrator writes it. */
+/** An artifact as an instance receives it. Only the orchestrator writes this. */
 export const instanceBlobSchema = z.strictObject({
   ...blobReferenceSchema.shape,
-  /** Of the artifact, for people. */
+  /** The name of the artifact, for display. */
   name: z.string(),
   path: z.string(),
-  /** Only nodes that run this variant need it. */
+  /** If set, only nodes that run this variant need the blob. */
   variant: z.optional(z.string()),
 });
 export type InstanceBlob = z.output<typeof instanceBlobSchema>;
@@ -58,7 +58,7 @@ const folderSchema = z.object({
 });
 export type FolderFile = z.output<typeof folderSchema>['files'][number];
 
-/** The blob of a folder. The same files make the same blob. */
+/** Encodes a folder as a blob. The same files always produce the same blob. */
 export function writeFolder(files: readonly FolderFile[]): string {
   const sorted = files
     .map(({ path, sha256, bytes }) => ({ path, sha256, bytes }))
@@ -88,12 +88,14 @@ export function subfoldersOf(files: readonly FolderFile[]): ReadonlySet<string> 
   return folders;
 }
 
-/** What a file of this size takes on a disk: whole blocks, and one even if the file is empty. */
+/**
+ * The disk space that a file of this size takes: whole blocks, and one block even if it is empty.
+ */
 export function diskBytesOf(bytes: number, blockBytes: number = limits.blockBytes): number {
   return Math.max(1, Math.ceil(bytes / blockBytes)) * blockBytes;
 }
 
-/** What a folder with these files takes on a disk, including its subfolders. */
+/** The disk space that a folder with these files takes, including its subfolders. */
 export function diskBytesOfFolder(files: readonly FolderFile[]): number {
   const folderBytes = subfoldersOf(files).size * limits.blockBytes;
   return files.reduce((sum, { bytes }) => sum + diskBytesOf(bytes), folderBytes);
@@ -103,7 +105,7 @@ export function blobOf({ sha256, bytes }: FileBlob): BlobReference {
   return { sha256, bytes, folder: false };
 }
 
-/** Without the other fields of the spec of an artifact. */
+/** Extracts the blob reference from the spec of an artifact, dropping the other fields. */
 export function contentsOf({ sha256, bytes, folder }: BlobReference): BlobReference {
   return { sha256, bytes, folder };
 }

@@ -33,7 +33,7 @@ const mountSchema = z.strictObject({
 
 const deviceSchema = z.strictObject({
   source: pathSchema('device'),
-  /** Without it, the same path as on the node. */
+  /** Defaults to the same path as on the node. */
   target: z.optional(pathInContainer),
   readOnly,
 });
@@ -51,11 +51,11 @@ const capabilityList = z._default(
 export const hostAccessFields = {
   mounts: z._default(z.array(mountSchema).check(maxItems(limits.mounts)), []),
   devices: z.optional(z.array(deviceSchema).check(maxItems(limits.mounts))),
-  /** Folders in memory, which are empty at each start. */
+  /** In-memory folders, which are empty at each start. */
   tmpfs: z.optional(z.array(tmpfsSchema).check(maxItems(limits.mounts))),
   /** Changes to the default capabilities of the engine. */
   capabilities: z.optional(z.strictObject({ add: capabilityList, drop: capabilityList })),
-  /** The container has the network of its node, as a process does. */
+  /** The container shares the network of its node, as a process does. */
   hostNetwork: z.optional(z.boolean()),
 };
 
@@ -72,7 +72,7 @@ export function imageArchiveOf(spec: ContainerFields): string | undefined {
   return spec.imageArchive;
 }
 
-/** Whether its instances have addresses of their own. Others have the network of their node. */
+/** Whether the spec's instances have their own addresses instead of sharing the node's network. */
 export function hasOwnNetwork({ hostNetwork, runtime }: ContainerFields): boolean {
   return runtime === 'container' && !hostNetwork;
 }
@@ -107,7 +107,7 @@ interface MountedFields {
   readonly volumes: PathList;
   readonly artifacts: PathList;
   readonly secrets: readonly { readonly folder?: string | undefined }[];
-  /** Of a task. */
+  /** Only tasks have inputs. */
   readonly inputs?: PathList;
 }
 

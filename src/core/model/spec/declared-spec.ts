@@ -9,9 +9,10 @@ import { explainMisspelt } from './templates.ts';
 import { checkModule } from './wasm.ts';
 
 /**
- * The path of a text with a NUL character in `value`; null: there is none. The operating system
- * ends each text at a NUL, so no program can receive one. New manifests with a NUL are refused.
- * Specs that were stored before this check are still read, but their instances fail.
+ * The path of a string in `value` that contains a NUL character, or null if there is none. The
+ * operating system terminates strings at a NUL, so no program can receive one. New manifests with a
+ * NUL are refused. Specs that were stored before this check existed stay readable, but their
+ * instances fail.
  */
 export function pathOfNul(value: unknown): (string | number)[] | null {
   if (typeof value === 'string') return value.includes('\0') ? [] : null;

@@ -5,7 +5,10 @@ import * as z from 'zod/mini';
 import { boundedString } from '../../base/length-checks.ts';
 import { limits } from '../../base/limits/limits.ts';
 
-/** Nodes find these by themselves. Operators name others with `tendril up --device`. */
+/**
+ * The device kinds that nodes detect automatically. Operators declare other kinds with `tendril up
+ * --device`.
+ */
 export const DETECTED_KINDS: readonly string[] = ['gpu', 'camera', 'serial', 'usb'];
 
 /** Every object inherits `constructor`, so it cannot be a key of counts. */
@@ -36,9 +39,9 @@ const text = boundedString(DEVICE_TEXT_LENGTH).check(z.regex(/^\P{Cc}*$/u));
 export const deviceReportSchema = z.strictObject({
   kind: kindSchema,
   path: text,
-  /** As the kernel names it; may be empty. */
+  /** The model name that the kernel reports. May be empty. */
   model: text,
-  /** The instance or the task that has it. Missing: it is free. */
+  /** The instance or task that holds the device. Absent if the device is free. */
   user: z.optional(text),
 });
 export type DeviceReport = z.output<typeof deviceReportSchema>;

@@ -47,7 +47,7 @@ export const edgeIoFileSchema = z
   );
 export type EdgeIoFile = z.output<typeof edgeIoFileSchema>;
 
-/** Whether `value` is meant as such a file: it has `api_version`, not `apiVersion`. */
+/** Whether `value` looks like an edgeIO deployment file: it has `api_version`, not `apiVersion`. */
 export function isEdgeIoFile(value: unknown): boolean {
   return (
     typeof value === 'object' &&

@@ -7,7 +7,10 @@ import { limits } from '../../base/limits/limits.ts';
 import { BYTES_PATTERN, CORES_PATTERN, parseBytes, parseCores } from '../../base/quantity.ts';
 import { pathSchema } from './paths.ts';
 
-/** Accepts a number, or a text for `parse`. `hint` describes valid input in error messages. */
+/**
+ * Accepts a number, or a string that `parse` converts. `hint` describes valid input in error
+ * messages.
+ */
 export function quantity(
   parse: (text: string) => number | null,
   pattern: RegExp,
@@ -30,7 +33,7 @@ export function quantity(
     }),
   );
   const either = z.union([number, text], `expected ${hint}`);
-  // For the OpenAPI document. There, `pattern` applies to text only.
+  // For the OpenAPI document, in which `pattern` applies only to strings.
   z.globalRegistry.add(either, { description: hint, pattern: pattern.source });
   return either;
 }
@@ -73,5 +76,5 @@ export const words = z
   .array(boundedString(limits.commandWordBytes))
   .check(maxItems(limits.commandWords));
 
-/** Where an instance or a task gets a file. */
+/** The path at which an instance or a task receives a file. */
 export const filePathSchema = pathSchema('file', 1024);

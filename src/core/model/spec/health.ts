@@ -1,6 +1,6 @@
 /**
- * The health checks of a service. Its nodes carry them out (core/agent/health.ts). Each asks the
- * program over HTTP, or whether it listens on a TCP port, or runs a command in the instance.
+ * The health checks of a service, which its nodes run (core/agent/health.ts). A check sends an HTTP
+ * request, tests whether the program listens on a TCP port, or runs a command in the instance.
  */
 import * as z from 'zod/mini';
 import { DURATION_PATTERN, parseDurationMs } from '../../base/duration.ts';
@@ -9,7 +9,7 @@ import { limits } from '../../base/limits/limits.ts';
 import { quantity, words } from './fields.ts';
 import type { PortSpec } from './service.ts';
 
-/** In the order in which they begin. */
+/** Listed in the order in which the checks start. */
 export const CHECK_KINDS = ['startup', 'readiness', 'liveness'] as const;
 export type CheckKind = (typeof CHECK_KINDS)[number];
 
@@ -21,14 +21,14 @@ const pauseSchema = quantity(
   limits.healthCheckMaxMs,
 );
 
-/** The name of a TCP port in `ports`. Without it, the first one. */
+/** The name of a TCP port in `ports`. Defaults to the first one. */
 const port = z.optional(boundedString(63));
 
-/** `interval`, `threshold`: the defaults. */
+/** `interval` and `threshold` are the default values. */
 function checkSchema(interval: number, threshold: number) {
   return z
     .strictObject({
-      /** A GET that is answered with a status from 200 to 399. */
+      /** Passes if a GET request returns a status from 200 to 399. */
       http: z.optional(
         z.strictObject({
           path: z._default(
@@ -38,14 +38,14 @@ function checkSchema(interval: number, threshold: number) {
           port,
         }),
       ),
-      /** The program listens on the port. */
+      /** Passes if the program listens on the port. */
       tcp: z.optional(z.strictObject({ port })),
-      /** A command in the instance that ends with exit code 0. */
+      /** Passes if this command, run in the instance, exits with code 0. */
       command: z.optional(words.check(z.minLength(1, 'specify the program to run'))),
-      /** The time between the beginnings of two checks. */
+      /** The time from the start of one check to the start of the next. */
       interval: z._default(pauseSchema, interval),
       timeout: z._default(pauseSchema, 1_000),
-      /** The number of failures in a row that count. */
+      /** The number of consecutive failures after which the check counts as failed. */
       threshold: z._default(z.int().check(z.minimum(1), z.maximum(1_000)), threshold),
     })
     .check(
@@ -58,17 +58,17 @@ function checkSchema(interval: number, threshold: number) {
 }
 
 export const healthSchema = z.strictObject({
-  /** The other checks begin after it has passed once. */
+  /** The other checks start once the startup check has passed. */
   startup: z.optional(checkSchema(1_000, 60)),
-  /** Whether clients can be sent to the instance. */
+  /** Decides whether clients are routed to the instance. */
   readiness: z.optional(checkSchema(10_000, 3)),
-  /** An instance that fails it is restarted. */
+  /** An instance that fails this check is restarted. */
   liveness: z.optional(checkSchema(10_000, 3)),
 });
 type HealthSpec = z.output<typeof healthSchema>;
 export type HealthCheckSpec = NonNullable<HealthSpec[CheckKind]>;
 
-/** The port that an HTTP or TCP check asks. */
+/** The port that an HTTP or TCP check probes. */
 export function checkedPort(
   { http, tcp }: HealthCheckSpec,
   ports: readonly PortSpec[],
@@ -77,7 +77,7 @@ export function checkedPort(
   return ports.find((one) => one.protocol === 'tcp' && (name === undefined || one.name === name));
 }
 
-/** Finds checks that ask a port which the service does not have. */
+/** Finds checks that refer to a port that the service does not have. */
 export function checkHealthPorts(spec: {
   readonly health: HealthSpec;
   readonly ports: readonly PortSpec[];

@@ -2,8 +2,8 @@ import * as z from 'zod/mini';
 import { durationSchema } from './fields.ts';
 
 /**
- * The greatest distance between an instance and a service that it uses: the same node, the same
- * site, or a round trip in milliseconds.
+ * The maximum distance between an instance and a service that it uses: the same node, the same
+ * site, or a round-trip time in milliseconds.
  */
 export const nearnessSchema = z.union(
   [z.enum(['node', 'cluster']), durationSchema],

@@ -16,7 +16,7 @@ const CONTROL_CHARACTER = /[\p{Cc}\p{Cs}\p{Zl}\p{Zp}]/u;
 
 /** Podman joins the fields of a mount into one line of CSV, and then parses that line. */
 const MOUNT_SYNTAX = [',', '"'];
-/** It does the same with colons for a tmpfs or a device. */
+/** Podman does the same for a tmpfs or a device, with colons as separators. */
 const MOUNT_POINT_SYNTAX = [...MOUNT_SYNTAX, ':'];
 
 /** Each rule returns the problem with a path, or null. */
@@ -31,7 +31,7 @@ const RULES = {
     path !== '' && partsOf(path).join('/') === path
       ? null
       : 'a relative path without empty or "." segments',
-  /** Where a container gets a mount, a tmpfs or a device. */
+  /** The path of a mount, a tmpfs or a device inside a container. */
   mountPoint: (path) =>
     path.startsWith('/')
       ? findSyntax(path, MOUNT_POINT_SYNTAX)

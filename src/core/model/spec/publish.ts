@@ -21,17 +21,23 @@ const hostSchema = boundedString(253).check(
   z.regex(new RegExp(`^${NAME}(\\.${NAME})+$`), 'a host such as shop.example.org, in lower case'),
 );
 
-/** In the spec of a service. */
+/** The `publish` field of a service's spec. */
 export const publishSchema = z
   .array(
     z
       .strictObject({
-        /** The orchestrator where the service is declared, or clusters below it. */
+        /**
+         * Where the port is opened: at the orchestrator where the service is declared, or at
+         * clusters below it.
+         */
         at: z._default(z.array(placeSchema).check(maxItems(limits.publishedPlaces)), []),
         port: portNumber,
-        /** For TLS: the server name that the user's program sends. */
+        /** For TLS: the server name that the client sends. */
         host: z.optional(hostSchema),
-        /** A secret with `certificate` and `key` for the host. Without it, the program ends TLS. */
+        /**
+         * A secret with `certificate` and `key` for the host. Without it, the program terminates
+         * TLS itself.
+         */
         certificate: z.optional(fullNameSchema),
         /** Whether the program gets the user's address in a header. */
         proxyProtocol: z._default(z.boolean(), false),
@@ -46,16 +52,22 @@ export const publishSchema = z
   )
   .check(maxItems(limits.servicePublishedPorts));
 
-/** A published port, as an orchestrator knows it and tells it its clusters. */
+/** A published port, as an orchestrator keeps it and sends it to its clusters. */
 export const publishedPortSchema = z.strictObject({
-  /** The path from this orchestrator to the cluster that opens the port. Empty: it does itself. */
+  /**
+   * The path from this orchestrator to the cluster that opens the port. Empty if this orchestrator
+   * opens the port itself.
+   */
   at: z.union([z.literal(''), placeSchema]),
   port: portNumber,
   host: z.optional(hostSchema),
   proxyProtocol: z._default(z.boolean(), false),
   /** Users reach only instances at the site that opens the port (ADR 0052). */
   staysInSite: z.optional(z.literal(true)),
-  /** The name of the service, with `../` for each level between this orchestrator and its own. */
+  /**
+   * The name of the service, prefixed with `../` for each level between this orchestrator and the
+   * one where the service is declared.
+   */
   service: boundedString(limits.nodePathLength).check(
     z.regex(new RegExp(`^(\\.\\./)*${FULL_NAME_SOURCE}$`), NAME_HINT),
   ),
@@ -64,7 +76,7 @@ export type PublishedPort = z.output<typeof publishedPortSchema>;
 
 /** A published port that could not be opened. */
 export const closedPortSchema = z.extend(publishedPortSchema, {
-  /** Why, for a person to read. */
+  /** A human-readable reason why the port could not be opened. */
   reason: boundedString(limits.reasonLength),
 });
 export type PortFailure = z.output<typeof closedPortSchema>;

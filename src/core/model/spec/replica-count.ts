@@ -6,7 +6,7 @@ export function isForEachPlace(spec: ServiceSpec): boolean {
   return typeof spec.replicas === 'string';
 }
 
-/** 0 if the service has an instance for each place instead of a number. */
+/** The number of replicas, or 0 if the service has one instance per place instead of a number. */
 export function replicasOf({ replicas }: ServiceSpec): number {
   return typeof replicas === 'number' ? replicas : 0;
 }
@@ -14,7 +14,7 @@ export function replicasOf({ replicas }: ServiceSpec): number {
 /** Stands for all nodes of this orchestrator. No child has this name. */
 export const OWN_NODES = '';
 
-/** The number of instances from `min` to `max` that is nearest to `replicas`. */
+/** Clamps `replicas` to the range from `min` to `max`. */
 export function clampReplicas({ max, min }: SelfOrganising, replicas: number): number {
   return Math.min(Math.max(replicas, min), max);
 }

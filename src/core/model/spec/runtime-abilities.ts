@@ -5,7 +5,7 @@
 import type * as z from 'zod/mini';
 import type { RuntimeName } from './service.ts';
 
-/** Each text completes "runtime X cannot". */
+/** Each string completes the sentence "runtime X cannot ...". */
 export const ABILITIES = {
   listen: 'listen on a port',
   connect: 'connect to other services',
@@ -52,7 +52,7 @@ export function isAble(runtime: RuntimeName, ability: Ability): boolean {
   return INABILITIES[runtime][ability] === undefined;
 }
 
-/** The refusal for a person to read; null if the runtime has the ability. */
+/** A human-readable refusal, or null if the runtime has the ability. */
 export function explainInability(runtime: RuntimeName, ability: Ability): string | null {
   const alternative = INABILITIES[runtime][ability];
   if (alternative === undefined) return null;
@@ -76,7 +76,7 @@ interface SpecWithNeeds {
   readonly health: Readonly<Record<string, { readonly command?: unknown } | undefined>>;
   readonly stopGrace: number;
   readonly resources: { readonly devices?: object | undefined };
-  /** Of a task. */
+  /** Only tasks have inputs. */
   readonly inputs?: readonly unknown[];
   readonly outputs?: readonly unknown[];
 }
@@ -89,7 +89,7 @@ function* needsOf(spec: SpecWithNeeds): Generator<Need> {
   if (spec.uses.length > 0) yield ['connect', 'uses'];
   if (spec.objects.length > 0) yield ['useObjects', 'objects'];
   if (spec.volumes.length > 0) yield ['useVolumes', 'volumes'];
-  // Every spec has the default, so only another time is a request.
+  // Every spec has the default grace period, so only a different value requests this ability.
   if (![0, DEFAULT_STOP_GRACE_MS].includes(spec.stopGrace)) yield ['stopPolitely', 'stopGrace'];
   for (const field of ['configs', 'secrets', 'files'] as const)
     for (const [at, { folder, onChange }] of spec[field].entries()) {

@@ -1,7 +1,7 @@
-/** Without schemas, so that the dashboard can import it. */
+/** This file uses no schemas, so that the dashboard can import it. */
 import type { ServiceSpec } from './service.ts';
 
-/** For a person to read: `process`, or `container,vm`. */
+/** The runtimes of a spec for display, such as `process` or `container,vm`. */
 export function runtimesOf(spec: ServiceSpec): string {
   return spec.runtime ?? [...new Set(spec.variants.map(({ runtime }) => runtime))].join();
 }

@@ -1,6 +1,6 @@
 /**
- * The secrets of a service, sealed. Specs contain them in this form in the log, in the state and in
- * messages. Only the orchestrator writes it: users write `secrets` and `imageLogin`
+ * The sealed secrets of a service. Specs contain them in this form in the log, in the state and in
+ * messages. Only the orchestrator writes this form; users write `secrets` and `imageLogin`
  * (docs/adr/0023-secrets.md).
  */
 
@@ -10,28 +10,35 @@ import type { InstanceFile, ServiceSpec } from './service.ts';
 
 const usedSecretSchema = z.strictObject({
   name: z.string(),
-  /** Its values become files in this folder, or else environment variables. */
+  /**
+   * The secret's values become files in this folder or, without a folder, environment variables.
+   */
   folder: z.optional(z.string()),
   onChange: z._default(z.enum(['restart', 'signal', 'none']), 'restart'),
-  /** It is the login for the registry of the image. */
+  /** Whether the secret holds the credentials for the image's registry. */
   isImageLogin: z._default(z.boolean(), false),
-  /** The login is for the image of this variant. */
+  /** The variant whose image the registry credentials are for. */
   variant: z.optional(z.string()),
-  /** It is the certificate of these hosts. The node ends TLS with it for their users. */
+  /**
+   * The hosts whose certificate the secret holds. The node uses it to terminate TLS for their
+   * users.
+   */
   hosts: z.optional(z.array(z.string())),
-  /** A keyed digest of the contents. It is the same as long as they are. */
+  /** A keyed digest of the contents, which changes only when they do. */
   digest: z.string(),
 });
 export type UsedSecret = z.output<typeof usedSecretSchema>;
 
 export const sealedSecretsSchema = z.strictObject({
   used: z.array(usedSecretSchema),
-  /** Opened and joined, they are a list with the values of each secret in `used`. */
+  /**
+   * Once unsealed and joined, these strings form a list with the values of each secret in `used`.
+   */
   texts: z.array(z.string()),
 });
 export type UsedSecrets = z.output<typeof sealedSecretsSchema>;
 
-/** Whether the program gets its values. */
+/** Whether the secret's values are passed to the program. */
 export function isForProgram({ hosts, isImageLogin }: UsedSecret): boolean {
   return hosts === undefined && !isImageLogin;
 }
@@ -39,7 +46,7 @@ export function isForProgram({ hosts, isImageLogin }: UsedSecret): boolean {
 /** Seals with the key that the voters of an orchestrator share. */
 export interface SecretCipher {
   seal(text: string): string;
-  /** Throws if the text was sealed with another key. */
+  /** Throws if the string was sealed with a different key. */
   open(sealed: string): string;
   /** A keyed digest, from which nothing can be guessed without the key. */
   digest(text: string): string;
@@ -53,10 +60,13 @@ export interface GossipKeySource {
 
 export type SecretValues = Readonly<Record<string, string>>;
 
-/** Only such names can be environment variables. Other values reach an instance only as files. */
+/**
+ * Only names of this form can be environment variables. Other values reach an instance only as
+ * files.
+ */
 export const VARIABLE_PATTERN = /^[A-Za-z_][A-Za-z0-9_]{0,254}$/;
 
-/** Both as PEM. */
+/** The certificate and its key, both in PEM form. */
 export interface HostCertificate {
   readonly certificate: string;
   readonly key: string;
@@ -83,8 +93,9 @@ export interface SecretContents {
 }
 
 /**
- * `values`: of each secret in `used`. A later secret wins over an earlier one. `variant`: that of
- * the instance, whose registry must not get the login for another one.
+ * `values` holds the values of each secret in `used`, and a later secret overrides an earlier one.
+ * `variant` is the instance's variant, whose registry must not receive the credentials of another
+ * variant.
  */
 export function contentsOf(
   used: readonly UsedSecret[],
@@ -110,8 +121,8 @@ export function contentsOf(
 }
 
 /**
- * The position of a secret whose folder also has something else; null: there is none. A container
- * gets the folder as a mount, which would hide the rest.
+ * The index of a secret whose folder also contains something else, or null if there is none. A
+ * container gets the folder as a mount, which would hide the other contents.
  */
 export function findSharedFolder({
   configs,
@@ -138,15 +149,16 @@ function locationOf(path: string | undefined): string | null {
         .join('')}`;
 }
 
-/** Shorter values cannot be told from ordinary text. */
+/** Shorter values cannot be distinguished from ordinary text. */
 const HIDDEN_MIN_LENGTH = 4;
 
 /**
- * The beginning of a line of output, with `***` in place of these values. Of a value with several
- * lines, each line is replaced. It does not search for each value, because there can be thousands.
+ * Returns the beginning of a line of output, with `values` replaced by `***`. Each line of a
+ * multi-line value is replaced separately. The values are not searched for one by one, because
+ * there can be thousands.
  */
 export function hideValues(line: string, values: readonly string[], maxLength: number): string {
-  /** By their first characters. */
+  /** The values to hide, indexed by their first characters. */
   const hidden = new Map<string, string[]>();
   const parts = values.flatMap((value) => value.split('\n')).map((part) => part.trim());
   for (const part of new Set(parts)) {

@@ -12,14 +12,20 @@ const copies = z.int().check(z.minimum(0), z.maximum(limits.replicas));
 
 export const selfOrganisingSchema = z
   .strictObject({
-    /** Without users, this many instances stay. */
+    /** The number of instances that keep running when there are no users. */
     min: z._default(copies, 1),
     max: copies.check(z.minimum(1)),
-    /** Users whose round trips take longer get another instance. Without it, none do. */
+    /**
+     * Users with a longer round-trip time get another instance. If omitted, latency never triggers
+     * this.
+     */
     latency: z.optional(durationSchema),
-    /** An instance without connections for this time ends. */
+    /** An instance is stopped after this long without connections. */
     idleAfter: z._default(durationSchema, 600_000),
-    /** `measured`: a measured round trip from the same network counts before the distance. */
+    /**
+     * With `measured`, a round-trip time measured from the same network takes precedence over the
+     * distance.
+     */
     distance: z.optional(z.literal('measured', 'measured, or omit the field')),
   })
   .check(
@@ -28,8 +34,8 @@ export const selfOrganisingSchema = z
 export type SelfOrganising = z.output<typeof selfOrganisingSchema>;
 
 /**
- * Users find a self-organising service by its DNS name, which has no port. So its TCP ports are the
- * same on each node.
+ * Users find a self-organising service by its DNS name, which has no port, so its TCP ports must be
+ * the same on every node.
  */
 export function checkUserPorts(spec: {
   readonly replicas: unknown;
@@ -78,11 +84,11 @@ const address = boundedString(253).check(z.regex(/^\P{Cc}*$/u));
 /** The users of an instance in one network. */
 const usersOfNetworkSchema = z.strictObject({
   network,
-  /** How many addresses are connected. */
+  /** The number of connected addresses. */
   users: z.int().check(z.minimum(1), z.maximum(1_000_000)),
-  /** The mean of their median round trips. */
+  /** The mean of the users' median round-trip times. */
   latencyMs,
-  /** Set if this is above the limit of the service. */
+  /** Set if the latency exceeds the service's limit. */
   isSlow: z.optional(z.literal(true)),
 });
 export type UsersOfNetwork = z.output<typeof usersOfNetworkSchema>;
@@ -122,24 +128,24 @@ export type CapacityGrid = z.output<typeof capacityGridSchema>;
 
 /**
  * What a node reports about an instance of a self-organising service, and a cluster about all of
- * its copies. Figures change in steps, because each change is a message.
+ * its copies. The figures change in steps, because each change costs a message.
  */
 export const instanceUsageSchema = z.strictObject({
   /**
-   * The networks with slow users, and others too if the machine is overloaded or if distances are
-   * measured. The slow ones first, then those with the most users. From a cluster: the users for
-   * which it has found no better instance.
+   * The networks with slow users, plus other networks if the machine is overloaded or distances are
+   * measured. Slow networks come first, then those with the most users. A cluster lists the users
+   * for which it has found no better instance.
    */
   users: z.array(usersOfNetworkSchema).check(maxItems(limits.reportedNetworks)),
   resources: resourceUseSchema,
   /** The resource that is above its limit on this machine. */
   overload: z.optional(z.enum(MEASURED_RESOURCES)),
-  /** It has had no connection for `idleAfter`. */
+  /** The instance has had no connection for `idleAfter`. */
   isIdle: z.optional(z.literal(true)),
-  /** From a cluster: the number of its copies, and where they are. */
+  /** Sent by a cluster: the number of its copies, and where they are. */
   copies: z.optional(copies.check(z.minimum(1))),
   grid: z.optional(capacityGridSchema),
-  /** From a cluster: users that it has moved, and the address that they get now. */
+  /** Sent by a cluster: the users that it has moved, and the address that they now get. */
   moves: z.optional(
     z.array(z.strictObject({ network, address, port })).check(maxItems(limits.reportedNetworks)),
   ),
@@ -151,7 +157,7 @@ const destinationSchema = z.strictObject({
   instance: z.string(),
   address: z.string(),
   port: z.int(),
-  /** All ports of the instance. Missing: only `port` is known, and it is a TCP port. */
+  /** All ports of the instance. If absent, only `port` is known, and it is a TCP port. */
   ports: z.optional(
     z.array(z.strictObject({ name: z.string(), protocol: z.enum(['tcp', 'udp']), port: z.int() })),
   ),
@@ -162,21 +168,22 @@ export type Destination = z.output<typeof destinationSchema>;
 /** All that is needed to tell a user which instance of a service to use. */
 export const serviceDirectorySchema = z.strictObject({
   service: z.string(),
-  /** The ready instances. Empty: there is none now. */
+  /** The ready instances, if there are any. */
   destinations: z.array(destinationSchema),
-  /** Published ports, for users who reach no instance directly. Missing: none. */
+  /** Published ports, for users who cannot reach an instance directly. Absent if there are none. */
   published: z.optional(z.array(destinationSchema)),
-  /** Networks whose users were moved: to `destinations[destination]`. */
+  /** The networks whose users were moved to `destinations[destination]`. */
   moves: z.array(z.strictObject({ network, destination: z.int() })),
   /** With `distance: measured`: the round trips from a network to `destinations[destination]`. */
   measured: z.array(z.strictObject({ network, destination: z.int(), latencyMs })),
   /**
-   * Whether it may end for lack of users, and has no ready instance now. A question starts one.
+   * Whether the service may stop when it has no users, and has no ready instance now. A query
+   * starts one.
    */
   startsOnDemand: z.boolean(),
   /** The service runs at each site, so no other server of the zone may answer for this one. */
   staysInSite: z.optional(z.literal(true)),
-  /** A new leader has not heard all children, so an earlier directory may contain more. */
+  /** A new leader has not heard from all children yet, so an earlier directory may list more. */
   isIncomplete: z.optional(z.literal(true)),
 });
 export type ServiceDirectory = z.output<typeof serviceDirectorySchema>;
@@ -187,7 +194,7 @@ export const serviceUsersViewSchema = z.strictObject({
     z.strictObject({
       id: z.string(),
       node: z.string(),
-      /** Of a cluster: how many copies it runs, and how many it may run. */
+      /** For a cluster: how many copies it runs, and how many it may run. */
       copies,
       mostCopies: copies,
       resources: resourceUseSchema,
@@ -216,16 +223,16 @@ export type ServiceUsersView = z.output<typeof serviceUsersViewSchema>;
 export interface UserRoundTrip {
   /** The address of the user. */
   readonly address: string;
-  /** Smoothed by the kernel. */
+  /** The round-trip time, as smoothed by the kernel. */
   readonly latencyMs: number;
 }
 
 export interface UserConnections {
-  /** The users with an open connection. An address stands there once. */
+  /** The users with an open connection. Each address appears once. */
   readonly connected: readonly string[];
   /**
-   * The newest round trip of each connection on which one was measured since the last read, or
-   * which has closed.
+   * The latest round-trip time of each connection that has a new measurement since the last read,
+   * or has closed.
    */
   readonly roundTrips: readonly UserRoundTrip[];
 }

@@ -49,7 +49,10 @@ const portSchema = z.strictObject({
   /** A fixed port on the node. Without it, the node chooses a free port. */
   hostPort: z.optional(z.int().check(z.minimum(1), z.maximum(65535))),
   protocol: z._default(z.enum(['tcp', 'udp']), 'tcp'),
-  /** Who may connect: all, only this machine, or only services that declare its use. */
+  /**
+   * Who may connect: any host on the network, only this machine, or only services that declare that
+   * they use this service.
+   */
   reach: z._default(z.enum(['network', 'node', 'services']), 'network'),
 });
 
@@ -89,7 +92,7 @@ export type PlacementPolicyName = (typeof PLACEMENT_POLICIES)[number];
 const placementSchema = z.strictObject({
   /** How candidates are ranked. Without it, the default policy of the orchestrator applies. */
   policy: z.optional(z.enum(PLACEMENT_POLICIES)),
-  /** The accepted CPU architectures, in the names of `uname` or Docker; empty: all. */
+  /** The accepted CPU architectures, as `uname` or Docker name them. An empty list accepts all. */
   architecture: z._default(z.array(boundedString(32)).check(maxItems(16)), []),
   /** Labels that the node must have. */
   labels: z._default(labelsSchema, {}),
@@ -113,12 +116,12 @@ export const DEFAULT_MEMORY_BYTES = 64 * 2 ** 20;
 const resourcesSchema = z.strictObject({
   cpu: z._default(cpuSchema, 0.1),
   /**
-   * Reserved for each instance, which cannot use more. Without it, `DEFAULT_MEMORY_BYTES` are
-   * reserved, and the instance may use more.
+   * The memory reserved for each instance, which is also its limit. If omitted,
+   * `DEFAULT_MEMORY_BYTES` is reserved, and the instance may use more.
    */
   memory: z.optional(memorySchema),
   disk: z._default(memorySchema, 0),
-  /** How many devices of each kind an instance has for itself. */
+  /** How many devices of each kind an instance gets for its exclusive use. */
   devices: z.optional(deviceCountsSchema(limits.nodeDevices)),
 });
 
@@ -150,7 +153,7 @@ const onChange = z._default(z.enum(['restart', 'signal', 'none']), 'restart');
 const contentsUseSchema = z
   .strictObject({
     name: fullNameSchema,
-    /** Each value becomes a file in this folder, or else an environment variable. */
+    /** Each value becomes a file in this folder or, without a folder, an environment variable. */
     folder: z.optional(filePathSchema),
     onChange,
   })
@@ -171,7 +174,7 @@ export type InstanceFile = z.output<typeof fileSchema>;
 
 const artifactUseSchema = z.strictObject({
   name: fullNameSchema,
-  /** As the path of a file. */
+  /** Interpreted like the path of a file. */
   path: filePathSchema,
 });
 
@@ -198,7 +201,7 @@ const common = {
   /** Other namespaces whose services may use this one. */
   sharedWith: z.optional(sharedWithSchema),
   ports: z._default(portsSchema, []),
-  /** Ports that orchestrators open for its users (ADR 0031). */
+  /** Ports that orchestrators open for the service's users (ADR 0031). */
   publish: z._default(publishSchema, []),
   resources: z.prefault(resourcesSchema, {}),
   placement: z.prefault(placementSchema, {}),
@@ -206,7 +209,10 @@ const common = {
   update: z.prefault(updateSchema, {}),
   restart: z.prefault(restartSchema, {}),
   health: z.prefault(healthSchema, {}),
-  /** The service runs near its users, and ends without them. `replicas` is the first number. */
+  /**
+   * The service runs near its users, and stops when it has none. `replicas` is the initial number
+   * of instances.
+   */
   selfOrganising: z.optional(selfOrganisingSchema),
   /** The time between SIGTERM and SIGKILL when an instance is stopped. */
   stopGrace: z._default(durationSchema, DEFAULT_STOP_GRACE_MS),
@@ -214,14 +220,19 @@ const common = {
 
 /** The fields of runtimes without containers. */
 const native = {
-  /** A user of the node, but not root. Without it, each instance has its own user id. */
+  /**
+   * A user account on the node, other than root. If omitted, each instance gets its own user id.
+   */
   user: z.optional(
     z.string().check(
       z.regex(/^[A-Za-z_][A-Za-z0-9_.-]{0,31}$/, "a user's login name"),
       z.refine((name) => name !== 'root', 'any user but root'),
     ),
   ),
-  /** `none`: runs as the user of tendril, often root. Only some nodes allow it. */
+  /**
+   * With `none`, the program runs as the same user as tendril, often root. Only some nodes allow
+   * this.
+   */
   isolation: z.optional(z.literal('none', 'none, or omit the field')),
 };
 
@@ -258,14 +269,14 @@ const containerSpec = z.strictObject({
   image: imageSchema,
   /** A secret with `username` and `password` for the registry of the image. */
   imageLogin: z.optional(fullNameSchema),
-  /** Without it: `always` for the tag `latest`, else `if-missing`. */
+  /** Defaults to `always` for the tag `latest`, and to `if-missing` otherwise. */
   imagePullPolicy: z.optional(z.enum(IMAGE_PULL_POLICIES)),
-  /** An artifact with the output of `docker save`. The node takes the image from there. */
+  /** An artifact with the output of `docker save`, from which the node loads the image. */
   imageArchive: z.optional(fullNameSchema),
-  /** Replaces the `ENTRYPOINT` of the image, and takes away its `CMD`. */
+  /** Replaces the `ENTRYPOINT` of the image, and clears its `CMD`. */
   entrypoint: z.optional(words),
   command: z.optional(words),
-  /** A user of the image, by name or number, and a group if wanted: `1000:1000`. */
+  /** A user in the image, by name or number, with an optional group: `1000:1000`. */
   user: z.optional(
     z.string().check(z.regex(/^[\w.-]{1,64}(:[\w.-]{1,64})?$/, 'a user such as 1000 or node:node')),
   ),
@@ -296,7 +307,7 @@ export const runtimeError = {
   error: ({ code }: z.core.$ZodRawIssue) => (code === 'invalid_union' ? RUNTIME_HINT : undefined),
 };
 
-/** Of a service without variants. */
+/** The spec of a service without variants. */
 export const serviceSpecSchema = z.discriminatedUnion('runtime', specs, runtimeError).check(
   z.refine(
     (spec) =>
@@ -312,7 +323,8 @@ export const serviceSpecSchema = z.discriminatedUnion('runtime', specs, runtimeE
   (context) => {
     context.issues.push(...checkUserPorts(context.value), ...checkVolumes(context.value));
   },
-  // A spec from the parent has blobs in the place of its boot files. Clients have to read it.
+  // Checked only in manifests: a spec from the parent has blobs instead of boot files, and clients
+  // must still be able to read it.
   forManifests(z.superRefine((spec, { issues }) => void issues.push(...checkVm(spec)))),
 );
 
@@ -322,14 +334,14 @@ export const variantsSpecSchema = z.strictObject({
   ...common,
 });
 
-/** What the orchestrator has put in the place of the names of secrets and artifacts. */
+/** The contents that the orchestrator substitutes for the names of secrets and artifacts. */
 interface SpecContents {
-  /** Missing in `default`. */
+  /** Absent in the namespace `default`. */
   readonly namespace?: string | undefined;
   readonly sealed?: UsedSecrets | undefined;
   readonly blobs?: readonly InstanceBlob[] | undefined;
 }
-/** What a node runs. `variant`: the name of the variant from which it was made. */
+/** The spec that a node runs. `variant` names the variant from which it was derived. */
 export type PlainSpec = z.output<typeof serviceSpecSchema> &
   SpecContents & { readonly variant?: string | undefined };
 export type SpecWithVariants = z.output<typeof variantsSpecSchema> & SpecContents;

@@ -7,12 +7,14 @@ export interface Shared {
   readonly sharedWith?: readonly string[] | undefined;
 }
 
-/** `owner`, `user`: namespaces. */
+/** `owner` and `user` are namespaces. */
 export function mayUse(user: string, owner: string, shared: Shared | undefined): boolean {
   return user === owner || shared?.sharedWith?.includes(user) === true;
 }
 
-/** In `sharedWith`, all clusters below the owner (ADR 0053). No namespace has this name. */
+/**
+ * In `sharedWith`, stands for all clusters below the owner (ADR 0053). No namespace has this name.
+ */
 export const SITES = 'sites';
 
 export function isSharedWithSites(shared: Shared | undefined): boolean {

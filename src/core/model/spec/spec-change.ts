@@ -1,4 +1,4 @@
-/** Compares two specs of a service: what does the change mean for running instances? */
+/** Compares two specs of a service to determine what the change means for running instances. */
 import { isEqual } from '../../base/equal.ts';
 import { isForProgram } from './secrets.ts';
 import type { InstanceFile, ServiceSpec } from './service.ts';
@@ -26,15 +26,15 @@ export function isSamePlace(before: ServiceSpec, after: ServiceSpec): boolean {
 }
 
 /**
- * Without the sealed texts, which differ each time although the contents are the same, and without
- * the number of replicas, which is not sent to children. `per-node` and `per-cluster` are.
+ * Omits the sealed strings, which differ each time even for the same contents, and a numeric
+ * `replicas`, which is not sent to children. `per-node` and `per-cluster` are sent, so they stay.
  */
 function settingsOf({ replicas, sealed, ...spec }: ServiceSpec): unknown {
   const places = typeof replicas === 'number' ? null : replicas;
   return { ...spec, replicas: places, sealed: sealed?.used };
 }
 
-/** What has new contents that running instances can get: files, and the folders of secrets. */
+/** The files and secret folders whose new contents can be delivered to running instances. */
 export function changedContents(
   before: ServiceSpec,
   after: ServiceSpec,
@@ -73,7 +73,7 @@ function programOf({
   };
 }
 
-/** Without the policy, which only ranks the accepted nodes for new instances. */
+/** Omits the policy, which only ranks the accepted nodes for new instances. */
 function acceptedNodesOf({ placement: { policy, ...conditions } }: ServiceSpec): unknown {
   return conditions;
 }
@@ -99,7 +99,7 @@ function fieldNames(...objects: readonly unknown[]): string[] {
   return [...new Set(objects.flatMap((object) => Object.keys(object ?? {})))];
 }
 
-/** Without the value, which may be a password. */
+/** Omits the value, which may be a password. */
 function changedVariable(key: string, from: unknown, to: unknown): string[] {
   const [before, after] = [from, to].map(
     (env) => (env as Record<string, string> | undefined)?.[key],

@@ -48,7 +48,7 @@ export function writeSpec(spec: ServiceSpec): unknown {
   return stored;
 }
 
-/** For what a node or a task has stored. Throws also if the spec has variants. */
+/** Reads the spec that a node or a task has stored. Throws if it is invalid or has variants. */
 export function readPlainSpec(stored: unknown): PlainSpec {
   const spec = readSpec(stored);
   assert(spec.runtime !== undefined, 'a spec without variants');

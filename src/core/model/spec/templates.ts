@@ -21,11 +21,11 @@ interface Template {
   readonly isEscaped: boolean;
   readonly scope: string;
   readonly field: string;
-  /** Of the label; undefined: it is no label. */
+  /** The key of the label, or undefined if the template does not refer to a label. */
   readonly key: string | undefined;
 }
 
-/** Replaces each template, also those that are misspelt. */
+/** Replaces every template, including misspelt ones. */
 function replaceTemplates(text: string, replace: (template: Template) => string): string {
   return text.replace(
     /(\$?)\$\{([A-Za-z]+)\.([^{}\s]*)\}/g,
@@ -49,7 +49,7 @@ function templatesIn(text: string): Template[] {
   return templates;
 }
 
-/** The text with which a service gets `text` itself, also if that looks like a template. */
+/** Escapes `text` so that a service receives it literally, even if it looks like a template. */
 export function escapeTemplates(text: string): string {
   return replaceTemplates(text, (template) => `$${template.text}`);
 }
@@ -74,12 +74,12 @@ function replaceIn(text: string, scope: 'node' | 'cluster', values: PlaceValues)
     const { key = '' } = template;
     if (!Object.hasOwn(values.labels, key)) return template.text;
     const value = values.labels[key] ?? '';
-    // The node replaces templates, too, but a label is no template.
+    // The node also expands templates, but must not expand the value of a label.
     return scope === 'cluster' ? escapeTemplates(value) : value;
   });
 }
 
-/** What can contain templates. */
+/** The fields that can contain templates. */
 type Texts = Pick<ServiceSpec, 'env' | 'files'>;
 
 function mapTexts<T extends Texts>(spec: T, change: (text: string) => string): T {
@@ -100,7 +100,10 @@ export function withClusterValues<T extends Texts>(spec: T, cluster: PlaceValues
   return hasTemplate(spec) ? mapTexts(spec, (text) => replaceIn(text, 'cluster', cluster)) : spec;
 }
 
-/** Returns the same object if there is nothing to replace, and the first missing label. */
+/**
+ * Returns the expanded spec (the same object if there is nothing to replace) and the first missing
+ * label.
+ */
 export function withNodeValues<T extends Texts>(
   spec: T,
   node: PlaceValues,

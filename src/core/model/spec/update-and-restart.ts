@@ -9,7 +9,10 @@ export const disconnectSchema = z.strictObject({
   lostAfter: z.optional(durationSchema),
   /** Whether a lost instance is replaced on another child. */
   replace: z._default(z.boolean(), true),
-  /** A node stops the instance after this time without its parent. Without it, never. */
+  /**
+   * A node stops the instance after this long without contact with its parent. If omitted, it never
+   * does.
+   */
   stopOnNodeAfter: z.optional(durationSchema),
 });
 
@@ -22,31 +25,34 @@ export const updateSchema = z.strictObject({
    */
   strategy: z._default(z.enum(UPDATE_STRATEGIES), 'rolling'),
   /**
-   * Whether the new instance starts before the old one stops, or after. Without it, start-first if
-   * there are resources for both, else stop-first. A fixed host port on a single node needs
-   * stop-first.
+   * Whether the new instance starts before or after the old one stops. Defaults to start-first if
+   * there is capacity for both, and to stop-first otherwise. A fixed host port on a single node
+   * needs stop-first.
    */
   order: z.optional(z.enum(['start-first', 'stop-first'])),
   /** The number of instances that are replaced at the same time. */
   maxParallel: z._default(z.int().check(z.minimum(1), z.maximum(limits.replicas)), 1),
   /**
-   * The first new instance of an update replaces an old one after it has been ready for this time
-   * (Nomad's `min_healthy_time`). So a program that crashes soon after its start replaces nothing.
-   * The following instances only have to become ready.
+   * How long the first new instance of an update must be ready before it replaces an old one
+   * (Nomad's `min_healthy_time`), so that a program that crashes soon after its start replaces
+   * nothing. Later instances only have to become ready.
    */
   provenAfter: z._default(durationSchema, 10_000),
   /**
-   * If a new instance is not ready for this time, the update has failed, and the service returns to
-   * the last version that worked (Nomad's `healthy_deadline` and `auto_revert`).
+   * If a new instance is not ready within this time, the update fails, and the service rolls back
+   * to the last version that worked (Nomad's `healthy_deadline` and `auto_revert`).
    */
   deadline: z._default(durationSchema, 300_000),
 });
 
 export const restartSchema = z.strictObject({
-  /** The pause before the second restart; the first has none. It doubles with each failure ... */
+  /**
+   * The back-off before the second restart, which doubles with each failure. The first restart is
+   * immediate.
+   */
   backoff: z._default(durationSchema, 1_000),
-  /** ... up to this limit, ... */
+  /** The upper limit of the back-off. */
   maxBackoff: z._default(durationSchema, 60_000),
-  /** ... and begins again after the instance has run for this time. */
+  /** The back-off is reset once the instance has run for this long. */
   resetAfter: z._default(durationSchema, 30_000),
 });

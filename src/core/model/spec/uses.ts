@@ -18,13 +18,13 @@ const hostNameSchema = z
   );
 const useSchema = z.strictObject({
   service: fullNameSchema,
-  /** More host names under which the program finds it. */
+  /** Additional host names under which the program can reach the used service. */
   names: z._default(z.array(hostNameSchema).check(maxItems(limits.usedServiceNames)), []),
-  /** Which of its instances gets a connection. */
+  /** Which instance of the used service gets a connection. */
   choose: z._default(z.enum(TARGET_CHOICES), 'any'),
   near: z.optional(nearnessSchema),
   scope: connectionScopeSchema,
-  /** The name of one of its ports. Without it, the first one. */
+  /** The name of a port of the used service. Defaults to its first port. */
   port: z.optional(portNameSchema),
 });
 export const usesSchema = z.array(useSchema).check(

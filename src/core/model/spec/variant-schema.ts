@@ -9,7 +9,7 @@ import { validate } from '../validation.ts';
 
 const variantSchema = z.looseObject({
   runtime: z.string(),
-  /** In the names of `uname` or Docker. Without it: any. */
+  /** The architecture as `uname` or Docker names it. If omitted, any architecture matches. */
   architecture: z.optional(
     z.string().check(z.regex(/^[\w/-]{1,32}$/, 'an architecture such as amd64 or arm64')),
   ),
@@ -39,7 +39,10 @@ interface SharedFields {
   readonly artifacts: readonly unknown[];
 }
 
-/** Not parsed yet. The artifacts of the variant come first, so that errors have their index. */
+/**
+ * Merges a variant with the shared fields, without parsing the result. The variant's artifacts come
+ * first, so that errors show their original index.
+ */
 export function mergeVariant(
   { variants: _, ...shared }: SharedFields,
   { architecture: __, artifacts = [], ...own }: Variant,
@@ -48,7 +51,10 @@ export function mergeVariant(
   return { ...shared, ...own, artifacts: all };
 }
 
-/** `plainSchema`: checks each variant. `sharedFields`: what only the spec may have. */
+/**
+ * `plainSchema` validates each variant. `sharedFields` are the fields that only the spec itself may
+ * have.
+ */
 export function checkVariants(plainSchema: z.core.$ZodType, sharedFields: readonly string[]) {
   return ({ issues, value: spec }: z.core.ParsePayload<SharedFields>): void => {
     const refuse = (path: readonly (string | number)[], message: string) =>
@@ -83,7 +89,9 @@ function withoutFields(message: string, sharedFields: readonly string[]): string
   );
 }
 
-/** A spec with neither a runtime nor variants has most likely forgotten its runtime. */
+/**
+ * In a spec with neither a runtime nor variants, the author has most likely forgotten the runtime.
+ */
 export function checkHasVariants(message: string) {
   return z.superRefine<{ readonly variants?: unknown }>(
     (spec, { issues }) => {

@@ -4,7 +4,7 @@ import type { PlainSpec, ServiceSpec, SpecWithVariants } from './service.ts';
 import { storedPlainSpecSchema } from './stored-spec.ts';
 import { mergeVariant, nameOfVariant, type Variant } from './variant-schema.ts';
 
-/** With the blobs of this variant only, so a node fetches no others. */
+/** The result contains only the blobs of this variant, so a node fetches no others. */
 export function plainSpecOf(spec: SpecWithVariants, variant: Variant): PlainSpec {
   const name = nameOfVariant(variant);
   const blobs = spec.blobs?.filter((blob) => blob.variant === name);
@@ -17,7 +17,7 @@ export function plainSpecOf(spec: SpecWithVariants, variant: Variant): PlainSpec
 
 const known = new WeakMap<SpecWithVariants, readonly PlainSpec[]>();
 
-/** In the order of the variants. For a plain spec, the spec itself. */
+/** One plain spec for each variant, in order. A spec without variants yields only itself. */
 export function plainSpecsOf(spec: ServiceSpec): readonly PlainSpec[] {
   if (spec.runtime !== undefined) return [spec];
   const plain = known.get(spec) ?? spec.variants.map((variant) => plainSpecOf(spec, variant));

@@ -2,7 +2,10 @@
 import type * as z from 'zod/mini';
 import { limits } from '../../base/limits/limits.ts';
 
-/** Each names an artifact. The instance gets it at a path with the name of the field. */
+/**
+ * Each of these fields names an artifact, which the instance receives at a path named after the
+ * field.
+ */
 const BOOT_FILES = ['kernel', 'initrd', 'disk'] as const;
 export type BootFile = (typeof BOOT_FILES)[number];
 
@@ -22,7 +25,9 @@ export function bootArtifactsOf(spec: VmFields): { name: string; path: BootFile 
   });
 }
 
-/** The names of the boot files, from the spec that a cluster has got from its parent. */
+/**
+ * Recovers the names of the boot files from the spec that a cluster has received from its parent.
+ */
 export function bootNamesOf(blobs: readonly { readonly name: string; readonly path: string }[]) {
   return Object.fromEntries(blobs.map(({ name, path }) => [path, name]));
 }

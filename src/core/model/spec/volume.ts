@@ -26,7 +26,7 @@ export const VOLUME_PATTERN = new RegExp(`^${FULL_NAME_SOURCE}(?:\\.[1-9]\\d?)?/
 /** Stands for the writable host folders of a service in the list of its volumes. */
 export const HOST_FOLDERS = 'host-folders';
 
-/** `volume`: such as `db/data`. */
+/** `volume` is a name such as `db/data`. */
 export function isHostFolders(volume: string): boolean {
   return volume.endsWith(`/${HOST_FOLDERS}`);
 }
@@ -81,7 +81,7 @@ interface SpecWithVolumes extends SpecWithState {
   readonly update: { readonly order?: string | undefined; readonly strategy: string };
 }
 
-/** Two instances never have the same data, so the old one ends before the new one starts. */
+/** Two instances never share the same data, so the old one must stop before the new one starts. */
 export function checkVolumes(spec: SpecWithVolumes): z.core.$ZodRawIssue[] {
   const { runtime, selfOrganising, update, volumes } = spec;
   const issues: z.core.$ZodRawIssue[] = [];
@@ -115,15 +115,15 @@ export function checkVolumes(spec: SpecWithVolumes): z.core.$ZodRawIssue[] {
 }
 
 /**
- * The owner of the volumes of an instance: its service, such as `db`. The service `db` of the
- * parent is another one. It is called `db.1` here, and that of the grandparent `db.2`.
+ * The owner of an instance's volumes, which is its service, such as `db`. The parent's service `db`
+ * is a different service, so it is called `db.1` here, and the grandparent's is `db.2`.
  */
 export function volumeOwner(instance: string, service: string): string {
   const level = levelOf(instance);
   return level === 0 ? service : `${service}.${level}`;
 }
 
-/** The same owner as a child cluster calls it. */
+/** The name of the same owner in a child cluster. */
 export function ownerInCluster(owner: string): string {
   const { level, name } = splitLevel(owner);
   return `${name}.${level + 1}`;

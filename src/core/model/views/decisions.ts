@@ -23,7 +23,7 @@ export const DECISION_CAUSES = [
 ] as const;
 export type DecisionCause = (typeof DECISION_CAUSES)[number];
 
-/** Why a candidate was not possible. `tendril describe` shows details while an instance waits. */
+/** Why a candidate was rejected. `tendril describe` shows details while an instance waits. */
 export const REJECTIONS = [
   'not_connected',
   'cordoned',
@@ -40,7 +40,10 @@ const seenCandidateSchema = z.strictObject({
   name: z.string(),
   /** Higher is better. Scores of different decisions cannot be compared. */
   score: z.number(),
-  /** How busy it would be with this instance, see `busyFraction`: above 1 if overbooked. */
+  /**
+   * How busy the candidate would be with this instance (see `busyFraction`). Above 1 if it is
+   * overbooked.
+   */
   load: z.number(),
   /** The free resources of the whole candidate before the decision. */
   cpuMilli: z.number(),
@@ -50,11 +53,14 @@ const seenCandidateSchema = z.strictObject({
 export type CandidateFacts = z.output<typeof seenCandidateSchema>;
 
 const moduleFactsSchema = z.strictObject({
-  /** `narrowed`: the service has a policy of its own. `failed`: the module gave no scores. */
+  /**
+   * `narrowed` means that the service has a policy of its own, and `failed` that the module
+   * returned no scores.
+   */
   effect: z.enum(['ranked', 'narrowed', 'failed']),
   /** In the order of `candidates`. */
   scores: z.array(z.number()),
-  /** The number of possible candidates that the module has excluded. */
+  /** The number of eligible candidates that the module excluded. */
   excluded: z.int(),
 });
 export type ModuleFacts = z.output<typeof moduleFactsSchema>;
@@ -63,11 +69,13 @@ export const seenSchema = z.strictObject({
   policy: z.enum(PLACEMENT_POLICIES),
   /** The best candidates first, at most `limits.decisionCandidates`. */
   candidates: z.array(seenCandidateSchema),
-  /** The number of further possible candidates. */
+  /** The number of eligible candidates that are not listed. */
   others: z.int(),
-  /** The number of candidates that were not possible, by reason. */
+  /** The number of rejected candidates, by reason. */
   rejected: z.partialRecord(z.enum(REJECTIONS), z.int()),
-  /** Only if the orchestrator has a policy module, and the instance had a choice of places. */
+  /**
+   * Present only if the orchestrator has a policy module and the instance had a choice of places.
+   */
   module: z.optional(moduleFactsSchema),
 });
 /** The facts on which a decision was based. */
@@ -93,7 +101,7 @@ export const decisionRecordSchema = z.strictObject({
   instance: z.string(),
   /** The instance that this one replaces. */
   replaces: z.nullable(z.string()),
-  /** The idempotency key of the request that caused the decision; null: no request did. */
+  /** The idempotency key of the request that caused the decision, or null if no request did. */
   request: z.nullable(z.string()),
   /** Null: the log entry does not contain these facts. */
   seen: z.nullable(seenSchema),
@@ -117,7 +125,7 @@ export const chainVerdictSchema = z.strictObject({
   anchor: linkSchema,
   /** The newest record. A user who notes it can check later that nothing before it was changed. */
   tip: linkSchema,
-  /** The first record that was changed, and how it shows; null: none. */
+  /** The first record that was tampered with and the evidence for it, or null if there is none. */
   problem: z.nullable(z.strictObject({ number: z.int(), what: z.string() })),
 });
 export type ChainVerdict = z.output<typeof chainVerdictSchema>;

@@ -6,7 +6,7 @@ export interface LogOptions {
   readonly sinceMs?: number | undefined;
   readonly timestamps?: boolean | undefined;
   readonly previous?: boolean | undefined;
-  /** Of an ended task: the path to its node. */
+  /** For a finished task: the path to its node. */
   readonly node?: string | undefined;
 }
 

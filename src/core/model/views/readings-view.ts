@@ -8,14 +8,17 @@ export type ReadingSubject =
   | { readonly kind: 'node' | 'cluster' | 'service'; readonly name: string }
   | { readonly kind: 'all' };
 
-/** One value for each minute, the present one last. null: there was no reading. */
+/** One value for each minute, the current one last. Null for a minute without a reading. */
 const values = z.array(z.nullable(z.number()));
 
 export const readingsViewSchema = z.strictObject({
-  /** When the minute of the first values began, by the clock of the orchestrator. */
+  /** The start of the first minute in the series, by the orchestrator's clock. */
   firstMs: z.number(),
   stepMs: z.number(),
-  /** The figures of a `Reading`. All have the same length, which is 0 before the first reading. */
+  /**
+   * One series for each figure of a `Reading`. All have the same length, which is 0 before the
+   * first reading.
+   */
   series: z.strictObject({
     cpuMilli: values,
     totalCpuMilli: values,

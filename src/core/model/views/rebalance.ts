@@ -1,4 +1,4 @@
-/** The request and the answer of `tendril rebalance`. */
+/** The request and the response of `tendril rebalance`. */
 import * as z from 'zod/mini';
 import { limits } from '../../base/limits/limits.ts';
 import { fullNameSchema } from '../names.ts';
@@ -6,7 +6,7 @@ import { fullNameSchema } from '../names.ts';
 export const DEFAULT_MAX_MOVES = 10;
 
 export const rebalanceRequestSchema = z.strictObject({
-  /** Without it: all services. */
+  /** If omitted, all services are rebalanced. */
   service: z.optional(fullNameSchema),
   maxMoves: z._default(
     z.int().check(z.minimum(1), z.maximum(limits.rebalanceMoves)),
@@ -20,7 +20,7 @@ const moveSchema = z.strictObject({
   service: z.string(),
   from: z.string(),
   to: z.string(),
-  /** What `to` is. */
+  /** Whether `to` is a node or a cluster. */
   kind: z.enum(['node', 'cluster']),
   reason: z.string(),
 });
@@ -28,9 +28,15 @@ export type RebalanceMove = z.output<typeof moveSchema>;
 
 export const rebalancePlanSchema = z.strictObject({
   moves: z.array(moveSchema),
-  /** The services that were not considered. A reason completes a sentence after the name. */
+  /**
+   * The services that were skipped. Each reason completes a sentence that begins with the service's
+   * name.
+   */
   skipped: z.array(z.strictObject({ service: z.string(), reason: z.string() })),
-  /** `budget`: further moves would help. `effort`: the search has stopped at its limit. */
+  /**
+   * Why the search ended. With `budget`, further moves would help; with `effort`, the search
+   * reached its limit.
+   */
   end: z.enum(['balanced', 'budget', 'effort']),
 });
 export type RebalancePlan = z.output<typeof rebalancePlanSchema>;

@@ -5,7 +5,7 @@ import * as z from 'zod/mini';
 export const REPLICA_ROLES = ['voter', 'learner'] as const;
 export type ReplicaRole = (typeof REPLICA_ROLES)[number];
 
-/** Accepts the names of RODS as well. */
+/** Also accepts the role names that RODS uses. */
 export function parseReplicaRole(name: string): ReplicaRole | null {
   if (name === 'candidate') return 'voter';
   if (name === 'replica') return 'learner';
@@ -19,11 +19,11 @@ export type LeadershipMode = (typeof LEADERSHIP_MODES)[number];
 export interface ReplicaAnnouncement {
   /** `https://host:port` */
   readonly url: string;
-  /** The version of its program . Undefined until the replica announces it. */
+  /** The version of the replica's program. Undefined until the replica announces it. */
   readonly software?: string | undefined;
-  /** Its protocol version, announced together with `software`. */
+  /** The replica's protocol version, announced together with `software`. */
   readonly protocol?: number | undefined;
-  /** In a formed cluster: it has the key of the certificate authority. */
+  /** In a formed cluster: whether the replica has the CA key. */
   readonly holdsAuthority?: boolean | undefined;
 }
 
@@ -31,15 +31,15 @@ export interface ReplicaAnnouncement {
  * A desired replica. drivers/replica/membership-reconciler.ts changes the Raft group accordingly.
  */
 export interface ReplicaRecord extends ReplicaAnnouncement {
-  /** Identifies its data directory: a new one makes a new replica. */
+  /** Identifies the replica's data directory. A new directory counts as a new replica. */
   readonly id: string;
-  /** The name of its node. */
+  /** The name of the replica's node. */
   readonly name: string;
   readonly role: ReplicaRole;
   /** sha256 of the public key's SubjectPublicKeyInfo in DER, hex. */
   readonly publicKeyFingerprint: string;
   readonly joinedAtMs: number;
-  /** The token of its join; empty for the first replica. */
+  /** The token with which the replica joined. Empty for the first replica. */
   readonly joinedWith: string;
 }
 
@@ -55,34 +55,37 @@ export const replicaViewSchema = z.strictObject({
   id: z.string(),
   name: z.string(),
   url: z.string(),
-  /** The observed role; null: it is not in the group yet. */
+  /** The observed role, or null if the replica is not in the group yet. */
   role: z.nullable(z.enum(REPLICA_ROLES)),
-  /** The desired role; null: it has to leave the group. */
+  /** The desired role, or null if the replica has to leave the group. */
   wanted: z.nullable(z.enum(REPLICA_ROLES)),
   leads: z.boolean(),
   /** Whether this is the replica that answers the request. */
   self: z.boolean(),
   /**
-   * Whether the answering replica has a working connection to it; null: the log is in etcd, and the
-   * replicas need no connections.
+   * Whether the responding replica has a working connection to this one. Null if the log is in
+   * etcd, where replicas need no connections to each other.
    */
   connected: z.nullable(z.boolean()),
-  /** The name of the replica that passes this connection on. Undefined: it is direct. */
+  /** The name of the replica that relays this connection. Undefined for a direct connection. */
   relay: z.optional(z.string()),
-  /** The number of log entries that it lacks; null: only the leader knows. */
+  /**
+   * How many log entries the replica is behind. Null unless the leader responds, because only the
+   * leader knows.
+   */
   behind: z.nullable(z.int()),
 });
 export type ReplicaView = z.output<typeof replicaViewSchema>;
 
-/** The group from the view of the answering replica, which does not need to be the leader. */
+/** The group as seen by the responding replica, which need not be the leader. */
 export const groupViewSchema = z.strictObject({
   leadership: z.enum(LEADERSHIP_MODES),
   term: z.int(),
-  /** The name of the leader; null: none is known. */
+  /** The name of the leader, or null if none is known. */
   leader: z.nullable(z.string()),
-  /** On demand: there is nothing to decide, so the group needs no leader. */
+  /** With leadership on demand: there is nothing to decide, so the group needs no leader. */
   paused: z.boolean(),
-  /** Whether a quorum of the voters can be reached from the answering replica. */
+  /** Whether the responding replica can reach a quorum of the voters. */
   quorum: z.boolean(),
   commit: z.int(),
   replicas: z.array(replicaViewSchema),

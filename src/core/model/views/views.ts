@@ -42,7 +42,7 @@ export const serviceViewSchema = z.strictObject({
   /** Counts the changes of the spec. */
   generation: z.int(),
   phase: z.enum(SERVICE_PHASES),
-  /** Why the observed state differs from the desired state; empty: it does not. */
+  /** Why the observed state differs from the desired state. Empty if they match. */
   reason: z.string(),
   wanted: z.int(),
   /** How many instances are ready. */
@@ -50,11 +50,11 @@ export const serviceViewSchema = z.strictObject({
   createdAtMs: z.number(),
   updatedAtMs: z.number(),
   spec: shownSpecSchema,
-  /** The last update, if it has failed and the service has returned to an earlier version. */
+  /** The last update, if it failed and the service rolled back to an earlier version. */
   failedUpdate: z.nullable(z.strictObject({ generation: z.int(), reason: z.string() })),
-  /** Its update waits for `tendril promote`. */
+  /** Whether the service's update is waiting for `tendril promote`. */
   isCanaryReady: z.boolean(),
-  /** Where orchestrators have opened its published ports. Missing: it publishes none. */
+  /** Where orchestrators have opened the service's published ports. Absent if it publishes none. */
   openPorts: z.optional(z.array(openPortSchema)),
 });
 export type ServiceView = z.output<typeof serviceViewSchema>;
@@ -64,7 +64,7 @@ export const chosenInstanceSchema = z.strictObject({
   instance: z.string(),
   address: z.string(),
   port: z.int(),
-  /** Why this one, for a person to read. */
+  /** A human-readable reason why this instance was chosen. */
   why: z.string(),
 });
 export type ChosenInstance = z.output<typeof chosenInstanceSchema>;
@@ -73,12 +73,15 @@ export type ChosenInstance = z.output<typeof chosenInstanceSchema>;
 export const versionViewSchema = z.strictObject({
   generation: z.int(),
   createdAtMs: z.number(),
-  /** `open`: its update goes on, or was replaced by a newer one before it was complete. */
+  /**
+   * `open` means that the update is in progress, or was superseded by a newer one before it
+   * completed.
+   */
   outcome: z.enum(['open', 'worked', 'failed']),
   isPresent: z.boolean(),
-  /** How it differs from the version before, or why it exists. */
+  /** How the version differs from the previous one, or why it was created. */
   change: z.string(),
-  /** Why it has failed; empty: it has not. */
+  /** Why the version failed. Empty if it has not failed. */
   reason: z.string(),
   spec: shownSpecSchema,
 });
@@ -100,29 +103,34 @@ export const instanceViewSchema = z.strictObject({
   generation: z.int(),
   state: z.enum(INSTANCE_STATES),
   reason: z.string(),
-  /** The child to which it is assigned; null: none yet. */
+  /** The child to which the instance is assigned, or null if it has not been placed yet. */
   child: z.nullable(z.string()),
-  /** The path to its node, such as `n2` or `garching/n2`; empty: not known yet. */
+  /** The path to the instance's node, such as `n2` or `garching/n2`. Empty until it is known. */
   node: z.string(),
-  /** Set if it cannot leave its node, because its data is there. */
+  /** Set if the instance cannot leave its node, because its data is there. */
   isBound: z.optional(z.boolean()),
-  /** The variant that its node has chosen. Missing: the service has none, or it is unknown. */
+  /**
+   * The variant that the node has chosen. Absent if the service has no variants or the choice is
+   * unknown.
+   */
   variant: z.optional(z.string()),
   /** Whether it runs and passes its readiness check. */
   ready: z.boolean(),
-  /** Only while it is ready. */
+  /** Filled only while the instance is ready. */
   endpoints: z.array(endpointSchema),
   restarts: z.int(),
   exitCode: z.nullable(z.int()),
-  /** Missing: it has not failed since tendril started on its node. */
+  /** Absent if the instance has not failed since tendril started on its node. */
   lastFailure: z.optional(failureSchema),
   createdAtMs: z.number(),
   sinceMs: z.number(),
-  /** The instance that it replaces after an update, a migration or a loss. */
+  /** The instance that this one replaces after an update, a migration or a loss. */
   replaces: z.nullable(z.string()),
-  /** Its live migration: the progress, why it has failed, or the pause with which it arrived. */
+  /**
+   * The instance's live migration: its progress, why it failed, or how long the guest was paused.
+   */
   migration: z.optional(migrationReportSchema),
-  /** While it waits: why each child was not possible. */
+  /** While the instance waits for a place: why each child was rejected. */
   refusals: z.array(refusalViewSchema),
 });
 export type InstanceView = z.output<typeof instanceViewSchema>;
@@ -141,24 +149,27 @@ export const CHILD_STATES = [
 
 /** A node or a cluster. */
 export const childViewSchema = z.strictObject({
-  /** Its path: `n2`, or `garching/n2` in a recursive list. */
+  /** The child's path: `n2`, or `garching/n2` in a recursive list. */
   name: z.string(),
   kind: z.enum(['node', 'cluster']),
   /**
-   * silent: disconnected. lost: disconnected for so long that its instances are replaced. expected:
-   * not connected since this orchestrator started. free: in the pool. reserved: for a cluster that
-   * is being formed. used: in a formed cluster.
+   * - `silent`: disconnected.
+   * - `lost`: disconnected for so long that its instances are replaced.
+   * - `expected`: not connected since this orchestrator started.
+   * - `free`: in the pool.
+   * - `reserved`: reserved for a cluster that is being formed.
+   * - `used`: in a formed cluster.
    */
   state: z.enum(CHILD_STATES),
   software: z.string(),
   registeredAtMs: z.number(),
   lastHeardMs: z.nullable(z.number()),
-  /** The number of instances that are assigned to it. */
+  /** The number of instances assigned to the child. */
   instances: z.int(),
   summary: z.nullable(summarySchema),
   /**
-   * Of a connected node: the use of its resources in the last minute. Like `lastHeardMs`, it alone
-   * makes no change for a watch.
+   * The resource usage of a connected node in the last minute. As with `lastHeardMs`, a change of
+   * only this field is not sent to watches.
    */
   use: z.optional(nodeUseSchema),
 });
@@ -166,11 +177,11 @@ export type ChildView = z.output<typeof childViewSchema>;
 
 /** A free node that a query has found. */
 export const freeNodeViewSchema = z.strictObject({
-  /** Its path, as in `ChildView`. */
+  /** The node's path, as in `ChildView`. */
   name: z.string(),
-  /** With what the machine has: os, arch, cores, memory, disk and gpu. */
+  /** Includes the machine's properties: os, arch, cores, memory, disk and gpu. */
   labels: z.record(z.string(), z.string()),
-  /** null: the query or the node has no position. */
+  /** Null if the query or the node has no position. */
   distanceKm: z.nullable(z.number()),
 });
 export type FreeNodeView = z.output<typeof freeNodeViewSchema>;
@@ -185,7 +196,7 @@ export const eventViewSchema = z.strictObject({
 });
 export type EventView = z.output<typeof eventViewSchema>;
 
-/** The beginning of the event that says why an instance has to stop. */
+/** The prefix of the event that says why an instance has to stop. */
 export const STOP_EVENT = 'stops: ';
 
 const tokenUseSchema = z.strictObject({ address: z.string(), atMs: z.number() });
@@ -194,14 +205,14 @@ export type TokenUse = z.output<typeof tokenUseSchema>;
 export const tokenViewSchema = z.strictObject({
   id: z.string(),
   role: z.enum(TOKEN_ROLES),
-  /** With the role `user`: `alice`, or `alice of the parent`. */
+  /** The user of a token with the role `user`: `alice`, or `alice of the parent`. */
   user: z.optional(z.string()),
-  /** Its last use from each address since this replica has started, newest first. */
+  /** The token's last use from each address since this replica started, newest first. */
   lastUses: z.optional(z.array(tokenUseSchema)),
   createdAtMs: z.number(),
-  /** null: it does not expire. */
+  /** Null if the token does not expire. */
   expiresAtMs: z.nullable(z.number()),
-  /** null: any number. */
+  /** Null if the number of uses is unlimited. */
   usesLeft: z.nullable(z.int()),
 });
 export type TokenView = z.output<typeof tokenViewSchema>;
@@ -209,16 +220,20 @@ export type TokenView = z.output<typeof tokenViewSchema>;
 export const volumeViewSchema = z.strictObject({
   /** `db/data`. In a cluster, a volume of the parent's service `db` is `db.1/data`. */
   name: z.string(),
-  /** The node or cluster that keeps it. */
+  /** The node or cluster that stores the volume. */
   child: nameSchema,
-  /** null: no instance has it now. */
+  /** Null if no instance is using the volume. */
   instance: z.nullable(z.string()),
   createdAtMs: z.number(),
-  /** The id beside its data. Missing until it has been used; a cluster shows one of its ids. */
+  /**
+   * The id stored beside the volume's data. Absent until the volume has been used. A cluster shows
+   * one of its ids.
+   */
   id: z.optional(z.string()),
   /**
-   * `missing`: its data is not where it was. `loss-accepted`: its next instance starts without that
-   * data. `unknown`: a child has reported it, and no service here has used it.
+   * - `missing`: the volume's data is no longer where it was.
+   * - `loss-accepted`: the next instance starts without that data.
+   * - `unknown`: a child has reported the volume, but no service here has used it.
    */
   problem: z.optional(z.enum(['missing', 'loss-accepted', 'unknown'])),
 });
@@ -227,7 +242,7 @@ export type VolumeView = z.output<typeof volumeViewSchema>;
 export const statusViewSchema = z.strictObject({
   /** The name of the orchestrator; for a cluster, its name at its parent. */
   name: nameSchema,
-  /** `cluster`: it has a parent. */
+  /** `cluster` if the orchestrator has a parent. */
   level: z.enum(['root', 'cluster']),
   epoch: z.string(),
   software: z.string(),
@@ -245,12 +260,12 @@ export const statusViewSchema = z.strictObject({
   services: z.int(),
   instances: z.strictObject({ wanted: z.int(), running: z.int(), waiting: z.int() }),
   log: z.strictObject({ index: z.int(), snapshotIndex: z.int() }),
-  /** null: the orchestrator does not replicate the log itself. */
+  /** Null if the orchestrator does not replicate the log itself. */
   group: z.nullable(groupViewSchema),
 });
 export type StatusView = z.output<typeof statusViewSchema>;
 
-/** The part of its view that every kind of resource has. */
+/** The fields that the views of all kinds of resources share. */
 export interface ResourceView {
   readonly name: string;
   readonly labels: Readonly<Record<string, string>>;
@@ -259,7 +274,7 @@ export interface ResourceView {
   readonly spec: unknown;
 }
 
-/** A change that a watch sends: the new view, or null when it is gone. */
+/** A change that a watch sends: the new view, or null if the resource was removed. */
 export type ViewChange =
   | { readonly kind: 'service'; readonly name: string; readonly view: ServiceView | null }
   | { readonly kind: 'instance'; readonly name: string; readonly view: InstanceView | null }

@@ -6,22 +6,22 @@ export const whoamiSchema = z.strictObject({
   name: z.string(),
   /** The name of the `User`, if this orchestrator has declared it. */
   user: z.optional(z.string()),
-  /** From OpenID Connect. */
+  /** The user's groups from OpenID Connect. */
   groups: z.optional(z.array(z.string())),
   /** Missing in a request that a parent has forwarded. */
   token: z.optional(z.strictObject({ id: z.string(), expiresAtMs: z.nullable(z.number()) })),
   roles: z.array(
     z.strictObject({
       role: z.string(),
-      /** Empty: all. */
+      /** An empty list means all namespaces. */
       namespaces: z.array(z.string()),
-      /** The role holds only in these clusters. Empty: here and in all clusters. */
+      /** The role applies only in these clusters. If empty, it applies here and in all clusters. */
       clusters: z.array(z.string()),
     }),
   ),
   /** What the user may do at this orchestrator, in at least one namespace. */
   permissions: z.array(z.string()),
-  /** The same by role binding. Null: all namespaces. */
+  /** The permissions by role binding. Null stands for all namespaces. */
   grants: z.array(
     z.strictObject({
       permissions: z.array(z.string()),

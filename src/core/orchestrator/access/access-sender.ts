@@ -18,7 +18,7 @@ type Entries = readonly AccessEntry[];
 
 export class AccessSender {
   readonly #context: OrchestratorContext;
-  /** What each connected cluster has or was sent. */
+  /** The entries that each connected cluster has, or has been sent. */
   readonly #sent = new WeakMap<ObservedChild, Entries>();
   #sentIndex: AccessIndex | null = null;
 
@@ -57,7 +57,7 @@ export class AccessSender {
     }
   }
 
-  /** The child was removed, so the users of this orchestrator lose their access to it. */
+  /** Revokes the access of this orchestrator's users to a child that was removed. */
   withdraw(child: string, link: ObservedChild): void {
     if (this.#sent.get(link)?.length) this.#send(child, link, { all: true, set: [], unset: [] });
     this.#sent.delete(link);
@@ -78,7 +78,7 @@ export class AccessSender {
 
 const digests = new WeakMap<Entries, string>();
 
-/** Undefined without entries. Parsing gives the fields the order in which they were sent. */
+/** Undefined if there are no entries. Parsing preserves the order in which the fields were sent. */
 export function digestOfEntries({ hash }: OrchestratorState, entries: Entries): string | undefined {
   if (entries.length === 0) return undefined;
   const digest =

@@ -16,7 +16,7 @@ export function accessIndexOf(state: OrchestratorState): AccessIndex {
 }
 
 export function bindingsIn(state: OrchestratorState): BindingRecord[] {
-  // Parsed when they were applied.
+  // The cast is safe: the specs were parsed when they were applied.
   return state.resourcesOf('RoleBinding') as BindingRecord[];
 }
 
@@ -48,7 +48,7 @@ export function bindingEntryOf(
   };
 }
 
-/** Tokens without a user are not among them, so they never reach a cluster. */
+/** Excludes tokens without a user, so they never reach a cluster. */
 function ownEntriesOf(state: OrchestratorState): AccessEntry[] {
   const users = new Map<string | undefined, UserEntry>();
   for (const { name } of state.resourcesOf('User'))

@@ -16,11 +16,11 @@ interface Removal {
   readonly user?: string;
   readonly token?: string;
   readonly binding?: string;
-  /** The new spec of that binding. */
+  /** The new spec, if the role binding is replaced. */
   readonly replacement?: RoleBindingSpec;
 }
 
-/** Null: the request may go on. */
+/** Returns null if the request may proceed. */
 export function refuseLastAdministrator(state: OrchestratorState, removal: Removal, nowMs: number) {
   if (state.upstream !== null || hasAdministrator(state, removal, nowMs)) return null;
   return hasAdministrator(state, {}, nowMs) ? refuseRequest('last_administrator', '') : null;

@@ -21,8 +21,8 @@ import { accessIndexOf, bindingEntryOf } from './access-state.ts';
 type Rights = Pick<Grant, 'permissions' | 'namespaces'>;
 
 /**
- * What the sender needs to create or revoke such a token. A cluster can attract the work of any
- * namespace with its objects, and a replica gets the whole state.
+ * The permissions needed to create or revoke a token of each role. A cluster can attract the work
+ * of any namespace, along with its objects, and a replica receives the whole state.
  */
 const PERMISSIONS_FOR_TOKEN: Readonly<Record<TokenRole, readonly Permission[]>> = {
   worker: ['nodes.write'],
@@ -35,7 +35,7 @@ const PERMISSIONS_FOR_TOKEN: Readonly<Record<TokenRole, readonly Permission[]>> 
   user: ['users.write'],
 };
 
-/** Null: the request may go on. */
+/** Returns null if the request may proceed. */
 export function refuseEscalation(
   state: OrchestratorState,
   principal: Principal,
@@ -89,7 +89,7 @@ function rightsForResource(
 ): readonly Rights[] {
   const { kind, name } = request;
   const next = request.type === 'applyResource' ? request.spec : undefined;
-  // They were parsed with the schema of their kind.
+  // Both specs were parsed with the schema of their kind.
   const specs = [state.resource(kind, name)?.spec, next].filter((spec) => spec !== undefined);
   if (kind === 'Role') return (specs as RoleSpec[]).map((spec) => ({ ...spec, namespaces: null }));
   if (kind === 'RoleBinding')
@@ -97,7 +97,7 @@ function rightsForResource(
   return kind === 'User' ? rightsOfUser(state, name) : [];
 }
 
-/** With those that hold only in clusters. */
+/** Includes the rights that apply only in clusters. */
 function rightsOfUser(state: OrchestratorState, name: string): readonly Rights[] {
   return accessIndexOf(state).bindingsOf({ name, level: 0 }).map(grantOf);
 }

@@ -1,9 +1,9 @@
 /**
- * Decides who may use access to machines (ADR 0044).
+ * Decides who may use host access (ADR 0044).
  *
  *  HA2. A request starts, changes or enters a program only if its namespace allows all host access
  *       of that program, or if the sender has the permissions for the rest.
- *  HA3. Stopping and deleting need no such permission. A smaller allowance stops no program.
+ *  HA3. Stopping and deleting need no such permission. Reducing an allowance stops no program.
  */
 
 import { type DeclaredTask, workOf } from '../../../features/tasks/core/task.ts';
@@ -41,7 +41,7 @@ interface HostUser {
   readonly access: readonly HostAccess[];
 }
 
-/** Null: the request may go on. */
+/** Returns null if the request may proceed. */
 export function refuseHostAccess(
   state: OrchestratorState,
   principal: Principal,
@@ -51,7 +51,7 @@ export function refuseHostAccess(
   return refuseUsers(state, principal, hostUsersOf(state, request));
 }
 
-/** The same for a command in an instance, or a copy of files to or from it. */
+/** Like `refuseHostAccess`, for running a command in an instance or copying files to or from it. */
 export function refuseEntry(
   state: OrchestratorState,
   principal: Principal,
@@ -143,7 +143,7 @@ function ofRelease(
   return version ? [ofSpec(service.key, specOf(service, version))] : [];
 }
 
-/** An instance may still run an earlier version. */
+/** Uses the instance's own spec, because it may still run an earlier version of its service. */
 function ofInstance(state: OrchestratorState, id: string): HostUser[] {
   const instance = state.instances.get(id);
   if (!instance) return [];
@@ -176,7 +176,10 @@ function ofResource(
   }
 }
 
-/** A variable or a file can make a program do anything. */
+/**
+ * The programs that read the resource count too, because a variable or a file can make a program do
+ * anything.
+ */
 function ofReaders(state: OrchestratorState, resource: string): HostUser[] {
   const tasks = state
     .resourcesOf('Task')
@@ -207,7 +210,7 @@ function ofTasks(state: OrchestratorState, names: readonly string[]): HostUser[]
   });
 }
 
-/** The tasks that start by `after` when these succeed, directly or not. */
+/** The tasks that `after` starts, directly or indirectly, when the tasks in `names` succeed. */
 function followersOf(state: OrchestratorState, names: readonly string[]): string[] {
   const reached = new Set(names);
   const tasks = state.resourcesOf('Task');

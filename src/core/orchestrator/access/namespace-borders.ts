@@ -1,4 +1,7 @@
-/** What a spec may use of other namespaces (NS4), and which ports these have published. */
+/**
+ * Checks what a spec may use from other namespaces (NS4), and which ports those namespaces have
+ * published.
+ */
 import { namespaceOf, namespaceOfKey, relativeKey } from '../../base/namespaces.ts';
 import { foreignReferences } from '../../kinds/references.ts';
 import type { ServiceSpec } from '../../model/spec/service.ts';
@@ -6,14 +9,14 @@ import { mayUse } from '../../model/spec/sharing.ts';
 import type { ServiceRecord } from '../state/records.ts';
 import type { OrchestratorState } from '../state/state.ts';
 
-/** `user`: a namespace. */
+/** `user` is a namespace. */
 export function isSharedWith({ generation, service, specs }: ServiceRecord, user: string): boolean {
   return mayUse(user, namespaceOf(service), specs.get(generation));
 }
 
 /**
- * The services and objects of other namespaces that the spec names and may not use, for a person to
- * read. The text is the same if they do not exist, so that it tells nothing about other teams.
+ * Describes the services and objects of other namespaces that the spec refers to but may not use.
+ * The message is the same if they do not exist, so that it reveals nothing about other teams.
  */
 export function findUnshared(
   state: OrchestratorState,
@@ -39,8 +42,8 @@ export function findUnshared(
 type Publication = ServiceSpec['publish'][number];
 
 /**
- * The first port or host that a service of another namespace publishes at the same place. Otherwise
- * one team could get the users of another one.
+ * Finds the first port or host that a service of another namespace already publishes at the same
+ * place. Without this check, one team could capture the users of another.
  */
 export function findTakenPort(
   state: OrchestratorState,
@@ -57,7 +60,7 @@ export function findTakenPort(
     .filter(
       ({ deleting, key, owner }) => owner === 'user' && !deleting && namespaceOf(key) !== namespace,
     )
-    // A rollback brings the ports of an earlier version back.
+    // Check all stored versions, because a rollback restores the ports of an earlier one.
     .flatMap(({ specs }) => [...specs.values()].flatMap((spec) => spec.publish));
   const taken = publish.find((one) => others.some((other) => collide(one, other)));
   return taken && (taken.host === undefined ? `port ${taken.port}` : `${taken.host}:${taken.port}`);

@@ -1,4 +1,4 @@
-/** Creates and revokes tokens, of machines and of users. */
+/** Creates and revokes the tokens of machines and users. */
 import { limits } from '../../base/limits/limits.ts';
 import { ok } from '../../base/result.ts';
 import type { TokenRecord } from '../../model/messages/membership.ts';
@@ -13,7 +13,7 @@ export const createToken: RequestHandler<'createToken'> = (state, request, chang
   if (state.tokens.has(id)) return refuseRequest('conflict', `token ${id}`);
   if (user !== undefined && !state.resource('User', user))
     return refuseRequest('not_found', `user ${user}`);
-  // Each user has a limit, so that users cannot keep machines from joining.
+  // Each user has a separate limit, so that users cannot keep machines from joining.
   const max = user === undefined ? limits.tokens : limits.tokensPerUser;
   if (tokensOf(state, user).length >= max) dropDeadToken(state, user, atMs);
   if (tokensOf(state, user).length >= max)
@@ -55,9 +55,9 @@ function noteChange(
 }
 
 /**
- * Makes room for one token. Dead tokens stay while there is room: an expired one is valid again if
- * the clock was ahead, and a child that has lost the response repeats its request with a used-up
- * one (A3).
+ * Drops a dead token to free capacity for a new one. Dead tokens are kept until then: an expired
+ * one becomes valid again if the clock was ahead, and a child that has lost the response retries
+ * with a used-up one (A3).
  */
 function dropDeadToken(state: OrchestratorState, user: string | undefined, atMs: number): void {
   const endOf = ({ createdAtMs, expiresAtMs, usesLeft }: TokenRecord) =>

@@ -1,13 +1,13 @@
 /**
- * Decides who may join. `apply` makes the decision, so if two requests use the last use of a token
- * or the same name, the first one in the log wins. The same checks run before the proposal, so that
- * guesses of strangers never reach the disk.
+ * Decides who may join. `apply` makes the decision, so if two requests compete for the last use of
+ * a token or for the same name, the first one in the log wins. The same checks run before the
+ * proposal, so that guesses by unauthenticated clients never reach the disk.
  *
  * Invariants:
  *  A1. The use of a token and the record of the new child are stored together or not at all.
  *  A2. A name belongs to one key until the child is removed.
- *  A3. The same key with the same token gets the same answer again, and uses nothing up. The first
- *      answer may have been lost.
+ *  A3. A retry with the same key and token gets the same response, and does not count as another
+ *      use, because the first response may have been lost.
  *  A6. A member of the cluster's own formation joins without a token, with the key that the
  *      formation names (ADR 0025).
  */
@@ -19,7 +19,7 @@ import type { ChildKind, ChildRecord, TokenRecord } from '../../model/messages/m
 import { hasExpired, type TokenRole } from '../../model/token.ts';
 import type { ReplicaRecord, ReplicaRole } from '../../model/views/replicas.ts';
 
-/** The clocks of two machines may differ by this much. Certificates are valid this much earlier. */
+/** The tolerated clock skew between two machines. Certificates are backdated by this much. */
 export const CLOCK_SKEW_MAX_MS = 5 * 60_000;
 
 export interface AdmissionRequest {
@@ -49,8 +49,8 @@ const ROLES_OF_KIND: Readonly<Record<ChildKind, readonly TokenRole[]>> = {
 };
 
 /**
- * A wrong secret gets the same answer as an unknown id. Otherwise a stranger could find out which
- * ids exist.
+ * A wrong secret gets the same response as an unknown id. Otherwise an unauthenticated client could
+ * find out which ids exist.
  */
 export function checkToken<T extends Pick<TokenRecord, 'secretHash' | 'expiresAtMs'>>(
   token: T | undefined,
@@ -63,10 +63,13 @@ export function checkToken<T extends Pick<TokenRecord, 'secretHash' | 'expiresAt
   return ok(token);
 }
 
-/** The id of the token in requests of members that need none (A6). */
+/** The token id sent by formation members, which need no token (A6). */
 export const NO_TOKEN = '';
 
-/** The token for these checks. A member of the formation has one that is nowhere stored. */
+/**
+ * Finds the token for the admission checks. A member of the formation gets a synthetic token that
+ * is never stored.
+ */
 export function findToken(
   {
     formations,
@@ -89,7 +92,7 @@ export function findToken(
   };
 }
 
-/** Notes the use of a token. */
+/** Records the use of a token. */
 export function storeToken(
   { tokens }: { readonly tokens: Map<string, TokenRecord> },
   token: TokenRecord,
@@ -103,7 +106,7 @@ function mayUse(token: TokenRecord, publicKeyFingerprint: string): boolean {
   return (token.publicKeyFingerprint ?? publicKeyFingerprint) === publicKeyFingerprint;
 }
 
-/** `child`: the record that has the name now, if any. */
+/** `child` is the existing record with the requested name, if any. */
 export function admit(
   request: AdmissionRequest,
   token: TokenRecord | undefined,
@@ -147,13 +150,13 @@ export interface ReplicaAdmissionRequest {
 export interface ReplicaAdmission {
   readonly token: TokenRecord;
   readonly replica: ReplicaRecord;
-  /** The node in the process of the replica. */
+  /** The node that runs in the replica's process. */
   readonly child: ChildRecord;
 }
 
 /**
- * `replica` and `child`: the records that have the id or the name now, if any. A token for voters
- * also admits learners.
+ * `replica` and `child` are the existing records with the requested id or name, if any. A token for
+ * voters also admits learners.
  */
 export function admitReplica(
   request: ReplicaAdmissionRequest,
@@ -184,7 +187,7 @@ export function admitReplica(
     return ok({ token, replica, child });
   if (token.usesLeft === 0) return refused('token_used_up');
   if (token.role !== 'voter' && token.role !== role) return refused('wrong_role');
-  // A member that was at home in between has a new disk.
+  // A member that has been back at its home in the meantime has a new disk.
   const hasReturned =
     token.id === NO_TOKEN &&
     replica?.name === name &&
@@ -211,7 +214,7 @@ export function admitReplica(
   });
 }
 
-/** Takes the same time however much of the secrets is equal. */
+/** Compares in constant time, regardless of how much of the hashes matches. */
 function sameHash(known: string, shown: string): boolean {
   if (known.length !== shown.length) return false;
   let difference = 0;

@@ -14,12 +14,12 @@ import {
 export interface LabelledChild {
   readonly name: string;
   readonly kind: 'node' | 'cluster';
-  /** The cluster that it is or belongs to. */
+  /** The cluster that the child is, or belongs to. */
   readonly cluster: string;
   readonly summary: Summary;
 }
 
-/** To parse labels takes longer than to compare them. */
+/** Cached, because parsing labels takes longer than comparing them. */
 const parsedLabels = new WeakMap<Summary, ParsedLabels>();
 
 /** Whether the node matches, or nodes of the cluster may match. */

@@ -1,4 +1,4 @@
-/** Requests for nodes and clusters. */
+/** Applies the requests that concern nodes and clusters. */
 
 import { isBoundToData } from '../../../services/volumes/core/shared-folders.ts';
 import { forgetVolumesOf } from '../../../services/volumes/core/volume-requests.ts';
@@ -108,7 +108,7 @@ export function removeFormerKey(state: OrchestratorState, child: string, changes
 function endMembership(state: OrchestratorState, member: ChildState, changes: Changes): void {
   const child = member.record.name;
   for (const instance of state.instancesOn(child)) {
-    // The instance may still run there. So its id is not used again: a successor replaces it.
+    // The instance may still run on that child, so its id is not reused: a successor replaces it.
     state.assign(instance, null);
     if (instance.leaving === null)
       changes.event(`instance/${instance.id}`, `${STOP_EVENT}${child} was removed`);

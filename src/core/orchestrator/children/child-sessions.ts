@@ -1,5 +1,5 @@
 /**
- * The sessions of the children: takes in what a child reports, and sends it its desired state.
+ * The sessions with the children: receives each child's reports, and sends it its desired state.
  *
  *  I2. A child is never sent an instance that is not committed.
  *  I6. A replica never sends a child a desired state older than the child already has. Doing so
@@ -51,7 +51,7 @@ export class ChildSessions {
   readonly #late = new Set<string>();
   /** Whether the last tick has found an outage. Each outage gets one event. */
   #isOutageSpreading = false;
-  /** The interval of the heartbeats, except where services need a shorter one. */
+  /** The heartbeat interval, except for children whose services need a shorter one. */
   #heartbeatMs = HEARTBEAT_MS;
 
   constructor(
@@ -71,13 +71,14 @@ export class ChildSessions {
   messageReceived(child: string, message: UpMessage): void {
     const { nowMs, observations, observingSinceMs, state } = this.#context;
     const member = state.children.get(child);
-    // I5: the message was on its way when this replica stopped serving.
+    // I5: the message was in flight when this replica stopped serving.
     if (!this.#role.isServing || !member) {
       this.#disconnect(child);
       return;
     }
     const link = observations.getOrCreate(child, observingSinceMs);
-    // Check the first part, because parts lose the instances that this replica does not know yet.
+    // Check the first part of the hello, because collecting the parts drops instances that this
+    // replica does not know yet.
     if (message.type === 'hello' && !this.#accepts(member, message)) {
       this.#disconnect(child);
       return;
@@ -99,7 +100,10 @@ export class ChildSessions {
     else if (link.via !== null) this.#disconnect(child);
   }
 
-  /** I6. A single replica has no newer peer, so its state counts even if it is an old copy. */
+  /**
+   * Enforces I6. A single replica has no newer peer, so its state is authoritative even if it is an
+   * old copy.
+   */
   #accepts(member: ChildState, hello: Hello): boolean {
     const { state } = this.#context;
     const isBehind = isAhead(state, member, hello) && state.replicas.size > 1;
@@ -178,7 +182,8 @@ export class ChildSessions {
       if (this.#instanceHeardOf(name, instance.id))
         noteReport(this.#context, name, instance, before[index]);
     for (const id of report.gone) this.#instanceHeardOf(name, id);
-    // Each child learns this with its own heartbeat, so not all at the same moment.
+    // Each child gets new settings in response to its own heartbeat, which spreads the messages
+    // over time.
     if (
       link.sentHeartbeatMs !== this.#heartbeatMsOf(name) ||
       newImageRetention(this.#context, link) !== undefined
@@ -196,8 +201,8 @@ export class ChildSessions {
   }
 
   /**
-   * An instance that the child never started has no end to report. The acknowledged version is the
-   * only sign that the child has dealt with it.
+   * A child never reports the exit of an instance that it never started, so the acknowledged
+   * version is the only sign that the child has dealt with it.
    */
   #versionAcknowledged(child: string, before: number, now: number): void {
     const { feed, state } = this.#context;
@@ -246,9 +251,9 @@ export class ChildSessions {
   }
 
   /**
-   * A removed child has to stop its instances, because they now run elsewhere. Its connection ends
-   * with its next message. Closed at once, it would lose this message. If another node founds a
-   * cluster again, the former one learns here that it ends.
+   * A removed child has to stop its instances, because they now run elsewhere. The connection is
+   * closed only on the child's next message, because closing it immediately would lose this one. If
+   * another node founds the cluster again, this message also tells the former cluster to dissolve.
    */
   #sendEmptyDesired(child: string, session: string, link: ObservedChild): void {
     const { formation } = this.#context.state.formations.clusters.get(child) ?? {};
@@ -288,7 +293,7 @@ export class ChildSessions {
     const link = observations.getOrCreate(child, observingSinceMs);
     const heartbeatMs = this.#heartbeatMsOf(child);
     const isAnswer = isGreeting || heartbeatMs !== link.sentHeartbeatMs;
-    // The first answer sets the interval before the child sends any heartbeat.
+    // The response to the hello sets the interval before the child sends any heartbeat.
     link.heartbeatMs = isGreeting ? heartbeatMs : Math.max(link.heartbeatMs, heartbeatMs);
     link.sentHeartbeatMs = heartbeatMs;
     const cluster = this.#context.placeValues;
@@ -349,7 +354,7 @@ export class ChildSessions {
       if (!late && !this.#late.delete(child)) continue;
       if (late) this.#late.add(child);
       if (isSilent(link, nowMs) && link.session !== null && link.via === null) {
-        // The connection may be half-open. Its next message has to be a hello.
+        // The connection may be half-open, so the child's next message has to be a hello.
         link.session = null;
         this.#disconnect(child);
         this.#context.addEvent({ level: 'warning', subject: `child/${child}`, message: 'silent' });

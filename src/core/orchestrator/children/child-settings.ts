@@ -1,4 +1,7 @@
-/** What a child has to know beside its assignments, and has not been sent in this session. */
+/**
+ * The settings that a child needs besides its assignments, and has not yet been sent in this
+ * session.
+ */
 import type { Formation } from '../../../features/micro-clouds/core/formation.ts';
 import {
   formationFor,
@@ -12,8 +15,8 @@ import type { ChildNews } from './desired.ts';
 import type { ObservedChild } from './observed-child.ts';
 
 /**
- * The result counts as sent. `orchestrators`: the addresses of the replicas, or null if the child
- * has them already.
+ * Marks the returned settings as sent. `orchestrators` holds the addresses of the replicas, or null
+ * if the child already has them.
  */
 export function newsFor(
   context: OrchestratorContext,
@@ -39,7 +42,7 @@ export function newsFor(
   };
 }
 
-/** Undefined if the child knows it already. */
+/** Undefined if the child already has the current retention. */
 export function newImageRetention(
   context: OrchestratorContext,
   link: ObservedChild,
@@ -57,12 +60,12 @@ function newLabels(
 ): LabelChanges | null {
   if (link.sentLabels === labels || record.kind !== 'node') return null;
   link.sentLabels = labels;
-  // It may have refused a service because of a missing label.
+  // The node may have refused a service because of a missing label.
   context.observations.roomChanged(record.name, context.nowMs);
   return labels ?? {};
 }
 
-/** Null if the child knows it already. */
+/** Null if the child already has the current formation. */
 function newFormationFor(
   context: OrchestratorContext,
   member: ChildState,

@@ -33,7 +33,7 @@ export function renewChild(
   changes.event(subjectOf(member), record.isFree ? 'free: runs no workloads' : 'accepts workloads');
 }
 
-/** If not, its instances move elsewhere. */
+/** Whether the child may run instances. If not, its instances are moved elsewhere. */
 export function mayHaveWork({ draining, record }: ChildState): boolean {
   return !draining && record.isFree !== true;
 }

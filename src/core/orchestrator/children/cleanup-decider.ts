@@ -1,4 +1,4 @@
-/** The leader looks once a minute for what the policy no longer keeps (cleanup.ts). */
+/** Once a minute, the leader looks for what has expired under the cleanup policy (cleanup.ts). */
 
 import { ClockProbation } from '../../base/deadlines.ts';
 import type { OrchestratorContext } from '../context.ts';
@@ -22,7 +22,10 @@ export class CleanupDecider implements Decider {
     this.#parent = parent;
   }
 
-  /** On demand, another replica may have done it since. */
+  /**
+   * Checks again, because with leadership on demand another replica may have cleaned up in the
+   * meantime.
+   */
   get isAnyDue(): boolean {
     return this.#isDue && this.#steps().length > 0;
   }

@@ -1,6 +1,6 @@
 /**
- * What the leader cleans up by the policy of this orchestrator. Without one, only the limits of
- * limits.ts apply.
+ * What the leader cleans up under this orchestrator's cleanup policy. Without a policy, only the
+ * limits in limits.ts apply.
  */
 
 import {
@@ -19,16 +19,19 @@ import type { OrchestratorState } from '../state/state.ts';
 
 export type CleanupStep =
   | { readonly do: 'forgetOperations'; readonly endedBeforeMs: number }
-  /** The clusters of a deleted topology end. */
+  /** Dissolves the clusters of a deleted topology. */
   | { readonly do: 'endOrphans'; readonly topology: string }
-  /** The parent of this cluster has said how long nodes keep unused images. Null: for ever. */
+  /**
+   * Records how long this cluster's parent wants nodes to keep unused images. Null means
+   * indefinitely.
+   */
   | { readonly do: 'setParentImages'; readonly retentionMs: number | null };
 
 export function cleanupPolicyOf(state: OrchestratorState): CleanupSpec {
   return (state.resource('CleanupPolicy', POLICY_NAME)?.spec ?? {}) as CleanupSpec; // was parsed
 }
 
-/** How long nodes keep images that no instance uses. Null: for ever. */
+/** How long nodes keep unused images, or null to keep them indefinitely. */
 export function imageRetentionOf(state: OrchestratorState): number | null {
   return cleanupPolicyOf(state).images ?? state.parentImageRetentionMs;
 }
@@ -64,7 +67,7 @@ function mayHaveVolumes(context: FormationView, topology: string): boolean {
     );
 }
 
-/** Skips what does not hold any more. */
+/** Applies a cleanup step, unless it has become outdated. */
 export function applyCleanupStep(context: ChangeContext, step: CleanupStep): void {
   const { changes, state } = context;
   const { formations } = state;

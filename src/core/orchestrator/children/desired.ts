@@ -54,7 +54,7 @@ export function assignmentFor(
     : assignment;
 }
 
-/** The cluster may choose only among nodes where this instance helps. */
+/** Restricts the cluster's choice to the nodes where this instance is useful. */
 function specForCluster({ addition, share = 1, target }: InstanceRecord, spec: ServiceSpec) {
   const node = target?.node;
   const { placement, selfOrganising } = spec;
@@ -71,7 +71,7 @@ function specForCluster({ addition, share = 1, target }: InstanceRecord, spec: S
   };
 }
 
-/** A message about something else than assignments. */
+/** A `desired` message that changes no assignments. */
 export function withoutChanges(
   { epoch }: OrchestratorState,
   { sentHeartbeatMs: heartbeatMs, sentVersion: version }: ObservedChild,
@@ -81,7 +81,7 @@ export function withoutChanges(
   return { type: 'desired', session, epoch, heartbeatMs, ...versions, set: [], unset: [] };
 }
 
-/** What a child has to know beside its assignments. */
+/** The settings that a child needs besides its assignments. */
 export type ChildNews = Pick<
   DesiredMessage,
   'orchestrators' | 'labels' | 'formation' | 'gossip' | 'imageRetentionMs'
@@ -89,16 +89,16 @@ export type ChildNews = Pick<
 
 interface DesiredContext {
   readonly session: string;
-  /** What else the child has to know. Null: nothing. */
+  /** Settings to send along, or null if there are none. */
   readonly news: ChildNews | null;
-  /** Whether there has to be a message, even if nothing has changed. */
+  /** Whether a message must be sent even if nothing has changed. */
   readonly isAnswer: boolean;
   readonly heartbeatMs: number;
-  /** What services may know of this orchestrator. */
+  /** The values of this orchestrator that services may use in templates. */
   readonly cluster: PlaceValues;
 }
 
-/** What the child needs after the version `known`. */
+/** The messages that a child at version `known` needs. */
 export function desiredSince(
   state: OrchestratorState,
   member: ChildState,
@@ -187,7 +187,7 @@ function stepsAfter(
   for (const instance of state.instancesOn(member.record.name))
     if (instance.leaving === null && assignedVersion(instance) > from)
       steps.push({ version: assignedVersion(instance), set: instance, unset: null });
-  // An instance that was removed and assigned again since is only assigned.
+  // An instance that was removed and then assigned again is sent only as an assignment.
   if (from > 0 && member.unset.length > 0) {
     const given = new Set(steps.map(({ set }) => set?.id));
     for (const { id, isUnused, isWithdrawn, version } of member.unset)
@@ -197,7 +197,10 @@ function stepsAfter(
   return steps.length > 1 ? steps.sort((a, b) => a.version - b.version) : steps;
 }
 
-/** All clusters below this orchestrator are inside of it, but they do not know its name. */
+/**
+ * Drops constraints that name this orchestrator: every cluster below it satisfies them, but does
+ * not know its name.
+ */
 function withoutOwnName(spec: ServiceSpec, name: string): ServiceSpec {
   const placement = { ...spec.placement };
   if (placement.cluster === name) delete placement.cluster;
@@ -212,7 +215,7 @@ interface SentSpecs {
 
 const sentSpecs = new WeakMap<ServiceSpec, SentSpecs>();
 
-/** What children get. It is the same object for all instances of a service. */
+/** The specs that are sent to children. All instances of a service share the same object. */
 function sentSpecsOf(spec: ServiceSpec, cluster: PlaceValues, name: string): SentSpecs {
   const known = sentSpecs.get(spec);
   if (known) return known;

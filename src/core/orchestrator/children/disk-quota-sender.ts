@@ -13,7 +13,7 @@ import { withoutChanges } from './desired.ts';
 import type { ObservedChild } from './observed-child.ts';
 
 export class DiskQuotaSender {
-  /** What the parent has sent. It is not replicated. */
+  /** The quotas that the parent has sent. They are not replicated. */
   readonly ofParent = new DiskQuotas();
   readonly #context: OrchestratorContext;
   readonly #current = new DiskQuotas();
@@ -39,12 +39,12 @@ export class DiskQuotaSender {
     for (const child of observations.children.keys()) this.#send(child, this.#scopesOn(child));
   }
 
-  /** The child has opened a session, and has got the first response. */
+  /** Called when the child has opened a session and received the first response. */
   sendAll(child: string): void {
     if (!this.#current.isEmpty) this.#send(child, this.#scopesOn(child));
   }
 
-  /** The child has just been sent these instances or attempts. */
+  /** Called when the child has just been sent these instances or task attempts. */
   sendFor(child: string, works: readonly { id: string }[], scopeOf: (id: string) => Scope): void {
     if (this.#current.isEmpty || works.length === 0) return;
     this.#send(

@@ -1,42 +1,42 @@
 /**
- * How often children send heartbeats, and when they count as silent or lost. All times follow from
- * the interval of the heartbeats.
+ * How often children send heartbeats, and when they count as silent or lost. All timeouts are
+ * derived from the heartbeat interval.
  */
 import { limits } from '../../base/limits/limits.ts';
 import type { ChildKind } from '../../model/messages/membership.ts';
 import type { ServiceSpec } from '../../model/spec/service.ts';
 
-/** The shortest interval of the heartbeats. */
+/** The shortest heartbeat interval. */
 export const HEARTBEAT_MS = 1_000;
 /**
- * The interval falls again only after this many children have left. Otherwise a child that joins
- * and leaves again and again could change the interval of all others each time.
+ * The interval shrinks again only after this many children have left. Otherwise a child that
+ * repeatedly joins and leaves could change the interval of all others each time.
  */
 const CHILDREN_TO_LEAVE = 50;
 /**
- * A heartbeat may come this much late. TCP repeats a lost packet after 0.2 s, 0.6 s and 1.4 s. So
- * with up to 1,000 children, a silent one is noticed within five seconds.
+ * How late a heartbeat may be. TCP retransmits a lost packet after 0.2 s, 0.6 s and 1.4 s. With up
+ * to 1,000 children, a silent one is noticed within five seconds.
  */
 const LATENESS_MS = 2_500;
 /** With few children there is time for more than one heartbeat. */
 const SILENT_AFTER_MS_MIN = 4 * HEARTBEAT_MS;
-/** A cluster can look after itself for a while. */
+/** A cluster can operate on its own for a while. */
 const CLUSTER_LOST_AFTER_MS = 60_000;
 /**
- * A child whose parent has stopped answering notices it this long after a heartbeat, because the
- * heartbeat is not acknowledged.
+ * The time after an unacknowledged heartbeat at which a child notices that its parent has stopped
+ * responding.
  */
 const UNACKNOWLEDGED_MS = 10_000;
 
-/** When a child was last heard, and how often it is heard. */
+/** When a child's last message arrived, and how often it sends heartbeats. */
 export interface Heard {
   readonly lastHeardMs: number;
   readonly heartbeatMs: number;
-  /** The other members of its cluster do not hear it either. */
+  /** The other members of the child's cluster cannot reach it either. */
   readonly isDeadInGossip?: boolean;
 }
 
-/** The interval for this number of children. `presentMs`: the one that they have now. */
+/** The heartbeat interval for this number of children. `presentMs` is their current interval. */
 export function heartbeatMsFor(children: number, presentMs: number): number {
   const shortestMs = HEARTBEAT_MS * Math.ceil(children / limits.heartbeatsPerSecond);
   const longestMs =
@@ -45,8 +45,8 @@ export function heartbeatMsFor(children: number, presentMs: number): number {
 }
 
 /**
- * The longest interval at which the times in `disconnect` are kept, for the child and for its
- * parent.
+ * The longest heartbeat interval at which both the child and its parent can honour the timeouts in
+ * `disconnect`.
  */
 export function heartbeatMsWithin({ lostAfter, stopOnNodeAfter }: ServiceSpec['disconnect']) {
   const firstMs = Math.min(lostAfter ?? Infinity, stopOnNodeAfter ?? Infinity);
@@ -54,8 +54,8 @@ export function heartbeatMsWithin({ lostAfter, stopOnNodeAfter }: ServiceSpec['d
 }
 
 /**
- * After this time without a message, the session of a child has ended. With two witnesses, one
- * missed heartbeat is enough.
+ * The time without a message after which a child's session ends. If gossip also reports the child
+ * as dead, one missed heartbeat is enough.
  */
 function silentAfterMs({ heartbeatMs, isDeadInGossip }: Heard): number {
   if (isDeadInGossip) return heartbeatMs + HEARTBEAT_MS;
@@ -74,16 +74,16 @@ export function isLate({ heartbeatMs, lastHeardMs }: Heard, nowMs: number): bool
   return nowMs - lastHeardMs > heartbeatMs + HEARTBEAT_MS;
 }
 
-/** When the instances of a silent child count as lost, if their service does not say. */
+/** When the instances of a silent child count as lost, unless their service specifies a time. */
 export function lostAfterMs(kind: ChildKind, child: Heard): number {
   return kind === 'cluster' ? CLUSTER_LOST_AFTER_MS : silentAfterMs(child);
 }
 
 /**
- * How long a child may stay away after this replica has begun to observe. While a single
+ * How long a child may stay offline after this replica has begun to observe. While a single
  * orchestrator was down, the back-off of its children has grown to at most 22 s. If another replica
- * has stopped, its children connect at once. If it has crashed, they notice it with their next
- * heartbeat, and connect 5 s later. In both cases, a TLS handshake takes 10 ms.
+ * has stopped, its children reconnect immediately; if it has crashed, they notice with their next
+ * heartbeat, and reconnect 5 s later. In both cases, a TLS handshake takes 10 ms.
  */
 export function unseenLostAfterMs(children: number, hadOtherLeader: boolean): number {
   return (hadOtherLeader ? 10_000 : 30_000) + 20 * children;

@@ -2,7 +2,7 @@ import type { Summary } from '../../model/messages/summary.ts';
 import type { OrchestratorContext } from '../context.ts';
 import type { ChildState } from '../state/records.ts';
 
-/** `before`, `now`: what the child has reported. */
+/** `before` and `now` are what the child reported previously and what it reports now. */
 export function noticeFullDisk(
   context: Pick<OrchestratorContext, 'addEvent'>,
   { record }: ChildState,

@@ -1,10 +1,10 @@
 /**
- * Collects the parts of large hellos (docs/reference/uplink.md). A hello counts only when it is
- * complete, because an instance that it lacks counts as gone.
+ * Collects the parts of large hellos (docs/reference/uplink.md). A hello takes effect only once it
+ * is complete, because any instance that it does not list counts as gone.
  *
  * Invariants:
  *  O5. The parts of a hello take no more memory than the session takes afterwards: one report for
- *      each instance that exists. A hello that does not end is given up.
+ *      each instance that exists. A hello that never completes is abandoned.
  */
 import { limits } from '../../base/limits/limits.ts';
 import type { Hello, InstanceReport, UpMessage } from '../../model/messages/messages.ts';
@@ -12,13 +12,13 @@ import type { Hello, InstanceReport, UpMessage } from '../../model/messages/mess
 interface UnfinishedHello {
   readonly first: Hello;
   readonly instances: Map<string, InstanceReport>;
-  /** With the reports that were dropped. */
+  /** Includes the reports that were dropped. */
   count: number;
   sequence: number;
   heardMs: number;
 }
 
-/** `sequence`: of the last report that belongs to the hello. */
+/** `sequence` is the sequence number of the last report that belongs to the hello. */
 export type HelloProgress =
   | { readonly kind: 'complete'; readonly hello: Hello; readonly sequence: number }
   | { readonly kind: 'unfinished' }
@@ -32,7 +32,7 @@ export class HelloParts {
     this.#isInstance = isInstance;
   }
 
-  /** Null if the message is no part of a hello. */
+  /** Returns null if the message is not part of a hello. */
   received(child: string, message: UpMessage, nowMs: number): HelloProgress | null {
     if (message.type === 'hello') {
       this.forget(child);

@@ -1,4 +1,4 @@
-/** The events of an instance: it runs, it has failed, or it has to stop, and why. */
+/** Creates the events of an instance: that it runs, has failed or has to stop, and why. */
 
 import { presentVersion } from '../../../services/rollouts/core/versions.ts';
 import { must, unreachable } from '../../base/assert.ts';
@@ -53,7 +53,7 @@ function stopCause(
     case 'replaced':
       return `${instance.child} was offline`;
     case 'surplus':
-      // The new instance of an update that has failed, or that a later version has overtaken.
+      // This is the new instance of an update that failed, or that a later version superseded.
       if (instance.replaces !== null && instance.generation !== service.generation)
         return withActor(updateCause(service), service.updatedBy);
       return NOT_NEEDED;
@@ -72,7 +72,7 @@ function updateCause(service: ServiceRecord): string {
   return `update to version ${service.generation}`;
 }
 
-/** A warning that comes and goes gets one event in this time. */
+/** A flapping warning gets only one event in this period. */
 const SAME_WARNING_MS = 3_600_000;
 
 /** Adds the events for the differences between two reports. */
@@ -86,7 +86,7 @@ export function noteReport(
   const subject = `instance/${id}`;
   const where = pathOf(child, node);
   const hasFailed = noteFailure(context, child, report, before);
-  // Each failed check of an instance that is not ready may have another reason.
+  // While an instance is not ready, each failed check may have a different reason.
   const isKnown =
     before?.state === state &&
     before.ready === ready &&
@@ -114,9 +114,9 @@ function pathOf(child: string, node: string): string {
 }
 
 /**
- * Adds an event for a failure that `before` did not contain. A node restarts an instance at once
- * after its first failure, so the state FAILED may be in no report. `isLate`: the report is part of
- * a hello, so the failure may be old. Returns whether the failure is new.
+ * Adds an event for a failure that `before` did not contain, and returns whether the failure is
+ * new. A node restarts an instance immediately after its first failure, so the state FAILED may
+ * never be reported. `isLate` means that the report is part of a hello, so the failure may be old.
  */
 export function noteFailure(
   context: OrchestratorContext,

@@ -1,10 +1,10 @@
 /**
- * Configs and secrets that nodes get as files (docs/how-to/configs.md). Each child gets those that
- * match its labels: a node for itself, a cluster for its nodes. A child says in its hello what it
- * has. So a child that connects again gets only what has changed.
+ * Configs and secrets that nodes get as files (docs/how-to/configs.md). Each child gets the ones
+ * that match its labels: a node for itself, a cluster for its nodes. A child lists what it has in
+ * its hello, so after reconnecting it gets only what has changed.
  *
- * A node that moves from its home into a formed cluster keeps what both want. So the cluster sends
- * nothing before it has heard from the home.
+ * A node that moves from its home into a formed cluster keeps the files that both want it to have,
+ * so the cluster sends nothing until it has heard from the home.
  */
 import { splitByLength } from '../../base/collections/batches.ts';
 import { limits } from '../../base/limits/limits.ts';
@@ -29,7 +29,7 @@ import type { ObservedChild } from './observed-child.ts';
 
 export class NodeContentsSender {
   readonly #context: OrchestratorContext;
-  /** By id. Those of the parent replace own ones with the same name. */
+  /** All contents by id. The parent's contents override local ones with the same name. */
   #all: ReadonlyMap<string, NodeContents> = new Map();
   #isOutdated = true;
   /** Children whose labels may have changed. */
@@ -43,7 +43,7 @@ export class NodeContentsSender {
     });
   }
 
-  /** An entry of the log has changed them. */
+  /** Called when a log entry has changed the configs or secrets. */
   changed(): void {
     this.#isOutdated = true;
     this.#context.feed.nodeContentsChanged();
@@ -56,14 +56,14 @@ export class NodeContentsSender {
     this.#due.clear();
   }
 
-  /** Sends the child what has changed since it has connected, or was told last. */
+  /** Sends the child what has changed since it connected or was last updated. */
   send(name: string): void {
     this.#refresh();
     const { observations, state } = this.#context;
     const member = state.children.get(name);
     const link = observations.children.get(name);
     if (!member || !link || (this.#all.size === 0 && link.sentContents.size === 0)) return;
-    // The home has not answered yet.
+    // The home has not responded yet.
     if (state.formations.own !== null && state.upstream === null) return;
     const wanted = this.#wantedFor(member, link);
     const unset = [...link.sentContents.keys()].filter((id) => !wanted.has(id));
@@ -74,7 +74,7 @@ export class NodeContentsSender {
     this.#sendAll(name, link, { set: sent, unset });
   }
 
-  /** The child was removed. */
+  /** Called when the child has been removed. */
   withdraw(name: string, link: ObservedChild): void {
     this.#sendAll(name, link, { set: [], unset: [...link.sentContents.keys()] });
   }
@@ -111,7 +111,8 @@ export class NodeContentsSender {
   #wantedFor(member: ChildState, link: ObservedChild): ReadonlyMap<string, NodeContents> {
     const child = labelledChild(this.#context.state, member, link);
     if (child === null) return new Map();
-    // Nodes of a cluster may be away for a while, and its summary does not show them then.
+    // The nodes of a cluster may be offline for a while, during which its summary does not show
+    // them.
     const isKept = (id: string) => child.kind === 'cluster' && link.sentContents.has(id);
     return new Map(
       [...this.#all].filter(([id, one]) => isKept(id) || maySelect(selectorOf(one), child)),
@@ -126,17 +127,17 @@ export class NodeContentsSender {
   }
 }
 
-/** One message has limited size. */
+/** Splits the orders into batches, because the size of a message is limited. */
 function* inBatches({ set, unset }: ContentsOrders): Iterable<ContentsOrders> {
   if (unset.length > 0) yield { set: [], unset };
   for (const batch of splitByLength(set, limits.desiredBatchLength))
     yield { set: batch, unset: [] };
 }
 
-/** By the spec of the config or the secret, which is a new object after each change. */
+/** A cache keyed by the spec of the config or secret, which is a new object after each change. */
 const knownContents = new WeakMap<object, NodeContents>();
 
-/** Null: nodes do not get this config or secret as files. */
+/** Returns null if nodes do not get this config or secret as files. */
 function contentsForNodes(
   { hash }: OrchestratorState,
   { kind, name, spec }: ResourceRecord,
@@ -163,7 +164,8 @@ const selectors = new WeakMap<NodeContents, Selector>();
 function selectorOf(contents: NodeContents): Selector {
   const known = selectors.get(contents);
   if (known) return known;
-  // It was checked when the config was applied. A parent of a newer release may know more.
+  // The selector was validated when the config was applied, but a newer parent may support more
+  // syntax.
   const parsed = parseSelector(contents.select);
   const selector = parsed.ok ? parsed.value : NOTHING;
   selectors.set(contents, selector);
@@ -172,7 +174,10 @@ function selectorOf(contents: NodeContents): Selector {
 
 const NOTHING: Selector = [{ text: '', key: '', isMetBy: () => false, isMetWithout: false }];
 
-/** Null: its labels are not known, because it has not connected since this orchestrator started. */
+/**
+ * Returns null if the child's labels are unknown, because it has not connected since this
+ * orchestrator started.
+ */
 function labelledChild(
   state: OrchestratorState,
   member: ChildState,
@@ -183,7 +188,7 @@ function labelledChild(
   return summary && { name, kind, cluster: kind === 'cluster' ? name : state.name, summary };
 }
 
-/** Undefined: nodes do not get this config or secret as files. */
+/** Returns undefined if nodes do not get this config or secret as files. */
 export function progressForNodes(
   record: ResourceRecord,
   context: Pick<ViewContext, 'observations' | 'state'>,

@@ -1,7 +1,7 @@
 /**
- * The labels of nodes. A node announces its labels. Operators can change them while
- * it runs. These changes are in the log, and count more than what the node announces. Placement,
- * the pool and all views use the result. The node gets the changes for the templates of its
+ * The labels of nodes. A node announces its labels, and operators can change them while it runs.
+ * These changes are stored in the log, and take precedence over what the node announces. Placement,
+ * the pool and all views use the result, and the node receives the changes for the templates of its
  * services.
  *
  *  TL1. A node has a trusted label only if a request to its orchestrator has set it.
@@ -29,7 +29,10 @@ const changedSummaries = new WeakMap<
   { readonly labels: LabelChanges | undefined; readonly summary: Summary }
 >();
 
-/** What the child has reported, with its present labels. The same object until one changes. */
+/**
+ * The summary that the child reported, with its current labels. Returns the same object until
+ * either changes.
+ */
 export function summaryOf(
   { labels, record }: ChildState,
   { summary }: Pick<ObservedChild, 'summary'>,

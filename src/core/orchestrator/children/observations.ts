@@ -4,15 +4,16 @@
  * After a restart, the children report everything again.
  *
  * Invariants:
- *  O1. Only messages of the present session of a child count.
+ *  O1. Only messages of a child's current session count.
  *  O2. A report about an instance counts only if the child already knew the version that assigned
  *      it. Otherwise an old REFUSED could undo a new placement.
- *  O3. A gap in the sequence of reports ends the session. The child says hello again and reports
+ *  O3. A gap in the sequence of reports ends the session. The child sends a new hello and reports
  *      everything.
- *  O4. On demand, a child may have its session with another replica (`via`), which reports it. The
- *      latest report counts. While this replica is connected with that one, the child is not
- *      silent. A child that no replica reports to a new leader may have been connected to a replica
- *      that has failed, so its silence counts from when the connection to a peer was last lost.
+ *  O4. With leadership on demand, a child may have its session with another replica (`via`), which
+ *      reports it. The latest report counts. While this replica is connected to that one, the child
+ *      is not silent. A child that no replica reports to a new leader may have been connected to a
+ *      replica that has failed, so its silence counts from when the connection to a peer was last
+ *      lost.
  */
 import { backOffMs } from '../../base/back-off.ts';
 import { limits } from '../../base/limits/limits.ts';
@@ -23,14 +24,16 @@ import { HEARTBEAT_MS, heartbeatMsFor } from './failure-detection.ts';
 import { newObservedChild, type ObservedChild } from './observed-child.ts';
 
 /**
- * The first pause before a child gets an instance again that it has refused. It doubles each time.
+ * The initial back-off before a child is offered an instance again that it has refused. It doubles
+ * with each refusal.
  */
 const REFUSAL_PAUSE_MS = 1_000;
-/** The longest pause if the child has reported a change since. */
+/** The maximum back-off if the child has reported a change since its refusal. */
 const REFUSAL_PAUSE_MAX_MS = 60_000;
 /**
- * The longest pause if it has reported no change. A missing program may have been installed, which
- * no summary shows. Each try is written to the disk, so the pause is long.
+ * The maximum back-off if the child has reported no change. Retrying still helps, because no
+ * summary shows that a missing program has been installed, but each attempt is written to disk, so
+ * the back-off is long.
  */
 const UNCHANGED_PAUSE_MAX_MS = 5 * 60_000;
 
@@ -40,26 +43,29 @@ interface AssignmentRefusal {
   readonly since: number;
   readonly count: number;
   untilMs: number;
-  /** After this time, a change of the child's free resources ends the pause. */
+  /** After this time, a change of the child's free resources ends the back-off. */
   ignoreChangesUntilMs: number;
 }
 
 export class Observations {
   readonly children = new Map<string, ObservedChild>();
-  /** The names of the replicas that vote. Null: unknown. */
+  /** The names of the voting replicas, or null if they are unknown. */
   voters: ReadonlySet<string> | null = null;
-  /** By instance, then by child. */
+  /** Refusals by instance, then by child. */
   readonly #refusals = new Map<string, Map<string, AssignmentRefusal>>();
   /** The load that each replica has reported. */
   readonly #loads = new Map<string, number>();
-  /** Instances that have not proved themselves, by id, and since when this replica knows. */
+  /**
+   * The instances that are not proven yet, by id, with the time at which this replica first
+   * noticed.
+   */
   readonly #unproven = new Map<string, { readonly generation: number; readonly sinceMs: number }>();
   #refusalsCheckedMs = 0;
   readonly #isInstance: (id: string) => boolean;
 
   /**
-   * `isInstance`: whether an instance of this id exists. Reports about others are dropped, because
-   * a child could invent any number of them.
+   * `isInstance` tells whether an instance with this id exists. Reports about other ids are
+   * dropped, because a child could invent any number of them.
    */
   constructor(isInstance: (id: string) => boolean) {
     this.#isInstance = isInstance;
@@ -99,7 +105,7 @@ export class Observations {
       this.#unproven.set(id, { generation, sinceMs: sinceMs + ms });
   }
 
-  /** `isKnown`: whether this log has issued the version of the hello. */
+  /** `isKnown` tells whether this log issued the version in the hello. */
   helloReceived(link: ObservedChild, hello: Hello, isKnown: boolean, nowMs: number): void {
     link.via = null;
     link.isMissed = false;
@@ -128,18 +134,18 @@ export class Observations {
     for (const id of link.runs.keys()) if (!link.instances.has(id)) link.runs.delete(id);
   }
 
-  /** The time is that of this machine, because the child's clock may differ. */
+  /** Uses the time of this machine, because the child's clock may differ. */
   #storeReport(link: ObservedChild, report: InstanceReport, nowMs: number): void {
     if (!this.#isInstance(report.id)) return;
     if (report.isUnheard && link.instances.has(report.id)) return;
     link.instances.set(report.id, report);
-    // A new version is proven from when all copies of the cluster have it.
+    // The proving period of a new version starts only when all copies in the cluster have it.
     if (!isReadyIn(report) || report.updateFailures !== undefined) link.runs.delete(report.id);
     else if (link.runs.get(report.id)?.restarts !== report.restarts)
       link.runs.set(report.id, { restarts: report.restarts, sinceMs: nowMs });
   }
 
-  /** False if there is a gap (O3). */
+  /** Returns false if there is a gap in the sequence of reports (O3). */
   reportReceived(link: ObservedChild, report: Report, nowMs: number): boolean {
     if (report.sequence !== link.sequence + 1) return false;
     link.sequence = report.sequence;
@@ -164,7 +170,7 @@ export class Observations {
     if (link) link.restartEndsMs = nowMs + limits.restartLeaseMs;
   }
 
-  /** With this replica, or with another one. */
+  /** Whether the child has a session with this replica or with another one. */
   hasSession(child: string): boolean {
     return typeof this.children.get(child)?.session === 'string';
   }
@@ -179,13 +185,13 @@ export class Observations {
       : null;
   }
 
-  /** Whether clients can be sent to it. */
+  /** Whether clients can be routed to the instance. */
   isReady(instance: InstanceRecord): boolean {
     const report = this.reportOf(instance);
     return instance.leaving === null && !instance.lost && report !== null && isReadyIn(report);
   }
 
-  /** Whether it has been ready for long enough that the instance it replaces may stop. */
+  /** Whether the instance has been ready for long enough that the one it replaces may stop. */
   isProven(instance: InstanceRecord, provenAfterMs: number, nowMs: number): boolean {
     const { runs, version = 0 } = this.children.get(instance.child ?? '') ?? {};
     const run = runs?.get(instance.id);
@@ -194,8 +200,8 @@ export class Observations {
   }
 
   /**
-   * Since when the instance has failed to stay ready for `provenAfterMs`; `nowMs` if it has not.
-   * Time without a connection to its child does not count.
+   * Since when the instance has been unproven, that is, has not stayed ready for `provenAfterMs`.
+   * Returns `nowMs` if it is proven. Time without a connection to its child does not count.
    */
   unprovenSinceMs(instance: InstanceRecord, provenAfterMs: number, nowMs: number): number {
     const { child, generation, id } = instance;
@@ -233,7 +239,10 @@ export class Observations {
     this.#refusals.set(id, byChild);
   }
 
-  /** The children that have refused the instance and are still in their pause, with the reasons. */
+  /**
+   * The children that have refused the instance and are still in their back-off, with their
+   * reasons.
+   */
   refusalsOf(
     instance: string,
     nowMs: number,
@@ -252,7 +261,7 @@ export class Observations {
     }
   }
 
-  /** Whether any pause after a refusal has ended since the last call. */
+  /** Whether any back-off after a refusal has expired since the last call. */
   refusalsExpired(nowMs: number): boolean {
     let expired = false;
     for (const byChild of this.#refusals.values()) {
@@ -301,7 +310,10 @@ export class Observations {
     };
   }
 
-  /** O4. `isMember`: whether a child of this name exists. Returns whether anything was new. */
+  /**
+   * Records a peer's report on its children (O4), and returns whether anything was new. `isMember`
+   * tells whether a child with this name exists.
+   */
   peerReported(
     peer: string,
     report: PeerReport,
@@ -356,7 +368,7 @@ export class Observations {
     return isNews;
   }
 
-  /** O4. */
+  /** Keeps the children of connected peers from counting as silent (O4). */
   refreshViaPeers(connected: ReadonlySet<string>, nowMs: number): void {
     for (const link of this.children.values())
       if (link.via !== null && link.session !== null && connected.has(link.via))
@@ -364,8 +376,8 @@ export class Observations {
   }
 
   /**
-   * O4. `isComplete`: all replicas have voted, so a child that is missing now has no session with
-   *     any of them.
+   * Corrects the silence of children that no connected replica reports (O4). `isComplete` means
+   * that all replicas have voted, so a child that is missing now has no session with any of them.
    */
   takenOver(connected: ReadonlySet<string>, lastGoneAtMs: number, isComplete: boolean): void {
     for (const link of this.children.values()) {

@@ -11,57 +11,76 @@ import type { ChildState } from '../state/records.ts';
 import { HEARTBEAT_MS } from './failure-detection.ts';
 
 export interface ObservedChild {
-  /** Null before the child has said hello, and after its connection has ended. */
+  /** Null before the child has sent its hello, and after its connection has closed. */
   session: string | null;
   sequence: number;
   /** The version of the desired state that the child has acknowledged. */
   version: number;
-  /** The version that it was last sent. */
+  /** The version last sent to the child. */
   sentVersion: number;
-  /** The changed labels that it was last sent. Null: none in this session. */
+  /** The label changes last sent to the child. Null if none were sent in this session. */
   sentLabels: ChildState['labels'] | null;
-  /** How long it was last told to keep unused images. Undefined: nothing in this session. */
+  /** The image retention last sent to the child. Undefined if none was sent in this session. */
   sentImageRetentionMs: number | null | undefined;
   software: string;
   protocol: number;
   summary: Summary | null;
-  /** From a formed cluster. */
+  /** The formation report, if the child is a formed cluster. */
   formation: FormationReport | null;
-  /** The number of the last formation that it was sent, and whether it said where to join. */
+  /** The number of the formation last sent to the child, and whether it said where to join. */
   sentFormation: string;
-  /** Where the other members of a formed cluster reach it over UDP. Null: not at all. */
+  /**
+   * The UDP address at which the other members of a formed cluster reach the child, or null if they
+   * cannot.
+   */
   gossipAddress: string | null;
-  /** The gossip settings that it was last sent. Null: none in this session. */
+  /** The gossip settings last sent to the child. Null if none were sent in this session. */
   sentGossip: GossipSettings | null;
   /** Whether the node of this replica has heard by gossip that the child is dead. */
   isDeadInGossip: boolean;
-  /** The configs and secrets that it has as files, by id. */
+  /** The configs and secrets that the child has as files, by id. */
   contents: ReadonlyMap<string, ContentsReport>;
-  /** The digests of those that it has or was sent in this session, by id. */
+  /**
+   * The digests of the configs and secrets that the child has or was sent in this session, by id.
+   */
   readonly sentContents: Map<string, string>;
-  /** The volumes that it has reported last. Undefined: none. */
+  /** The volumes that the child last reported. Undefined if there are none. */
   volumes?: readonly VolumeReport[] | undefined;
   readonly instances: Map<string, InstanceReport>;
   /** For each ready instance, since when it has been ready without a restart. */
   readonly runs: Map<string, { readonly restarts: number; sinceMs: number }>;
-  /** When its last message came. Before the first one, when this replica began to observe. */
+  /**
+   * When the child's last message arrived or, before the first one, when this replica began to
+   * observe.
+   */
   lastHeardMs: number;
   /**
-   * The interval of its heartbeats. After a change, the longer one until the child has confirmed
-   * it.
+   * The child's heartbeat interval. After a change, the longer of the two applies until the child
+   * confirms the new one.
    */
   heartbeatMs: number;
-  /** The interval that it was last sent. */
+  /** The heartbeat interval last sent to the child. */
   sentHeartbeatMs: number;
-  /** Until then it restarts for an upgrade, so its work is not lost (ADR 0035, UP5). */
+  /**
+   * Until this time the child is restarting for an upgrade, so its work does not count as lost (ADR
+   * 0035, UP5).
+   */
   restartEndsMs: number;
-  /** Whether it became late together with most other nodes (outages.ts), and has not returned. */
+  /**
+   * Whether the child became late together with most other nodes (outages.ts), and has not
+   * returned.
+   */
   isInOutage: boolean;
-  /** Whether it has connected since this replica began to observe. */
+  /** Whether the child has connected since this replica began to observe. */
   hasConnected: boolean;
-  /** On demand: the replica that has its session. Null if that is this one. */
+  /**
+   * With leadership on demand: the replica that has the child's session, or null if it is this
+   * replica.
+   */
   via: string | null;
-  /** On demand: no replica had its session when this one became the leader. */
+  /**
+   * With leadership on demand: no replica had the child's session when this one became the leader.
+   */
   isMissed: boolean;
 }
 
@@ -98,8 +117,8 @@ export function newObservedChild(startedAtMs: number): ObservedChild {
 }
 
 /**
- * The connection with this replica has ended. Until then the child was there, so its silence counts
- * as if it had sent a heartbeat each second.
+ * Called when the child's connection to this replica has closed. The child was alive until then, so
+ * its silence is counted as if it had sent a heartbeat every second.
  */
 export function endSession(link: ObservedChild, nowMs: number): void {
   if (link.session === null) return;

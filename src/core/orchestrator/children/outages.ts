@@ -13,17 +13,20 @@ export const OUTAGE_GRACE_MS = 30_000;
 /** A few nodes can fail together for other reasons, and their replacements are little work. */
 export const OUTAGE_NODES_MIN = 5;
 /**
- * A late node is silent 2.5 s after its heartbeat was due. Until then, healthy nodes with the same
- * due time have to count as heard.
+ * A late node counts as silent 2.5 s after its heartbeat was due. Until then, healthy nodes with
+ * the same due time must still count as recently heard.
  */
 const RECENT_MS = 3 * HEARTBEAT_MS;
 /**
- * The smallest share of the connected nodes. With a long interval, there can be seconds in which no
- * heartbeat is due, and a few failed nodes would then be the majority.
+ * The minimum share of the connected nodes that makes an outage. With a long interval, there can be
+ * seconds in which no heartbeat is due, and a few failed nodes would then be the majority.
  */
 const OUTAGE_SHARE_MIN = 1 / 4;
 
-/** Returns the late nodes that are not yet silent, if they are an outage. Otherwise none. */
+/**
+ * Returns the late nodes that are not yet silent if they amount to an outage, and no nodes
+ * otherwise.
+ */
 export function findOutage(
   state: OrchestratorState,
   links: ReadonlyMap<string, ObservedChild>,

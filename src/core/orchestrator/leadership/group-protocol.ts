@@ -31,7 +31,9 @@ export class GroupProtocol {
     return this.#announced;
   }
 
-  /** Whether the parent has to learn another version, because a replica has changed its own. */
+  /**
+   * Whether the parent must be notified of a new version, because a replica's version has changed.
+   */
   get hasChanged(): boolean {
     return this.#announced !== null && this.#announced !== this.#lowest();
   }

@@ -12,17 +12,17 @@ import type { PeerReport } from '../../model/messages/peer-report.ts';
 export interface LeadershipRole {
   /** Whether children may have their sessions with this replica. */
   readonly isServing: boolean;
-  /** Whether this replica keeps what children report. */
+  /** Whether this replica keeps the reports of children. */
   readonly isObserving: boolean;
   /** URLs of replicas for the children, in the order in which a child should try them. */
   orchestrators(): readonly string[];
   leadershipChanged(before: Leadership): void;
 
-  // What follows concerns leadership on demand alone.
+  // The following members apply only to leadership on demand.
 
   /**
    * The replica that should lead next while the group is quiesced. Null if that is this replica, or
-   * if any may.
+   * if any replica may lead.
    */
   readonly preferredLeader?: string | null;
   /** A snapshot has replaced the state, and all observations are gone. */
@@ -31,7 +31,10 @@ export interface LeadershipRole {
   childChanged?(child: string): void;
   /** Called after each input while this replica does not lead. */
   requestLeadIfNeeded?(): void;
-  /** Children that are connected to other replicas are not silent while these are connected. */
+  /**
+   * Keeps the children of other replicas from counting as silent while those replicas are
+   * connected.
+   */
   refreshChildrenOfPeers?(): void;
   /** Asks for leadership if no replica has the session with the parent. */
   requestLeadForParent?(): void;

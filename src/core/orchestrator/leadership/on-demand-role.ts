@@ -1,9 +1,9 @@
 /**
- * Leadership on demand: every voter serves children of its own, and reports what it observes to the
- * others (O4). A replica that finds something to decide asks for the lead. The votes bring what the
- * other replicas have observed.
+ * Leadership on demand: every voter serves its own children, and reports its observations to the
+ * other replicas (O4). A replica that finds something to decide requests leadership, and the votes
+ * carry the observations of the other replicas.
  *
- * While the group is quiesced, the replica that led last keeps the session with the parent.
+ * While the group is quiesced, the last leader keeps the session with the parent.
  */
 
 import type { ReconcileQueue } from '../../../services/reconcile/core/reconcile-queue.ts';
@@ -27,9 +27,9 @@ export class OnDemandRole implements LeadershipRole {
   readonly #context: OrchestratorContext;
   /** Names of the replicas that this one is connected with. */
   #peers: ReadonlySet<string> = new Set();
-  /** When the last of these connections ended. */
+  /** When a connection to a peer was last lost. */
   #peerLostAtMs = 0;
-  /** This replica has asked for the lead, and the group has no leader yet. */
+  /** Whether this replica has requested leadership, and the group has no leader yet. */
   #isRequesting = false;
 
   constructor(components: OnDemandRoleComponents) {
@@ -37,7 +37,7 @@ export class OnDemandRole implements LeadershipRole {
     this.#context = components.context;
   }
 
-  /** A learner does not serve. */
+  /** A learner does not serve children. */
   get isServing(): boolean {
     const { init, leadership, state } = this.#context;
     return leadership.leads || state.replicas.get(init.replica?.id ?? '')?.role !== 'learner';
@@ -72,15 +72,18 @@ export class OnDemandRole implements LeadershipRole {
   }
 
   /**
-   * A new child may connect to another replica. Its silence begins here too. If that replica and
-   * the child fail before the first report, the loss is still noticed.
+   * A new child may connect to another replica, but its silence is counted here too, so that the
+   * loss is noticed even if that replica and the child both fail before the first report.
    */
   childChanged(child: string): void {
     const { nowMs, observations, observingSinceMs, state } = this.#context;
     if (observingSinceMs !== 0 && state.children.has(child)) observations.getOrCreate(child, nowMs);
   }
 
-  /** What this replica decides as the leader depends on what the votes bring. */
+  /**
+   * What this replica actually decides as the leader depends on the observations that come with the
+   * votes.
+   */
   requestLeadIfNeeded(): void {
     if (this.#isRequesting) return;
     const { parent, rounds } = this.#components;
@@ -99,7 +102,8 @@ export class OnDemandRole implements LeadershipRole {
     const isKept =
       state.upstream === null ||
       !this.#components.parent.checkLeaderNeed(nowMs, this.preferredLeader !== null);
-    // The leader asks too: the group would quiesce, and the leader would stop dialling the parent.
+    // The leader requests leadership too. Otherwise the group would quiesce, and the leader would
+    // stop dialling the parent.
     if (!isKept && !leadership.leads) this.#isRequesting = true;
     if (!isKept || this.#isRequesting) this.#context.emit({ type: 'wantLeadership' });
   }

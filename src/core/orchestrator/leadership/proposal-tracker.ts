@@ -17,8 +17,8 @@ import { type Command, encodeCommand } from '../state/commands.ts';
 type ReceivedRequest = Extract<OrchestratorInput, { type: 'requestReceived' }>;
 
 /**
- * A replica that has lost the lead answers its clients after this time. A new leader tells it much
- * sooner what became of their requests.
+ * The time after which a replica that has lost leadership responds to its waiting clients. Usually
+ * a new leader tells it the outcome of their requests much sooner.
  */
 const UNANSWERED_MS = 2_000;
 
@@ -44,7 +44,7 @@ export class ProposalTracker {
     return proposal;
   }
 
-  /** The first entries of a new log. */
+  /** Proposes the first entries of a new log. */
   proposeFounding(): void {
     const { init, state } = this.#context;
     if (state.epoch === '')
@@ -68,7 +68,7 @@ export class ProposalTracker {
     this.#tickets.set(this.propose(command), ticket);
   }
 
-  /** What the parent wants. */
+  /** Proposes the desired state that the parent has sent. */
   proposeFromParent(parent: ParentSession): void {
     for (const orders of parent.takeAccess())
       this.#fromParent.add(this.propose({ type: 'parentAccess', ...orders }));
@@ -106,7 +106,9 @@ export class ProposalTracker {
     this.#lostLeadAtMs = this.#context.nowMs;
   }
 
-  /** A replica that is cut off may never learn the outcome. Its clients should ask another one. */
+  /**
+   * A partitioned replica may never learn the outcome, so its clients should try another replica.
+   */
   timePassed(): void {
     const { leadership, nowMs } = this.#context;
     if (leadership.leads || nowMs - this.#lostLeadAtMs < UNANSWERED_MS) return;

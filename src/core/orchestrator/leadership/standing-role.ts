@@ -1,7 +1,7 @@
 /**
  * Standing leadership: the leader does all of the work. It begins without observations, and the
- * children connect to it and report everything. A replica that loses the lead drops what it has
- * observed.
+ * children connect to it and report everything. A replica that loses leadership drops its
+ * observations.
  */
 import type { Leadership } from '../../model/messages/leadership.ts';
 import type { OrchestratorContext } from '../context.ts';
@@ -22,7 +22,7 @@ export class StandingRole implements LeadershipRole {
     return this.#context.leadership.leads;
   }
 
-  /** The leader first. */
+  /** The URLs of the replicas, the leader first. */
   orchestrators(): readonly string[] {
     const { leadership, state } = this.#context;
     const rank = (name: string): number => (name === leadership.leader ? 0 : 1);

@@ -63,10 +63,13 @@ export class ClusterStatus {
   readonly #self: string | undefined;
   readonly #gossip: ClusterGossip;
   readonly #summary = new ClusterSummary();
-  /** Services with an instance for each place, whose progress a large cluster reports later. */
+  /**
+   * The services with one instance per place whose progress a large cluster is holding back for a
+   * later report.
+   */
   readonly #collected = new Set<string>();
   #progressAtMs = Number.NEGATIVE_INFINITY;
-  /** Of the desired state, at the last status. */
+  /** The version of the desired state when the last status was built. */
   #version = 0;
   #epoch = '';
   /** Counts the changes of `#reports`. */
@@ -85,7 +88,7 @@ export class ClusterStatus {
         this.#touched.add(key);
         this.#summary.capacityChanged();
       },
-      // Its siblings may have changed, to which users were moved.
+      // The service's siblings, to which users were moved, may have changed.
       serviceDue: (key) => this.#touched.add(key),
       refusalsChanged: (service) => this.#touched.add(service),
       serviceRemoved: (key) => this.#touched.add(key),
@@ -116,7 +119,7 @@ export class ClusterStatus {
   }
 
   /**
-   * `settled`: whether enough nodes have connected for the cluster to refuse an instance.
+   * `settled` tells whether enough nodes have connected for the cluster to refuse an instance.
    * `candidates` is called only when the summary may have changed.
    */
   status(
@@ -151,7 +154,7 @@ export class ClusterStatus {
 
   #refreshReports(context: ViewContext, settled: boolean, hasNewVersion: boolean): void {
     const { nowMs, state } = context;
-    // With a new version, an old report would count as one about the new program (O2).
+    // After a new version, an old report would be mistaken for a report about the new program (O2).
     const isCollecting = !hasNewVersion && this.#summary.hasToWait(this.#progressAtMs, nowMs);
     if (!isCollecting && this.#collected.size > 0) {
       for (const key of this.#collected) this.#touched.add(key);
@@ -239,7 +242,9 @@ function isUnheard({ key }: ServiceRecord, { observations, state }: ViewContext)
   );
 }
 
-/** If no copy of an instance is ready: the order in which the state of one stands for all. */
+/**
+ * If no copy of an instance is ready, this order decides which copy's state is reported for all.
+ */
 const UPWARD_RANK: readonly InstanceState[] = [
   'RUNNING',
   'MIGRATING',
@@ -258,7 +263,7 @@ type PlacesReport = Pick<
 >;
 
 /**
- * The report about an assignment with an instance for each place. Instances on offline or cordoned
+ * The report about an assignment with one instance per place. Instances on offline or cordoned
  * children do not count, because a rollout must not wait for them.
  */
 function stateOfPlaces(
@@ -277,7 +282,8 @@ function stateOfPlaces(
   const endpoints = here.flatMap((one) => endpointsOf(one, context)).slice(0, limits.ports);
   const active = here.filter((one) => canProgress(context, one, isPresent(one)));
   const unready = active.filter((one) => !isDone(one));
-  // Its successor says more than an instance that waits to be replaced.
+  // Prefer a successor, whose state is more informative than that of an instance waiting to be
+  // replaced.
   const first = unready.find(isPresent) ?? unready[0];
   if (!first) {
     const deferred = here.find((one) => !isDone(one)) ?? (here.length === 0 ? kept[0] : undefined);
@@ -295,7 +301,7 @@ function stateOfPlaces(
     state: report?.state === 'FAILED' ? 'FAILED' : 'STARTING',
     reason: reportedReason(count > 1 ? ofSeveral : problem),
     endpoints,
-    // The parent takes back a version whose instances fail again and again.
+    // The parent rolls back a version whose instances keep failing.
     restarts: report?.restarts ?? 0,
   };
 }
@@ -345,7 +351,7 @@ function stateOfDeferred(
   };
 }
 
-/** Among the copies in all places. The reason names the copy and its node. */
+/** The newest failure among the copies in all places. The reason names the copy and its node. */
 function newestFailure(
   { key }: ServiceRecord,
   context: ViewContext,
@@ -360,8 +366,8 @@ function newestFailure(
 }
 
 /**
- * The report about one instance of the parent: that of its best copy in this cluster. `settled`:
- * whether enough nodes have connected for the cluster to refuse it.
+ * The report about one instance of the parent, taken from its best copy in this cluster. `settled`
+ * tells whether enough nodes have connected for the cluster to refuse the instance.
  */
 function upwardReport(
   service: ServiceRecord,
@@ -397,7 +403,7 @@ function upwardReport(
     const refusals = context.refusals.get(best.instance.id);
     const lacksRoom = refusals?.some(isLackOfRoom) ?? false;
     const reason = reportedReason(lacksRoom ? `${NO_ROOM}: ${best.reason}` : best.reason);
-    // With its volumes here, no other child of the parent can run it.
+    // If the instance's volumes are here, no other child of the parent can run it.
     const mayRefuse = settled && refusals?.[0]?.kind !== WAITS_FOR_VOLUMES;
     return { ...blank, state: refusals && mayRefuse ? 'REFUSED' : 'SCHEDULED_CLUSTER', reason };
   }

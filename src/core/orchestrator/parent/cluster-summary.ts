@@ -1,9 +1,9 @@
 /**
- * The summary that a cluster reports to its parent. A large cluster collects the changes of its
- * children, so that the load of the parent does not depend on their number (ADR 0046).
+ * The summary that a cluster reports to its parent. A large cluster batches the changes of its
+ * children, so that the load on the parent does not depend on their number (ADR 0046).
  *
  * Invariants:
- *  T3. Between two versions of its desired state, a large cluster makes at most one summary in
+ *  T3. Between two versions of its desired state, a large cluster builds at most one summary per
  *      `limits.largeClusterReportMs`.
  *  T4. A summary is marked as incomplete unless its merge began in this session, and after the
  *      children were known. Otherwise the parent would stop services for lack of suitable nodes.
@@ -16,12 +16,12 @@ import type { Summary } from '../../model/messages/summary.ts';
 import { isSameExceptLoad } from '../../model/messages/summary.ts';
 import type { Candidate } from '../../placement/requirement.ts';
 
-/** A smaller change of the load alone makes no new summary. */
+/** If only the load has changed, and by less than this, no new summary is reported. */
 const LOAD_STEP = 0.05;
 
 export interface ClusterChildren {
   readonly candidates: readonly Candidate[];
-  /** Whether some children have not reported their nodes yet, and so are no candidates. */
+  /** Whether some children have not reported their nodes yet, and are therefore not candidates. */
   readonly hasUnknown: boolean;
 }
 
@@ -33,7 +33,10 @@ export class ClusterSummary {
   #marked: Summary | null = null;
   #hasChanged = true;
   #begunAtMs = Number.NEGATIVE_INFINITY;
-  /** Whether the children were known when the last merge of this session began. Null: none has. */
+  /**
+   * Whether the children were known when the last merge of this session began. Null if no merge has
+   * begun.
+   */
   #wasSettled: boolean | null = null;
   #isComplete = false;
 
@@ -57,7 +60,10 @@ export class ClusterSummary {
     this.#isComplete = false;
   }
 
-  /** The same object as long as the summary is the same. `settled`: the children are known. */
+  /**
+   * Returns the same object as long as the summary is unchanged. `settled` tells whether the
+   * children are known.
+   */
   current(nowMs: number, settled: boolean, children: () => ClusterChildren): Summary {
     const isDue =
       this.#hasChanged && !this.#tree.isMerging && !this.hasToWait(this.#begunAtMs, nowMs);
@@ -74,7 +80,7 @@ export class ClusterSummary {
     return this.#marked;
   }
 
-  /** T5. */
+  /** The summaries of all children, with offline and cordoned ones marked as unavailable (T5). */
   #partsOf({ candidates, hasUnknown }: ClusterChildren): Pick<Candidate, 'name' | 'summary'>[] {
     const parts = candidates.map(({ connected, cordoned, name, summary }) => {
       if (connected && !cordoned) return { name, summary };

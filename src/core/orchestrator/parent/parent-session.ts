@@ -22,7 +22,7 @@ import {
   UplinkSession,
 } from '../../uplink/uplink-session.ts';
 
-/** The time of an election with its back-off. */
+/** The duration of an election, including its back-off. */
 const UNKEPT_MS = 2_000;
 
 type SessionAccessOrders = AccessOrders & { readonly session: string };
@@ -36,7 +36,7 @@ export class ParentSession {
   #isOurs = false;
   /** When this replica last led, or last kept the session for the quiesced group. */
   #keptAtMs = 0;
-  /** Received while the group had no leader. */
+  /** The updates received while the group had no leader. */
   #updates: DesiredUpdate[] = [];
   #taskOrders: TaskOrders[] = [];
   #contents: ContentsOrders[] = [];
@@ -44,7 +44,7 @@ export class ParentSession {
   #published: readonly PublishedPort[] | null = null;
   #imageRetentionMs: number | null | undefined;
 
-  /** `self`: the name of this replica. Null if it has none. */
+  /** `self` is the name of this replica, or null if it has none. */
   constructor(init: {
     readonly software: string;
     readonly self: string | null;
@@ -65,8 +65,8 @@ export class ParentSession {
   }
 
   /**
-   * How long nodes keep unused images, as the parent has said in this session. Null: for ever.
-   * Undefined: it has said nothing.
+   * How long nodes keep unused images, as sent by the parent in this session. Null means
+   * indefinitely, and undefined that the parent has not sent a value.
    */
   get imageRetentionMs(): number | null | undefined {
     return this.#imageRetentionMs;
@@ -101,7 +101,8 @@ export class ParentSession {
   }
 
   /**
-   * Returns why the session has to begin anew, or null. `takeDesiredUpdates` returns the updates.
+   * Returns the reason if the session has to be restarted, and null otherwise. Collect the updates
+   * with `takeDesiredUpdates`.
    */
   received(message: DesiredMessage): string | null {
     if (!this.#isOurs) return null;
@@ -139,12 +140,12 @@ export class ParentSession {
     return this.#access.splice(0);
   }
 
-  /** Whether another session than this one is open. */
+  /** Whether a session other than `session` is open. */
   hasReplaced(session: string): boolean {
     return this.#session.open && !this.#session.isCurrent({ session });
   }
 
-  /** Null if the parent has said nothing new. */
+  /** Returns null if the parent has sent no new published ports. */
   takePublished(): readonly PublishedPort[] | null {
     const published = this.#published;
     this.#published = null;
@@ -157,8 +158,8 @@ export class ParentSession {
   }
 
   /**
-   * J1. Whether the group needs a leader to open or keep the session. `isKeptElsewhere`: another
-   *     replica has it.
+   * Whether the group needs a leader to open or keep the session (J1). `isKeptElsewhere` means that
+   * another replica has the session.
    */
   checkLeaderNeed(nowMs: number, isKeptElsewhere: boolean): boolean {
     const { leads, leader, quiescedLeader = null } = this.#leadership;

@@ -31,7 +31,7 @@ export type RequestDefinitions<Request extends { readonly type: string }> = {
 export type RequiredPermission = readonly [permission: Permission, scope?: Scope | undefined];
 
 export interface AuditedAction {
-  /** Undefined: `create` or `change`, depending on the outcome. */
+  /** If undefined, the action is `create` or `change`, depending on the outcome. */
   readonly action?: string;
   readonly subject: string;
   /** Called before and after the request is applied. The record contains the difference. */
@@ -48,7 +48,7 @@ export function auditAs(kind: string, action: string) {
   });
 }
 
-/** For requests that machines send by themselves. */
+/** For requests that machines send automatically. */
 export const notAudited = (): readonly AuditedAction[] => [];
 
 /** For requests about the orchestrator itself, including those that no route lets users send. */

@@ -15,7 +15,9 @@ import type { AuditedAction, RequestDefinitions, RequiredPermission } from './de
 import { needsSystemWrite, notAudited } from './definition.ts';
 
 const needsNodesWrite = (): RequiredPermission[] => [['nodes.write']];
-/** `Backend.refuseEscalation` decides instead, because the answer depends on the token's role. */
+/**
+ * `Backend.refuseEscalation` decides instead, because the permissions depend on the token's role.
+ */
 const dependsOnToken = (): RequiredPermission[] => [];
 
 export const MEMBERSHIP_REQUESTS = {

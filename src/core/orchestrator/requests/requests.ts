@@ -25,7 +25,8 @@ const DEFINITIONS: RequestDefinitions<ClientRequest> = {
 };
 
 export function definitionOf({ type }: ClientRequest): RequestDefinition<ClientRequest> {
-  // The compiler cannot see that each definition gets only requests of its own type.
+  // The cast is safe, but the compiler cannot see that each definition gets only requests of its
+  // own type.
   return must(DEFINITIONS[type], `request ${type}`) as RequestDefinition<ClientRequest>;
 }
 
@@ -45,7 +46,7 @@ export function findRefusal(
   );
 }
 
-/** NS3. A namespace of the parent, such as `shop.1`, is declared at the parent. */
+/** Enforces NS3. A namespace of the parent, such as `shop.1`, is declared at the parent. */
 function findMissingNamespace(
   state: OrchestratorState,
   request: ClientRequest,

@@ -54,7 +54,7 @@ export function auditResource(kind: string, name: string): AuditedAction {
   const read = (state: OrchestratorState) => {
     const { labels, spec } = state.resource(kind, name) ?? {};
     if (kind !== 'Secret' || spec === undefined) return { labels, spec };
-    // The digests tell which values have changed. The sealed text changes each time.
+    // Use the digests to show which values have changed, because the ciphertext changes every time.
     const { digests, nodes } = spec as SealedSecretSpec;
     return { labels, spec: { nodes, data: digests } };
   };

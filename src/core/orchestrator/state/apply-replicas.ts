@@ -131,8 +131,8 @@ export function removeReplica(
 }
 
 /**
- * An operator has decided that this replica continues alone. What the others have decided since is
- * given up.
+ * Applies an operator's decision that this replica continues alone. Whatever the other replicas
+ * have decided since is discarded.
  */
 export function applyRecovery(
   state: OrchestratorState,
@@ -140,9 +140,9 @@ export function applyRecovery(
   atMs: number,
   changes: Changes,
 ): void {
-  // The others may have used the next versions and numbers for something else.
+  // The other replicas may have used the next versions and numbers for something else.
   state.epoch = epoch;
-  // The gap grows with time, so a backup that is restored twice continues with other numbers.
+  // The gap grows with time, so a backup that is restored twice continues with different numbers.
   const skipped = NUMBERS_LEFT_OUT + Math.max(0, Math.floor((atMs - state.createdAtMs) / 1000));
   state.nextNumber += skipped;
   state.tasks.nextRun += skipped;

@@ -122,7 +122,7 @@ function applyFeatureCommand(
   handle(state, command, atMs, changes);
 }
 
-/** Decision records name the request that has led to them. */
+/** Notes the request, so that decision records can name the request that led to them. */
 function noteRequest(
   state: OrchestratorState,
   request: ClientRequest,
@@ -157,8 +157,8 @@ function answerOnce(
 }
 
 /**
- * A parent that has lost its state numbers its instances again, so the same id may now stand for
- * another program. Otherwise only the settings or the placement have changed.
+ * A parent that has lost its state restarts its instance numbers, so the same id may now stand for
+ * a different program. Otherwise only the settings or the placement have changed.
  */
 function changeParentSpec(
   state: OrchestratorState,
@@ -197,8 +197,8 @@ function applyParentDesired(
     const key = parentKey(assignment.id);
     const service = state.services.get(key);
     if (service) {
-      // The parent wants it again before the last instance was gone, repeats itself, or has changed
-      // settings.
+      // The parent wants the service again before its last instance is gone, has repeated the
+      // assignment, or has changed its settings.
       if (service.deleting) service.deleting = false;
       service.allowedCopies = assignment.allowedCopies;
       service.isStaging = assignment.isStaging;

@@ -1,20 +1,23 @@
 /**
- * Tells the parts of an orchestrator what has changed. Each cache subscribes to the changes that
- * concern it, so the code that changes something does not have to know the caches.
+ * Notifies the parts of an orchestrator of changes. Each cache subscribes to the changes that
+ * concern it, so the code that makes a change does not have to know the caches.
  */
 export interface ChangeListener {
   /** A service has to be reconciled: its desired state has changed, or an instance has. */
   serviceChanged(key: string): void;
-  /** A service has to be reconciled because of the time, while its views are the same. */
+  /** A service has to be reconciled because time has passed. Its views are unchanged. */
   serviceDue(key: string): void;
-  /** There is another reason than before why an instance of the service has no place. */
+  /** The reason why an instance of the service cannot be placed has changed. */
   refusalsChanged(service: string, instance?: string): void;
   serviceRemoved(key: string): void;
   instanceChanged(id: string): void;
   instanceRemoved(id: string): void;
   /** The record, the session or the resources of a child have changed. */
   childChanged(name: string): void;
-  /** There are others for its nodes, or a child has reported about them: see node-contents.ts. */
+  /**
+   * The configs or secrets for nodes have changed, or a child has reported on them
+   * (node-contents.ts).
+   */
   nodeContentsChanged(): void;
   /** A session with a child has begun or ended. */
   sessionsChanged(): void;
@@ -22,7 +25,7 @@ export interface ChangeListener {
   childrenChanged(nowMs: number): void;
   /** A child may have capacity for an instance that had no place. */
   capacityFreed(): void;
-  /** All observations have been dropped, and the state may be another one. */
+  /** All observations have been dropped, and the state may have been replaced. */
   observationsReset(): void;
 }
 

@@ -19,23 +19,26 @@ export interface AppliedChanges {
   readonly reassignedChildren: ReadonlySet<string>;
   /** Children that have changed in another way. */
   readonly changedChildren: ReadonlySet<string>;
-  /** A decision no longer held, so its child has the planned resources free again. */
+  /**
+   * Whether an outdated decision was skipped, which frees the resources planned for it on its
+   * child.
+   */
   readonly capacityFreed: boolean;
   /** Instances and services that no longer exist. */
   readonly removedInstances: readonly string[];
   readonly removedServices: readonly string[];
   /** Resources of other kinds whose views may have changed: `Config/web`. */
   readonly changedResources: ReadonlySet<string>;
-  /** What nodes get as files, see node-contents.ts. */
+  /** Whether the configs or secrets that nodes get as files have changed (node-contents.ts). */
   readonly hasNewNodeContents: boolean;
   readonly tasks: TaskChanges;
-  /** A replica was added, removed or moved, or has another role. */
+  /** Whether a replica was added, removed or moved, or has changed its role. */
   readonly groupChanged: boolean;
   readonly events: readonly NewEvent[];
 }
 
 export class Changes {
-  /** The sender of the request, for example `token k3x9`. Undefined: no user has sent it. */
+  /** The sender of the request, such as `token k3x9`. Undefined if no user sent it. */
   readonly actor: string | undefined;
   answer: RequestAnswer | null = null;
   readonly changedServices = new Set<string>();

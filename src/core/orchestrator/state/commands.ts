@@ -29,7 +29,7 @@ import type { Addition, MigrationTarget, StopReason } from './records.ts';
 /** One decision of the leader. `apply` checks again whether it still holds, and skips it if not. */
 export type Decision =
   /**
-   * A new instance, with a place if there is one. `id` was the next free id when the leader
+   * Creates an instance, and places it if possible. `id` was the next free id when the leader
    * decided.
    */
   | {
@@ -42,9 +42,12 @@ export type Decision =
       readonly target: MigrationTarget | null;
       readonly avoid: string | null;
       readonly place?: string | undefined;
-      /** The service wants one more instance from now on, unless this one replaces another. */
+      /**
+       * Raises the service's desired number of instances by one, unless this instance replaces
+       * another.
+       */
       readonly addition?: Addition | undefined;
-      /** It starts without a guest, as the target of a live migration. */
+      /** The instance starts without a guest, as the target of a live migration. */
       readonly isLive?: true | undefined;
       readonly isStaging?: true | undefined;
       readonly child: string | null;
@@ -56,38 +59,38 @@ export type Decision =
       readonly instance: string;
       readonly child: string;
       readonly seen?: PlacementFacts | undefined;
-      /** It only fits once the instance that it replaces has stopped. */
+      /** The instance fits only once the one that it replaces has stopped. */
       readonly isStaging?: true | undefined;
     }
   /** A staging instance may start. */
   | { readonly do: 'activate'; readonly instance: string }
-  /** Its child has refused it. */
+  /** The instance's child has refused it. */
   | { readonly do: 'unplace'; readonly instance: string }
   | {
       readonly do: 'stop';
       readonly instance: string;
       readonly leaving: StopReason;
-      /** It serves clients, so its node stops it a little later. */
+      /** The instance serves clients, so its node stops it after a short delay. */
       readonly isWithdrawn?: true | undefined;
     }
-  /** Its child has confirmed that it is gone. */
+  /** The child has confirmed that the instance is gone. */
   | { readonly do: 'forget'; readonly instance: string }
   | { readonly do: 'lose'; readonly instance: string }
   | { readonly do: 'regain'; readonly instance: string }
-  /** There is no place for its successor, or the successor fails: the instance stays. */
+  /** The instance stays where it is, because its successor cannot be placed or fails. */
   | { readonly do: 'giveUpMove'; readonly instance: string; readonly problem?: string }
-  /** It has arrived at a node of a cluster. From now on the cluster chooses its node. */
+  /** The instance has arrived at a node of a cluster. From now on, the cluster chooses its node. */
   | { readonly do: 'forgetTarget'; readonly instance: string }
-  /** Its successor waits for its virtual machine. */
+  /** The instance's successor is waiting to receive the virtual machine. */
   | { readonly do: 'beginTransfer'; readonly instance: string }
-  /** Its successor has its virtual machine. */
+  /** The instance's successor has received the virtual machine. */
   | { readonly do: 'switchOver'; readonly instance: string; readonly pauseMs?: number | undefined }
   /**
-   * It continues as an instance of this later version: it runs the program already, or it stands
-   * for all instances of a cluster, which changes them by itself.
+   * The instance continues under this later version, because it already runs the same program, or
+   * because it stands for all instances of a cluster, which updates them itself.
    */
   | { readonly do: 'adopt'; readonly instance: string; readonly generation: number }
-  /** Users of these networks get the address of another instance. `why` is for a person to read. */
+  /** Sends the users of these networks to another instance. `why` is a human-readable reason. */
   | {
       readonly do: 'moveUsers';
       readonly service: string;
@@ -96,27 +99,30 @@ export type Decision =
       readonly to: string;
       readonly why: string;
     }
-  /** It runs, so its volumes have data that later instances need. */
+  /** The instance is running, so its volumes hold data that later instances need. */
   | { readonly do: 'keepVolumes'; readonly instance: string }
-  /** The number of copies that a cluster may run. Undefined: no quota limits them any more. */
+  /**
+   * Sets the number of copies that a cluster may run, or undefined if no quota limits them any
+   * more.
+   */
   | {
       readonly do: 'setShare';
       readonly instance: string;
       readonly share: number | undefined;
-      /** The cluster has that many already. */
+      /** The cluster already has that many copies. */
       readonly isReported?: true | undefined;
     }
-  /** The cluster has confirmed it, and runs no more than that. */
+  /** The cluster has confirmed its share, and runs no more copies than that. */
   | { readonly do: 'confirmShare'; readonly instance: string }
   /** All instances have this version and are ready. */
   | { readonly do: 'completeVersion'; readonly service: string; readonly generation: number }
-  /** The service returns to the last version that worked. */
+  /** Rolls the service back to the last version that worked. */
   | {
       readonly do: 'failVersion';
       readonly service: string;
       readonly generation: number;
       readonly reason: string;
-      /** The version to which the service returns. */
+      /** The version to which the service rolls back. */
       readonly to?: number | undefined;
     };
 
@@ -142,7 +148,7 @@ export type Command =
       readonly type: 'request';
       readonly request: ClientRequest;
       readonly idempotencyKey?: string | undefined;
-      /** Its sender, for events. */
+      /** The sender of the request, for events. */
       readonly actor?: string | undefined;
       /** For the audit trail. Missing if no user has sent the request. */
       readonly audit?: AuditFacts | undefined;
@@ -156,9 +162,9 @@ export type Command =
       readonly tip?: ChainLink | undefined;
     }
   | FeatureCommand
-  /** What the policy of this orchestrator no longer keeps. */
+  /** Removes what has expired under this orchestrator's cleanup policy. */
   | { readonly type: 'cleanUp'; readonly steps: readonly CleanupStep[] }
-  /** All volumes of each of these children. */
+  /** The complete list of volumes of each of these children. */
   | {
       readonly type: 'volumesReported';
       readonly children: readonly {
@@ -166,17 +172,20 @@ export type Command =
         readonly reports: readonly VolumeReport[];
       }[];
     }
-  /** What the parent wants its nodes here to have as files. */
+  /** The configs and secrets that the parent wants the nodes here to have as files. */
   | ({ readonly type: 'parentContents' } & ContentsOrders)
-  /** Users and role bindings from above. `session`: the session in which the parent sent them. */
+  /** Users and role bindings from above. `session` is the session in which the parent sent them. */
   | ({ readonly type: 'parentAccess'; readonly session: string } & AccessOrders)
-  /** All ports that the parent has open here and below. */
+  /** All ports that the parent wants opened here and in the clusters below. */
   | { readonly type: 'parentPublished'; readonly ports: readonly PublishedPort[] }
   | {
       readonly type: 'parentDesired';
       readonly epoch: string;
       readonly version: number;
-      /** Whether `set` is all that the parent wants. Then all other instances have to stop. */
+      /**
+       * Whether `set` is the parent's complete desired state, in which case all other instances
+       * have to stop.
+       */
       readonly all: boolean;
       readonly set: readonly SentAssignment[];
       readonly unset: readonly string[];
@@ -200,8 +209,8 @@ type PlacementFactsWith<T> = Omit<PlacementFacts, 'candidates'> & {
 };
 type Decide = Extract<Command, { type: 'decide' }>;
 /**
- * Many decisions of a round show the same candidates. The round lists each candidate once, and
- * decisions contain its position.
+ * Many decisions of a round show the same candidates, so the round lists each candidate once, and
+ * decisions refer to it by index.
  */
 type StoredDecide = Omit<Decide, 'decisions'> & {
   readonly decisions: readonly {

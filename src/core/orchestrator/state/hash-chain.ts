@@ -7,11 +7,14 @@
 import { must } from '../../base/assert.ts';
 import type { ChainLink, ChainVerdict } from '../../model/views/decisions.ts';
 
-/** Returns the sha256 of a text in hex. It is an argument, because the core has no cryptography. */
+/**
+ * Returns the sha256 of a string in hex. The function is passed in, because the core has no
+ * cryptography.
+ */
 export type Hash = (text: string) => string;
 
 /**
- * A record is kept as text. As objects, thousands of records would be most of the garbage
+ * A record is kept as a string, because thousands of records as objects would dominate the garbage
  * collector's work.
  */
 export interface SealedRecord {
@@ -24,13 +27,13 @@ export interface ChainEnds {
   /** The link that the oldest stored record follows. */
   readonly anchor: ChainLink;
   readonly tip: ChainLink;
-  /** The number of a record that a later entry of the log has seen with another hash (D4). */
+  /** The number of a record for which a later log entry has witnessed a different hash (D4). */
   readonly disputed: number | null;
 }
 
 export class HashChain {
   readonly #hash: Hash;
-  /** By number. */
+  /** The records by number. */
   readonly #records = new Map<number, SealedRecord>();
   #anchor: ChainLink = { number: 0, hash: '' };
   #tip: ChainLink = { number: 0, hash: '' };
@@ -52,7 +55,7 @@ export class HashChain {
     return this.#records.size;
   }
 
-  /** D1. */
+  /** Starts the chain from `seed` (D1). */
   begin(seed: string): void {
     this.#anchor = this.#tip = { number: 0, hash: this.#hash(seed) };
   }
@@ -74,7 +77,10 @@ export class HashChain {
     return oldest;
   }
 
-  /** D4. An old link that is no longer stored cannot be compared. */
+  /**
+   * Compares `link` with the stored chain (D4). An old link that is no longer stored cannot be
+   * compared.
+   */
   witness(link: ChainLink): void {
     const known = link.number === this.#anchor.number ? this.#anchor : this.at(link.number);
     if (known && known.hash !== link.hash) this.#disputed ??= link.number;
@@ -85,7 +91,7 @@ export class HashChain {
     return this.#records.get(number);
   }
 
-  /** The oldest first. */
+  /** All stored records, oldest first. */
   all(): SealedRecord[] {
     return [...this.#records.values()];
   }

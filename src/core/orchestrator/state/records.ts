@@ -1,6 +1,6 @@
 /**
- * The records of the replicated state. They are stored in snapshots, so their fields keep their
- * names.
+ * The records of the replicated state. They are stored in snapshots, so their fields must not be
+ * renamed.
  */
 
 import type { LabelChanges } from '../../model/labels.ts';
@@ -18,13 +18,13 @@ export interface VersionRecord {
   readonly generation: number;
   readonly createdAtMs: number;
   cause: VersionCause;
-  /** For a rollback or a failure: the version whose spec it has. */
+  /** For a rollback or a failure: the earlier version whose spec this version has. */
   readonly sameAs?: number | undefined;
   /** See `ServiceRecord.declared`. */
   declared?: ServiceSpec | undefined;
-  /** `worked`: all instances had this version and were ready. */
+  /** `worked` means that all instances had this version and were ready. */
   outcome: 'open' | 'worked' | 'failed';
-  /** Why it has failed. */
+  /** Why the version failed. */
   reason?: string | undefined;
 }
 
@@ -38,26 +38,31 @@ export interface ServiceRecord {
   readonly assignment?: string | undefined;
   labels: Readonly<Record<string, string>>;
   generation: number;
-  /** The desired number of instances. Not the replicas of the orchestrator. */
+  /** The desired number of instances, unrelated to the replicas of the orchestrator. */
   replicas: number;
-  /** The present spec, and older ones that instances still have, by generation. */
+  /** The current spec, and older ones that instances still use, by generation. */
   readonly specs: Map<number, ServiceSpec>;
-  /** What the user has declared, if the present spec contains the contents of configs. */
+  /**
+   * The spec as the user declared it, if the current spec has the contents of configs filled in.
+   */
   declared?: ServiceSpec | undefined;
   readonly createdAtMs: number;
   updatedAtMs: number;
   deleting: boolean;
-  /** It is deleted, and its instances may have clients until their node stops them. */
+  /** The service is deleted, and its instances may have clients until their node stops them. */
   isWithdrawn?: boolean | undefined;
-  /** It is deleted for lack of users. */
+  /** The service is deleted because it has no users. */
   isUnused?: boolean | undefined;
-  /** The idempotency key of the request that changed it last. */
+  /** The idempotency key of the request that last changed the service. */
   request?: string | undefined;
   /** The senders of the last requests that stop instances, for the events of these instances. */
   scaledBy?: string | undefined;
   updatedBy?: string | undefined;
   deletedBy?: string | undefined;
-  /** The last versions, oldest first. Missing for a service of the parent, which keeps them. */
+  /**
+   * The latest versions, oldest first. Absent for a service of the parent, because the parent keeps
+   * its versions.
+   */
   versions?: VersionRecord[] | undefined;
   /** Instances of earlier generations are replaced even if they run the same program. */
   restartedAt?: number | undefined;
@@ -67,15 +72,20 @@ export interface ServiceRecord {
   isStaging?: true | undefined;
   /** For a service of the parent: see `SentAssignment.allowedCopies`. */
   allowedCopies?: number | undefined;
-  /** Places whose instance an update has stopped first. They keep their part of the quota. */
+  /**
+   * The places whose instance a stop-first update has stopped. They keep their share of the quota.
+   */
   reservedPlaces?: readonly string[] | undefined;
   /** For a service of the parent: the last restart in its assignment. */
   parentRestart?: number | undefined;
-  /** For a service of the parent: its part in a live migration that the parent has decided. */
+  /** For a service of the parent: its role in a live migration that the parent has ordered. */
   migration?: MigrationOrder | undefined;
   /** For a service of the parent: see `SentAssignment.knownVolumes`. */
   knownVolumes?: readonly KnownVolume[] | undefined;
-  /** It had a place in the restored backup, so the log knows where it kept data at that time. */
+  /**
+   * The service was placed in the restored backup, so the log knows where it kept its data at that
+   * time.
+   */
   isRestored?: true | undefined;
   /** With the strategy `canary`: the generation that may replace all instances. */
   promoted?: number | undefined;
@@ -83,28 +93,30 @@ export interface ServiceRecord {
   moves?: UserMove[] | undefined;
   /** Where instances were added for users, and how often in a row. */
   additions?: PlaceOfAdditions[] | undefined;
-  /** A user has asked for the service while it had no instance. */
+  /** Set if a user has requested the service while it had no instance. */
   awaited?: Addition | undefined;
 }
 
-/** Users do not return to an instance that could not serve them for this time. */
+/** For this long, users are not moved back to an instance that could not serve them. */
 export const NOT_BACK_MS = 15 * 60_000;
 
-/** The users of one network use another instance now. */
+/** Records that the users of one network were moved to another instance. */
 export interface UserMove {
   readonly network: string;
   readonly from: string;
-  /** An instance of this orchestrator, or of its parent at a sibling. */
+  /**
+   * An instance of this orchestrator, or an instance of its parent that runs in a sibling cluster.
+   */
   readonly to: string;
   readonly atMs: number;
 }
 
-/** Why a self-organising service has got one more instance, and where it helps. */
+/** Why an instance was added to a self-organising service, and where it is useful. */
 export interface Addition {
-  /** `demand`: the service had no instance, and a user has asked for it. */
+  /** `demand` means that a user requested the service while it had no instance. */
   readonly cause: 'latency' | 'overload' | 'demand';
   readonly near: Position | null;
-  /** Farther away it would not help. Null: it helps anywhere. */
+  /** The distance beyond which the instance would not help, or null if it helps anywhere. */
   readonly withinKm: number | null;
 }
 
@@ -120,7 +132,7 @@ export interface ResourceRecord {
   readonly name: string;
   readonly labels: Readonly<Record<string, string>>;
   readonly spec: unknown;
-  /** Of an Artifact that is a folder: the size of its files. */
+  /** For a folder Artifact: the size of its files. */
   readonly folderBytes?: number | undefined;
   readonly createdAtMs: number;
   readonly updatedAtMs: number;
@@ -138,7 +150,7 @@ export const STOP_REASONS = [
 ] as const;
 export type StopReason = (typeof STOP_REASONS)[number];
 
-/** Where a user wants to move an instance. If both are null, to any other place. */
+/** Where a user wants to move an instance. If both fields are null, any other place will do. */
 export interface MigrationTarget {
   readonly cluster: string | null;
   readonly node: string | null;
@@ -157,60 +169,69 @@ export interface RequestedMove {
   readonly deadlineMs: number;
   readonly request?: string | undefined;
   readonly actor?: string | undefined;
-  /** The stage of a live migration, see live-moves.ts. Undefined: the successor starts anew. */
+  /**
+   * The stage of a live migration (live-moves.ts). Undefined if the successor starts from scratch.
+   */
   readonly live?: 'requested' | 'preparing' | 'transferring' | 'switched' | undefined;
 }
 
 export function isOverdue({ deadlineMs }: RequestedMove, nowMs: number): boolean {
   const leftMs = deadlineMs - nowMs;
-  // If more time is left than a move ever has, the clock was set back.
+  // If more time is left than a move is ever given, the clock was set back.
   return leftMs < 0 || leftMs > MOVE_TIMEOUT_MS;
 }
 
 export interface InstanceRecord {
   readonly id: string;
-  /** The key of its service. */
+  /** The key of the instance's service. */
   readonly service: string;
   generation: number;
   readonly createdAtMs: number;
   /** The instance that this one replaces. */
   readonly replaces: string | null;
-  /** It starts only after the instance that it replaces has stopped (staging.ts). */
+  /** The instance starts only after the one that it replaces has stopped (staging.ts). */
   isStaging?: true | undefined;
   target: MigrationTarget | null;
   /** The child that the instance moves away from, and must not be placed on. */
   avoid: string | null;
-  /** The only place where it may run, see places.ts. Undefined: any child. */
+  /** The only place where the instance may run (places.ts). Undefined if any child may run it. */
   readonly place?: string | undefined;
-  /** Undefined: the operator has asked for this instance. */
+  /** Undefined if the operator requested this instance. */
   readonly addition?: Addition | undefined;
-  /** On a cluster: how many copies it may run, if `max` or a quota limits them. */
+  /**
+   * For an instance on a cluster: how many copies the cluster may run, if `max` or a quota limits
+   * them.
+   */
   share?: number | undefined;
   /** The earlier share, which counts until the cluster has confirmed a smaller one. */
   unconfirmedShare?: number | undefined;
-  /** When `share` became smaller last, and when larger. */
+  /** When `share` was last reduced, and when it was last raised. */
   reducedAtMs?: number | undefined;
   raisedAtMs?: number | undefined;
   child: string | null;
-  /** The version of the child's desired state that assigned or removed it last. */
+  /** The version of the child's desired state that last assigned or removed the instance. */
   since: number;
-  /** The version that changed its settings last, if any has. */
+  /** The version that last changed the instance's settings, if any. */
   revised?: number | undefined;
-  /** The version with which its cluster began to replace the copies (copy-updates.ts). */
+  /**
+   * The version with which the instance's cluster began to replace the copies (copy-updates.ts).
+   */
   updatedSince?: number | undefined;
   leaving: StopReason | null;
-  /** Its child has been silent for too long. A successor may be running. */
+  /** The instance's child has been silent for too long. A successor may be running. */
   lost: boolean;
   /** A move that a user has requested and that is not complete. */
   move: RequestedMove | null;
-  /** Its part in a live migration, as its child is told. */
+  /** The instance's role in a live migration, as sent to its child. */
   migration?: MigrationOrder | undefined;
-  /** How the last live migration from it has failed, or how that to it has ended. */
+  /**
+   * How the last live migration away from this instance failed, or how the migration to it ended.
+   */
   lastMigration?: MigrationReport | undefined;
   changedAtMs: number;
 }
 
-/** The version of the child's desired state that contains its newest spec. */
+/** The version of the child's desired state that contains the instance's newest spec. */
 export function assignedVersion({ since, revised = 0 }: InstanceRecord): number {
   return Math.max(since, revised);
 }
@@ -220,7 +241,7 @@ export interface ChildState {
   record: ChildRecord;
   cordoned: boolean;
   draining: boolean;
-  /** The sender of the last request to drain it. */
+  /** The sender of the last request to drain the child. */
   drainedBy?: string | undefined;
   /** See node-labels.ts. */
   labels?: LabelChanges | undefined;
@@ -229,15 +250,18 @@ export interface ChildState {
   /** Grows with each change of the child's desired state. */
   version: number;
   /**
-   * The instances that the child was last told to stop, oldest first. A child whose version is
-   * below `forgottenVersion` gets its whole desired state.
+   * The instances that were most recently removed from the child's desired state, oldest first. A
+   * child whose version is below `forgottenVersion` gets its whole desired state.
    */
   unset: {
     readonly id: string;
     readonly version: number;
     /** See `Decision`. */
     readonly isWithdrawn?: true | undefined;
-    /** It ends for lack of users, so it waits for those that it may have got meanwhile. */
+    /**
+     * The instance stops because it has no users, so it waits for any that have connected in the
+     * meantime.
+     */
     readonly isUnused?: true | undefined;
   }[];
   forgottenVersion: number;
@@ -245,22 +269,27 @@ export interface ChildState {
   stamps?: readonly { readonly version: number; readonly atMs: number }[] | undefined;
 }
 
-/** The volumes of one instance. They stay at their child when the instance ends. */
+/** The volumes of one instance. They remain on their child after the instance is gone. */
 export interface VolumeSet {
   /** See `volumeOwner`. */
   readonly owner: string;
   readonly child: string;
   names: readonly string[];
-  /** The host folders that its instances could write to. `names` then has `HOST_FOLDERS`. */
+  /**
+   * The host folders that the owner's instances could write to. If set, `names` contains
+   * `HOST_FOLDERS`.
+   */
   folders?: readonly string[] | undefined;
-  /** Those of `names` that a deleted service of a Compose project has left behind. */
+  /** The volumes in `names` that a deleted service of a Compose project has left behind. */
   leftBy?: readonly { readonly name: string; readonly project: string }[] | undefined;
-  /** Those of `names` whose deletion has begun. A part of their data may be gone. */
+  /** The volumes in `names` whose deletion has begun. Part of their data may be gone. */
   deleting?: readonly string[] | undefined;
   readonly createdAtMs: number;
-  /** Whether an instance has run with them. Until then, they have no data to wait for. */
+  /** Whether an instance has run with these volumes. Until then, they hold no data to wait for. */
   isUsed: boolean;
-  /** The child has reported them, and no instance of this orchestrator has had them since. */
+  /**
+   * The child has reported these volumes, and no instance of this orchestrator has used them since.
+   */
   isUnknown?: boolean | undefined;
   /** With `isUnknown`: the report is implausible, so placement ignores them (R13). */
   isUnconfirmed?: boolean | undefined;

@@ -35,9 +35,9 @@ export class Snapshots {
   }
 
   /**
-   * Replicas keep the entries since the last snapshot in memory. A snapshot is taken when these are
-   * many, or larger than the last snapshot. Taken more often, snapshots would be most of what is
-   * written.
+   * Replicas keep the entries since the last snapshot in memory. A snapshot is taken when there are
+   * many of them, or when they are larger than the last snapshot. More frequent snapshots would
+   * account for most of the data written.
    */
   entryApplied(index: number, data: string): void {
     this.#index = index;
@@ -54,7 +54,7 @@ export class Snapshots {
     if (this.#unfinished) this.#context.emit({ type: 'continueSnapshot' });
   }
 
-  /** SN1: call it before the state changes. */
+  /** Must be called before the state changes (SN1). */
   finish(): void {
     while (this.#unfinished) this.#addPart();
   }

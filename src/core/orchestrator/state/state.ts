@@ -61,8 +61,8 @@ export type StatePartClass<Part extends StatePart = StatePart> = new (init: {
 
 export class OrchestratorState {
   /**
-   * Changes when the state begins anew. A child that has another epoch gets its whole desired
-   * state. Empty until the state is initialised.
+   * Changes when the state starts from scratch. A child with a different epoch gets its whole
+   * desired state. Empty until the state is initialised.
    */
   epoch = '';
   /** The first epoch. The chain of decision records begins with it. */
@@ -73,15 +73,15 @@ export class OrchestratorState {
   nextNumber = 1;
   /** The last desired state from the parent. */
   upstream: ParentVersion | null = null;
-  /** How long nodes keep unused images, as the parent says. Null: for ever. */
+  /** How long the parent wants nodes to keep unused images. Null means indefinitely. */
   parentImageRetentionMs: number | null = null;
   readonly services = new Map<string, ServiceRecord>();
   readonly instances = new Map<string, InstanceRecord>();
-  /** By kind and name. */
+  /** Keyed by kind and name. */
   readonly #resources = new Map<string, ResourceRecord>();
   /** Configs and secrets of the parent that nodes here get as files, by id. */
   readonly parentContents = new Map<string, NodeContents>();
-  /** Ports that the parent has this orchestrator, or clusters below it, open. */
+  /** The ports that the parent wants this orchestrator, or the clusters below it, to open. */
   parentPublished: readonly PublishedPort[] = [];
   readonly children = new Map<string, ChildState>();
   readonly tokens = new Map<string, TokenRecord>();
@@ -90,7 +90,7 @@ export class OrchestratorState {
    * them.
    */
   readonly replicas = new Map<string, ReplicaRecord>();
-  /** Answers to requests by idempotency key, oldest first. */
+  /** Responses to requests by idempotency key, oldest first. */
   readonly remembered = new Map<string, RememberedRequest['answer']>();
   /** Clusters that were formed from free nodes. */
   readonly formations = new Formations();
@@ -153,7 +153,7 @@ export class OrchestratorState {
     return this.#byService.get(serviceKey)?.size ?? 0;
   }
 
-  /** Also those that are stopping. */
+  /** The successors of an instance, including those that are stopping. */
   successorsOf(id: string): InstanceRecord[] {
     return [...(this.#successors.get(id) ?? [])].flatMap((one) => this.instances.get(one) ?? []);
   }
@@ -170,13 +170,15 @@ export class OrchestratorState {
     return this.servicesAlike(`parent/${name}`);
   }
 
-  /** `name`: as `nameWithOwner` returns it. */
+  /** `name` is a result of `nameWithOwner`. */
   servicesAlike(name: string): ServiceRecord[] {
     const keys = this.#byNameWithOwner.get(name);
     return [...(keys ?? [])].flatMap((key) => this.services.get(key) ?? []);
   }
 
-  /** The instances that are assigned to a child, or have not confirmed their end. */
+  /**
+   * The instances that are assigned to a child, including those whose removal it has not confirmed.
+   */
   instancesOn(child: string): InstanceRecord[] {
     return [...(this.#byChild.get(child) ?? [])];
   }
@@ -218,7 +220,7 @@ export class OrchestratorState {
     if (instance.move !== null) this.#moving.add(instance);
   }
 
-  /** Begins or changes a move, or ends it (null). */
+  /** Begins or changes a move, or ends it if `move` is null. */
   setMove(instance: InstanceRecord, move: InstanceRecord['move']): void {
     instance.move = move;
     if (move === null) this.#moving.delete(instance);
@@ -230,7 +232,7 @@ export class OrchestratorState {
     return this.#moving;
   }
 
-  /** Assigns the instance to a child, or to none (null). */
+  /** Assigns the instance to a child, or unassigns it if `child` is null. */
   assign(instance: InstanceRecord, child: string | null): void {
     if (instance.child !== null) this.#byChild.get(instance.child)?.delete(instance);
     instance.child = child;
@@ -315,8 +317,8 @@ export class OrchestratorState {
   }
 
   /**
-   * Replaces all of the state. `json`: what `toJSON` has returned. The log has verified the
-   * checksum of the snapshot, so only the specs are parsed.
+   * Replaces the whole state with `json`, a result of `toJSON`. The log has verified the checksum
+   * of the snapshot, so only the specs are parsed.
    */
   restore(json: unknown): void {
     const stored = json as StoredState;

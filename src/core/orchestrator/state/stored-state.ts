@@ -39,7 +39,7 @@ export interface StoredState {
   parentContents: NodeContents[];
   parentPublished: readonly PublishedPort[];
   parentAccess: AccessEntry[];
-  /** By the names in `src/features/state.ts`. */
+  /** The state of each feature, keyed by its name in `src/features/state.ts`. */
   features: Record<string, unknown>;
   instances: InstanceRecord[];
   children: ChildState[];

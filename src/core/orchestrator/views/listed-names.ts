@@ -2,7 +2,7 @@
 import type { LongList } from '../../model/views/long-list.ts';
 import type { OrchestratorState } from '../state/state.ts';
 
-/** The oldest first. */
+/** The names in the list, oldest first. */
 export function listedNames(state: OrchestratorState, list: LongList): readonly string[] {
   if (list.of === 'services') return [...state.services.keys()];
   if (list.of === 'instances')

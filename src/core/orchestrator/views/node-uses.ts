@@ -1,6 +1,6 @@
 /**
- * The use of CPU, memory and disk of the nodes over time. It is in the memory of the replica with
- * which a node is connected. So a new leader begins anew.
+ * The history of the nodes' CPU, memory and disk usage. It is kept in the memory of the replica to
+ * which a node is connected, so a new leader starts without history.
  */
 import { UseHistory } from '../../capacity/use-history.ts';
 import type { NodeUsageView, NodeUse } from '../../model/messages/node-use.ts';

@@ -1,7 +1,7 @@
 /**
  * Adds up the readings of the children: for each cluster, for each service, and for all nodes. A
  * cluster reports its sums to its parent, so the parent has their history while the cluster is
- * away. As in node-uses.ts, a new leader begins anew.
+ * offline. As in node-uses.ts, a new leader starts without history.
  */
 
 import { assignmentOf } from '../../../services/reconcile/core/services.ts';
@@ -23,7 +23,9 @@ import type { OrchestratorState } from '../state/state.ts';
 import type { StepBudget } from '../step-budget.ts';
 import type { NodeUses } from './node-uses.ts';
 
-/** Children report at different times. This pause lets one round take in many of them. */
+/**
+ * Children report at different times, so this delay lets one round include many of their reports.
+ */
 const ROUND_PAUSE_MS = 3_000;
 
 export interface ReadingSumsComponents {
@@ -34,7 +36,7 @@ export interface ReadingSumsComponents {
   readonly budget: StepBudget;
 }
 
-/** By name. `all`: the sum of the nodes and clusters. */
+/** The latest readings by name. `all` is the sum of the nodes and clusters. */
 export interface LatestReadings {
   readonly all: Reading | undefined;
   readonly nodes: ReadonlyMap<string, Reading>;
@@ -54,7 +56,7 @@ export class ReadingSums {
   #roundMs = 0;
   #hasNews = false;
   #round: Generator<void, LatestReadings> | null = null;
-  /** The same object until the next round. */
+  /** Remains the same object until the next round. */
   forParent: ChildReadings | undefined;
 
   constructor(components: ReadingSumsComponents, maxHistories: number = limits.readingHistories) {
@@ -80,7 +82,10 @@ export class ReadingSums {
     });
   }
 
-  /** From a report of the child. On demand also from the replica with which it is connected. */
+  /**
+   * Records the readings in a child's report. With leadership on demand, they can also come from
+   * the replica to which the child is connected.
+   */
   reported(child: string, { readings, use }: Pick<Report, 'readings' | 'use'>, nowMs: number) {
     if (use) this.#components.uses.reported(child, use, nowMs);
     if (readings) this.#reports.set(child, { readings, atMs: nowMs });
@@ -130,7 +135,7 @@ export class ReadingSums {
     return next.value;
   }
 
-  /** Pauses when it has done the work of one step. */
+  /** Yields whenever it has done the work of one step. */
   *#addUp(nowMs: number): Generator<void, LatestReadings> {
     const { budget, observations, state, uses } = this.#components;
     let records = 0;
@@ -145,7 +150,7 @@ export class ReadingSums {
       const report = this.reportOf(name, nowMs);
       const use = uses.of(name)?.latest(nowMs);
       const reading = isCluster ? report?.total : use && readingOfNode(use, summary.total);
-      // On demand, other replicas report their children only when they are asked.
+      // With leadership on demand, other replicas report their children only on request.
       if (via !== null && !report && !use) isComplete = false;
       if (reading) {
         (isCluster ? clusters : nodes).set(name, reading);
@@ -171,7 +176,7 @@ export class ReadingSums {
       const history = this.#histories[subject.kind].get(name) ?? new ReadingHistory();
       return history.view(nowMs, uses.retentionMs);
     }
-    // The history of a node has percentages, which refer to its present capacity.
+    // The history of a node holds percentages, which refer to its current capacity.
     const total = observations.children.get(name)?.summary?.total;
     const history = uses.of(name);
     const readings = total && history?.all().map((use) => use && readingOfNode(use, total));

@@ -28,9 +28,9 @@ export interface ViewContext {
   readonly readings: ReadingSums;
   readonly published: PublishedPorts;
   readonly nowMs: number;
-  /** For each instance without a place, the reason of each candidate. */
+  /** For each unplaced instance, the reason why each candidate was rejected. */
   readonly refusals: ReadonlyMap<string, readonly RefusalView[]>;
-  /** By ScalingPolicy. */
+  /** The scaling status of each ScalingPolicy. */
   readonly scaling: ReadonlyMap<string, ScalingStatus>;
 }
 type InstanceContext = Omit<ViewContext, 'uses' | 'readings' | 'published' | 'scaling'>;
@@ -55,8 +55,8 @@ export function stateOf(
   if (instance.leaving !== null) {
     const reason = LEAVING_REASON[instance.leaving];
     if (instance.child === null) return { state: 'TERMINATED', reason };
-    // The acknowledged version shows whether the child knows of it. There may be no report yet
-    // after a restart, and none after the end.
+    // The acknowledged version shows whether the child knows of the instance. A report would not:
+    // there may be none yet after a restart, and none after the instance is gone.
     const untold = (observations.children.get(instance.child)?.version ?? 0) < instance.since;
     return { state: untold && instance.leaving === 'scaling' ? 'SCALING' : 'STOPPING', reason };
   }
@@ -72,7 +72,8 @@ export function stateOf(
       : `${instance.child} ${silent}`;
     return { state: 'LOST', reason };
   }
-  // It was assigned to its child again, which still stops it for the time before.
+  // The instance was assigned to the same child again, which is still stopping it for the earlier
+  // assignment.
   const isEnding = report?.state === 'STOPPING' || report?.state === 'TERMINATED';
   if (!report || isEnding) {
     const kind = must(state.children.get(instance.child), 'child').record.kind;
@@ -85,7 +86,7 @@ export function stateOf(
   const successor = own === 'RUNNING' ? state.successorOf(instance.id) : null;
   if (successor === null) return { state: own, reason: report.reason };
   const waits = successor.child === null ? waitingReason(successor, context) : '';
-  // An update is no migration: its successor often starts on the same node.
+  // An update is not a migration: the successor often starts on the same node.
   const isUpdate = successor.generation !== instance.generation && instance.move === null;
   const next = isUpdate ? `${successor.id} (version ${successor.generation})` : successor.id;
   return {
@@ -94,7 +95,7 @@ export function stateOf(
   };
 }
 
-/** In one line. `tendril describe` lists the reason of each child. */
+/** Why the instance is waiting, in one line. `tendril describe` lists the reason for each child. */
 function waitingReason(instance: InstanceRecord, { refusals, state }: InstanceContext): string {
   const own = refusals.get(instance.id);
   if (!own) return '';
@@ -147,8 +148,8 @@ export function instanceView(instance: InstanceRecord, context: ViewContext): In
 }
 
 /**
- * Where clients reach it. A cluster with an instance for each place names those that are ready,
- * also while it updates others.
+ * Where clients reach the instance. A cluster with one instance per place lists the ready ones,
+ * even while it updates others.
  */
 export function endpointsOf(
   instance: InstanceRecord,
@@ -163,7 +164,10 @@ export function endpointsOf(
   return observations.reportOf(instance)?.endpoints ?? [];
 }
 
-/** A failure shows when the orchestrator has ended the move, with the reasons of both nodes. */
+/**
+ * A failure is shown only once the orchestrator has ended the move, with the reasons from both
+ * nodes.
+ */
 function progressOf({ migration: order }: InstanceRecord, report: InstanceReport | null) {
   const { migration } = report ?? {};
   return migration?.id === order?.id && migration?.phase !== 'failed' ? migration : undefined;
@@ -179,8 +183,8 @@ function successorSinceMs(
 }
 
 /**
- * The instance whose output is meant. The parent uses its own id for one, which may stand for
- * several here: then this is the newest that runs.
+ * The instance whose output is requested. The parent uses its own id, which may stand for several
+ * instances here, in which case the newest running one is chosen.
  */
 export function instanceToRead(
   id: string,
@@ -242,7 +246,7 @@ export function childState(
 /** Each service has its own `lostAfter`. For the list of nodes, one value is enough. */
 const SHOWN_LOST_AFTER_MS = 60_000;
 
-/** With those of users from above. */
+/** Includes the tokens of users declared above this orchestrator. */
 export function tokenViews(state: OrchestratorState): TokenView[] {
   const withoutUser = [...state.tokens.values()]
     .filter(({ user }) => user === undefined)

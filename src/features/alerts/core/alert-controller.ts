@@ -17,9 +17,15 @@ const nodeAlertsSchema = z.record(z.string(), z.nullable(z.number()));
 export class AlertController implements FeatureController {
   readonly #context: OrchestratorContext;
   readonly #webhooks: AlertWebhooks;
-  /** On demand: by node, the alerts that should fire according to the replica that serves it. */
+  /**
+   * With leadership on demand: for each node, the alerts that should fire according to the replica
+   * that serves it.
+   */
   readonly #atPeers = new Map<string, NodeAlerts>();
-  /** What the last check has found. If the round is dropped, the next check finds the same. */
+  /**
+   * The changes that the last check found. If the round is dropped, the next check finds them
+   * again.
+   */
   #changes: readonly AlertStep[] = [];
   #checkedMs = Number.NEGATIVE_INFINITY;
 
@@ -52,7 +58,7 @@ export class AlertController implements FeatureController {
       return;
     this.#checkedMs = nowMs;
     this.#changes = decideAlerts(this.#alertContext);
-    // On demand, the leader may not have the readings that caused these changes.
+    // With leadership on demand, the leader may not have the readings that caused these changes.
     if (this.#changes.length > 0) this.#context.emit({ type: 'reportToLeader' });
   }
 

@@ -1,6 +1,6 @@
 /**
- * Tells the webhook of each alert what has changed, at least once and in order. One call for each
- * alert is under way at a time. If it fails, it is repeated after a growing pause.
+ * Notifies the webhook of each alert of its changes, at least once and in order. Each alert has one
+ * call in flight at a time, and a failed call is retried with a growing back-off.
  */
 
 import { backOffMs } from '../../../core/base/back-off.ts';
@@ -12,7 +12,10 @@ import type { StoredAlertSpec } from './schema.ts';
 
 const PAUSE_MS = 5_000;
 const PAUSE_MAX_MS = 600_000;
-/** On demand: after this time, another replica than the one that led then makes the call. */
+/**
+ * With leadership on demand: after this time, a replica other than the one that led at the time of
+ * the change makes the call.
+ */
 const OTHERS_WAIT_MS = 60_000;
 
 export interface WebhookCall {
@@ -36,7 +39,7 @@ interface CallState {
   isUnderWay: boolean;
   failures: number;
   failedAtMs: number;
-  /** The last change that was sent, and the last one that was accepted. */
+  /** The numbers of the last change that was sent, and of the last one that was accepted. */
   sentUpTo: number;
   deliveredUpTo: number;
 }
@@ -54,7 +57,7 @@ export class AlertWebhooks {
     return this.deliveries().length > 0 || this.#dueAlerts().length > 0;
   }
 
-  /** What the webhooks have accepted, and the log does not say yet. */
+  /** The deliveries that webhooks have accepted, but that the log has not recorded yet. */
   deliveries(): readonly AlertStep[] {
     return [...this.#context.state.part(AlertTable).records].flatMap(
       ([alert, record]): AlertStep[] => {

@@ -1,6 +1,7 @@
 /**
- * The alerts in the replicated state: for which nodes they fire, and what their webhooks have not
- * accepted yet. So a new leader neither forgets a change nor reports it a second time.
+ * The alerts in the replicated state: for which nodes they fire, and which changes their webhooks
+ * have not accepted yet. Because this is replicated, a new leader neither forgets a change nor
+ * reports it twice.
  */
 
 import type { Changes } from '../../../core/orchestrator/state/changes.ts';
@@ -12,14 +13,14 @@ import type { StoredAlertSpec } from './schema.ts';
 /** A node or a cluster that an alert watches. */
 export interface WatchedNode {
   readonly name: string;
-  /** In percent. Null: the alert is about silence, or the amount is not known. */
+  /** The usage in percent. Null if the alert is about silence, or the value is not known. */
   readonly value: number | null;
 }
 
 type AlertPhase = 'firing' | 'resolved';
 
 export interface AlertChange extends WatchedNode {
-  /** Counts the changes of the alert. */
+  /** The sequence number of this change within its alert. */
   readonly number: number;
   readonly phase: AlertPhase;
   readonly atMs: number;
@@ -32,7 +33,7 @@ export interface AlertRecord {
   lastNumber: number;
 }
 
-/** By the name of the alert. The specs of alerts are resources. */
+/** The state of each alert by name. The specs of alerts are stored as resources. */
 export class AlertTable implements StatePart {
   records = new Map<string, AlertRecord>();
 
@@ -56,7 +57,7 @@ export type AlertStep =
   /** The webhook has accepted all changes up to this number. */
   | { readonly do: 'deliver'; readonly alert: string; readonly upTo: number };
 
-/** Skips what does not hold any more. */
+/** Applies a step, unless it has become outdated. */
 export function applyAlertStep(
   state: OrchestratorState,
   step: AlertStep,

@@ -25,7 +25,7 @@ export function describeCondition({ above, for: window, metric }: AlertView['spe
   return `${metric}${above === undefined ? '' : ` above ${above}`} for ${window}`;
 }
 
-/** `n1 (97%), n2 (93%)`. `value`: null without an amount. */
+/** Formats nodes as `n1 (97%), n2 (93%)`. `value` is null if there is no percentage to show. */
 export function describeNodes(
   nodes: readonly { readonly name: string; readonly value: number | null }[],
 ): string {

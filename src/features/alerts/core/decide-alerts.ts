@@ -1,8 +1,8 @@
 /**
- * Compares the conditions of alerts with what is known of the nodes. It changes nothing.
+ * Compares the conditions of alerts with what is known of the nodes, without changing anything.
  *
- * An alert fires once for a node, until it is resolved. What is not known changes nothing. So an
- * alert keeps firing while a new leader has too few readings.
+ * An alert fires once for a node, until it is resolved. Missing data leaves an alert as it is, so
+ * it keeps firing while a new leader has too few readings.
  */
 
 import { READING_MS } from '../../../core/model/messages/node-use.ts';
@@ -20,9 +20,14 @@ import type { NodeUses } from '../../../core/orchestrator/views/node-uses.ts';
 import { type AlertStep, AlertTable, type WatchedNode } from './alerts.ts';
 import type { StoredAlertSpec } from './schema.ts';
 
-/** An alert that fires is resolved below this part of its limit, so that it does not flap. */
+/**
+ * A firing alert is resolved only below this fraction of its threshold, so that it does not flap.
+ */
 const RECOVERY = 0.95;
-/** A node that has not connected with this leader yet is silent after this time at the earliest. */
+/**
+ * A node that has not connected to this leader yet counts as silent after this time at the
+ * earliest.
+ */
 const CONNECT_MS = 60_000;
 
 /** The alerts that should fire for a node because of its readings, with the values in percent. */
@@ -36,7 +41,7 @@ export interface AlertContext {
   readonly nowMs: number;
 }
 
-/** `value`: in percent; null: without an amount. */
+/** `value` is in percent, or null if there is no measured value. */
 interface Verdict {
   readonly isFiring: boolean;
   readonly value: number | null;
@@ -67,7 +72,10 @@ export function decideAlerts(context: AlertContext): AlertStep[] {
   });
 }
 
-/** On demand: by alert, the amounts because of which it should fire for a node of this replica. */
+/**
+ * With leadership on demand: for a node of this replica, the alerts that should fire, with the
+ * values that trigger them.
+ */
 export function alertsByUse(context: AlertContext): (node: string) => NodeAlerts {
   const { children } = context.state;
   const judges = context.state
@@ -120,7 +128,7 @@ class AlertJudge {
     const { isFree, name } = child.record;
     const known = this.#spec.metric === 'silent' ? this.#silenceOf(name) : this.#useOf(name);
     const verdict = known ?? { isFiring: this.isFiring(name), value: null };
-    // The labels of most nodes need not be compared, which would take much longer.
+    // Return early, because comparing labels takes much longer and is unnecessary for most nodes.
     if (!verdict.isFiring) return verdict;
     if (!this.#isSelected(child)) return QUIET;
     // The node works in a formed cluster, whose alerts watch it.
@@ -133,8 +141,8 @@ class AlertJudge {
     const { kind, name } = child.record;
     const link = this.#context.observations.children.get(name);
     const summary = this.#selector.length > 0 && link ? summaryOf(child, link) : null;
-    // The labels of a node that was lost together with the last leader are not known. An alert too
-    // many is better than one too few.
+    // The labels of a node that was lost together with the last leader are not known. A false alert
+    // is better than a missed one.
     if (summary === null) return true;
     return kind === 'node'
       ? matches(this.#selector, labelsOfNode(summary))

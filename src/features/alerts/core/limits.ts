@@ -1,7 +1,10 @@
 export const alertLimits = {
-  /** Alerts of one orchestrator. Protects the CPU of the leader: each concerns all nodes. */
+  /**
+   * Alerts of one orchestrator. Protects the CPU of the leader, which checks each alert against all
+   * nodes.
+   */
   alerts: 100,
-  /** The longest time of which an alert takes the mean. Protects the CPU of the leader. */
+  /** The longest window over which an alert takes the mean. Protects the CPU of the leader. */
   alertWindowMs: 86_400_000,
   /** Nodes for which one alert fires at the same time. Protects the size of snapshots. */
   firingNodes: 1_000,
@@ -10,8 +13,10 @@ export const alertLimits = {
    * more, the oldest is dropped.
    */
   waitingChanges: 1_000,
-  /** Changes in one message to a webhook. Protects its receiver. The others follow. */
+  /**
+   * Changes in one message to a webhook; the rest follow in later messages. Protects the receiver.
+   */
   webhookChanges: 100,
-  /** Time for the answer of a webhook. Protects the leader from servers that hang. */
+  /** Time for a webhook to respond. Protects the leader from servers that hang. */
   webhookTimeoutMs: 10_000,
 } as const;

@@ -45,7 +45,7 @@ export const alertRules: ResourceRules<StoredAlertSpec> = {
   },
 };
 
-/** The same address has another text each time that it is sealed. */
+/** Sealing the same address yields a different ciphertext each time. */
 function hasSameContents(before: StoredAlertSpec, after: StoredAlertSpec): boolean {
   return (
     before.webhook?.digest === after.webhook?.digest &&

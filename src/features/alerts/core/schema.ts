@@ -1,4 +1,4 @@
-/** An Alert: tells people that nodes are busy, full or silent. */
+/** An Alert: notifies people that nodes are busy, full or silent. */
 
 import * as z from 'zod/mini';
 import { DURATION_PATTERN, parseDurationMs } from '../../../core/base/duration.ts';
@@ -32,13 +32,13 @@ const webhookSchema = boundedString(limits.addressLength).check(
 
 export const alertSpecSchema = z
   .strictObject({
-    /** Labels of the nodes that it watches. Default: all. */
+    /** A label selector for the nodes to watch. Defaults to all nodes. */
     select: z._default(boundedString(limits.selectorLength), ''),
     metric: z.enum(ALERT_METRICS),
-    /** In percent. */
+    /** The threshold in percent. */
     above: z.optional(percentSchema),
     for: z._default(windowSchema, 300_000),
-    /** It gets each change as JSON. */
+    /** The webhook that receives each change as JSON. */
     webhook: z.optional(webhookSchema),
   })
   .check((context) => {
@@ -63,7 +63,7 @@ export const alertSchema = z.strictObject({
 
 /** An address that only the replicas of the orchestrator can read. */
 export interface SealedWebhook {
-  /** Its beginning, for users. */
+  /** The beginning of the address, which users may see. */
   readonly shown: string;
   /** A keyed digest of the whole address. */
   readonly digest: string;
@@ -80,16 +80,16 @@ export const alertViewSchema = z.strictObject({
   labels: labelsSchema,
   createdAtMs: z.number(),
   updatedAtMs: z.number(),
-  /** The nodes and clusters for which it fires now. */
+  /** The nodes and clusters for which the alert is firing. */
   firing: z.array(
     z.strictObject({
       name: z.string(),
       sinceMs: z.number(),
-      /** In percent, when it began to fire. null: it is silent. */
+      /** The value in percent when the alert began to fire. Null if the node is silent. */
       value: z.nullable(z.number()),
     }),
   ),
-  /** Changes that the webhook has not accepted yet. */
+  /** The number of changes that the webhook has not accepted yet. */
   undelivered: z.int(),
   /** As in a manifest, but without the path of the webhook. */
   spec: z.strictObject({

@@ -1,6 +1,6 @@
 /**
- * The address of a webhook. In many chat programs, all who know the path can write messages. So the
- * address is sealed like a secret, and views have only its beginning.
+ * The address of a webhook. In many chat services, anyone who knows the path can post messages, so
+ * the address is sealed like a secret, and views show only its beginning.
  */
 import { must } from '../../../core/base/assert.ts';
 import { hasLogin, parseUrl } from '../../../core/base/urls.ts';
@@ -12,7 +12,7 @@ export function isWebhookAddress(address: string): boolean {
   return protocol === 'http:' || protocol === 'https:';
 }
 
-/** In views, it stands for the path and the login. */
+/** Replaces the path and the credentials in views. */
 export const HIDDEN_PATH = '/...';
 
 export function sealWebhook(address: string, cipher: SecretCipher): SealedWebhook {

@@ -41,7 +41,7 @@ export const webhook: Webhook = {
   },
 };
 
-/** The messages of Node may contain the address. */
+/** Node's error messages may contain the address. */
 function problemOf(error: unknown): string {
   if (error instanceof NoResponse) return 'no response';
   const code = systemCode(error);

@@ -1,5 +1,5 @@
 /**
- * Carries out the calls of webhooks for an orchestrator, each with a timeout. Only here the address
+ * Calls webhooks for an orchestrator, each with a timeout. This is the only place where the address
  * is readable.
  */
 
@@ -29,7 +29,7 @@ export class WebhookCaller {
     return { type: 'webhookAnswered', alert, upTo, problem: await this.#post(to, body) };
   }
 
-  /** Ends all calls. */
+  /** Cancels all calls. */
   close(): void {
     for (const abort of this.#running) abort.abort();
   }

@@ -1,10 +1,10 @@
 /**
- * Which blobs a user may read and name. All namespaces share one store, in which a hash names a
- * blob. Without these rules, a user could test whether another team has a certain file, and a hash
- * would be enough to read it.
+ * Which blobs a user may read and refer to. All namespaces share one store, in which a hash
+ * identifies a blob. Without these rules, a user could test whether another team has a certain
+ * file, and a hash would be enough to read it.
  *
- *  AC12. A user reads or names a blob only if an object or an artifact that the user may read has
- *        it, or if the user has sent all of its bytes.
+ *  AC12. A user reads or refers to a blob only if it belongs to an object or an artifact that the
+ *        user may read, or if the user has uploaded all of its bytes.
  */
 
 import type { UserBackend } from '../../../api/access/user-backend.ts';
@@ -25,7 +25,7 @@ type Reader = Pick<UserBackend, 'objects' | 'principal' | 'resources'>;
 export class BlobAccess {
   readonly #blobs: Pick<BlobService, 'filesOf' | 'receive'>;
   readonly #clock: Clock;
-  /** By user: the hashes that the user has sent or was shown, oldest first. */
+  /** For each user, the hashes that the user has uploaded or was shown, oldest first. */
   readonly #known = new Map<string, Set<string>>();
   #knownCount = 0;
   readonly #unnamed = new UnnamedUploads();
@@ -35,7 +35,7 @@ export class BlobAccess {
     this.#clock = clock;
   }
 
-  /** The user has sent the blob, or may read an object that has it. */
+  /** Records that the user has uploaded the blob, or may read an object that contains it. */
   allow(principal: Principal, sha256: string): void {
     if (this.#isKnown(principal, sha256)) return;
     if (this.#knownCount >= limits.knownBlobs) this.#forgetOne();
@@ -43,7 +43,7 @@ export class BlobAccess {
     this.#knownCount += 1;
   }
 
-  /** As `BlobService.receive`. Only a user who knows the blob may skip its upload. */
+  /** Like `BlobService.receive`, but only a user who knows the blob may skip its upload. */
   async receive(
     reader: Reader,
     blob: BlobReference,
@@ -59,7 +59,10 @@ export class BlobAccess {
     return received;
   }
 
-  /** The orchestrator has accepted this request. */
+  /**
+   * Called once the orchestrator has accepted the request, whose blobs then no longer count as
+   * unnamed.
+   */
   async noteNamed(principal: Principal, request: ClientRequest): Promise<void> {
     if (request.type === 'setObjects') this.#unnamed.remove(principal.name, request.objects);
     if (request.type !== 'applyResource' || request.kind !== artifactKind.kind) return;
@@ -68,7 +71,7 @@ export class BlobAccess {
     this.#unnamed.remove(principal.name, [blob, ...files]);
   }
 
-  /** Null: the user may name all blobs in this request. */
+  /** Returns null if the user may refer to all blobs in this request. */
   async refuseNamed(reader: Reader, request: ClientRequest): Promise<RequestRefusal | null> {
     if (request.type === 'setObjects') return this.refuse(reader, request.objects.map(blobOf));
     if (request.type !== 'applyResource' || request.kind !== artifactKind.kind) return null;
@@ -102,7 +105,7 @@ export class BlobAccess {
     return seesAll(principal) || this.#known.get(principal.name)?.has(sha256) === true;
   }
 
-  /** Takes it from the user who has the most, so that one user cannot displace the others. */
+  /** Evicts a hash of the user who has the most, so that one user cannot displace the others. */
   #forgetOne(): void {
     const [name, hashes] = [...this.#known].reduce((a, b) => (b[1].size > a[1].size ? b : a));
     const [oldest = ''] = hashes;

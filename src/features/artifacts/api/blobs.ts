@@ -1,6 +1,6 @@
 /**
- * The contents of artifacts, by their hash. Users send and read them at the leader. Children and
- * other replicas authenticate with their certificates, and any replica answers them.
+ * The contents of artifacts, by their hash. Users upload and download them at the leader. Children
+ * and other replicas authenticate with their certificates, and any replica serves them.
  */
 
 import { Readable } from 'node:stream';
@@ -22,7 +22,7 @@ import type { BlobReference } from '../../../core/model/spec/artifact.ts';
 
 const tags = ['artifacts'];
 const errors = ['artifact_missing', 'artifact_damaged', 'disk_full'] as const;
-/** The type of a piece in a request, and of an answer. */
+/** The content type of a piece in a request, and of a response. */
 export const PIECE_TYPE = 'application/octet-stream';
 
 export function blobRoutes(api: Api, context: RouteContext, blobs: BlobService): void {

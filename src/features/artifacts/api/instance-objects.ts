@@ -1,7 +1,7 @@
 /**
- * Objects for the instances and tasks of a node, which asks for them
- * (src/features/artifacts/node/object-server.ts). An instance has only the objects that its spec
- * names.
+ * The routes through which a node accesses objects for its instances and tasks
+ * (src/features/artifacts/node/object-server.ts). An instance can access only the objects that its
+ * spec names.
  */
 import type { FastifyRequest } from 'fastify';
 import { type Api, type BlobService, type JoinService, submit } from '../../../api/context.ts';
@@ -25,7 +25,7 @@ const errors = ['certificate_refused', 'not_a_member', 'not_found', 'object_not_
 const config = { access: 'certificate', errors } as const;
 const PATH = '/v1/children/instances/:id/objects';
 
-/** Checks the node that asks, and then what its instance may do. */
+/** Authenticates the requesting node, and then checks what its instance may do. */
 class ObjectAccess {
   readonly #admission: Pick<JoinService, 'peerOf'>;
   readonly #blobs: BlobService;
@@ -61,7 +61,7 @@ class ObjectAccess {
     return objects.storedKey(key);
   }
 
-  /** Rejects with `not_found`, also if the object exists and is not shared. */
+  /** Rejects with `not_found`, even if the object exists but is not shared. */
   async read(request: FastifyRequest): Promise<ObjectView> {
     const { backend } = request;
     const key = this.check(request, 'read');

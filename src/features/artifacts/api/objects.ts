@@ -1,4 +1,4 @@
-/** Objects: named values that change. Their contents are blobs (blobs.ts). */
+/** The routes for objects: named, mutable values whose contents are blobs (blobs.ts). */
 import type { FastifyRequest } from 'fastify';
 import { type Api, type RouteContext, submit } from '../../../api/context.ts';
 import { authenticatedPeer } from '../../../api/membership.ts';
@@ -79,7 +79,7 @@ function writeRoutes(api: Api): void {
       },
     },
     (request): Promise<RequestOutcome> => {
-      // `default:a` and `a` are one object.
+      // `default:a` and `a` are the same object.
       const objects = request.body.objects.map((one) => ({
         ...one,
         key: fullKey(one.key, DEFAULT_NAMESPACE),
@@ -114,7 +114,8 @@ function childRoute(api: Api, context: RouteContext): void {
       onRequest: async (request) => {
         const peer = authenticatedPeer(request, admission);
         blobs.checkChild(peer);
-        // A node gets the objects of its tasks with their leases.
+        // A node does not need this route, because it gets the objects of its tasks with their
+        // leases.
         if (peer.kind !== 'cluster')
           throw new CodedError('certificate_refused', 'only clusters can read objects');
       },

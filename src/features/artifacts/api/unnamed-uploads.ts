@@ -18,8 +18,8 @@ export class UnnamedUploads {
 
   /**
    * Counts a blob with its claimed size, or throws `quota_exceeded`. `quotaBytes` returns the sum
-   * of the user's disk quotas, or infinity. The limit is twice that, so that a user can start
-   * again after an abandoned upload, plus room for the list of a folder.
+   * of the user's disk quotas, or infinity. The limit is twice that, so that a user can start again
+   * after an abandoned upload, plus space for the file list of a folder.
    */
   add(user: string, blob: FileBlob, nowMs: number, quotaBytes: () => number): void {
     const uploads = this.#users.get(user) ?? { blobs: new Map(), diskBytes: 0 };

@@ -13,13 +13,13 @@ export class BlobClient {
     this.#transport = transport;
   }
 
-  /** Returns how much of the blob is there. */
+  /** Uploads a piece, and returns how many bytes of the blob the server has. */
   async send(blob: BlobReference, from: number, body: Uint8Array): Promise<number> {
     const answer = await this.#transport.json('PUT', pathOf(blob, from), { body });
     return accept(blobProgressSchema, answer).received;
   }
 
-  /** Its bytes from this position on. Throws `StreamBroken` if the connection breaks. */
+  /** Streams the blob from byte `from` on. Throws `StreamBroken` if the connection breaks. */
   read(blob: BlobReference, from: number): AsyncGenerator<Buffer> {
     return this.#transport.stream(pathOf(blob, from), 'application/octet-stream');
   }

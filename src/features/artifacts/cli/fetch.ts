@@ -12,7 +12,7 @@ import {
 import type { BlobClient } from './blob-client.ts';
 import { hashOf } from './sources.ts';
 
-/** `path` must not exist. A later call with the same path continues after a cut. */
+/** `path` must not exist. A later call with the same path resumes an interrupted download. */
 export async function fetchContents(
   client: BlobClient,
   blob: BlobReference,

@@ -31,15 +31,15 @@ export function filesToSend(
 }
 
 export interface SentFile {
-  /** On this machine. */
+  /** The path on this machine. */
   readonly source: string;
-  /** In the working folder of the task. */
+  /** The path in the working folder of the task. */
   readonly path: string;
 }
 
 /**
- * Calls `submit` while the files are artifacts. The run keeps their contents, so they need no name
- * afterwards.
+ * Stores the files as temporary artifacts while `submit` runs. The run keeps their contents, so
+ * they need no name afterwards.
  */
 export async function withRunFiles<T>(
   client: ApiClient,

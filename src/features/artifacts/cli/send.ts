@@ -9,7 +9,7 @@ import { CodedError, type ErrorCode } from '../../../core/model/errors.ts';
 import type { BlobClient } from './blob-client.ts';
 import type { BlobOrigin } from './sources.ts';
 
-/** How long the client tries again to name the contents, by the reason of the refusal. */
+/** How long the client keeps retrying to name the contents, by the error code of the refusal. */
 const PATIENCE_MS: Partial<Record<ErrorCode, number>> = {
   artifact_missing: 300_000, // there is a new leader
   unavailable: 300_000, // the voters copy them from each other
@@ -17,7 +17,7 @@ const PATIENCE_MS: Partial<Record<ErrorCode, number>> = {
 };
 const PAUSE_MS = 500;
 
-/** `name`: gives the contents a name when they have been sent. Its result is returned. */
+/** `name` is called to name the contents once they are uploaded, and its result is returned. */
 export async function sendContents<T>(
   client: BlobClient,
   { stderr }: Pick<Shell, 'stderr'>,
@@ -53,7 +53,7 @@ export async function sendContents<T>(
   }
 }
 
-/** The answer to each piece says where to continue, also after a cut. */
+/** The response to each piece says where to continue, even after an interruption. */
 async function send(
   client: BlobClient,
   { blob, bytes }: BlobOrigin,

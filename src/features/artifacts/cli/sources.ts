@@ -16,7 +16,7 @@ import {
 import { findPathProblem } from '../../../core/model/spec/paths.ts';
 import type { UploadGuard } from './upload-guard.ts';
 
-/** A blob, and its bytes or the file with them. */
+/** A blob, with its bytes or the file that contains them. */
 export interface BlobOrigin {
   readonly blob: BlobReference;
   readonly bytes: string | Uint8Array;
@@ -72,7 +72,7 @@ export async function hashOf(
   return { sha256: hash.digest('hex'), bytes: file.bytesRead };
 }
 
-/** The files in a folder and its subfolders. Links count as files, and are not entered. */
+/** The files in a folder and its subfolders. Links count as files, and are not followed. */
 async function namesIn(folder: string): Promise<readonly string[]> {
   const names: string[] = [];
   for (const entry of await readdir(folder, { withFileTypes: true })) {

@@ -35,7 +35,7 @@ export class UploadGuard {
     this.#configFiles = configFiles;
   }
 
-  /** `flags`: the global options of the command. */
+  /** `flags` are the global options of the command. */
   static async open(
     shell: UploadShell,
     flags: { readonly token?: string | undefined } = {},
@@ -44,7 +44,7 @@ export class UploadGuard {
     const places = [shell, { ...shell, env: { ...shell.env, TENDRIL_CONFIG: undefined } }];
     const tokens = [flags.token, shell.env.TENDRIL_TOKEN];
     for (const place of places) {
-      // A command that needs a broken file reports that when it connects.
+      // Ignore a broken config file: a command that needs it reports the problem when it connects.
       const { contexts } = await loadConfig(place).catch(() => ({ contexts: [] }));
       for (const { login, token } of contexts) tokens.push(token, login?.refreshToken);
     }
@@ -56,7 +56,9 @@ export class UploadGuard {
     return new UploadGuard(shell, [...new Set(secrets)], configFiles);
   }
 
-  /** For a path on the command line. Shows where a link leads, and returns the absolute path. */
+  /**
+   * Admits a path from the command line. Shows where a link leads, and returns the absolute path.
+   */
   async admitArgument(written: string, cwd = this.#shell.cwd): Promise<string> {
     const path = resolve(cwd, written);
     await this.refuseConfigFile(path);
@@ -67,8 +69,9 @@ export class UploadGuard {
   }
 
   /**
-   * For a path that a file in `folder` names, or for an entry of `folder`. Throws if a link leads
-   * outside. Shows a path that is written to be outside. Returns the absolute path.
+   * Admits a path that a file in `folder` names, or an entry of `folder`, and returns the absolute
+   * path. Throws if a link leads outside the folder, and shows the user any path that explicitly
+   * points outside.
    */
   async admitFrom(folder: string, written: string): Promise<string> {
     const path = resolve(folder, written);
@@ -92,13 +95,18 @@ export class UploadGuard {
       throw refusal(`${path} is your tendril config file, which contains your tokens`);
   }
 
-  /** Throws if `data` contains a token of the user. `what`: its source, for the error. */
+  /**
+   * Throws if `data` contains one of the user's tokens. `what` names the source of the data, for
+   * the error.
+   */
   refuseTokens(what: string, data: string | Buffer): void {
     if (this.#secrets.some((secret) => data.includes(secret)))
       throw refusal(`${what} contains your own token`);
   }
 
-  /** Passes the chunks of a file on, and throws instead of one that completes a token. */
+  /**
+   * Passes on the chunks of a file, but throws instead of yielding a chunk that completes a token.
+   */
   async *withoutTokens(path: string, chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
     const overlap = Math.max(1, ...this.#secrets.map(({ length }) => length));
     let tail = Buffer.alloc(0);

@@ -1,10 +1,10 @@
-/** Chooses the blobs that a machine removes to make room for another one (ADR 0030, Z3). */
+/** Chooses the blobs that a machine evicts to free space for another one (ADR 0030, Z3). */
 export interface StoredBlob {
   readonly hash: string;
   /** Set for an incomplete blob: the name of its draft. */
   readonly draft?: string | undefined;
   readonly bytes: number;
-  /** When it was used last. */
+  /** When the blob was last used. */
   readonly usedMs: number;
 }
 
@@ -16,15 +16,15 @@ export interface DiskSpace {
 }
 
 export interface SpaceLimits {
-  /** What unused blobs may take together. */
+  /** The total size that unused blobs may take. */
   readonly blobCacheBytes: number;
-  /** What has to stay free on the disk. */
+  /** The disk space that has to stay free. */
   readonly diskReserveBytes: number;
-  /** A blob is kept for this time after its last use: its artifact may get its name later. */
+  /** How long a blob is kept after its last use, because its artifact may be named later. */
   readonly blobKeptMs: number;
 }
 
-/** Null: there is no room, even if everything unused is removed. */
+/** Returns null if there is not enough space even after removing everything unused. */
 export function makeRoom(
   neededBytes: number,
   { freeBytes, isUsed, nowMs, stored }: DiskSpace,

@@ -10,32 +10,41 @@ export const artifactLimits = {
   objectsPerRequest: 1_000,
   /** Patterns of objects that one service or task uses. Protects the messages to nodes. */
   objectUses: 32,
-  /** Connections of one instance to its socket for objects. Protects the memory of the node. */
+  /** Connections of one instance to its object socket. Protects the memory of the node. */
   objectConnections: 32,
   /** One file of an artifact. Protects the disks of voters from a typing error. */
   blobBytes: 64 * 1024 ** 3,
   /** Files in the folder of one artifact. Protects the memory, which holds their list. */
   artifactFiles: 10_000,
-  /** Subfolders in it. Protects the disks of nodes, which create them for each instance. */
+  /**
+   * Subfolders in the folder of one artifact. Protects the disks of nodes, which create them for
+   * each instance.
+   */
   artifactFolders: 10_000,
-  /** How deep its subfolders nest. Protects the same. */
+  /** Nesting depth of the subfolders of an artifact. Protects the disks of nodes. */
   artifactDepth: 32,
-  /** What a file or a subfolder counts at least. Protects disks and quotas from empty files. */
+  /**
+   * Minimum size that a file or a subfolder is counted as. Protects disks and quotas from empty
+   * files.
+   */
   blockBytes: 4096,
-  /** The list of the files of an artifact. Protects the memory of all who read it. */
+  /** Size of the file list of an artifact. Protects the memory of every process that reads it. */
   artifactListBytes: 4 * 1024 * 1024,
   /** Artifacts of one service. Protects the messages to nodes. */
   serviceArtifacts: 32,
   /**
-   * What a client sends of an artifact in one request. Protects the memory of the API, and clients
-   * with a slow link: a request has to arrive within 30 seconds.
+   * Size of the piece of an artifact that a client uploads in one request. Protects the memory of
+   * the API, and clients with a slow link: a request has to arrive within 30 seconds.
    */
   blobPieceBytes: 512 * 1024,
-  /** Files that nothing on the machine uses any more. Protects its disk. */
+  /**
+   * Total size of the cached files that nothing on the machine uses any more. Protects the
+   * machine's disk.
+   */
   blobCacheBytes: 4 * 1024 ** 3,
   /**
-   * Time for which such a file is kept at least. Protects long uploads: an artifact gets its name
-   * when all of its files are there.
+   * Minimum time for which an unused file is kept. Protects long uploads, because an artifact is
+   * named only once all of its files have arrived.
    */
   blobKeptMs: 3_600_000,
   /**
@@ -45,13 +54,16 @@ export const artifactLimits = {
   diskReserveBytes: 256 * 1024 * 1024,
   /** Files that a machine fetches at the same time. Protects its memory and its link. */
   blobFetches: 4,
-  /** Files for which an orchestrator remembers that a user has sent them. Protects its memory. */
+  /** Files for which an orchestrator remembers the user who uploaded them. Protects its memory. */
   knownBlobs: 50_000,
   /**
-   * What all readers of stored files get in one piece each, together. Protects the memory of an
-   * orchestrator when all of its children fetch a file at once.
+   * Total size of the pieces that all concurrent readers of stored files get at a time. Protects
+   * the memory of an orchestrator when all of its children fetch a file at once.
    */
   blobReadBytes: 8 * 1024 * 1024,
-  /** Time without any bytes of a file that is fetched. Protects a start from a link that hangs. */
+  /**
+   * Time for which a download may receive no bytes. Protects the start of an instance from a link
+   * that hangs.
+   */
   blobIdleMs: 30_000,
 } as const;

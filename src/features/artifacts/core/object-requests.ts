@@ -1,4 +1,4 @@
-/** Changes of objects. Their bytes are on a majority of the voters already. */
+/** Applies changes to objects, whose bytes are already on a majority of the voters. */
 
 import { isEqual } from '../../../core/base/equal.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
@@ -8,7 +8,7 @@ import {
   refuseRequest,
 } from '../../../core/orchestrator/requests/request-handler.ts';
 
-/** All of them, or none. */
+/** Sets all of the objects, or none of them. */
 export const setObjects: RequestHandler<'setObjects'> = (state, { objects }, _changes, atMs) => {
   const present = objects.map(({ key }) => state.objects.get(key));
   for (const [index, { ifVersion, key }] of objects.entries()) {

@@ -14,7 +14,7 @@ export interface StoredObjects {
 
 export class ObjectTable {
   readonly #objects = new Map<string, ObjectView>();
-  /** By namespace. */
+  /** The total size of the objects in each namespace. */
   readonly #bytes = new Map<string, number>();
   #lastVersion = 0;
 
@@ -30,7 +30,7 @@ export class ObjectTable {
     return this.#objects.values();
   }
 
-  /** In alphabetical order, after this key. */
+  /** The objects that match `pattern` and come after the key `after`, in alphabetical order. */
   matching(pattern: string, after = ''): ObjectView[] {
     return [...this.#objects.values()]
       .filter(({ key }) => key > after && matchesPattern(pattern, key))
@@ -68,7 +68,7 @@ export class ObjectTable {
     this.#objects.delete(key);
   }
 
-  /** Call it before the object gets this size. */
+  /** Must be called before the object's size changes to `bytes`. */
   #count(key: string, bytes: number): void {
     const namespace = namespaceOfKey(key);
     const all = this.bytesIn(namespace) + bytes - (this.get(key)?.bytes ?? 0);

@@ -5,7 +5,9 @@ import { scopeOfInstance, scopeOfRun } from '../../../core/access/scopes.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 
-/** `id`: of the instance or of the attempt. Throws `not_found` if the child does not run it. */
+/**
+ * `id` is the id of an instance or a task attempt. Throws `not_found` if the child does not run it.
+ */
 export function objectUsesOf(
   { instances, services, tasks }: OrchestratorState,
   child: string,

@@ -3,7 +3,7 @@ import { type BlobReference, blobOf, contentsOf } from '../../../core/model/spec
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { resultsOfPlaces } from '../../tasks/core/parent-reports.ts';
 
-/** Those of its own artifacts and objects. Every replica holds them. */
+/** The blobs of the orchestrator's own artifacts and objects. Every replica holds them. */
 export function namedBlobs(state: OrchestratorState): readonly BlobReference[] {
   return [
     ...state.resourcesOf('Artifact').map(({ spec }) => contentsOf(spec as BlobReference)),
@@ -11,7 +11,9 @@ export function namedBlobs(state: OrchestratorState): readonly BlobReference[] {
   ];
 }
 
-/** In addition those that its children may need again, also for instances of the parent. */
+/**
+ * The named blobs, plus those that children may need again, including for instances of the parent.
+ */
 export function* usedBlobs(state: OrchestratorState): Generator<BlobReference> {
   yield* namedBlobs(state);
   for (const { specs } of state.services.values())

@@ -15,7 +15,7 @@ import type { ArtifactPlacer } from './artifact-loader.ts';
 import { BlobCache, type BlobCacheComponents } from './blob-cache.ts';
 import { FileBlobStore } from './blob-store/blob-store.ts';
 
-/** Of a parent, for its children. */
+/** The URL path at which a parent serves a blob to its children. */
 export function childBlobPath({ bytes, sha256 }: BlobReference, from: number): string {
   return `/v1/children/blobs/${sha256}?bytes=${bytes}&from=${from}`;
 }
@@ -25,7 +25,7 @@ export class ArtifactFiles implements ArtifactPlacer {
   readonly #store: FileBlobStore;
   readonly #placing = new Map<string, Promise<string>>();
 
-  /** `directory`: that of the machine. */
+  /** `directory` is the machine's data directory. */
   constructor(components: Omit<BlobCacheComponents, 'store'>, directory: string) {
     this.#store = new FileBlobStore(join(directory, 'blobs'));
     this.cache = new BlobCache({ ...components, store: this.#store });
@@ -51,7 +51,10 @@ export class ArtifactFiles implements ArtifactPlacer {
     return file;
   }
 
-  /** Fetches nothing: the parent, which wants it, would only ask this machine again. */
+  /**
+   * Never fetches a missing blob, because the parent, which is requesting it, would only ask this
+   * machine again.
+   */
   async read(blob: BlobReference, from: number): Promise<AsyncIterable<Uint8Array>> {
     if (await this.cache.has(blob)) return this.cache.read(blob, from);
     throw new CodedError('artifact_missing', `blob ${blob.sha256}`);
@@ -61,7 +64,10 @@ export class ArtifactFiles implements ArtifactPlacer {
     return this.cache.read(blob, 0);
   }
 
-  /** Tasks arrive in batches, with the same artifacts. */
+  /**
+   * Shares concurrent placements of the same blob, because tasks arrive in batches with the same
+   * artifacts.
+   */
   #placeOnce(blob: InstanceBlob): Promise<string> {
     const key = `${blob.name}/${blob.sha256}/${blob.folder}`;
     const placing =

@@ -1,6 +1,6 @@
 /**
- * Provides the artifacts of instances and tasks (ADR 0030). What fetches them is loaded when a node
- * first needs one.
+ * Provides the artifacts of instances and tasks (ADR 0030). The code that fetches them is loaded
+ * when a node first needs one.
  */
 
 import { CodedError } from '../../../core/model/errors.ts';
@@ -21,11 +21,11 @@ export interface ArtifactPlacer {
   keep(read: () => AsyncIterable<Uint8Array>): Promise<FileBlob>;
   /** The bytes of a stored file from this position on. */
   read(blob: BlobReference, from: number): Promise<AsyncIterable<Uint8Array>>;
-  /** The bytes of any file, which may arrive only now. */
+  /** The bytes of any file, which is downloaded first if necessary. */
   fetch(blob: BlobReference): Promise<AsyncIterable<Uint8Array>>;
 }
 
-/** `used`: what may not be removed. */
+/** `used` returns the blobs that must not be removed. */
 export type OpenArtifacts = (used: () => Iterable<BlobReference>) => Promise<ArtifactPlacer>;
 
 /** An assignment, or what is left of it. */
@@ -34,9 +34,9 @@ export interface ArtifactUser {
 }
 
 export interface ArtifactUsers {
-  /** Of all instances and tasks of this node. */
+  /** The assignments of all instances and tasks of this node. */
   readonly assignments: () => Iterable<ArtifactUser>;
-  /** The output files of ended tasks that the parent has not recorded. */
+  /** The output files of finished tasks that the parent has not recorded yet. */
   readonly outputs: () => Iterable<FileBlob>;
 }
 
@@ -44,7 +44,7 @@ export class ArtifactLoader {
   readonly #open: OpenArtifacts;
   readonly #users: ArtifactUsers;
   #placer: Promise<ArtifactPlacer> | null = null;
-  /** Ends the wait of an instance or a task. */
+  /** For each instance or task, a function that cancels its wait for artifacts. */
   readonly #cancels = new Map<string, () => void>();
 
   constructor(open: OpenArtifacts, users: ArtifactUsers) {
@@ -52,7 +52,7 @@ export class ArtifactLoader {
     this.#users = users;
   }
 
-  /** undefined: it has none. */
+  /** Resolves to undefined if the assignment has no artifacts. */
   async place({ id, spec: { blobs } }: Assignment): Promise<StartRequest['artifacts']> {
     if (blobs === undefined) return undefined;
     const placed = this.#opened().then((placer) => placer.place(blobs));
@@ -68,14 +68,14 @@ export class ArtifactLoader {
   }
 
   /**
-   * Instances and tasks that are not wanted any more do not wait for their artifacts. A transfer
-   * goes on, because others may need the file.
+   * Stops instances and tasks that are no longer wanted from waiting for their artifacts. The
+   * transfers continue, because others may need the files.
    */
   cancelUnless(isWanted: (id: string) => boolean): void {
     for (const [id, cancel] of this.#cancels) if (!isWanted(id)) cancel();
   }
 
-  /** For an output file of a task. */
+  /** Stores an output file of a task. */
   async keep(read: () => AsyncIterable<Uint8Array>): Promise<FileBlob> {
     return (await this.#opened()).keep(read);
   }
@@ -84,7 +84,7 @@ export class ArtifactLoader {
     return (await this.#opened()).read(blob, from);
   }
 
-  /** For an object that a program reads. */
+  /** Fetches the contents of an object that a program reads. */
   async fetch(blob: BlobReference): Promise<AsyncIterable<Uint8Array>> {
     return (await this.#opened()).fetch(blob);
   }

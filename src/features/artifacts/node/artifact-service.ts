@@ -1,6 +1,6 @@
 /**
- * The artifacts of an orchestrator's replica (ADR 0030). It takes them from clients, and passes
- * them on to children and other replicas.
+ * The artifacts of an orchestrator's replica (ADR 0030). The service accepts them from clients, and
+ * passes them on to children and other replicas.
  *
  *  Z4. An acknowledged artifact is on the disks of a majority of the voters.
  */
@@ -41,7 +41,10 @@ import { BlobOffer, BlobOffers } from './blob-offers.ts';
 import { ChildReads } from './child-reads.ts';
 import { COPIES_TIMEOUT_MS, copyBlobs } from './copy-blobs.ts';
 
-/** After a change of the log, or a failure, the replica looks for blobs that it lacks. */
+/**
+ * The delay after a change of the log, or after a failure, before the replica looks for blobs that
+ * it lacks.
+ */
 const CHECK_DELAY_MS = 1_000;
 const RETRY_MS = 10_000;
 
@@ -63,7 +66,7 @@ export class ArtifactService implements Subsystem, BlobService {
   readonly #files: ArtifactFiles;
   readonly #outputs: OutputFetcher;
   readonly #offers: BlobOffers;
-  /** What the node in this process uses. */
+  /** Returns the blobs that the node in this process uses. */
   #usedHere: () => Iterable<BlobReference> = () => [];
   /** The artifacts that this replica holds, by `keyOf`. */
   readonly #held = new Set<string>();
@@ -73,7 +76,7 @@ export class ArtifactService implements Subsystem, BlobService {
   #cancelCheck: (() => void) | null = null;
   #isStopped = false;
 
-  /** `directory`: that of the machine. */
+  /** `directory` is the machine's data directory. */
   constructor(components: ArtifactServiceComponents, id: string, directory: string) {
     const { clock, core, events } = components;
     this.#components = components;
@@ -114,7 +117,7 @@ export class ArtifactService implements Subsystem, BlobService {
     this.#cancelCheck?.();
   }
 
-  /** For the node in this process. */
+  /** The artifact placer for the node in this process. */
   placerFor(used: () => Iterable<BlobReference>): ArtifactPlacer {
     this.#usedHere = used;
     return this.#files;
@@ -181,8 +184,8 @@ export class ArtifactService implements Subsystem, BlobService {
   }
 
   /**
-   * Lets other voters copy these contents. Returns null when a majority has them on disk, and else
-   * why they cannot be acknowledged yet (Z4).
+   * Has other voters copy these contents. Returns null once a majority has them on disk, and
+   * otherwise the reason why they cannot be acknowledged yet (Z4).
    */
   async copyToMajority(
     name: string,
@@ -214,7 +217,7 @@ export class ArtifactService implements Subsystem, BlobService {
     return { code: isFull ? 'disk_full' : 'unavailable', what, details: [] };
   }
 
-  /** The other replicas, and then the parent: so a site gets one copy. */
+  /** Tries the other replicas before the parent, so that a site downloads only one copy. */
   #sourcesOf(wanted: BlobReference): readonly BlobSource[] {
     const { group, identity, parent } = this.#components;
     const trust = identity.replica;
@@ -239,12 +242,15 @@ export class ArtifactService implements Subsystem, BlobService {
     });
   }
 
-  /** Every replica holds what the log names, also one that was away or does not vote. */
+  /**
+   * Every replica holds the blobs that the log names, even one that was offline or does not vote.
+   */
   async #check(): Promise<void> {
     const { core, logger } = this.#components;
     let problem: unknown = null;
     const named = namedBlobs(core.state);
-    // One team may name as a file what another names as a folder.
+    // The key includes `folder`, because one team may use a blob as a file while another uses it as
+    // a folder.
     const keyOf = ({ folder, sha256 }: BlobReference) => `${sha256} ${folder}`;
     const keys = new Set(named.map(keyOf));
     for (const key of this.#held) if (!keys.has(key)) this.#held.delete(key);

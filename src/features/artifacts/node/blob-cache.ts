@@ -3,8 +3,8 @@
  * machines, passes them on while they arrive, and removes unused ones.
  *
  *  Z3. A blob that the log names or an assigned instance uses is never removed.
- *  Z8. Each sender and each claimed size has a draft of its own. So false bytes or a false size
- *      spoil no other transfer, and a sender cannot tell whether the blob is stored (ADR 0051).
+ *  Z8. Each sender and each claimed size has its own draft, so wrong bytes or a wrong size cannot
+ *      corrupt another transfer, and a sender cannot tell whether the blob is stored (ADR 0051).
  */
 import { KeyedQueue } from '../../../async/keyed-queue.ts';
 import { SerialQueue } from '../../../async/serial-queue.ts';
@@ -26,7 +26,10 @@ import { BlobFetch } from './blob-fetch.ts';
 
 /** Another machine that may have a blob. */
 export interface BlobSource {
-  /** Its bytes from this position on. Rejects with a `CodedError`, as does the iteration. */
+  /**
+   * Streams the blob from byte `from` on. Both the call and the iteration reject with a
+   * `CodedError`.
+   */
   read(blob: BlobReference, from: number): Promise<AsyncIterable<Uint8Array>>;
 }
 
@@ -35,11 +38,13 @@ export interface BlobCacheComponents {
   readonly store: BlobStore;
   /** Where a missing blob may be, the nearest first. */
   readonly sources: (blob: BlobReference) => readonly BlobSource[];
-  /** What may not be removed (Z3). */
+  /** Returns the blobs that must not be removed (Z3). */
   readonly used: () => Iterable<BlobReference>;
 }
 
-/** The store is searched for unused blobs when this part of the cache has been written. */
+/**
+ * The store is searched for unused blobs whenever this fraction of the cache size has been written.
+ */
 const CHECKED_SHARE = 1 / 8;
 
 /** The sender of what this machine fetches or stores itself. No user has this name. */
@@ -50,13 +55,13 @@ type CacheLimits = SpaceLimits & { readonly blockBytes: number };
 export class BlobCache {
   readonly #components: BlobCacheComponents;
   readonly #limits: CacheLimits;
-  /** By the name of their draft. */
+  /** The running fetches, by the name of their draft. */
   readonly #fetches = new Map<string, BlobFetch>();
-  /** A draft is open only once. */
+  /** Ensures that each draft is open only once at a time. */
   readonly #drafts = new KeyedQueue();
-  /** How much each open draft still needs, by its name. */
+  /** How many bytes each open draft still needs, by its name. */
   readonly #openDrafts = new Map<string, () => number>();
-  /** Two drafts must not get the same free space. */
+  /** Serialises the checks, so that two drafts cannot claim the same free space. */
   readonly #spaceChecks = new SerialQueue();
   #uncheckedBytes = Number.POSITIVE_INFINITY;
 
@@ -74,7 +79,7 @@ export class BlobCache {
     return true;
   }
 
-  /** Whether a blob that is here, or one of its files, has another size than its reference says. */
+  /** Whether a stored blob, or one of its files, differs in size from what its reference says. */
   async hasWrongSize(blob: BlobReference): Promise<boolean> {
     for (const { bytes, sha256 } of [blob, ...(blob.folder ? await this.filesOf(blob) : [])]) {
       let end = Math.max(0, bytes - 1);
@@ -88,7 +93,7 @@ export class BlobCache {
   }
 
   /**
-   * Takes the next piece from a client. A piece that does not begin where the last one ended is
+   * Accepts the next piece from a client. A piece that does not begin where the last one ended is
    * ignored. Returns how much of the blob this sender has sent.
    */
   async receive(
@@ -119,7 +124,7 @@ export class BlobCache {
     });
   }
 
-  /** Resolves when the blob is here; for a folder, all of its files too. */
+  /** Resolves once the blob is stored here, including all files of a folder. */
   async obtain(blob: BlobReference): Promise<void> {
     await this.#obtain(blob);
     if (!blob.folder) return;
@@ -130,7 +135,7 @@ export class BlobCache {
     await Promise.all(Array.from({ length: limits.blobFetches }, fetchNext));
   }
 
-  /** Its bytes from this position on, also while it is still being fetched. */
+  /** Streams the blob from byte `from` on, even while it is still being fetched. */
   async read(blob: BlobReference, from: number): Promise<AsyncIterable<Uint8Array>> {
     const fetch = await this.#fetch(blob);
     if (from < blob.bytes) await fetch?.untilBeyond(from);
@@ -152,7 +157,7 @@ export class BlobCache {
     return readFolder(Buffer.concat(chunks).toString());
   }
 
-  /** For what is written beside the blobs. Rejects with `disk_full`. */
+  /** Frees space for data that is written beside the blobs. Rejects with `disk_full`. */
   makeRoom(bytes: number): Promise<void> {
     return this.#spaceChecks.run(() => this.#makeRoom(bytes, 0));
   }
@@ -161,7 +166,7 @@ export class BlobCache {
     await (await this.#fetch(blob))?.ended;
   }
 
-  /** Null: it is here. */
+  /** Returns null if the blob is already here. */
   async #fetch(blob: BlobReference): Promise<BlobFetch | null> {
     const { clock, store } = this.#components;
     const { sha256 } = blob;
@@ -180,7 +185,7 @@ export class BlobCache {
     return fetch;
   }
 
-  /** Begins again with the first source as long as there is progress. */
+  /** Tries each source in turn, and starts over with the first as long as there is progress. */
   async #fill(
     blob: BlobReference,
     draft: BlobDraft,
@@ -201,7 +206,7 @@ export class BlobCache {
           }
         } catch (error) {
           if (!(error instanceof CodedError) || error.code === 'disk_full') throw error;
-          // A machine that did not answer may have the blob, whatever the others say.
+          // A machine that did not respond may have the blob, whatever the others say.
           if (failure.code === 'artifact_missing') failure = error;
         }
         if (draft.bytes === blob.bytes) break;
@@ -228,7 +233,7 @@ export class BlobCache {
     }
   }
 
-  /** Null: the blob is complete, and the sender may know that. */
+  /** Returns null if the blob is complete and the sender is allowed to know that. */
   #withDraft<T>(
     blob: BlobReference,
     sender: BlobSender,
@@ -255,7 +260,7 @@ export class BlobCache {
     });
   }
 
-  /** `storedBytes`: how much of the blob is here. */
+  /** `storedBytes` is how much of the blob is already stored. */
   async #makeRoom(blobBytes: number, storedBytes: number): Promise<void> {
     const { clock, store } = this.#components;
     const { blobCacheBytes, diskReserveBytes } = this.#limits;
@@ -283,7 +288,7 @@ export class BlobCache {
 
   async #usedHashes(): Promise<ReadonlySet<string>> {
     const hashes = new Set<string>();
-    // One team may name as a file what another names as a folder.
+    // One team may use a blob as a file while another uses it as a folder.
     const folders = new Map<string, BlobReference>();
     for (const blob of this.#components.used()) {
       hashes.add(blob.sha256);
@@ -298,7 +303,7 @@ export class BlobCache {
   }
 }
 
-/** Z8. */
+/** A separate name for each sender and each claimed size (Z8). */
 function draftName({ bytes, sha256 }: BlobReference, sender: BlobSender): string {
   return hashOf(`${sha256} ${bytes} ${sender.name}`).slice(0, 32);
 }

@@ -25,7 +25,9 @@ export class BlobFetch {
     this.ended.catch(() => undefined); // readers may have left
   }
 
-  /** Resolves when there is more than this. Rejects if the fetch has failed before. */
+  /**
+   * Resolves once more than `position` bytes are stored. Rejects if the fetch fails before that.
+   */
   async untilBeyond(position: number): Promise<void> {
     const isMet = () => this.#isOver || this.#received > position;
     await this.#progress.waitUntil(this.#clock, limits.blobIdleMs, isMet);

@@ -23,7 +23,10 @@ export interface ChildReadsComponents {
 /** Grants are kept in memory at one replica. A child that is refused tries the other replicas. */
 export class ChildReads {
   readonly #components: ChildReadsComponents;
-  /** By `#grantOf`, oldest first: the key of an object, or null for an upgrade package. */
+  /**
+   * The grants by `#grantOf`, oldest first. Each value is the key of an object, or null for an
+   * upgrade package.
+   */
   readonly #grants = new Map<string, string | null>();
   /** The hashes of the files, by the hash of their folder, oldest first. */
   readonly #folders = new Map<string, ReadonlySet<string>>();
@@ -42,7 +45,7 @@ export class ChildReads {
     return true;
   }
 
-  /** An upgrade order for the child, or for a node below it, names this package. */
+  /** Allows a package that is named in an upgrade order for the child, or for a node below it. */
   allowPackage(child: string, sha256: string): void {
     remember(this.#grants, this.#grantOf(child, sha256), null, limits.knownBlobs);
   }
@@ -59,7 +62,7 @@ export class ChildReads {
     return false;
   }
 
-  /** `key`: of an object that had these contents when the child read it. */
+  /** `key` is the key of an object that had these contents when the child read it. */
   #isOfReadableObject(child: string, sha256: string, key: string | undefined): boolean {
     const { core, parentObjects } = this.#components;
     return [...core.state.objects.all(), ...parentObjects.values()].some(
@@ -67,7 +70,7 @@ export class ChildReads {
     );
   }
 
-  /** Null: the list is not available now. */
+  /** Returns null if the folder's file list is not available now. */
   async #hashesIn(folder: BlobReference): Promise<ReadonlySet<string> | null> {
     const cached = this.#folders.get(folder.sha256);
     if (cached) return cached;
@@ -81,7 +84,7 @@ export class ChildReads {
     }
   }
 
-  /** With the child's key, because another machine may join under the same name. */
+  /** Includes the child's key, because another machine may join under the same name. */
   #grantOf(child: string, sha256: string): string {
     const { record } = this.#components.core.state.children.get(child) ?? {};
     return `${sha256} ${child} ${record?.publicKeyFingerprint}`;

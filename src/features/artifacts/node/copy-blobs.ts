@@ -3,11 +3,11 @@ import type { ChildIdentity } from '../../../adapters/tls/dial.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import type { BlobReference } from '../../../core/model/spec/artifact.ts';
 
-/** The other replica goes on copying after this time, so the caller can ask again. */
+/** The other replica continues to copy after this timeout, so the caller can retry. */
 export const COPIES_TIMEOUT_MS = 5_000;
 
 /**
- * Lets the replica at `url` copy these blobs from the others. Resolves when it has all of them on
+ * Has the replica at `url` copy these blobs from the others. Resolves when it has all of them on
  * disk. Rejects with a `CodedError`.
  */
 export async function copyBlobs(

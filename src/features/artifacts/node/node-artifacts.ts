@@ -12,7 +12,7 @@ export interface NodeArtifactsComponents {
   readonly used: () => Iterable<BlobReference>;
 }
 
-/** `directory`: that of the machine. */
+/** `directory` is the machine's data directory. */
 export function openNodeArtifacts(
   { clock, membership, used }: NodeArtifactsComponents,
   directory: string,

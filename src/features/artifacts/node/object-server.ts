@@ -32,9 +32,11 @@ export interface ObjectServerComponents {
   readonly request: RequestParent;
 }
 
-/** The orchestrator fetches the contents before it answers. */
+/** The timeout is long, because the orchestrator fetches the contents before it responds. */
 const SET_TIMEOUT_MS = 600_000;
-/** After any other failure, a program gets the last copy that it has read. */
+/**
+ * These errors are passed on. After any other failure, a program gets the last copy that it read.
+ */
 const FINAL: readonly ErrorCode[] = ['not_found', 'object_not_allowed'];
 const BYTES_TYPE = 'application/octet-stream';
 const TAG = /^"(\d+)-[0-9a-f]+"$/;
@@ -44,9 +46,12 @@ export class ObjectServer {
   readonly #uploads: string;
   /** The instance or task at the other end of a connection. */
   readonly #programs = new WeakMap<object, string>();
-  /** What each program has read last. */
+  /** The copies that each program last read. */
   readonly #copies = new Map<string, ObjectView>();
-  /** Each request becomes one to the orchestrator. Thousands would cut the node off. */
+  /**
+   * Each request causes a request to the orchestrator, and thousands of them would cut the node
+   * off.
+   */
   readonly #pipelines = new PipelineLimit();
   readonly #server = createServer({ requestTimeout: 0 }, (request, response) => {
     if (!this.#pipelines.admits(request, response)) return;
@@ -57,7 +62,7 @@ export class ObjectServer {
     });
   });
 
-  /** `uploads`: a folder for what programs send. */
+  /** `uploads` is a folder for the data that programs send. */
   constructor(components: ObjectServerComponents, uploads: string) {
     this.#components = components;
     this.#uploads = uploads;
@@ -145,7 +150,7 @@ export class ObjectServer {
   }
 }
 
-/** `key`: null for the list of objects. */
+/** `key` is null for the list of objects. */
 function parseTarget(target: string): { readonly key: string | null; readonly query: string } {
   const [, path = '', query = ''] = /^([^?]*)(\?.*)?$/.exec(target) ?? [];
   if (path === '/objects') return { key: null, query };
@@ -156,12 +161,15 @@ function parseTarget(target: string): { readonly key: string | null; readonly qu
   return { key: key.value, query };
 }
 
-/** Also the contents are in the tag: versions of a cluster and of its parent can be the same. */
+/**
+ * The tag includes the contents too, because a cluster and its parent can have the same version
+ * numbers.
+ */
 function tagOf({ sha256, version }: ObjectView): string {
   return `"${version}-${sha256.slice(0, 8)}"`;
 }
 
-/** undefined: any. 0: the object must not exist. */
+/** Undefined means any version, and 0 that the object must not exist. */
 function expectedVersion({ headers }: IncomingMessage): number | undefined {
   if (headers['if-none-match'] === '*') return 0;
   const tag = headers['if-match'];

@@ -45,7 +45,7 @@ export class ObjectSockets {
     this.#contents = contents;
   }
 
-  /** The programs that run on after a restart of this one use the same sockets. */
+  /** Programs that keep running across a restart of tendril use the same sockets. */
   async restore(users: readonly ObjectUser[]): Promise<void> {
     const { sockets } = this.#support;
     const restored = users.filter(({ spec }) => (spec?.objects ?? []).length > 0);
@@ -53,7 +53,7 @@ export class ObjectSockets {
     for (const { id } of restored) await this.#open(id);
   }
 
-  /** The same request, with a socket if the program uses objects. */
+  /** Adds a socket to the start request if the program uses objects. */
   async prepare(request: StartRequest): Promise<StartRequest> {
     const { artifacts = [], assignment } = request;
     const { id, spec } = assignment;

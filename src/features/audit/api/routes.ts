@@ -9,7 +9,7 @@ import { auditRecordSchema, auditVerdictSchema } from '../core/schema.ts';
 const tags = ['audit'];
 const config = { permission: 'audit.read' } as const;
 
-/** By default. */
+/** The number of records that are listed by default. */
 const LISTED = 50;
 
 const text = z.optional(boundedString(limits.auditTextLength));

@@ -18,7 +18,7 @@ interface AuditFlags {
   readonly since?: number;
   readonly user?: string;
   readonly action?: string;
-  /** Only from `-n`. The namespace of the context does not hide records. */
+  /** Set only by `-n`. The namespace of the context does not hide records. */
   readonly namespace?: string;
 }
 

@@ -1,4 +1,4 @@
-/** Adds the records for a request to the audit trail, while its entry of the log is applied. */
+/** Adds the records for a request to the audit trail while its log entry is applied. */
 
 import type { ClientRequest } from '../../../core/model/requests.ts';
 import { definitionOf } from '../../../core/orchestrator/requests/requests.ts';
@@ -8,14 +8,17 @@ import type { AuditTip } from './audit-trail.ts';
 import { differenceOf, shortened } from './difference.ts';
 import type { Sender } from './schema.ts';
 
-/** What an entry of the log says for the audit trail. */
+/** The data in a log entry that is meant for the audit trail. */
 export interface AuditFacts {
   readonly sender: Sender;
   /** The end of the trail, as the leader knew it (D4). */
   readonly tip?: AuditTip | undefined;
 }
 
-/** Programs send thousands of these. They must not displace the other records of their user. */
+/**
+ * Programs send thousands of these requests, which must not displace the other records of their
+ * user.
+ */
 const FREQUENT: readonly ClientRequest['type'][] = [
   'submitRuns',
   'cancelRun',

@@ -1,11 +1,12 @@
 /**
- * The audit trail, as a part of the replicated state (ADR 0043). Each user has a chain of hashes.
- * So the oldest records of one user can be dropped without a gap in those of the others.
+ * The audit trail, as a part of the replicated state (ADR 0043). Each user has a separate hash
+ * chain, so the oldest records of one user can be dropped without leaving a gap in the records of
+ * others.
  *
  * Invariants, besides D1 to D4 of decision-chain.ts for each chain:
  *  AU1. Every replica, and every replay of the log, has the same records.
  *  AU2. The records have at most `limits.auditLength` characters. Only the longest chain loses
- *       records. So other users cannot displace a chain that has at most an equal share.
+ *       records, so other users cannot displace a chain that has at most an equal share.
  *  AU3. No record contains a secret (difference.ts).
  */
 import { must } from '../../../core/base/assert.ts';
@@ -38,11 +39,11 @@ export interface StoredAudit {
 
 interface UserChain {
   readonly links: HashChain;
-  /** The characters of its records. */
+  /** The total number of characters in the chain's records. */
   length: number;
 }
 
-/** For all users beyond `limits.auditChains`. */
+/** The chain that all users beyond `limits.auditChains` share. */
 const SHARED_CHAIN = 'other users';
 
 export class AuditTrail {
@@ -79,12 +80,12 @@ export class AuditTrail {
     }
   }
 
-  /** D4. */
+  /** Compares the tip that a log entry has witnessed with the stored trail (D4). */
   witness(tip: AuditTip, epoch: string): void {
     this.#chainNamed(tip.chain, epoch).links.witness(tip);
   }
 
-  /** The oldest first. */
+  /** The records that match the filter, oldest first. */
   list(filter: AuditFilter): AuditRecord[] {
     const found = [...this.#chains.values()]
       .flatMap(({ links }) => links.all().map(recordOf))
@@ -179,7 +180,7 @@ function matches(record: AuditRecord, filter: AuditFilter): boolean {
   );
 }
 
-/** A list, so the hash does not depend on the order of keys. */
+/** An array, so that the hash does not depend on the order of keys. */
 type CanonicalAuditRecord = readonly [
   link: number,
   before: string,

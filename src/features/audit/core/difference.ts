@@ -1,6 +1,6 @@
 /**
  * The fields in which two values differ, for an audit record. People put passwords into environment
- * variables, arguments, files and configs. So a record says that these have changed, but not how
+ * variables, arguments, files and configs, so a record says that these have changed, but not how
  * (AU3).
  */
 import { limits } from '../../../core/base/limits/limits.ts';
@@ -9,7 +9,7 @@ import { type AuditRecord, type FieldChange, HIDDEN_VALUE } from './schema.ts';
 /** The values in these fields are hidden, at any depth. */
 const HIDDEN_FIELD =
   /^(?:env|parameters|data|text|script|args|command|commandLine|entrypoint|webhook)$|hash|digest/i;
-/** These are one value, although they have parts. */
+/** These fields are treated as a single value, although they have parts. */
 const WHOLE_FIELD = /^(?:args|command|entrypoint|webhook)$/;
 
 interface Place {
@@ -37,7 +37,8 @@ function compare(before: unknown, after: unknown, place: Place, changes: FieldCh
   if (before === after) return;
   const [old, present] = [fieldsOf(before), fieldsOf(after)];
   if (!place.isWhole && old && present) {
-    // Sorted, because a replica that has read a snapshot may have the keys in another order (AU1).
+    // Sorted, because a replica that has read a snapshot may have the keys in a different order
+    // (AU1).
     for (const key of [...new Set([...old.keys(), ...present.keys()])].sort())
       compare(old.get(key), present.get(key), placeOf(key, place), changes);
     return;
@@ -58,7 +59,7 @@ function placeOf(key: string, { isHidden, path }: Place): Place {
   };
 }
 
-/** Null: it is one value, such as a number or a list of words. */
+/** Returns null for a single value, such as a number or a list of words. */
 function fieldsOf(value: unknown): ReadonlyMap<string, unknown> | null {
   if (value === undefined || value === null) return new Map();
   if (typeof value !== 'object') return null;

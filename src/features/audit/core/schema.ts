@@ -3,7 +3,7 @@ import * as z from 'zod/mini';
 
 /** The sender of a request. */
 export const senderSchema = z.strictObject({
-  /** As events name the user. */
+  /** The user's name as it appears in events. */
   name: z.string(),
   /** The public id of the token. */
   token: z.optional(z.string()),
@@ -24,7 +24,7 @@ export interface RecordedAction {
 /** Stands for a value that may be a secret. */
 export const HIDDEN_VALUE = '(hidden)';
 
-/** Null: the field has no value, or its default. */
+/** `before` or `after` is null if the field is unset or has its default value. */
 const fieldChangeSchema = z.strictObject({
   field: z.string(),
   before: z.nullable(z.string()),
@@ -33,13 +33,13 @@ const fieldChangeSchema = z.strictObject({
 export type FieldChange = z.output<typeof fieldChangeSchema>;
 
 export const auditRecordSchema = z.strictObject({
-  /** Counts the records of all users, from 1. */
+  /** The sequence number among the records of all users, starting at 1. */
   number: z.int(),
   atMs: z.number(),
   sender: senderSchema,
-  /** `scale` */
+  /** Such as `scale`. */
   action: z.string(),
-  /** `service/web` */
+  /** Such as `service/web`. */
   subject: z.string(),
   changes: z.array(fieldChangeSchema),
   /** How many more fields have changed. */
@@ -53,7 +53,7 @@ export type AuditRecord = z.output<typeof auditRecordSchema>;
 /** A record has to match all fields that are given. */
 export interface AuditFilter {
   readonly limit: number;
-  /** The records after this number, instead of the newest. */
+  /** Selects the records after this number instead of the newest ones. */
   readonly after?: number | undefined;
   readonly sinceMs?: number | undefined;
   /** The name of the sender, or the id of the token. */
@@ -70,13 +70,13 @@ export const auditVerdictSchema = z.strictObject({
     z.strictObject({
       name: z.string(),
       records: z.int(),
-      /** How many of its oldest records were dropped to make room. */
+      /** How many of the chain's oldest records were dropped to stay within the size limit. */
       dropped: z.int(),
-      /** Of its newest record. */
+      /** The hash of the chain's newest record. */
       hash: z.string(),
     }),
   ),
-  /** The first record that was changed, and how it shows; null: none. */
+  /** The first record that was tampered with and the evidence for it, or null if there is none. */
   problem: z.nullable(z.string()),
 });
 export type AuditVerdict = z.output<typeof auditVerdictSchema>;

@@ -3,13 +3,13 @@
 import { scopeOfEvent, scopeOfObject } from '../../../core/access/scopes.ts';
 import { shortId, shortKey, shortName } from '../../../core/base/namespaces.ts';
 
-/** Undefined: it belongs to the whole orchestrator. */
+/** Undefined if the subject belongs to the whole orchestrator. */
 export function namespaceOfSubject(subject: string): string | undefined {
   const key = /^object\/(.*)/s.exec(subject)?.[1];
   return (key === undefined ? scopeOfEvent({ subject }) : scopeOfObject(key))?.namespace;
 }
 
-/** As users in its namespace write it. */
+/** The subject as users in its namespace write it. */
 export function relativeSubject(subject: string): string {
   const [kind = '', ...rest] = subject.split('/');
   const shorten = SHORT_NAMES.get(kind) ?? shortName;

@@ -27,7 +27,7 @@ const params = z.strictObject({
 });
 
 const execQuerySchema = z.strictObject({
-  /** Once for each word. */
+  /** The query parameter is repeated for each word of the command. */
   command: z.pipe(
     z.transform((words: unknown) => [words ?? []].flat()),
     debugCommandSchema,

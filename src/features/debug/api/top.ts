@@ -1,4 +1,7 @@
-/** Asks each node below this orchestrator what it and its instances use now. */
+/**
+ * Queries each node below this orchestrator for its current resource usage and that of its
+ * instances.
+ */
 import * as z from 'zod/mini';
 import { type ChildContext, listOf } from '../../../api/child-clusters.ts';
 import { type Api, callSignal, type RouteContext } from '../../../api/context.ts';
@@ -11,7 +14,7 @@ import { callNode } from '../../../io/node-client.ts';
 import { READ_TOP } from '../core/node-calls.ts';
 import { type NodeTop, TOP_PATH, type TopView, topViewSchema } from '../core/top.ts';
 
-/** Those that the user sees, by id. */
+/** The instances that the user may see, by id. */
 type VisibleInstances = ReadonlyMap<string, InstanceView>;
 
 export function topRoute(api: Api, context: RouteContext): void {
@@ -29,7 +32,7 @@ export function topRoute(api: Api, context: RouteContext): void {
     },
     async ({ backend, query: { withinMs = READ_TOP.timeoutMs } }, reply) => {
       const { signal } = callSignal(reply, context.clock);
-      // Nodes in a formed cluster are in the answer of that cluster.
+      // Nodes in a formed cluster are included in that cluster's response.
       const waiting = backend.children().filter(({ state }) => state !== 'used');
       const instances = new Map(backend.instances().map((instance) => [instance.id, instance]));
       const parts: TopView[] = [];
@@ -81,7 +84,10 @@ async function topOf(
   return { nodes: [{ name, ...top.machine }], instances, unanswered: [] };
 }
 
-/** Instances of this orchestrator get their own names, and all else the prefix of the cluster. */
+/**
+ * Instances of this orchestrator get their own names, and everything else is prefixed with the
+ * cluster's name.
+ */
 function inCluster(visible: VisibleInstances, cluster: string, top: TopView): TopView {
   const below = (name: string) => `${cluster}/${name}`;
   return {

@@ -19,7 +19,7 @@ import type { DebugControl } from '../core/schema.ts';
 type DebugRoute = 'exec' | 'download' | 'upload' | 'forward';
 
 export interface DebugListener {
-  /** The node has begun. `name`: see `DebugControl`. */
+  /** Called when the node has opened the session. For `name`, see `DebugControl`. */
   readonly opened?: (name: string | undefined) => void;
   readonly errors?: (bytes: Buffer) => Promise<void>;
 }
@@ -27,7 +27,7 @@ export interface DebugListener {
 export class DebugClient {
   /** The chosen instance, once the orchestrator has named it. */
   instance = '';
-  /** Known at the end of `output`. */
+  /** Set once `output` has ended. */
   exitCode = 0;
   readonly #socket: DebugSocket;
   readonly #ended: AbortSignal;
@@ -37,7 +37,10 @@ export class DebugClient {
     this.#ended = ended;
   }
 
-  /** `target`: an instance or a service. The session ends with the transport at the latest. */
+  /**
+   * `target` is an instance or a service. The session ends when the transport closes, at the
+   * latest.
+   */
   static async open(
     transport: ApiTransport,
     target: string,
@@ -88,7 +91,10 @@ export class DebugClient {
     this.#socket.terminate();
   }
 
-  /** The general hints of some codes are about manifests or data directories. */
+  /**
+   * Builds the error for a failed session. The generic hints of some codes are about manifests or
+   * data directories.
+   */
   #failure({ code, problem }: Extract<DebugControl, { type: 'failed' }>): CodedError {
     const { instance } = this;
     const describe = `tendril describe instance ${instance}`;

@@ -15,7 +15,7 @@ interface ExecFlags {
   readonly tty?: boolean;
 }
 
-/** As in shells and Docker. */
+/** The same exit code as in shells and Docker. */
 const COMMAND_NOT_FOUND = 127;
 
 export function register(program: Command, shell: Shell): void {
@@ -60,7 +60,7 @@ function queryOf({ env, stdout }: Shell, words: readonly string[], flags: ExecFl
 /** Resolves to the exit code of the command. */
 async function attach(shell: Shell, session: DebugClient, flags: ExecFlags): Promise<number> {
   const { stderr, stdin, stdout } = shell;
-  // In raw mode each key reaches the remote terminal, also Ctrl-C.
+  // In raw mode, every key reaches the remote terminal, including Ctrl-C.
   const setRawMode = (isRaw: boolean) => flags.stdin && flags.tty && stdin.setRawMode?.(isRaw);
   const resize = (): void => {
     const { columns, rows } = stdout;
@@ -68,7 +68,7 @@ async function attach(shell: Shell, session: DebugClient, flags: ExecFlags): Pro
   };
   const opened = (): void => {
     setRawMode(true);
-    // Reading fails when the command has ended first.
+    // Reading fails if the command exits first.
     if (flags.stdin) session.sendInput(stdin).catch(() => session.close());
   };
   if (flags.tty) stdout.on('resize', resize);

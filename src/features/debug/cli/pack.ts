@@ -8,7 +8,7 @@ import type { TarEntry } from '../../../formats/tar.ts';
 import type { UploadGuard } from '../../artifacts/cli/upload-guard.ts';
 import { copyFailure } from './copy-failure.ts';
 
-/** `path`: the name of `source` in the archive. Links stay links. */
+/** `path` is the name of `source` in the archive. Links are stored as links. */
 export async function* pack(
   guard: UploadGuard,
   source: string,
@@ -47,7 +47,7 @@ export async function* pack(
   }
 }
 
-/** Exactly as many bytes as the header has announced, also if the file grows. */
+/** Yields exactly as many bytes as the header has announced, even if the file grows. */
 async function* contentOf(
   guard: UploadGuard,
   source: string,

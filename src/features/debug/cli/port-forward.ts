@@ -12,9 +12,9 @@ import { writeBytes } from '../../../formats/debug-frames.ts';
 import { DebugClient } from './debug-client.ts';
 
 interface PortPair {
-  /** 0: any free port. */
+  /** The local port, or 0 for any free port. */
   readonly local: number;
-  /** A name or a number. undefined: the first port. */
+  /** The name or number of the remote port. Undefined means the first port. */
   readonly remote: string | undefined;
 }
 
@@ -65,7 +65,7 @@ function parsePair(written: string): PortPair {
   return { local: Number(local), remote };
 }
 
-/** A failure ends only this connection. */
+/** A failure closes only this connection. */
 async function forward(shell: Shell, user: Socket, open: () => Promise<DebugClient>) {
   user.on('error', () => user.destroy());
   try {

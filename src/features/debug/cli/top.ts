@@ -105,7 +105,7 @@ export function register(program: Command, shell: Shell): void {
   );
 }
 
-/** The names that select an instance. None if it is outside of `namespace`. */
+/** The names that select an instance. Empty if the instance is outside `namespace`. */
 function namesOf(
   { assignment, id, node, service }: TopView['instances'][number],
   namespace: string | null,
@@ -115,7 +115,7 @@ function namesOf(
   return [id, shortId(id), node, service, short];
 }
 
-/** The parts of the name before its last one are clusters: `garching/n1`. */
+/** All parts of the name except the last are clusters, as in `garching/n1`. */
 function historyPathOf(
   first: string | undefined,
   second: string | undefined,

@@ -13,10 +13,10 @@ import { segmentsOf, type TarEntry } from '../../../formats/tar.ts';
 import { replaceFile } from '../../../io/replace-file.ts';
 import { copyFailure } from './copy-failure.ts';
 
-/** Matches a part of a path that is not the name of one file. Windows has another separator. */
+/** Matches a path segment that is not a plain file name. Windows has a different separator. */
 const NO_NAME = sep === '/' ? /^\.\.$|\0/ : /^\.\.$|[\0\\:]/;
 
-/** Where the copy goes, as with cp. `name`: the last part of the path that the user has written. */
+/** Where the copy goes, as with cp. `name` is the last segment of the path that the user wrote. */
 export async function targetOf(cwd: string, destination: string, name: string): Promise<string> {
   const written = resolve(cwd, destination);
   const path = await realpath(written).catch(() => written);
@@ -52,7 +52,7 @@ export async function unpack(
   }
 }
 
-/** Rejects unless the way to it leads only through real folders of the target (M1). */
+/** Rejects unless the path leads only through real folders of the target (M1). */
 async function localPath(target: string, top: readonly string[], given: string): Promise<string> {
   const segments = segmentsOf(given);
   const below = segments.slice(top.length);

@@ -19,8 +19,9 @@ export interface DebugTarget {
 }
 
 /**
- * `written`: an instance, or else a service. `instance/NAME` and `service/NAME` mean only that
- * kind. What is not reachable for the user does not exist. Throws a `CodedError`.
+ * `written` names an instance or, failing that, a service. `instance/NAME` and `service/NAME`
+ * select only that kind. Anything that the user may not reach is treated as nonexistent. Throws a
+ * `CodedError`.
  */
 export function targetOfUser(
   context: ViewContext,
@@ -32,7 +33,7 @@ export function targetOfUser(
   const instance = kind === 'service' ? undefined : instances.get(name);
   if (instance && isReachable(scopeOfInstance(name)))
     return choose(context, [instance], `instance ${name}`);
-  // In a cluster, each instance of the parent's service is a service with another key.
+  // In a cluster, each instance of the parent's service is a service with a different key.
   const keys = services.has(name)
     ? [name]
     : [...services.values()].flatMap(({ key, service }) => (service === name ? key : []));
@@ -65,7 +66,9 @@ function guessKind(name: string): string {
   return /-\d+$/.test(name) ? 'instance' : 'service';
 }
 
-/** Prefers a ready instance. But users often want to see why no instance is ready. */
+/**
+ * Prefers a ready instance but accepts another, because users often want to see why none is ready.
+ */
 function choose(
   context: ViewContext,
   candidates: readonly InstanceRecord[],

@@ -2,12 +2,18 @@
 export const debugLimits = {
   /** One message of `exec`, `cp` or `port-forward`. Protects the memory of each level. */
   debugFrameBytes: 256 * 1024,
-  /** Time between the heartbeats of such a session. Protects it from NAT routers that forget it. */
+  /**
+   * Time between the heartbeats of an `exec`, `cp` or `port-forward` session. Protects the session
+   * from NAT routers that drop idle connections.
+   */
   debugHeartbeatMs: 10_000,
-  /** Time without a heartbeat. Protects a node from commands whose client has vanished. */
+  /**
+   * Time for which a debug session may go without a heartbeat. Protects a node from commands whose
+   * client has vanished.
+   */
   debugSilenceMs: 30_000,
   /** The extended header of a file in a tar archive. Protects the memory of the reader. */
   tarHeaderBytes: 1024 * 1024,
-  /** Nodes that an orchestrator asks at once for `top`. Protects its other streams. */
+  /** Nodes that an orchestrator queries concurrently for `top`. Protects its other streams. */
   topNodesAtOnce: 64,
 } as const;

@@ -21,7 +21,7 @@ export const terminalTypeSchema = z.string().check(z.regex(/^[\w.+-]{1,64}$/));
 const cells = z.int().check(z.minimum(1), z.maximum(65_535));
 const terminalSize = { rows: cells, columns: cells };
 const terminalSchema = z.object({ ...terminalSize, type: terminalTypeSchema });
-/** `type`: the value of `TERM`. */
+/** `type` is the value of `TERM`. */
 export type TerminalSpec = z.output<typeof terminalSchema>;
 export type TerminalSize = Omit<TerminalSpec, 'type'>;
 
@@ -33,17 +33,19 @@ const debugActionSchema = z.discriminatedUnion('type', [
     terminal: z.optional(terminalSchema),
   }),
   z.object({ type: z.literal('download'), path: debugPathSchema }),
-  /** `name`: what the copy is called if `path` is a folder. */
+  /** `name` is the name that the copy gets if `path` is a folder. */
   z.object({ type: z.literal('upload'), path: debugPathSchema, name: debugPathSchema }),
-  /** `port`: a name or a number. A dry run only checks that the instance has this port. */
+  /** `port` is a name or a number. A dry run only checks that the instance has this port. */
   z.object({ type: z.literal('forward'), port: z.optional(text), isDryRun: z.boolean() }),
 ]);
 export type DebugAction = z.output<typeof debugActionSchema>;
 
-/** What an orchestrator asks of a child. `instance`: its id at this orchestrator. */
+/**
+ * What an orchestrator requests of a child. `instance` is the instance's id at that orchestrator.
+ */
 export const debugOrderSchema = z.object({
   instance: z.string(),
-  /** Who has asked for it, for events: `token k3x9`. */
+  /** Who requested the session, for events: `token k3x9`. */
   actor: z.string().check(z.regex(/^[ -~]{1,400}$/)),
   action: debugActionSchema,
   /**
@@ -61,14 +63,17 @@ export const debugControlSchema = z.discriminatedUnion('type', [
   z.object({ type: z.literal('heartbeat') }),
   // Towards the client, in this order. A session ends with `exited` or `failed`.
   z.object({ type: z.literal('chosen'), instance: z.string() }),
-  /** `name`: of an upload, the first part of each path in the archive. */
+  /** For an upload, `name` is the first segment of each path in the archive. */
   z.object({ type: z.literal('opened'), name: z.optional(z.string()) }),
   z.object({ type: z.literal('exited'), exitCode: z.int().check(z.minimum(0), z.maximum(255)) }),
   z.object({ type: z.literal('failed'), code: z.string(), problem: z.string() }),
 ]);
 export type DebugControl = z.output<typeof debugControlSchema>;
 
-/** For an event. Viewers read events, and the arguments of a command may contain a secret. */
+/**
+ * Describes the action for an event. Viewers can read events, and the arguments of a command may
+ * contain a secret.
+ */
 export function describeAction(action: DebugAction): string {
   const shown = (given: string) => given.replace(/\p{C}/gu, '?').slice(0, limits.reasonLength);
   switch (action.type) {

@@ -10,14 +10,14 @@ const amount = z.number().check(z.minimum(0));
 const use = { cpuMilli: amount, memoryBytes: amount };
 const machine = { ...use, totalCpuMilli: amount, totalMemoryBytes: amount };
 
-/** The answer of a node. */
+/** The response of a node. */
 export const nodeTopSchema = z.object({
   machine: z.object(machine),
   instances: z.array(z.object({ id: z.string(), ...use })),
 });
 export type NodeTop = z.output<typeof nodeTopSchema>;
 
-/** The answer of an orchestrator. Nodes have their paths, such as `garching/n2`. */
+/** The response of an orchestrator. Nodes are named by their paths, such as `garching/n2`. */
 export const topViewSchema = z.strictObject({
   nodes: z.array(z.strictObject({ name: z.string(), ...machine })),
   instances: z.array(

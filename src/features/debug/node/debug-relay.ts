@@ -36,7 +36,7 @@ export interface DebugRelayComponents {
   readonly relay: Pick<Relay, 'openStream'>;
 }
 
-/** Each connection of `port-forward` is a session. They share one event for this time. */
+/** Each connection of `port-forward` is a session. Sessions within this period share one event. */
 const FORWARD_EVENT_MS = 60_000;
 
 export class DebugRelay {
@@ -49,7 +49,10 @@ export class DebugRelay {
     this.#components = components;
   }
 
-  /** Upgrades the request, or throws a `CodedError`. `order.instance`: as the user wrote it. */
+  /**
+   * Upgrades the request, or throws a `CodedError`. `order.instance` is the name as the user wrote
+   * it.
+   */
   serveUser(
     request: IncomingMessage,
     order: DebugOrder,
@@ -59,7 +62,7 @@ export class DebugRelay {
     const context = this.#context();
     const isReachable = (scope: Scope) => isAllowed(principal, 'instances.exec', scope);
     const target = targetOfUser(context, order.instance, isReachable);
-    // A forwarded port gives no more than a connection to the program.
+    // A forwarded port grants no more access than a connection to the program does.
     const isEntry = order.action.type !== 'forward';
     const refusal = isEntry && refuseEntry(context.state, principal, target.instance);
     if (refusal) throw new CodedError(refusal.code, refusal.what, refusal.details);
@@ -83,7 +86,7 @@ export class DebugRelay {
     });
   }
 
-  /** Accepts at once, because only a frame can carry each kind of error. */
+  /** Accepts the stream immediately, because only a frame can carry every kind of error. */
   async serveParent(request: StreamRequest): Promise<void> {
     const parent = request.accept();
     try {
@@ -135,7 +138,10 @@ async function passUp(stream: Duplex, user: DebugSocket): Promise<void> {
   for await (const frame of readFrames(stream)) await user.send(frame);
 }
 
-/** Without an error, the other end would notice it only after it has read all input. */
+/**
+ * Destroys the stream with an error. Otherwise the other end would notice only after it has read
+ * all input.
+ */
 function reset(stream: Duplex): void {
   stream.destroy(new Error('the client disconnected'));
 }

@@ -27,14 +27,14 @@ export class DebugSession {
   constructor(clock: Clock, stream: Duplex) {
     this.#clock = clock;
     this.#stream = stream;
-    // `#receive` does not notice this while it waits for a command that reads no input.
+    // `#receive` does not notice a closed stream while it waits for a command that reads no input.
     stream.once('close', () => this.#abort());
     this.#receive()
       .catch(() => stream.destroy())
       .finally(() => this.#abort());
   }
 
-  /** Aborts when the client has gone, and at the end of the session. */
+  /** Aborts when the client disconnects, and at the end of the session. */
   get signal(): AbortSignal {
     return this.#ending.signal;
   }
@@ -68,7 +68,7 @@ export class DebugSession {
     this.input.destroy();
   }
 
-  /** A link that is cut gives no sign, so the first orchestrator sends heartbeats. */
+  /** A broken link is not noticeable by itself, so the first orchestrator sends heartbeats. */
   async #receive(): Promise<void> {
     const startTimer = () =>
       this.#clock.startTimer(limits.debugSilenceMs, () => this.#stream.destroy());
@@ -85,7 +85,10 @@ export class DebugSession {
     }
   }
 
-  /** While the command reads nothing, no heartbeat arrives. Then only sending shows a cut link. */
+  /**
+   * While the command reads no input, no heartbeat gets through, so only sending can reveal a
+   * broken link.
+   */
   async #passInput(bytes: Buffer): Promise<void> {
     const startTimer = (): (() => void) =>
       this.#clock.startTimer(limits.debugHeartbeatMs, () => {

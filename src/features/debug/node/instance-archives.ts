@@ -9,12 +9,12 @@ import type { InstanceArchives, Runtime } from '../../../ports/runtime.ts';
 
 const HAS_TAR = 'command -v tar > /dev/null';
 const IS_FOLDER = 'test -d "$1"';
-/** Follows a link at the end of the path: files of secrets are links, for example. */
+/** Follows a link at the end of the path, because the files of secrets, for example, are links. */
 const READ = [
   'ls -dL -- "$1" > /dev/null || exit',
   `path=$(readlink -f -- "$1") && cd "\${path%/*}/" && exec tar -cf - "./\${path##*/}"`,
 ].join('; ');
-/** `-o`: the files belong to the user of the instance, also if that is root. */
+/** With `-o`, the files belong to the user of the instance, even if that is root. */
 const WRITE = 'ls -dL -- "$1" > /dev/null && exec tar -xof - -C "$1"';
 
 /** Only the first lines of errors are shown. Later ones mostly follow from them. */

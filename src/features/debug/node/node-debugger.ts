@@ -38,7 +38,7 @@ export class NodeDebugger {
     const session = new DebugSession(clock, request.accept());
     try {
       const { action, instance } = parseOrder(request.headers[DEBUG_HEADER]);
-      // While it is being replaced, the last one is what runs.
+      // While an instance is being replaced, its last assignment is the one that runs.
       const assignment = driver.core.assignmentsOf(instance).at(-1);
       if (!assignment) throw instanceEnded();
       await session.end(await this.#perform(session, assignment, action));
@@ -107,7 +107,7 @@ export class NodeDebugger {
     await session.send({ type: 'opened' });
     await session.writeOutput(running.output);
     const { exitCode, reason } = await running.exit;
-    // A terminal may report success when it is asked to end.
+    // A terminal may report success when it is told to terminate.
     if (exitCode !== 0 || terminal) await this.#checkRunning(assignment);
     if (exitCode === null) throw new CodedError('runtime_failed', reason);
     return exitCode;
@@ -157,7 +157,10 @@ export class NodeDebugger {
     return 0;
   }
 
-  /** Only declared ports: the others of this machine do not belong to the instance. */
+  /**
+   * Allows only declared ports, because the other ports of this machine do not belong to the
+   * instance.
+   */
   #hostPortOf({ id, spec }: Assignment, wanted: string | undefined): number {
     const endpoints = this.#components.driver.core.reports.get(id)?.endpoints ?? [];
     const ports = spec.ports.flatMap(({ containerPort, name, protocol }) => {

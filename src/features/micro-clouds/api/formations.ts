@@ -1,4 +1,7 @@
-/** What free nodes ask their home about their cluster (features/micro-clouds/core/formation.ts). */
+/**
+ * The routes through which free nodes query their home about their cluster
+ * (features/micro-clouds/core/formation.ts).
+ */
 import type { FastifyRequest } from 'fastify';
 import type { Api, FormationService, JoinService } from '../../../api/context.ts';
 import { authenticatedPeer } from '../../../api/membership.ts';
@@ -19,7 +22,8 @@ export function formationRoutes(
   formations: FormationService,
 ): void {
   const certified = (request: FastifyRequest) => authenticatedPeer(request, admission);
-  // Checked before the body, so that an unauthenticated client gets no details about it.
+  // Authenticate before validating the body, so that an unauthenticated client gets no validation
+  // details.
   const onRequest = async (request: FastifyRequest) => void certified(request);
 
   api.get(

@@ -1,11 +1,11 @@
-/** The labels of free nodes as text. The command line and the dashboard share it. */
+/** Formats the labels of free nodes for the command line and the dashboard. */
 
 import { readableBytes } from '../../../cli/output/amounts.ts';
 import { parseBytes } from '../../../core/base/quantity.ts';
 import { formatLabels } from '../../../core/kinds/kind.ts';
 import type { FreeNodeView } from '../../../core/model/views/views.ts';
 
-/** The columns of the labels that every node has. The others are in one column. */
+/** Labels that every node has get their own columns. All other labels share one column. */
 const SHOWN_LABELS = ['os', 'arch', 'cores', 'memory', 'disk', 'gpu'];
 
 export function otherLabelsOf({ labels }: FreeNodeView): string {
@@ -13,7 +13,7 @@ export function otherLabelsOf({ labels }: FreeNodeView): string {
   return formatLabels(Object.fromEntries(others));
 }
 
-/** An operator may have replaced the amount by another text. */
+/** An operator may have overridden the amount with an arbitrary string. */
 export function readableAmount(label = ''): string {
   const bytes = parseBytes(label);
   return bytes === null ? label : readableBytes(bytes);

@@ -13,7 +13,7 @@ interface WaitOptions {
   readonly until: 'running' | 'gone';
 }
 
-/** What the user should know after `waitForTopologies`. */
+/** The message to print after `waitForTopologies` succeeds. */
 export async function formedMessage(client: ApiClient, name: string): Promise<string> {
   const view = await client.resource(resourceKind('topology'), name);
   const { phase } = view as TopologyView; // the client has checked it

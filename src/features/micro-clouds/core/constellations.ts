@@ -1,6 +1,6 @@
 /**
- * Converts a topology file of constellations (c12s, section 5.2.2, listing 5.4) to a Topology. The
- * labels of the payload are those of all nodes. A node with labels of its own has only these.
+ * Converts a constellations topology file (c12s, section 5.2.2, listing 5.4) to a Topology. The
+ * payload's labels apply to every node, except that a node with its own labels gets only those.
  */
 import * as z from 'zod/mini';
 import { toName } from '../../../core/base/ids.ts';
@@ -31,7 +31,7 @@ export const constellationsFileSchema = z.strictObject({
       z.strictObject({
         taskName: z.optional(z.string()),
         queue: z.optional(text),
-        // The files of the authors have these two; namespaces do not exist here.
+        // The authors' example files have these two fields, although namespaces do not exist here.
         namespace: z.optional(z.string()),
         forceNamespaceQueue: z.optional(z.boolean()),
       }),

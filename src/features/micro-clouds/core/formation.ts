@@ -1,7 +1,7 @@
 /**
- * Formations: what a cluster consists of if it was formed from free nodes (ADR 0025). The home of
- * the nodes sends the same message to the nodes and to the cluster, and the cluster passes it on to
- * its nodes. Each change has a higher number, and a node obeys the highest number that it has seen.
+ * A formation describes a cluster that was formed from free nodes (ADR 0025). The nodes' home sends
+ * the same message to the nodes and to the cluster, which forwards it to its own nodes. Every
+ * change increases the formation's number, and a node follows the highest number that it has seen.
  */
 import * as z from 'zod/mini';
 import { boundedString, maxItems } from '../../../core/base/length-checks.ts';
@@ -16,15 +16,15 @@ const sha256 = z.string().check(z.regex(/^[0-9a-f]{64}$/));
 const number = z.int().check(z.minimum(1));
 
 const memberSchema = z.strictObject({
-  /** The name of the node at home. */
+  /** The node's name at its home. */
   node: nameSchema,
-  /** Its name in the cluster. */
+  /** The node's name in the cluster. */
   name: nameSchema,
-  /** Its labels in the cluster. */
+  /** The node's labels in the cluster. */
   labels: labelsSchema,
   /** The cluster admits the node with this key. */
   publicKeyFingerprint: sha256,
-  /** Whether it is a voting replica of the cluster's orchestrator. */
+  /** Whether the node is a voting replica of the cluster's orchestrator. */
   isVoter: z.boolean(),
 });
 export type FormationMember = z.output<typeof memberSchema>;
@@ -34,7 +34,7 @@ const urlSchema = boundedString(limits.addressLength).check(z.regex(SERVER_ADDRE
 /** Where members join the cluster. */
 const meetingPointSchema = z.strictObject({
   url: urlSchema,
-  /** sha256 of the certificate of the cluster's authority. */
+  /** SHA-256 of the cluster's CA certificate. */
   caFingerprint: sha256,
 });
 export type MeetingPoint = z.output<typeof meetingPointSchema>;
@@ -43,19 +43,22 @@ export const formationSchema = z.strictObject({
   number,
   /** The name of the cluster at the home of its nodes. */
   cluster: nameSchema,
-  /** The number with which this cluster began. A later cluster may have the same name. */
+  /**
+   * The cluster's first formation number, which distinguishes it from a later cluster of the same
+   * name.
+   */
   firstNumber: number,
   /**
-   * The node, by its name at home, that starts the orchestrator of the cluster. Missing once the
-   * cluster has been complete.
+   * The node that starts the cluster's orchestrator, by its name at home. Omitted once the cluster
+   * has been complete.
    */
   founder: z.optional(nameSchema),
   /** Missing until the founder has reported it. */
   meetingPoint: z.optional(meetingPointSchema),
   leadership: z.enum(LEADERSHIP_MODES),
-  /** How long the cluster remembers the use of its nodes. */
+  /** How long the cluster keeps the resource usage history of its nodes. */
   retention: z.optional(z.int().check(z.minimum(0), z.maximum(limits.retentionMs))),
-  /** Empty: the cluster ends, and its nodes go home. */
+  /** Empty if the cluster is being dissolved and its nodes return home. */
   members: z.array(memberSchema).check(maxItems(limits.formationMembers)),
 });
 export type Formation = z.output<typeof formationSchema>;
@@ -63,9 +66,11 @@ export type Formation = z.output<typeof formationSchema>;
 /** What a formed cluster reports to the home of its nodes. */
 export const formationReportSchema = z.strictObject({
   number,
-  /** The members, by their names at home, that are not connected or not in their part yet. */
+  /**
+   * The members that are not connected or have not assumed their role yet, by their names at home.
+   */
   missing: z.array(nameSchema).check(maxItems(limits.formationMembers)),
-  /** The members, by their names at home, that hold a volume. Missing: none. */
+  /** The members that hold a volume, by their names at home. Omitted if there are none. */
   holders: z.optional(z.array(nameSchema).check(maxItems(limits.formationMembers))),
   /** Where further members can join now. Missing if the cluster does not know. */
   url: z.optional(urlSchema),
@@ -86,7 +91,7 @@ export const formationAnswerSchema = tolerant(
 );
 
 export const foundRequestSchema = z.object({
-  /** The number with which the cluster began. */
+  /** The cluster's first formation number. */
   number,
   ...meetingPointSchema.shape,
   csrPem: boundedString(limits.pemBytes),
@@ -100,7 +105,7 @@ export const formationProblemSchema = z.object({
 
 export type FormationProblem = z.output<typeof formationProblemSchema>;
 
-/** Whether `next` says more than `known`: a higher number, or where to join. */
+/** Whether `next` supersedes `known`, because it has a higher number or adds the join address. */
 export function isNewer(next: Formation, known: Formation | null): boolean {
   if (known === null || next.number > known.number) return true;
   return (

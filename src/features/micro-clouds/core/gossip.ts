@@ -4,7 +4,7 @@ import { boundedString, maxItems } from '../../../core/base/length-checks.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { nameSchema } from '../../../core/model/spec/service.ts';
 
-/** As `192.0.2.7:7443` or `[2001:db8::7]:7443`. */
+/** For example `192.0.2.7:7443` or `[2001:db8::7]:7443`. */
 export const gossipAddressSchema = boundedString(limits.addressLength).check(
   z.regex(/^[^\s/?#@]+:\d{1,5}$/),
 );
@@ -14,7 +14,7 @@ export const gossipSettingsSchema = z.strictObject({
   keyNumber: z.int().check(z.minimum(1), z.maximum(2 ** 32 - 1)),
   /** Sealed to the key of the receiver. The orchestrator adds it when it sends the message. */
   sealedKey: z.optional(boundedString(limits.pemBytes)),
-  /** Empty: the members stop their gossip. */
+  /** An empty list tells the members to stop gossiping. */
   members: z
     .array(z.strictObject({ name: nameSchema, address: z.nullable(gossipAddressSchema) }))
     .check(maxItems(limits.formationMembers)),

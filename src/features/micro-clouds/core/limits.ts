@@ -3,19 +3,18 @@ export const formationLimits = {
   /** Topologies of one orchestrator. Protects its memory and its snapshots. */
   topologies: 100,
   /**
-   * Nodes of one formed cluster. Protects the size of formations, which each member gets as a
-   * whole.
+   * Nodes per formed cluster. Bounds the size of a formation, which every member receives in full.
    */
   formationMembers: 250,
   /** Scaling policies of one orchestrator. Protects the CPU of the leader. */
   scalingPolicies: 100,
   /**
-   * The longest time of high or low load before a cluster changes. Protects users from a typing
-   * error.
+   * The longest period of high or low load that a policy may require before scaling. Protects users
+   * from typos.
    */
   scalingWindowMs: 86_400_000,
-  /** Finished operations that an orchestrator remembers. Protects the size of its snapshots. */
+  /** Finished operations that an orchestrator keeps. Bounds the size of its snapshots. */
   operations: 200,
-  /** Steps that an operation remembers. Protects the size of snapshots. */
+  /** Steps recorded per operation. Bounds the size of snapshots. */
   operationSteps: 200,
 } as const;

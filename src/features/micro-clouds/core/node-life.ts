@@ -16,15 +16,18 @@ import { type Formation, isNewer } from './formation.ts';
 import { type ClusterPart, isSameMember, isSamePart, type NodePart, partOf } from './node-part.ts';
 
 export type NodeLifeInput =
-  /** The first input. Null: the node has never belonged to a cluster, or is at home again. */
+  /**
+   * The first input. `formation` is null if the node has never belonged to a cluster or is back
+   * home.
+   */
   | { readonly type: 'restored'; readonly formation: Formation | null }
-  /** From the home while the node is free, otherwise from its cluster. */
+  /** Sent by the home while the node is free, and by its cluster otherwise. */
   | { readonly type: 'formationReceived'; readonly formation: Formation }
-  /** The link with the orchestrator for which the node works. */
+  /** Refers to the link to the orchestrator that the node currently works for. */
   | { readonly type: 'connectionChanged'; readonly isConnected: boolean }
-  /** On a node that leads its cluster: the link of the cluster with the home. */
+  /** Refers to the cluster's link to its home. Only occurs on the node that leads the cluster. */
   | { readonly type: 'homeLinkChanged'; readonly isLost: boolean }
-  /** Answers `enter`. */
+  /** The result of `enter`. */
   | { readonly type: 'entered'; readonly part: ClusterPart }
   /** `isTemporary`: the founder may still be starting. */
   | {
@@ -33,24 +36,27 @@ export type NodeLifeInput =
       readonly reason: string;
       readonly isTemporary: boolean;
     }
-  /** Answers `run`. */
+  /** The result of `run`. */
   | { readonly type: 'started' }
   | { readonly type: 'startFailed'; readonly reason: string }
-  /** Answers `askHome`. `formation`: undefined if the home cannot be reached. */
+  /** The result of `askHome`. `formation` is undefined if the home is unreachable. */
   | { readonly type: 'homeAnswered'; readonly formation: Formation | null | undefined }
   | { readonly type: 'timePassed' };
 
 export type NodeLifeEffect =
-  /** Founds the cluster, or joins it. Doing so again changes nothing. */
+  /** Founds or joins the cluster. Idempotent. */
   | { readonly type: 'enter'; readonly part: ClusterPart }
   /** Stops the part that runs, saves the formation, and runs this part instead. */
   | { readonly type: 'run'; readonly part: NodePart; readonly formation: Formation | null }
-  /** Deletes what an attempt to enter has left on the disk. */
+  /** Deletes the files left by an attempt to enter a cluster. */
   | { readonly type: 'cleanUp' }
   | { readonly type: 'reportProblem'; readonly number: number; readonly reason: string }
   | { readonly type: 'askHome' };
 
-/** After this time without its cluster, a node asks its home, and then at growing intervals. */
+/**
+ * A node that is cut off from its cluster queries its home after this time, and then at growing
+ * intervals.
+ */
 const FIRST_QUESTION_MS = 30_000;
 const LAST_QUESTION_MS = 600_000;
 const ENTER_PAUSE_MS = 500;
@@ -63,22 +69,24 @@ type Activity =
   | { readonly kind: 'running' }
   | { readonly kind: 'entering'; readonly part: ClusterPart; readonly sinceMs: number }
   | { readonly kind: 'changing'; readonly part: NodePart }
-  /** Its part in the cluster could not start again. It keeps its folder, and tries later. */
+  /**
+   * The node's part in the cluster failed to restart. The node keeps its folder and retries later.
+   */
   | { readonly kind: 'stopped' };
 
 const NEVER = Number.POSITIVE_INFINITY;
 
 export class NodeLife {
-  /** Its name at home. */
+  /** The node's name at its home. */
   readonly #node: string;
-  /** The part that runs, or ran before the present change. */
+  /** The part that is running, or that ran before the current change. */
   #present: NodePart = { kind: 'free' };
   #activity: Activity = { kind: 'running' };
-  /** The last formation that it was sent. Null: it belongs to no cluster. */
+  /** The last formation received, or null if the node belongs to no cluster. */
   #wanted: Formation | null = null;
-  /** The number of a formation in which it could not do its part. */
+  /** The number of a formation in which the node failed to assume its role. */
   #failedNumber = 0;
-  /** When it tries again to enter, or to start. */
+  /** When to retry entering the cluster or starting the part. */
   #retryAtMs = NEVER;
   #isConnected = false;
   #isHomeLost = false;
@@ -90,12 +98,12 @@ export class NodeLife {
     this.#node = node;
   }
 
-  /** When time alone will next change something. */
+  /** When the next timer is due. */
   nextWakeMs(): number {
     return Math.min(this.#retryAtMs, this.#askAtMs);
   }
 
-  /** `nowMs`: of a clock that is never set back. */
+  /** `nowMs` must come from a monotonic clock. */
   step(nowMs: number, input: NodeLifeInput): readonly NodeLifeEffect[] {
     this.#effects = [];
     this.#handle(input, nowMs);
@@ -149,8 +157,8 @@ export class NodeLife {
   }
 
   /**
-   * Whether only its home can send it a message. The cluster can too as soon as the node starts its
-   * part there.
+   * Whether messages can only come from the home. Once the node starts its part in a cluster, they
+   * can also come from the cluster.
    */
   get #hearsOnlyHome(): boolean {
     const activity = this.#activity;
@@ -158,7 +166,10 @@ export class NodeLife {
     return this.#present.kind === 'free' && !isJoining;
   }
 
-  /** Begins to change the part if the wanted one differs. A change that is under way ends first. */
+  /**
+   * Starts switching to the desired part if it differs from the current one. A switch in progress
+   * finishes first.
+   */
   #follow(nowMs: number): void {
     if (this.#activity.kind === 'changing') return;
     const part = partOf(this.#wanted, this.#node);
@@ -234,7 +245,7 @@ export class NodeLife {
     } else this.#run({ kind: 'free' });
   }
 
-  /** Until it is sent another formation, the node goes on with what it did before. */
+  /** The node continues in its previous role until it receives another formation. */
   #reportProblem(reason: string): void {
     const { number = this.#failedNumber } = this.#wanted ?? {};
     if (number === this.#failedNumber) return;
@@ -256,7 +267,8 @@ export class NodeLife {
   }
 
   /**
-   * Its cluster may have ended while the node was cut off from it, or the cluster from its home.
+   * The cluster may have been dissolved while the node was cut off from it, or while the cluster
+   * was cut off from its home.
    */
   #homeAnswered(formation: Formation | null | undefined, nowMs: number): void {
     const present = this.#present;
@@ -264,7 +276,7 @@ export class NodeLife {
     if (formation === undefined || !isCutOff || present.kind === 'free') return;
     if (formation?.number === this.#failedNumber) return;
     const isOfOwnCluster = formation?.firstNumber === present.formation.firstNumber;
-    // As long as the node is connected with its cluster, it learns from there when it may leave.
+    // While the node is connected to its cluster, the cluster decides when it may leave.
     if (isOfOwnCluster && this.#isConnected) return;
     const part = partOf(formation, this.#node);
     const hasMoved = isOfOwnCluster && hasOtherAddress(present, part);

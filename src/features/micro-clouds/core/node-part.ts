@@ -1,4 +1,4 @@
-/** What a node of the pool has to be, according to the formation that it was last sent. */
+/** The role of a pool node, according to the last formation that it received. */
 import { isEqual } from '../../../core/base/equal.ts';
 import {
   type Formation,
@@ -8,11 +8,11 @@ import {
 } from './formation.ts';
 
 export type NodePart =
-  /** It waits in the pool of its home. */
+  /** The node waits in its home's pool. */
   | { readonly kind: 'free' }
-  /** It starts the orchestrator of its cluster. */
+  /** The node starts its cluster's orchestrator. */
   | { readonly kind: 'founder'; readonly formation: Formation; readonly member: FormationMember }
-  /** It joins its cluster, as a voter or as a worker. */
+  /** The node joins its cluster as a voter or a worker. */
   | {
       readonly kind: 'voter' | 'worker';
       readonly formation: Formation;
@@ -22,7 +22,10 @@ export type NodePart =
 
 export type ClusterPart = Exclude<NodePart, { kind: 'free' }>;
 
-/** `node`: its name at home. While the founder has reported no address, the others stay free. */
+/**
+ * `node` is the node's name at home. The other members stay free until the founder has reported an
+ * address.
+ */
 export function partOf(formation: Formation | null, node: string): NodePart {
   const member = formation && memberNamed(formation, node);
   if (!member) return { kind: 'free' };
@@ -42,8 +45,8 @@ export function isSameMember(one: NodePart, other: NodePart): boolean {
 }
 
 /**
- * Whether a node that does `present` can go on with `next` without a restart. An orchestrator stays
- * one while its cluster lasts.
+ * Whether a node can switch from `present` to `next` without a restart. An orchestrator remains an
+ * orchestrator for the lifetime of its cluster.
  */
 export function isSamePart(present: NodePart, next: NodePart): boolean {
   if (!isSameMember(present, next)) return false;

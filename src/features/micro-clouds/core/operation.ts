@@ -5,9 +5,9 @@ export const OPERATION_STATES = ['PENDING', 'IN_PROGRESS', 'CREATED', 'FAILED'] 
 export type OperationState = (typeof OPERATION_STATES)[number];
 
 /**
- * `replace`: selected nodes were gone for too long. `scale`: a cluster has another number of nodes,
- * because of its load. `promote`, `revert`: the end of a canary. The leader begins `replace` and
- * `scale`, and users all others.
+ * `replace`: selected nodes were gone for too long. `scale`: load changed a cluster's node count.
+ * `promote`, `revert`: the end of a canary. The leader starts `replace` and `scale`, and users
+ * start all other actions.
  */
 export const OPERATION_ACTIONS = [
   'form',
@@ -25,7 +25,7 @@ export const operationViewSchema = z.strictObject({
   topology: z.string(),
   action: z.enum(OPERATION_ACTIONS),
   state: z.enum(OPERATION_STATES),
-  /** Why it has failed; empty: it has not. */
+  /** Why the operation failed. Empty unless it has failed. */
   reason: z.string(),
   createdAtMs: z.number(),
   endedAtMs: z.nullable(z.number()),

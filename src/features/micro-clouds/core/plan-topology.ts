@@ -28,9 +28,9 @@ export interface PlannedCluster {
   /** How many of its members vote. */
   readonly voters: number;
   readonly members: readonly PlannedMember[];
-  /** How many of them are selected by their labels. */
+  /** How many of the members are selected by their labels. */
   readonly count?: number | undefined;
-  /** The cluster of the same name that began with this number ends first. */
+  /** The first formation number of a cluster with the same name, which must be dissolved first. */
   readonly replaces?: number | undefined;
 }
 
@@ -45,7 +45,7 @@ export interface PresentCluster {
 /** How a cluster selects nodes if it has a ScalingPolicy, or has changed since it was declared. */
 export interface Selection {
   readonly count: number;
-  /** A selector. These nodes are taken first, and leave last. */
+  /** A selector for the nodes that join first and leave last. */
   readonly prefer: string;
 }
 
@@ -57,13 +57,13 @@ export interface TopologyToPlan {
   readonly takenNames?: readonly string[];
   /** Replaces the `count` of clusters. */
   readonly selectionOf?: (cluster: PlacedCluster) => Selection | null;
-  /** Nodes that no selector takes, because they have not been heard of for too long. */
+  /** Nodes that selectors skip because they have been unreachable for too long. */
   readonly lost?: ReadonlySet<string>;
   /** Nodes that hold a volume. A cluster that shrinks keeps them before all others. */
   readonly holders?: ReadonlySet<string>;
   /**
-   * The clusters are formed beside the present ones, which keep their nodes. Otherwise they replace
-   * them.
+   * Whether the clusters are formed alongside the current ones, which keep their nodes, instead of
+   * replacing them.
    */
   readonly areCanaries?: boolean;
 }
@@ -95,8 +95,8 @@ export function planTopology(
 ): Result<readonly PlannedCluster[], readonly string[]> {
   const planner = new TopologyPlanner(topology, pool);
   const clusters = clustersToPlan(topology, planner.problems);
-  // Nodes with a name are taken first, so that no selector takes them. Then each cluster keeps what
-  // it has, so that no other one selects it.
+  // Explicitly named nodes are assigned first, so that no selector takes them. Then each cluster
+  // keeps its current nodes, so that no other cluster selects them.
   const named = clusters.map((one) => planner.takeNamed(one));
   const kept = clusters.map((one) => planner.keepSelected(one));
   const planned = clusters.map((one, at) => {
@@ -153,7 +153,7 @@ function takeFirst(
 }
 
 /**
- * Canaries, clusters that have moved, and other topologies may have taken the name of this place:
+ * The default name may already be in use by a canary, a moved cluster or another topology:
  * `eu-milan.shop` and `milan.shop-eu` both begin with `shop-eu-milan`.
  */
 function newName(
@@ -224,7 +224,7 @@ class TopologyPlanner {
     return nodes;
   }
 
-  /** Null: the node is available. */
+  /** Returns null if the node is available. */
   #problemOf({ cluster, isConnected, topology }: PoolMember): string | null {
     const isOwn = topology === this.#topology.name && !this.#topology.areCanaries;
     if (cluster !== null) return isOwn ? null : `belongs to ${cluster}`;
@@ -241,7 +241,7 @@ class TopologyPlanner {
     );
   }
 
-  /** Says how many nodes there are, and what the node lacks that comes closest. */
+  /** Reports how many nodes match, and what the closest non-matching node lacks. */
   #explainLack({ count, select }: ClusterSpec, selector: Selector, found: number): string {
     const said = `nodes for "${select}": ${count} needed, ${found} available`;
     const [next] = [...this.#pool.values()]

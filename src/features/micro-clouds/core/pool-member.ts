@@ -7,16 +7,16 @@ import type { Position } from '../../../core/model/spec/service.ts';
 export interface PoolMember {
   readonly name: string;
   /**
-   * With the built-in ones, such as `memory`. Null: the orchestrator has restarted since the node
-   * left for its cluster.
+   * Includes built-in labels such as `memory`. Null if the orchestrator has restarted since the
+   * node left for its cluster.
    */
   readonly labels: Readonly<Record<string, string>> | null;
   readonly position: Position | undefined;
   readonly publicKeyFingerprint: string;
-  /** The cluster that the node belongs to, or is reserved for. Null: it is free. */
+  /** The cluster that the node belongs to or is reserved for. Null if the node is free. */
   readonly cluster: string | null;
   /** The topology of this cluster. */
   readonly topology: string | null;
-  /** Whether it is connected with its home. A node that works in a cluster is not. */
+  /** Whether the node is connected to its home. False while it works in a cluster. */
   readonly isConnected: boolean;
 }

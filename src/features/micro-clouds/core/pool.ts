@@ -34,11 +34,11 @@ export interface PoolQuery {
 
 export interface MissedNode {
   readonly node: PoolNode;
-  /** The conditions that it does not meet. */
+  /** The conditions that the node does not meet. */
   readonly lacks: readonly string[];
 }
 
-/** `summary`: that of a single node. */
+/** `summary` must be the summary of a single node. */
 export function poolNode(name: string, summary: Summary): PoolNode {
   const labels = labelsOfNode(summary);
   const position = summary.groups[0]?.position;
@@ -59,7 +59,9 @@ export function searchPool(nodes: Iterable<PoolNode>, query: PoolQuery): PoolNod
     .map(({ node }) => node);
 }
 
-/** The node that lacks the fewest conditions, and among these the nearest. Null: none is free. */
+/**
+ * The node with the fewest unmet conditions, with ties broken by distance. Null if no node is free.
+ */
 export function nearestMiss(nodes: Iterable<PoolNode>, query: PoolQuery): MissedNode | null {
   let best: PoolNode | null = null;
   let least = Number.POSITIVE_INFINITY;

@@ -1,6 +1,6 @@
 /**
- * Selects nodes that are near each other, so that a cluster is fast and fails as a whole rarely:
- * first those of one network, then by distance.
+ * Selects nodes that are near each other, so that a cluster is fast and rarely fails as a whole.
+ * Nodes in the same network come first, then the nearest ones.
  */
 import { must } from '../../../core/base/assert.ts';
 import { distanceKm, HALF_WAY_ROUND_KM } from '../../../core/capacity/geo.ts';
@@ -13,7 +13,8 @@ export const NETWORK_LABEL = 'network';
 const SAME_SITE_KM = 25;
 
 /**
- * A cluster is tried around this many nodes. So the time stays linear in the size of the pool.
+ * How many nodes are tried as the centre of a cluster. The cap keeps the time linear in the pool
+ * size.
  */
 const CENTRES_MAX = 64;
 
@@ -52,7 +53,7 @@ function spreadOver(nodes: readonly PoolMember[], most: number): readonly PoolMe
   return picked;
 }
 
-/** 0 in one network. Nodes without a position count as far away. */
+/** Returns 0 for nodes in the same network. Nodes without a position count as far apart. */
 function separationKm(one: PoolMember, other: PoolMember): number {
   if (one.name === other.name) return 0;
   const network = one.labels?.[NETWORK_LABEL];

@@ -14,7 +14,7 @@ import { nameSchema } from '../../../core/model/spec/service.ts';
 import { LEADERSHIP_MODES } from '../../../core/model/views/replicas.ts';
 
 const namedNodeSchema = z.strictObject({
-  /** Its name in the cluster. Default: the one that it has. */
+  /** The node's name in the cluster. Defaults to its name in the pool. */
   name: z.optional(nameSchema),
   /** Replaces the labels of the whole cluster for this node. */
   labels: z.optional(labelsSchema),
@@ -30,18 +30,27 @@ const retentionSchema = quantity(
 
 const clusterSchema = z
   .strictObject({
-    /** By the names that the nodes have in the pool. */
+    /** Keyed by the node's name in the pool. */
     nodes: z._default(z.record(nameSchema, namedNodeSchema), {}),
-    /** Labels of further nodes, such as `arch=arm64,memory>=1GB`. They are near each other. */
+    /**
+     * A label selector for additional nodes, such as `arch=arm64,memory>=1GB`. The selected nodes
+     * are near each other.
+     */
     select: z.optional(boundedString(limits.selectorLength).check(z.minLength(1))),
     /** How many nodes are selected. */
     count: z.optional(z.int().check(z.minimum(1), z.maximum(limits.formationMembers))),
-    /** Labels that its nodes get. */
+    /** Labels to give to the cluster's nodes. */
     labels: z._default(labelsSchema, {}),
-    /** Nodes that replicate its orchestrator and vote. Default: three if it has three nodes. */
+    /**
+     * How many nodes are voting replicas of the cluster's orchestrator. Defaults to three if the
+     * cluster has three nodes.
+     */
     voters: z.optional(z.int().check(z.minimum(1), z.maximum(limits.orchestratorVoters))),
     leadership: z._default(z.enum(LEADERSHIP_MODES), 'standing'),
-    /** How long it remembers the use of CPU, memory and disk of its nodes. Default: 24 hours. */
+    /**
+     * How long the cluster keeps the CPU, memory and disk usage history of its nodes. Defaults to
+     * 24 hours.
+     */
     retention: z.optional(retentionSchema),
   })
   .check(

@@ -4,8 +4,8 @@ import type { FormationMember } from './formation.ts';
 export type PlannedMember = Omit<FormationMember, 'isVoter'>;
 
 /**
- * `isPreferred`: for example nodes that vote already. While members are missing, the number of
- * voters is odd: a second voter would only be one more that must not fail.
+ * `isPreferred` selects, for example, nodes that already vote. While members are missing, the
+ * number of voters stays odd, because a second voter would only add a point of failure.
  */
 export function withVoters(
   members: readonly PlannedMember[],

@@ -1,6 +1,6 @@
 /**
- * The folder of a node for its formed cluster (ADR 0025), with the settings, the keys and the log
- * of the cluster. It is in the data directory. Without it, the node is as it was at home.
+ * A node's folder for its formed cluster (ADR 0025), which holds the cluster's settings, keys and
+ * log. The folder is in the data directory, and removing it returns the node to its state at home.
  */
 import { randomBytes } from 'node:crypto';
 import { rm } from 'node:fs/promises';
@@ -48,8 +48,8 @@ export class ClusterFolder {
   }
 
   /**
-   * Founds or joins the cluster, unless the node has done so. Returns its settings there. Rejects
-   * with a CodedError.
+   * Founds or joins the cluster, unless the node has already done so, and returns the node's
+   * settings in that cluster. Rejects with a CodedError.
    */
   async enter(part: ClusterPart): Promise<Profile> {
     const { formation, kind, member } = part;
@@ -67,7 +67,7 @@ export class ClusterFolder {
 
   #updateProfile(stored: Profile, part: ClusterPart): Profile {
     const { orchestrates, parent } = stored;
-    // The parent of a worker is the cluster, and that of an orchestrator is the home.
+    // A worker's parent is the cluster, whereas an orchestrator's parent is the home.
     const isWorker = part.kind === 'worker' && !orchestrates && parent !== null;
     return {
       ...stored,
@@ -111,7 +111,7 @@ export class ClusterFolder {
       // A worker that becomes a voter had the cluster as its parent. The other voters tell it where
       // the home of the cluster is.
       const ofVoter = { ...profile, parent: null };
-      // A repeated attempt, after a lost answer, has to have the same id.
+      // A retry after a lost response must use the same id.
       await writeProfile(this.store, ofVoter);
       await writeReplicaKey(this.store, keyPem);
       const components = { store: this.store, clock };
@@ -124,8 +124,8 @@ export class ClusterFolder {
   }
 
   /**
-   * The cluster gets its own authority, and its own key for its home. A repeated attempt, after a
-   * lost answer, finds both again.
+   * Creates the cluster's own CA, and its own key for connecting to its home. A retry after a lost
+   * response reuses both.
    */
   async #found(
     { formation }: Extract<ClusterPart, { kind: 'founder' }>,

@@ -1,6 +1,6 @@
 /**
- * Tells a node with a home what it learns about formations over its uplink: from its home while it
- * is free, and from its cluster later (ADR 0025).
+ * Notifies a pool node of the formation updates that arrive over its uplink: from its home while
+ * the node is free, and from its cluster later (ADR 0025).
  */
 
 import type { DownMessage } from '../../../core/model/messages/messages.ts';
@@ -9,13 +9,16 @@ import type { Formation } from '../core/formation.ts';
 
 export interface ClusterListener {
   formationReceived(formation: Formation): void;
-  /** Whether the orchestrator answers the node. */
+  /** Reports whether the orchestrator is responding to the node. */
   connectionChanged(isConnected: boolean): void;
-  /** Whether the home answers the whole cluster. Only the replica that speaks with it can tell. */
+  /**
+   * Reports whether the cluster has lost its link to the home. Only the replica that holds the link
+   * can tell.
+   */
   homeLinkChanged(isLost: boolean): void;
 }
 
-/** The same uplink. Without a listener, nothing is observed. */
+/** Wraps the uplink to observe it. Without a listener, nothing is observed. */
 export function observeCluster(uplink: Uplink, cluster: ClusterListener | undefined): Uplink {
   if (!cluster) return uplink;
   return observeUplink(uplink, {
@@ -47,7 +50,7 @@ export function observeHomeLink(uplink: Uplink, cluster: ClusterListener | undef
   };
 }
 
-/** A parent that does not know the child lets it connect, but never answers. */
+/** A parent that does not know the child accepts its connection but never responds. */
 export function observeUplink(
   uplink: Uplink,
   observer: {

@@ -1,5 +1,5 @@
 /**
- * Answers free nodes that ask their home about their cluster
+ * Handles the requests that free nodes send to their home about their cluster
  * (features/micro-clouds/core/formation.ts).
  */
 import type { Result } from '../../../core/base/result.ts';
@@ -36,7 +36,7 @@ export class FormationHandler {
     this.#init = init;
   }
 
-  /** Null: the node belongs to no cluster. Throws `not_a_member`. */
+  /** Returns null if the node belongs to no cluster. Throws `not_a_member`. */
   formationOf(peer: ChildPeer): Formation | null {
     this.#checkNode(peer);
     const { clock, core } = this.#components;

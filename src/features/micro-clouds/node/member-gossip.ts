@@ -1,6 +1,6 @@
 /**
- * The gossip of a node in a formed cluster (ADR 0026). Its orchestrator sends the members and the
- * key. Before that, no port is open and no part of it is loaded.
+ * Runs gossip on a node in a formed cluster (ADR 0026). Until the orchestrator sends the member
+ * list and the key, no port is opened and no gossip code is loaded.
  */
 import { openText } from '../../../adapters/tls/child-sealer.ts';
 import { SerialQueue } from '../../../async/serial-queue.ts';
@@ -22,7 +22,7 @@ export interface MemberGossipComponents {
   readonly logger: Logger;
   /** The private key of this node. */
   readonly keyPem: string;
-  /** On a replica of the orchestrator, which decides with it. */
+  /** Set on orchestrator replicas, which use the verdicts in their decisions. */
   readonly onVerdict?: (verdict: Verdict) => void;
 }
 
@@ -39,7 +39,10 @@ export class MemberGossip {
     this.#profile = profile;
   }
 
-  /** The same uplink. It tells the orchestrator where this member is, and hears of the others. */
+  /**
+   * Wraps the uplink to report this member's address to the orchestrator and to learn the addresses
+   * of the other members.
+   */
   observe(uplink: Uplink): Uplink {
     const gossipAddress = this.#address;
     // Outside a formed cluster there is no gossip.

@@ -54,10 +54,11 @@ class NodeWithHome {
   readonly #settings: NodeSettings;
   readonly #life: NodeLife;
   readonly #cluster: ClusterFolder;
-  /** Changes of the part, one after the other. */
+  /** Serialises changes of the node's part. */
   readonly #changes = new SerialQueue();
   /**
-   * What changes the folder of the cluster. Joining can take long, and stopping waits for no join.
+   * Serialises changes to the cluster folder. Joining can take a long time, and stopping does not
+   * wait for it.
    */
   readonly #folderChanges = new SerialQueue();
   readonly #timer: WakeTimer;
@@ -218,7 +219,10 @@ class NodeWithHome {
   }
 }
 
-/** Nodes on one machine have the same default port. Then the first one answers for all of them. */
+/**
+ * Nodes on one machine have the same default port, so the first node receives the requests for all
+ * of them.
+ */
 function whyNotEntered(part: ClusterPart, { code, message }: CodedError): string {
   return code === 'wrong_ca' && part.kind !== 'founder'
     ? `a different orchestrator is listening at ${part.meetingPoint.url}; start each node with its own --listen`

@@ -32,7 +32,7 @@ export class RunClient {
     }
   }
 
-  /** Answered when the run has ended, or after `waitMs`. */
+  /** Resolves when the run has finished, or after `waitMs`. */
   async get(id: string, waitMs = 0): Promise<RunView> {
     const path = `${pathOf(id)}?waitMs=${waitMs}`;
     return accept(runViewSchema, await this.#transport.json('GET', path, { waitMs }));

@@ -1,4 +1,4 @@
-/** What the commands for runs share. */
+/** Options and helpers shared by the commands for runs. */
 
 import { randomInt } from 'node:crypto';
 import { InvalidArgumentError } from 'commander';

@@ -1,4 +1,7 @@
-/** Shows the output of a run while it goes on, and ends the program as the run has ended. */
+/**
+ * Streams the output of a run while it is in progress, and exits with a code that reflects its
+ * result.
+ */
 import { once } from 'node:events';
 import type { ApiClient } from '../../../cli/api/api-client.ts';
 import { followLogs } from '../../../cli/api/follow-logs.ts';
@@ -8,7 +11,10 @@ import { limits } from '../../../core/base/limits/limits.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { PartView, RunView } from '../core/run-view.ts';
 
-/** A run that ends sooner needs no stream for its output: the result contains all of it. */
+/**
+ * A run that finishes within this time needs no output stream, because its result contains all of
+ * the output.
+ */
 const SHORT_MS = 500;
 const WAIT_MS = 20_000;
 
@@ -28,7 +34,8 @@ export async function showRun(client: ApiClient, shell: Shell, id: string): Prom
       if (hasEnded) showParts(shell, run);
     } else if (part.attempt > shown && part.state !== 'QUEUED') {
       if (hasEnded && part.output.length < limits.taskOutputLength) shell.stdout.write(part.output);
-      // A node that has not started the attempt yet has no output, and ends the stream at once.
+      // A node that has not started the attempt yet has no output, and closes the stream
+      // immediately.
       else if (await showAttempt(client, shell, id, part)) shown = part.attempt;
     }
     if (hasEnded) return run;
@@ -37,7 +44,7 @@ export async function showRun(client: ApiClient, shell: Shell, id: string): Prom
 }
 
 /**
- * A node keeps the output of its last tasks only. The result contains the end of it. Returns
+ * A node only keeps the output of its most recent tasks, but the result contains the tail. Returns
  * whether there was any output.
  */
 async function showAttempt(
@@ -49,7 +56,7 @@ async function showAttempt(
   try {
     return await streamPart(client, shell, shown);
   } catch (error) {
-    // A cluster may have another attempt already.
+    // A cluster may already have started another attempt.
     const isOver = error instanceof CodedError && ['not_found', 'unavailable'].includes(error.code);
     if (!isOver) throw error;
     const [part] = (await client.runs.get(id, WAIT_MS)).parts;
@@ -59,7 +66,7 @@ async function showAttempt(
   }
 }
 
-/** Ends with the attempt, and returns whether there was any output. */
+/** Streams the output until the attempt finishes, and returns whether there was any. */
 export async function streamPart(
   client: ApiClient,
   shell: Shell,
@@ -67,7 +74,7 @@ export async function streamPart(
 ): Promise<boolean> {
   const warn = (text: string) => void shell.stderr.write(`warning: ${text}\n`);
   const output = followLogs(client, id, {
-    // While it runs, its cluster knows the node.
+    // While the attempt is running, its cluster knows the node.
     node: state === 'RUNNING' ? undefined : node,
     lost: () => warn('connection lost; retrying'),
     missing: () => warn('some output is missing here because the node deleted it'),
@@ -90,7 +97,7 @@ function showParts(shell: Shell, { parts }: RunView): void {
   }
 }
 
-/** As timeout(1) and shells do. */
+/** The same exit codes as timeout(1) and shells. */
 const TIMED_OUT = 124;
 const NOT_STARTED = 127;
 const CANCELLED = 130;
@@ -113,7 +120,7 @@ function textOf({ reason }: PartView): string {
 
 function codeOf({ exitCode, state }: PartView): number {
   if (state === 'TIMED_OUT') return TIMED_OUT;
-  // Without its output files, it has failed although its program has not.
+  // The program succeeded, but the run failed because its output files are missing.
   if (exitCode === 0) return 1;
   return exitCode ?? (state === 'CANCELLED' ? CANCELLED : NOT_STARTED);
 }

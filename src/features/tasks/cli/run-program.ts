@@ -1,4 +1,4 @@
-/** Chooses the runtime for the words of `tendril run`. */
+/** Chooses the runtime for the command line given to `tendril run`. */
 
 import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
@@ -12,7 +12,7 @@ export type RunProgram =
   | { readonly runtime: 'javascript'; readonly script: string; readonly args: string[] }
   | { readonly runtime: 'wasm'; readonly module: string; readonly args: string[] };
 
-/** A local `.mjs` or `.wasm` file is a module. All else is a command of the node. */
+/** A local `.mjs` or `.wasm` file is a module. Anything else is a command on the node. */
 export async function programOf(
   { cwd }: Pick<Shell, 'cwd'>,
   guard: UploadGuard,

@@ -79,7 +79,10 @@ export function register(program: Command, shell: Shell): void {
   });
 }
 
-/** A script is part of its spec. A module is sent from anywhere, and gets its base name. */
+/**
+ * A script is embedded in the spec. A module can be uploaded from any path, and is stored under its
+ * base name.
+ */
 function filesOf(
   shell: Shell,
   program: RunProgram,
@@ -109,7 +112,7 @@ function parallel(text: string): RunFlags['parallel'] {
   return Number(text);
 }
 
-/** The connection of the command itself has ended with Ctrl-C. */
+/** Opens a new connection, because Ctrl-C has aborted the command's own. */
 async function cancel(shell: Shell, called: Command, id: string): Promise<void> {
   const interrupted = new AbortController().signal;
   await withClient({ ...shell, interrupted }, called, (client) => client.runs.cancel(id)).catch(

@@ -1,7 +1,10 @@
-/** What an entry of the log has changed about tasks, for the messages to children and clients. */
+/**
+ * The task changes caused by one log entry, from which the messages to children and clients are
+ * built.
+ */
 import type { PartOfRun } from './records.ts';
 
-/** What a child has to learn. */
+/** The orders to send to one child. */
 export interface OrdersForChild {
   readonly start: PartOfRun[];
   readonly stop: string[];

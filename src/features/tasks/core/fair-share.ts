@@ -1,6 +1,7 @@
 /**
- * The order in which one round takes lines of waiting parts. Each team chooses its own priorities,
- * so ranks count only within a namespace. The namespace with the fewest leased parts is next.
+ * Decides the order in which a round serves lines of waiting parts. Each team chooses its own
+ * priorities, so ranks only count within a namespace. The namespace with the fewest leased parts
+ * goes next.
  */
 import { must } from '../../../core/base/assert.ts';
 import { Heap, type HeapItem } from '../../../core/base/collections/heap.ts';
@@ -17,7 +18,7 @@ export interface PartLine extends HeapItem {
 interface NamespaceShare<Line extends PartLine> extends HeapItem {
   readonly lines: Heap<Line>;
   leased: number;
-  /** The number of the run of its best part. */
+  /** The run number of the line's best-ranked part. */
   nextRun: number;
 }
 
@@ -48,7 +49,7 @@ export class FairLines<Line extends PartLine> {
     return line;
   }
 
-  /** The round has leased the first part of this line. */
+  /** Records that the round has leased the first part of this line. */
   countLease(line: Line): void {
     const share = this.#shareOf(line);
     share.leased += 1;
@@ -63,7 +64,7 @@ export class FairLines<Line extends PartLine> {
     this.#turns.push(share);
   }
 
-  /** The runs of the parent count as `default`, whose queues they share. */
+  /** The parent's runs count towards `default`, whose queues they share. */
   #shareOf({ first }: Line): NamespaceShare<Line> {
     const namespace = quotaNamespaceOf(first.run) ?? DEFAULT_NAMESPACE;
     const known = this.#byNamespace.get(namespace);

@@ -1,4 +1,4 @@
-/** The parts that each child leases, and what they need together. */
+/** The parts leased to each child, and the resources that they need in total. */
 
 import { must } from '../../../core/base/assert.ts';
 import { addUse, NO_USE } from '../../../core/capacity/quota-use.ts';
@@ -9,7 +9,7 @@ import { attemptId, type PartOfRun } from './records.ts';
 import { quotaNamespaceOf, useOfPart } from './task-quotas.ts';
 
 export interface ChildLeases {
-  /** By the id of the attempt. */
+  /** Keyed by attempt id. */
   readonly parts: Map<string, PartOfRun>;
   need: ResourceVector;
 }
@@ -20,7 +20,7 @@ export class Leases {
   readonly #byChild = new Map<string, ChildLeases>();
   readonly #byNamespace = new Map<string | null, QuotaUse>();
 
-  /** Those that lease anything. */
+  /** The children that hold at least one lease. */
   get children(): string[] {
     return [...this.#byChild.keys()];
   }
@@ -33,7 +33,7 @@ export class Leases {
     return this.#byNamespace.get(namespace) ?? NO_USE;
   }
 
-  /** `one.part.child` leases it. */
+  /** Records the part as leased to `one.part.child`. */
   add(one: PartOfRun, need: ResourceVector): void {
     const child = must(one.part.child, 'a child');
     const leases = this.#byChild.get(child) ?? { parts: new Map(), need: ZERO };

@@ -1,7 +1,7 @@
 /**
- * The tasks of a node: starts what the parent has leased to it as soon as there is room, ends what
- * takes too long, and reports each result until the parent has recorded it. Nothing is saved for a
- * task. After a restart, the runtimes still know what was started.
+ * Manages the tasks of a node: starts the attempts leased by the parent as soon as there is
+ * capacity, stops those that time out, and reports each result until the parent has recorded it. No
+ * task state is saved, because the runtimes still know what was started after a restart.
  */
 import { scopeOfAttempt } from '../../../core/access/scopes.ts';
 import { hasOtherTenant, OTHER_TENANT, type Tenant } from '../../../core/access/tenants.ts';
@@ -21,13 +21,13 @@ import type { FileBlob } from '../../../core/model/spec/artifact.ts';
 import type { PlainSpec, RuntimeName } from '../../../core/model/spec/service.ts';
 import type { TaskOrders, TaskReport } from './task-messages.ts';
 
-/** What a runtime keeps with the processes of a task, for the time after a restart. */
+/** The data that a runtime stores with a task's processes, for recovery after a restart. */
 export interface TaskNote {
   readonly need: ResourceVector;
   readonly graceMs: number;
   readonly startedMs: number;
   readonly timeoutMs?: number | undefined;
-  /** The paths of its output files. */
+  /** The paths of the task's output files. */
   readonly outputs?: readonly string[] | undefined;
 }
 
@@ -38,13 +38,13 @@ export interface FoundTask extends TaskExit {
   readonly note: TaskNote;
 }
 
-/** `exitCode` null: it is not known, because the node was off. */
+/** `exitCode` is null if it is unknown because the node was off. */
 export interface TaskExit {
   readonly exitCode: number | null;
   readonly reason: string;
-  /** The end of what the program has printed. */
+  /** The tail of the program's output. */
   readonly output: string;
-  /** Its output files. Missing although it should have some: `reason` says why. */
+  /** The task's output files. If expected files are missing, `reason` says why. */
   readonly outputs?: FileBlob[] | undefined;
 }
 
@@ -59,11 +59,13 @@ export type NodeTaskInput =
       readonly reason: string;
       readonly isNodeUnable: boolean;
     }
-  /** The program has ended in time. `ended` follows when its output files are stored. */
+  /**
+   * The program has exited within its timeout. `ended` follows once its output files are stored.
+   */
   | { readonly type: 'exited'; readonly id: string }
-  /** By itself, or after `stopTask`. */
+  /** The task has finished, either by itself or after `stopTask`. */
   | { readonly type: 'ended'; readonly id: string; readonly exit: TaskExit }
-  /** The files of ended tasks whose results are recorded make room. */
+  /** Frees disk space by removing the files of finished tasks whose results are recorded. */
   | { readonly type: 'diskFull' }
   | { readonly type: 'diskChecked'; readonly verdict: DiskVerdict }
   | { readonly type: 'timePassed' };
@@ -76,12 +78,12 @@ export type NodeTaskEffect =
       readonly runtime: RuntimeName;
       readonly graceMs: number;
     }
-  /** Removes its files and its output. */
+  /** Removes the task's files and output. */
   | { readonly type: 'removeTask'; readonly id: string; readonly runtime: RuntimeName };
 
-/** What does not start within this time may start sooner elsewhere. */
+/** A task that cannot start within this time is returned, because it may start sooner elsewhere. */
 const RETURN_AFTER_MS = 2_000;
-/** Room that was not used for this long is free for services again. */
+/** Capacity that tasks have not used for this long is released to services. */
 const ROOM_KEPT_MS = 1_000;
 
 const NO_TENANTS: readonly Tenant[] = [];
@@ -100,14 +102,14 @@ interface ActiveTask {
   isStarting: boolean;
   hasExited?: true;
   stopping: 'cancelled' | 'timedOut' | 'diskLow' | null;
-  /** Why it is stopped for its disk use, or a warning about that use. */
+  /** Why the task is being stopped for its disk usage, or a warning about that usage. */
   diskNotice?: string | undefined;
 }
 
 export interface NodeTasksInit {
-  /** What services leave free. */
+  /** The resources that services leave free. */
   readonly free: () => ResourceVector;
-  /** The instances of the node. Null: it isolates processes. */
+  /** The node's instances, or null if the node isolates processes. */
   readonly instanceTenants: () => readonly Tenant[] | null;
   /** How many outputs of ended tasks the node keeps. */
   readonly outputsKept: number;
@@ -118,13 +120,16 @@ export class NodeTasks {
   readonly #waiting = new Map<string, WaitingTask>();
   readonly #active = new Map<string, ActiveTask>();
   readonly #reports = new Map<string, TaskReport>();
-  /** Ended tasks whose output is still there, oldest first. */
+  /** Finished tasks whose output is still on disk, oldest first. */
   readonly #outputs = new Map<string, RuntimeName>();
-  /** Tasks that were stopped for their disk use. Their files go once the result is recorded. */
+  /**
+   * Tasks that were stopped for their disk usage. Their files are deleted once the result is
+   * recorded.
+   */
   readonly #oversized = new Set<string>();
   #effects: NodeTaskEffect[] = [];
   #used = ZERO;
-  /** The largest use in the last period, and in the present one. */
+  /** The peak usage in the previous period and in the current one. */
   #peak = ZERO;
   #nextPeak = ZERO;
   #periodSinceMs = 0;
@@ -138,7 +143,7 @@ export class NodeTasks {
     return this.#reports;
   }
 
-  /** What tasks have reserved. It changes rarely, also if many short tasks run. */
+  /** The resources reserved for tasks. The value rarely changes, even when many short tasks run. */
   get room(): ResourceVector {
     return largestOf(this.#peak, this.#nextPeak);
   }
@@ -162,7 +167,10 @@ export class NodeTasks {
     return this.#waiting.size > 0;
   }
 
-  /** `id`: an attempt, or an attempt of a parent further up, which begins the ids of its own. */
+  /**
+   * `id` is an attempt id, or the attempt id of an ancestor, which is a prefix of the local attempt
+   * ids.
+   */
   outputOf(id: string): { readonly id: string; readonly runtime: RuntimeName } | undefined {
     const runtime = this.#active.get(id)?.runtime ?? this.#outputs.get(id);
     if (runtime !== undefined) return { id, runtime };
@@ -170,7 +178,7 @@ export class NodeTasks {
     return last && { id: last[0], runtime: last[1] };
   }
 
-  /** `nowMs`: from a clock that never goes back. */
+  /** `nowMs` must come from a monotonic clock. */
   step(nowMs: number, input: NodeTaskInput): readonly NodeTaskEffect[] {
     this.#effects = [];
     this.#handle(nowMs, input);
@@ -184,7 +192,7 @@ export class NodeTasks {
     return this.#effects;
   }
 
-  /** When time alone will next change something. */
+  /** When the next timer is due. */
   nextWakeMs(): number {
     let wakeMs = fits(this.room, this.#used)
       ? Number.POSITIVE_INFINITY
@@ -316,7 +324,10 @@ export class NodeTasks {
     }
   }
 
-  /** HA4. A task waits for the tasks of another namespace, but instances do not end. */
+  /**
+   * Enforces HA4. A task waits for another namespace's tasks to finish, but is refused if that
+   * namespace has instances here, because instances do not finish.
+   */
   #admit({ id, spec: { runtime } }: Assignment): boolean {
     const instances = this.#init.instanceTenants();
     if (instances === null) return true;
@@ -357,7 +368,7 @@ export class NodeTasks {
     return task;
   }
 
-  /** The parent may have stopped the task meanwhile. Then it does not wait for a result. */
+  /** The parent may have stopped the task in the meantime, in which case it expects no result. */
   #report(id: string, report: Omit<TaskReport, 'id'>): void {
     if (!this.#reports.has(id)) return;
     const { reason } = report;

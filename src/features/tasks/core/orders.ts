@@ -1,7 +1,7 @@
 /**
- * The orders in which tasks leave a queue. An order gives each part a rank when it is queued, in
- * milliseconds like a time, and lower ranks come first. So everything rises while it waits, and
- * nothing starves.
+ * The orders in which tasks leave a queue. Each part gets a rank when it is queued, expressed in
+ * milliseconds like a timestamp, and lower ranks come first. A waiting part therefore moves up over
+ * time and never starves.
  */
 export const QUEUE_ORDERS = ['fifo', 'shortest', 'priority'] as const;
 export type QueueOrder = (typeof QUEUE_ORDERS)[number];
@@ -9,13 +9,13 @@ export type QueueOrder = (typeof QUEUE_ORDERS)[number];
 export interface RankFacts {
   readonly createdAtMs: number;
   readonly priority: number;
-  /** How long it will probably run. */
+  /** The task's expected duration. */
   readonly expectedMs: number;
 }
 
-/** A task waits at most this many times longer than it runs for shorter ones that come later. */
+/** A task yields to shorter, later tasks for at most this multiple of its own duration. */
 const PATIENCE = 10;
-/** One more level of priority is worth this time of waiting. */
+/** One priority level is equivalent to this much waiting time. */
 const LEVEL_MS = 60_000;
 
 export const RANKS: Readonly<Record<QueueOrder, (facts: RankFacts) => number>> = {

@@ -1,6 +1,6 @@
 /**
- * What a cluster reports to its parent about the attempts that it leases. Each of them is a run
- * here.
+ * Builds a cluster's reports to its parent about the attempts leased to the cluster. Each of these
+ * attempts is a run here.
  */
 
 import type { PartEnd, PartRecord, TaskRun } from './records.ts';
@@ -25,7 +25,7 @@ export class ParentReports {
     else if (run.isOfParent) this.reports.set(id, this.#reportOf(run));
   }
 
-  /** The state was replaced by a snapshot. */
+  /** Call this after the state was replaced by a snapshot. */
   reset(): void {
     this.reports.clear();
     for (const id of this.#queue.runs.keys()) this.runChanged(id);
@@ -40,12 +40,12 @@ export class ParentReports {
       return first?.end
         ? { ...resultOf(first.end), id, failures: first.failures }
         : { id, outcome: 'returned' };
-    // The nodes have been tried as often as the task says.
+    // The nodes have already used up the task's retries.
     return { ...summaryOfPlaces(parts), id, failures: retries + 1 };
   }
 }
 
-/** The results of single nodes, also of those in clusters. */
+/** The results of individual nodes, including nodes inside clusters. */
 export function resultsOfPlaces(parts: readonly PartRecord[]): Result[] {
   return parts.flatMap(({ end }) => {
     if (!end) return [];

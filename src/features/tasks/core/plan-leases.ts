@@ -1,6 +1,6 @@
 /**
- * Chooses children for the parts that wait: in the order of their ranks, each to a child with room
- * for it. A part that fits nowhere lets smaller ones pass. Ranks count only within a namespace.
+ * Assigns waiting parts, in rank order, to children with enough free capacity. A part that fits
+ * nowhere lets smaller ones pass. Ranks only count within a namespace.
  */
 
 import { must } from '../../../core/base/assert.ts';
@@ -18,19 +18,22 @@ export interface TaskChild extends LabelledChild {
   /** Only parts that are bound to this child may run there. */
   readonly isCordoned: boolean;
   readonly protocol: number;
-  /** How many parts it may lease beyond its free resources, because it ends others quickly. */
+  /**
+   * How many parts the child may lease beyond its free resources, because it finishes parts
+   * quickly.
+   */
   readonly ahead: number;
 }
 
-/** A part that has waited for this time is not passed by smaller ones any more. */
+/** Once a part has waited this long, smaller parts may no longer overtake it. */
 const ROOM_KEPT_AFTER_MS = 60_000;
 /** Bounds the time of one round, in comparisons of a demand with a child. */
 const COMPARISONS_MAX = 100_000;
 
-/** The room of a child, less what this round leases to it. */
+/** A child's free capacity, minus what this round leases to it. */
 interface Room {
   readonly child: TaskChild;
-  /** What it has for tasks in all. */
+  /** The child's total capacity for tasks. */
   readonly all: ResourceVector;
   free: ResourceVector;
   ahead: number;
@@ -40,15 +43,18 @@ interface Room {
 /** Waiting parts with the same demand. */
 interface Line extends PartLine {
   readonly rest: Iterator<WaitingPart>;
-  /** The children that meet the demand and may have room. Null: not determined yet. */
+  /** The children that meet the demand and may have capacity. Null until determined. */
   rooms: Room[] | null;
-  /** Those that are full, but may get it ahead. */
+  /** The children that are full, but may be leased a part in advance. */
   readonly full: Room[];
   /** The child whose turn it is. */
   turn: number;
 }
 
-/** `before`: the steps of the same round, which free what ended attempts have leased. */
+/**
+ * `before` holds the earlier steps of the same round, which release the leases of finished
+ * attempts.
+ */
 export function planLeases(
   queue: TaskQueue,
   children: readonly TaskChild[],
@@ -70,7 +76,7 @@ export function planLeases(
       line.rooms = roomsFor(line.first.demand, rooms, byName);
     }
     if (!leaseFirst(line)) {
-      // The others of this line do not fit either.
+      // The remaining parts of this line do not fit either.
       if (nowMs - line.first.run.createdAtMs > ROOM_KEPT_AFTER_MS) keepRoom(line.first, byName);
       continue;
     }
@@ -108,7 +114,7 @@ function roomOf(queue: TaskQueue, child: TaskChild, freed: ResourceVector): Room
   const all = add(free, taskRoom);
   const { need, parts } = queue.leases.of(child.name);
   const leased = subtract(need, freed);
-  // Estimates how many of its leased parts still wait for resources.
+  // Estimates how many of the child's leased parts are still waiting for resources.
   const waiting = parts.size * (1 - 1 / Math.max(1, loadOf(leased, all)));
   const ahead = Math.max(0, child.ahead - waiting);
   const isUnable = child.kind === 'node' && child.summary.isDiskFull;
@@ -145,7 +151,7 @@ function linesOf(queue: TaskQueue): Line[] {
   return lines;
 }
 
-/** Leases the first part of the line to the next child that has room for it. */
+/** Leases the first part of the line to the next child that has capacity for it. */
 function leaseFirst(line: Line): boolean {
   const { first, full, rooms } = line;
   const { need } = first.demand;

@@ -14,30 +14,30 @@ export interface PartEnd extends Omit<TaskReport, 'id' | 'failures'> {
 }
 
 export interface PartRecord {
-  /** The number of the newest attempt. 0: there is none. */
+  /** The number of the latest attempt, or 0 if there is none. */
   attempt: number;
-  /** The only child that may run it, or `OWN_NODES`. */
+  /** The only child that may run the part, or `OWN_NODES`. */
   readonly place?: string | undefined;
-  /** Its place is a cluster, which runs it on several nodes. */
+  /** Whether the part's place is a cluster, which runs it on several nodes. */
   isCluster?: true | undefined;
-  /** On how many nodes of that cluster it runs at the same time, for a quota. */
+  /** How many nodes of that cluster run the part at the same time. Used for quotas. */
   nodes?: number | undefined;
   /** The child that leases the newest attempt. */
   child?: string | undefined;
   /**
-   * Earlier attempts that may still run, because their children were silent. They are stopped when
-   * the part ends.
+   * Earlier attempts that may still be running, because their children stopped responding. They are
+   * stopped when the part finishes.
    */
   earlier?: readonly { readonly child: string; readonly attempt: number }[] | undefined;
-  /** How many attempts have failed, or have taken too long. */
+  /** How many attempts have failed or timed out. */
   failures?: number | undefined;
   /** How many attempts have ended without a result, such as those on lost nodes. */
   interruptions?: number | undefined;
-  /** Why children could not run it, by child. */
+  /** Why children could not run the part, by child. */
   refusals?: Readonly<Record<string, string>> | undefined;
-  /** After a failure it is not queued before this time. */
+  /** After a failure, the part is not queued again before this time. */
   pausedUntilMs?: number | undefined;
-  /** It waits until other parts of the run have succeeded. */
+  /** Whether the part is held until other parts of the run have succeeded. */
   isHeld?: true | undefined;
   end?: PartEnd | undefined;
 }
@@ -45,32 +45,32 @@ export interface PartRecord {
 /** The place of a part that any node of this orchestrator may run, but no cluster below. */
 export const OWN_NODES = '';
 
-/** For a run with a part for each place. */
+/** The places of a run that has one part per place. */
 export interface RunPlaces {
   readonly places: readonly string[];
-  /** Those of `places` that run it on several nodes. */
+  /** The entries of `places` that run their part on several nodes. */
   readonly clusters?: readonly string[];
   /** See `PartRecord.nodes`. By cluster, and only in a namespace with a quota. */
   readonly nodes?: Readonly<Record<string, number>> | undefined;
 }
 
 export interface TaskRun {
-  /** Chosen by the client. In a cluster, also an attempt of the parent. */
+  /** Chosen by the client. In a cluster, it can also be the id of a parent's attempt. */
   readonly id: string;
-  /** Counts the runs, so that earlier ones come first. */
+  /** A sequence number, so that earlier runs come first. */
   readonly number: number;
-  /** The name of the task or of its program, for people. */
+  /** The display name: that of the task or of its program. */
   readonly name: string;
   /** Whether `name` is that of a declared task. */
   readonly isDeclared?: true | undefined;
-  /** Its parameters, which are environment variables. */
+  /** The run's parameters, passed as environment variables. */
   readonly env?: Readonly<Record<string, string>> | undefined;
-  /** Whether the parent has leased it to this cluster. */
+  /** Whether the parent has leased the run to this cluster. */
   readonly isOfParent?: true | undefined;
-  /** The number of its work. */
+  /** The number of the run's work record. */
   readonly work: number;
   readonly createdAtMs: number;
-  /** Empty until the places of a run for each place are known. */
+  /** For a run with one part per place, empty until the places are known. */
   readonly parts: PartRecord[];
   /** How many parts have not ended. */
   open: number;
@@ -91,7 +91,7 @@ export function attemptId({ index, part, run }: PartOfRun, attempt = part.attemp
 
 const ATTEMPT = /^(.+)\.(\d+)\.(\d+)$/;
 
-/** Null if the text cannot be the id of an attempt. */
+/** Returns null if the string is not a valid attempt id. */
 export function parseAttemptId(
   id: string,
 ): { readonly runId: string; readonly index: number; readonly attempt: number } | null {
@@ -99,7 +99,9 @@ export function parseAttemptId(
   return runId === undefined ? null : { runId, index: Number(index), attempt: Number(attempt) };
 }
 
-/** A run of the parent does not wait in a queue of the cluster's namespace of the same name. */
+/**
+ * A run leased by the parent does not wait in a queue of this cluster's namespace of the same name.
+ */
 export function queueOf({ isOfParent }: TaskRun, { rules: { queue } }: TaskWork): string {
   return isOfParent && namespaceOf(queue) !== DEFAULT_NAMESPACE ? `${queue}.1` : queue;
 }

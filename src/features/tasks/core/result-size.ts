@@ -2,7 +2,7 @@
 import { limits } from '../../../core/base/limits/limits.ts';
 import type { TaskReport } from './task-messages.ts';
 
-/** About the length of a result without its texts. */
+/** The approximate length of a result without its strings. */
 const FIELDS_LENGTH = 250;
 
 type Result = Pick<TaskReport, 'output' | 'reason'>;

@@ -5,19 +5,24 @@ import { TASK_STATES } from './task.ts';
 const state = z.enum(TASK_STATES);
 
 const partViewSchema = z.strictObject({
-  /** Of its newest attempt. `/v1/instances/ID/logs?node=NODE` returns the whole output. */
+  /**
+   * The id of the part's latest attempt. `/v1/instances/ID/logs?node=NODE` returns the full output.
+   */
   id: z.string(),
   state,
-  /** Why it has failed, or what it waits for; may be empty. */
+  /** Why the part failed, or what it is waiting for. May be empty. */
   reason: z.string(),
-  /** The path to its node, such as `garching/n2`; empty: not known yet. */
+  /** The path to the part's node, such as `garching/n2`. Empty if not known yet. */
   node: z.string(),
-  /** Its node is a cluster, which runs it on several nodes. Their results come with its end. */
+  /**
+   * Whether `node` is a cluster that runs the part on several nodes. Their results arrive when the
+   * part finishes.
+   */
   isCluster: z.optional(z.literal(true)),
-  /** The number of its newest attempt. 0: it has not been tried. */
+  /** The number of the latest attempt, or 0 if there has been none. */
   attempt: z.int(),
   exitCode: z.nullable(z.int()),
-  /** The end of its output. */
+  /** The tail of the part's output. */
   output: z.string(),
   ranMs: z.nullable(z.number()),
 });
@@ -25,7 +30,7 @@ export type PartView = z.output<typeof partViewSchema>;
 
 export const runViewSchema = z.strictObject({
   id: z.string(),
-  /** Of its task, or of its program. */
+  /** The name of the run's task or program. */
   name: z.string(),
   state,
   createdAtMs: z.number(),
@@ -40,8 +45,8 @@ export interface RunSelection {
   readonly after?: string | undefined;
   /** Only the runs of this task. */
   readonly task?: string | undefined;
-  /** Only the runs with such an id. */
+  /** Only runs whose id passes this filter. */
   readonly isIncluded?: (id: string) => boolean;
-  /** The newest come first. Otherwise the order is alphabetical. */
+  /** Sorts newest first instead of alphabetically. */
   readonly newest?: boolean | undefined;
 }

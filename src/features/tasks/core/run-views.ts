@@ -56,7 +56,7 @@ function stateOfPart({ child, end }: PartRecord): TaskState {
   return end?.state ?? (child === undefined ? 'QUEUED' : 'RUNNING');
 }
 
-/** A cluster has run it on several nodes. */
+/** The views of a part that a cluster has run on several nodes. */
 function placeViews(part: PartRecord, id: string): PartView[] {
   return resultsOfPlaces([part]).map(
     ({ exitCode = null, node = '', outcome, output = '', ranMs = null, reason = '' }) => ({
@@ -92,17 +92,17 @@ function partView(part: PartRecord, id: string): PartView {
 }
 
 export interface TaskOutput {
-  /** The child that has the output. Null: no child has started the task. */
+  /** The child that has the output, or null if no child has started the task. */
   readonly child: string | null;
-  /** The name of the attempt there. */
+  /** The attempt's id at that child. */
   readonly attempt: string;
   /** The path from this child to the node, if the child is a cluster and the task has ended. */
   readonly node: string | undefined;
 }
 
 /**
- * `id`: a run, or an attempt. In a cluster, an attempt of the parent is a run. Null: there is no
- * such run.
+ * `id` identifies a run or an attempt. In a cluster, an attempt of the parent is a run. Returns
+ * null if there is no such run.
  */
 export function taskToRead(queue: TaskQueue, id: string): TaskOutput | null {
   const run = queue.runs.get(id);
@@ -113,7 +113,7 @@ export function taskToRead(queue: TaskQueue, id: string): TaskOutput | null {
   return outputOn(child ?? end?.node ?? '', attemptId(found, found.attempt));
 }
 
-/** `node`: its path from here, or a child. */
+/** `node` is the path from this orchestrator to the node, or the name of a child. */
 export function outputOn(node: string, attempt: string): TaskOutput {
   const [child = '', ...rest] = node.split('/');
   return { child: child || null, attempt, node: rest.join('/') || undefined };

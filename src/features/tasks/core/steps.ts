@@ -17,15 +17,15 @@ export type TaskStep =
   /** `attempts`: the ids that the new attempts get. */
   | { readonly do: 'lease'; readonly child: string; readonly attempts: readonly string[] }
   | { readonly do: 'record'; readonly child: string; readonly reports: readonly TaskReport[] }
-  /** A run for each place begins. Without any place, it fails. */
+  /** Starts a run that has one part per place. The run fails if there are no places. */
   | ({ readonly do: 'place'; readonly run: string } & RunPlaces)
-  /** Their pauses after a failure are over. `attempts`: the failed ones. */
+  /** The back-off after the failed `attempts` is over. */
   | { readonly do: 'resume'; readonly attempts: readonly string[] }
   /** The child has been silent for too long, so its parts are queued again. */
   | { readonly do: 'reclaim'; readonly child: string }
   /**
-   * No child can run the part. `attempt`: its last one. `outcome`: for the parent of this cluster,
-   * which may have another child for it.
+   * No child can run the part. `attempt` is its last attempt. `outcome` is reported to this
+   * cluster's parent, which may have another child for the part.
    */
   | {
       readonly do: 'giveUp';
@@ -33,10 +33,10 @@ export type TaskStep =
       readonly reason: string;
       readonly outcome: 'refused' | 'returned';
     }
-  /** What the parent wants of this cluster. */
+  /** Applies the parent's orders to this cluster. */
   | { readonly do: 'obey'; readonly orders: TaskOrders };
 
-/** The schedule of a declared task says that it starts now. */
+/** Starts a declared task whose schedule is due. */
 export interface BeginTask {
   readonly do: 'begin';
   readonly task: string;
@@ -50,7 +50,7 @@ export interface TaskStepContext {
   readonly quotas: QuotaLookup;
 }
 
-/** A task that ends its nodes must not do so for ever. */
+/** Keeps a task that crashes its nodes from being retried forever. */
 const INTERRUPTIONS_MAX = 10;
 export const RETRY_PAUSE_MAX_MS = 3_600_000;
 
@@ -145,8 +145,8 @@ function isWaiting({ part }: PartOfRun): boolean {
 }
 
 /**
- * Whether the report changes anything. A success counts from each attempt that this child had,
- * everything else only from the newest one.
+ * Whether the report changes anything. A success counts for any attempt that this child had, while
+ * other outcomes only count for the latest attempt.
  */
 export function countsReport(queue: TaskQueue, child: string, report: TaskReport): boolean {
   const one = queue.find(report.id);
@@ -197,7 +197,7 @@ function recordReport(context: TaskStepContext, child: string, report: TaskRepor
   }
 }
 
-/** The output files of a task of the parent become objects there. */
+/** The output files of a parent's task become objects at the parent. */
 function store(context: TaskStepContext, run: TaskRun, child: string, report: TaskReport) {
   const { atMs, queue, quotas, store: objects } = context;
   return run.isOfParent

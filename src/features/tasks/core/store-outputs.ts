@@ -20,7 +20,10 @@ export interface OutputsStore {
   readonly name: string;
 }
 
-/** Returns why they cannot be stored, or null. `child`: it has reported the result. */
+/**
+ * Returns why the files cannot be stored, or null on success. `child` is the child that reported
+ * the result.
+ */
 export function storeOutputs(
   { name, objects }: OutputsStore,
   { outputs: declared }: TaskRules,

@@ -28,28 +28,36 @@ export const taskRulesSchema = z.strictObject({
     ),
     1,
   ),
-  /** How many parts run at the same time. After a failure, no other begins. */
+  /** How many parts run at the same time. After a failure, no further part starts. */
   rolling: z.optional(z.int().check(z.minimum(1), z.maximum(limits.taskParts))),
-  /** A `kind: Queue`. Without one of this name, the order is first in, first out. */
+  /** The name of a `kind: Queue`. If no such queue exists, the order is first in, first out. */
   queue: z._default(fullNameSchema, 'default'),
   /** For queues with the order `priority`: higher comes first. */
   priority: z._default(z.int().check(z.minimum(-1_000), z.maximum(1_000)), 0),
-  /** How long it runs, for queues with the order `shortest`. Without it, as long as last time. */
+  /**
+   * The expected duration, for queues with the order `shortest`. Defaults to the duration of the
+   * last run.
+   */
   expected: z.optional(durationSchema),
-  /** Objects that it finds as files. A run gets the contents of the moment when it is submitted. */
+  /**
+   * Objects that are provided to the task as files. A run gets their contents as of its submission.
+   */
   inputs: z._default(
     z
       .array(
         z.strictObject({
           object: objectKeySchema,
-          /** As the path of an artifact. */
+          /** Same rules as for an artifact's path. */
           path: filePathSchema,
         }),
       )
       .check(maxItems(limits.serviceArtifacts)),
     [],
   ),
-  /** Files that become objects when it has succeeded, at the orchestrator that got the request. */
+  /**
+   * Files that become objects once the task has succeeded, at the orchestrator that received the
+   * request.
+   */
   outputs: z._default(
     z
       .array(
@@ -62,11 +70,11 @@ export const taskRulesSchema = z.strictObject({
       .check(maxItems(limits.serviceArtifacts)),
     [],
   ),
-  /** An attempt that takes longer is ended. Without it, it may run for ever. */
+  /** An attempt that takes longer is terminated. By default there is no timeout. */
   timeout: z.optional(durationSchema),
-  /** How often a failed program is started again. */
+  /** How many times a failed program is retried. */
   retries: z._default(z.int().check(z.minimum(0), z.maximum(limits.taskRetries)), 0),
-  /** The pause before the first retry. It doubles each time. */
+  /** The back-off before the first retry, which doubles each time. */
   retryAfter: z._default(durationSchema, 10_000),
 });
 export type TaskRules = z.output<typeof taskRulesSchema>;
@@ -84,7 +92,7 @@ const workNumber = z.int().check(z.minimum(1));
 
 const startSchema = z.strictObject({
   id: attemptIdSchema,
-  /** Of the task, for people. */
+  /** The task's display name. */
   name: z.string(),
   work: workNumber,
   /** Further environment variables. */
@@ -105,24 +113,24 @@ export const taskOrdersSchema = z.strictObject({
       .check(maxItems(limits.taskLeases)),
     [],
   ),
-  /** Attempts that the child leases. `work`: one of `works`. */
+  /** Attempts leased to the child. `work` refers to one of `works`. */
   start: z._default(z.array(startSchema).check(maxItems(limits.taskLeases)), []),
-  /** Their results do not matter any more. */
+  /** Attempts to stop, because their results no longer matter. */
   stop: z._default(z.array(attemptIdSchema), []),
-  /** The parent has recorded their results. */
+  /** Attempts whose results the parent has recorded. */
   recorded: z._default(z.array(attemptIdSchema), []),
 });
 export type TaskOrders = z.output<typeof taskOrdersSchema>;
 
-/** As JSON, with programs without their defaults. */
+/** Converts the orders to JSON, omitting default values from the programs. */
 export function withStoredPrograms(orders: TaskOrders): unknown {
   const works = orders.works.map((work) => ({ ...work, program: writeSpec(work.program) }));
   return { ...orders, works };
 }
 
 /**
- * `interrupted`: it has ended without a result, because the node was off. `refused`: the child
- * cannot run it. `returned`: the child has no room for it soon.
+ * `interrupted`: the attempt has no result, because the node was off. `refused`: the child cannot
+ * run it. `returned`: the child will not have capacity for it soon.
  */
 export const ATTEMPT_OUTCOMES = [
   'succeeded',
@@ -135,14 +143,17 @@ export const ATTEMPT_OUTCOMES = [
 
 /** From a child to its parent, in `hello` and `report`. */
 const resultSchema = z.strictObject({
-  /** Missing while it waits or runs. */
+  /** Missing while the attempt is waiting or running. */
   outcome: z.optional(z.enum(ATTEMPT_OUTCOMES)),
   exitCode: z.optional(z.int()),
-  /** For a person to read: `exited with code 1`. */
+  /** Human-readable, such as `exited with code 1`. */
   reason: z.optional(boundedString(limits.reasonLength)),
-  /** The end of its output. */
+  /** The tail of the attempt's output. */
   output: z.optional(boundedString(limits.taskOutputLength)),
-  /** The files of its `outputs`, in the same order. The child has them until this is recorded. */
+  /**
+   * The files listed in the task's `outputs`, in the same order. The child keeps them until the
+   * result is recorded.
+   */
   outputs: z.optional(z.array(fileBlobSchema).check(maxItems(limits.serviceArtifacts))),
   /** The path from the child to the node: missing for a node, `n2` for a cluster. */
   node: z.optional(boundedString(limits.nodePathLength)),
@@ -150,9 +161,9 @@ const resultSchema = z.strictObject({
 });
 export const taskReportSchema = z.extend(resultSchema, {
   id: attemptIdSchema,
-  /** How many attempts a cluster has made that have failed. */
+  /** How many of a cluster's attempts have failed. */
   failures: z.optional(z.int()),
-  /** The results of single nodes, if a cluster runs it on each of them. */
+  /** The results of individual nodes, if a cluster runs the task on each of them. */
   places: z.optional(z.array(resultSchema).check(maxItems(limits.taskParts))),
 });
 export type TaskReport = z.output<typeof taskReportSchema>;

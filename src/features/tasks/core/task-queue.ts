@@ -47,11 +47,11 @@ export interface StoredTasks {
   readonly works: StoredWorks;
   readonly runs: readonly TaskRun[];
   readonly triggers: readonly StoredTrigger[];
-  /** Of queues that are not first in, first out. */
+  /** The orders of the queues that are not first in, first out. */
   readonly orders: readonly (readonly [string, QueueOrder])[];
 }
 
-/** Nothing is known about the duration of a task. */
+/** The assumed duration of a task about which nothing is known. */
 const UNKNOWN_MS = 60_000;
 
 export class TaskQueue {
@@ -65,13 +65,13 @@ export class TaskQueue {
   readonly leases = new Leases();
   readonly waiting = new WaitingParts();
   readonly #waitingParts = new Map<PartRecord, WaitingPart>();
-  /** After a failure. */
+  /** Parts that are backing off after a failure. */
   readonly paused = new Map<PartRecord, PartOfRun>();
-  /** Runs for each place that have no parts yet. */
+  /** Runs with one part per place whose parts have not been created yet. */
   readonly unplaced = new Set<TaskRun>();
-  /** Runs that have ended, oldest first, without those of the parent. */
+  /** Finished runs, oldest first, excluding runs leased by the parent. */
   readonly #ended = new Set<TaskRun>();
-  /** A new iteration would visit the places of all that were deleted before. */
+  /** Reused, because a new iterator would scan the slots of all previously deleted entries. */
   #oldestEnded = this.#ended.values();
   /** By declared task. */
   readonly #lastRuns = new Map<string, TaskRun>();
@@ -103,7 +103,7 @@ export class TaskQueue {
     return run && part ? { run, part, index, attempt } : null;
   }
 
-  /** Null if its result is not kept. */
+  /** Returns null if the last run's result is no longer kept. */
   lastRunOf(task: string): TaskRun | null {
     const last = this.#lastRuns.get(task);
     return last && this.runs.get(last.id) === last ? last : null;
@@ -142,13 +142,13 @@ export class TaskQueue {
     this.runs.set(id, run);
     if (isDeclared) this.#lastRuns.set(name, run);
     changes.runs.add(id);
-    // The parent has split it already.
+    // A run leased by the parent has already been split into parts there.
     if (typeof parallel === 'number')
       this.#addParts(run, isOfParent ? 1 : parallel, { places: [] });
     else this.unplaced.add(run);
   }
 
-  /** Gives a run for each place its parts. */
+  /** Creates the parts of a run that has one part per place. */
   place(run: TaskRun, where: RunPlaces, changes: TaskChanges): void {
     this.unplaced.delete(run);
     this.#addParts(run, where.places.length, where);
@@ -171,7 +171,7 @@ export class TaskQueue {
     if (rolling !== undefined) this.#beginHeld(run, rolling);
   }
 
-  /** V5. */
+  /** Starts held parts, within the limit of V5. */
   #beginHeld(run: TaskRun, rolling: number): void {
     let begun = countBegun(run, rolling);
     for (const [index, part] of run.parts.entries()) {
@@ -187,7 +187,7 @@ export class TaskQueue {
     return this.#waitingIn(queue).length;
   }
 
-  /** The parts that wait already get new ranks. */
+  /** Parts that are already waiting get new ranks. */
   setOrder(queue: string, order: QueueOrder): void {
     if (order === 'fifo') this.#orders.delete(queue);
     else this.#orders.set(queue, order);
@@ -202,7 +202,7 @@ export class TaskQueue {
     return waiting.filter(({ run }) => queueOf(run, this.workOf(run)) === queue);
   }
 
-  /** V3. */
+  /** Leases a new attempt of the part to the child (V3). */
   lease(one: PartOfRun, child: string, changes: TaskChanges): void {
     const { part, run } = one;
     this.#unqueue(one);
@@ -221,7 +221,10 @@ export class TaskQueue {
     changes.runs.add(one.run.id);
   }
 
-  /** The child is silent, so another one gets the part. The attempt may still succeed. */
+  /**
+   * Takes the part back from an unresponsive child, so that another one gets it. The old attempt
+   * may still succeed.
+   */
   reclaim({ part }: PartOfRun): void {
     if (part.child === undefined) return;
     part.earlier = [...(part.earlier ?? []), { child: part.child, attempt: part.attempt }];
@@ -235,7 +238,10 @@ export class TaskQueue {
     changes.runs.add(one.run.id);
   }
 
-  /** V1. `reported`: the attempt that has ended it. All others are stopped. */
+  /**
+   * Finishes the part (V1). `reported` is the attempt that finished it, and all other attempts are
+   * stopped.
+   */
   end(one: PartOfRun, end: PartEnd, changes: TaskChanges, reported?: string): void {
     const { part, run } = one;
     assert(part.end === undefined, `V1: ${run.id}.${one.index} ends once`);
@@ -256,7 +262,7 @@ export class TaskQueue {
     else this.#roll(run, end, changes);
   }
 
-  /** `rolling`: others begin after a success, and none after anything else. */
+  /** With `rolling`, further parts start after a success, and none after any other outcome. */
   #roll(run: TaskRun, end: PartEnd, changes: TaskChanges): void {
     const { rolling } = this.workOf(run).rules;
     if (rolling === undefined) return;
@@ -276,7 +282,7 @@ export class TaskQueue {
     this.unplaced.delete(run);
     const hasSucceeded = run.parts.every(({ end }) => end?.state === 'SUCCEEDED');
     if (run.isDeclared && hasSucceeded) changes.succeeded.push(run.name);
-    // Ended runs are in the order of their ends, also after a restart.
+    // Keeps finished runs in the order in which they finished, even across a restart.
     this.runs.delete(run.id);
     this.runs.set(run.id, run);
     if (run.isOfParent) return;
@@ -285,7 +291,7 @@ export class TaskQueue {
       this.remove(must(this.#oldestEnded.next().value, 'the oldest run'), changes);
   }
 
-  /** Ends the parts that have not ended. Their children stop them. */
+  /** Cancels the unfinished parts, which their children then stop. */
   cancel(run: TaskRun, atMs: number, changes: TaskChanges): void {
     if (run.open === 0 && run.endedAtMs === undefined) this.#runEnded(run, atMs, changes);
     for (const [index, part] of run.parts.entries()) {
@@ -294,7 +300,7 @@ export class TaskQueue {
     }
   }
 
-  /** V4. */
+  /** Removes the run (see V4). */
   remove(run: TaskRun, changes: TaskChanges): void {
     assert(run.endedAtMs !== undefined, `V4: ${run.id} has ended`);
     this.#ended.delete(run);
@@ -373,7 +379,7 @@ export class TaskQueue {
   }
 }
 
-/** Those that may run. */
+/** The part's attempts that may still be running. */
 export function attemptsOf({ attempt, child, earlier = [] }: PartRecord) {
   return child === undefined ? earlier : [...earlier, { attempt, child }];
 }

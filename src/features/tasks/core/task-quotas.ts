@@ -5,10 +5,10 @@ import type { ResourceVector } from '../../../core/model/messages/summary.ts';
 import type { Quota, QuotaUse } from '../../../core/model/quota.ts';
 import type { PartOfRun, TaskRun } from './records.ts';
 
-/** The quota of a namespace, and its present use. Null: it has no quota. */
+/** Returns a namespace's quota and current usage, or null if it has no quota. */
 export type QuotaLookup = (namespace: string) => { quota: Quota; use: QuotaUse } | null;
 
-/** Null: it is a run of the parent, and counts there. */
+/** Returns null for a run leased by the parent, which counts against the quota there. */
 export function quotaNamespaceOf({ id, isOfParent }: TaskRun): string | null {
   return isOfParent ? null : namespaceOfId(id);
 }
@@ -18,7 +18,10 @@ export function useOfPart({ part }: PartOfRun, need: ResourceVector): QuotaUse {
   return part.nodes === undefined ? one : addUse(NO_USE, one, part.nodes);
 }
 
-/** Null: it may begin. `planned`: the parts of its namespace that begin in the same round. */
+/**
+ * Returns null if the part may start. `planned` covers the namespace's parts that start in the same
+ * round.
+ */
 export function explainQuotaWait(
   quotas: QuotaLookup,
   one: PartOfRun,

@@ -1,6 +1,6 @@
 /**
- * Tasks: work that ends (ADR 0029). A task consists of a program, which is described as that of a
- * service, and of rules: where it runs, how often it is tried, and for how long.
+ * Tasks are work that runs to completion (ADR 0029). A task consists of a program, described like a
+ * service's, and of rules for where it runs, how often it is tried, and for how long.
  */
 
 import * as z from 'zod/mini';
@@ -27,7 +27,7 @@ export type TaskState = (typeof TASK_STATES)[number];
 /** A run in one of the other states has ended. */
 export type EndState = Exclude<TaskState, 'QUEUED' | 'RUNNING'>;
 
-/** These fields belong to programs that do not end. */
+/** These fields only apply to long-running services. */
 const OF_SERVICES = {
   replicas: true,
   ports: true,
@@ -57,19 +57,19 @@ export const taskSpecSchema = z.discriminatedUnion(
 export type TaskSpec = z.output<typeof taskSpecSchema>;
 
 const scheduleSchema = z.strictObject({
-  /** When it starts, as in crontab(5): `0 3 * * *` is every night at three. */
+  /** When the task starts, as in crontab(5): `0 3 * * *` is every night at three. */
   cron: boundedString(128).check(z.minLength(1)),
   /** Such as `Europe/Rome`. */
   timeZone: z._default(boundedString(64).check(z.minLength(1)), 'UTC'),
-  /** If its last run has not ended. */
+  /** What to do if the previous run has not finished. */
   overlap: z._default(z.enum(['skip', 'queue', 'replace']), 'skip'),
 });
 export type TaskSchedule = z.output<typeof scheduleSchema>;
 
 const starts = {
   /**
-   * Environment variables that a request for a run can set, with their defaults. Null: the request
-   * must set it.
+   * Environment variables that a run request can set, with their defaults. A null default makes the
+   * parameter required.
    */
   parameters: z._default(
     z
@@ -80,7 +80,7 @@ const starts = {
       .check(z.refine((all) => Object.keys(all).length <= limits.envEntries)),
     {},
   ),
-  /** It runs each time when all of these tasks have succeeded. */
+  /** The task runs whenever all of these tasks have succeeded. */
   after: z._default(z.array(fullNameSchema).check(maxItems(limits.taskTriggers)), []),
   schedule: z.optional(scheduleSchema),
 };
@@ -108,7 +108,7 @@ export function workOf(spec: TaskSpec | DeclaredTask): TaskWork {
   };
 }
 
-/** Applies the rules between the fields of a program, so that `workOf` cannot throw later. */
+/** Validates the constraints between a program's fields, so that `workOf` cannot throw later. */
 export function checkProgram(context: z.core.ParsePayload<TaskSpec | DeclaredTask>): void {
   if (context.issues.length > 0) return;
   const { data, error } = serviceSpecSchema.safeParse(partsOf(context.value).program);

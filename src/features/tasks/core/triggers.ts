@@ -1,4 +1,7 @@
-/** What starts declared tasks without a request: the time, and the success of other tasks. */
+/**
+ * The triggers that start declared tasks without a request: schedules and the success of other
+ * tasks.
+ */
 
 export interface StoredTrigger {
   readonly task: string;
@@ -8,9 +11,9 @@ export interface StoredTrigger {
 }
 
 interface Trigger {
-  /** Its schedule has been followed up to this time. */
+  /** The task's schedule has been processed up to this time. */
   handledMs: number;
-  /** Those of its `after` that have succeeded since it was started by them last. */
+  /** The tasks in `after` that have succeeded since they last triggered this task. */
   readonly succeeded: Set<string>;
   lastRanMs?: number | undefined;
 }
@@ -18,7 +21,7 @@ interface Trigger {
 export class TaskTriggers {
   readonly #byTask = new Map<string, Trigger>();
 
-  /** What happened before does not count. */
+  /** Events from before the task was declared do not count. */
   declared(task: string, atMs: number): void {
     this.#byTask.set(task, { handledMs: atMs, succeeded: new Set() });
   }

@@ -22,7 +22,7 @@ export interface TaskDemand {
   /** The protocol version that the child needs. */
   readonly since: number;
   readonly place?: string | undefined;
-  /** Children that have refused it. */
+  /** Children that have refused the part. */
   readonly refusedBy?: readonly string[] | undefined;
 }
 
@@ -49,7 +49,7 @@ function demandOfWork(work: TaskWork): TaskDemand {
   const known = demands.get(work);
   if (known) return known;
   const { program, rules } = work;
-  // It was checked when the task was submitted.
+  // The selector was validated when the task was submitted.
   const select = parseSelector(rules.select ?? '');
   const demand = {
     need: requirementOf(program),

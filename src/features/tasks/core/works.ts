@@ -5,7 +5,7 @@ import type { TaskWork } from './task-messages.ts';
 
 export interface WorkRecord extends TaskWork {
   readonly number: number;
-  /** How many runs have it. Without any, it is deleted. */
+  /** How many runs refer to this work. The record is deleted when none do. */
   runs: number;
 }
 
@@ -27,7 +27,7 @@ export class Works {
     return this.#works.values();
   }
 
-  /** One more run has this work. */
+  /** Adds a reference to this work. */
   keep(work: TaskWork): WorkRecord {
     const text = textOf(work);
     const known = this.#works.get(this.#numbers.get(text) ?? 0);
@@ -42,7 +42,7 @@ export class Works {
     return record;
   }
 
-  /** One run less has it. */
+  /** Removes a reference to the work. */
   release(number: number): void {
     const work = this.get(number);
     work.runs -= 1;

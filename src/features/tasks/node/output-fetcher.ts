@@ -34,12 +34,15 @@ interface OutputFetch {
   readonly child: string;
   readonly report: TaskReport;
   readonly offers: readonly BlobOffer[];
-  /** The hashes of files that the child does not have any more, as it says. */
+  /** The hashes of the files that the child reports it no longer has. */
   readonly lost: Set<string>;
 }
 
 const RETRY_MS = 2_000;
-/** These may pass, but a task does not wait for that for ever. A lost connection comes back. */
+/**
+ * These errors may clear up, but a task does not wait for that forever. A lost connection is
+ * expected to come back.
+ */
 const LASTING: readonly ErrorCode[] = ['artifact_damaged', 'disk_full', 'internal'];
 const LASTING_MAX_MS = 5 * 60_000;
 
@@ -77,7 +80,7 @@ export class OutputFetcher {
     this.#stop.notifyAll();
   }
 
-  /** Returns the result to record. Null: it does not matter any more. */
+  /** Returns the result to record, or null if it no longer matters. */
   async #store(fetch: OutputFetch): Promise<TaskReport | null> {
     const { clock, core, logger } = this.#components;
     const { child, lost, report } = fetch;
@@ -99,7 +102,7 @@ export class OutputFetcher {
     return null;
   }
 
-  /** Null: a majority of the voters has all files that are not lost. */
+  /** Returns null once a majority of the voters has all files that are not lost. */
   async #tryToStore({ lost, offers, report }: OutputFetch): Promise<CodedError | null> {
     const { artifacts, logger } = this.#components;
     const stored: BlobReference[] = [];
@@ -119,7 +122,9 @@ export class OutputFetcher {
   }
 }
 
-/** The result without these files. Of single nodes, only those that had them have failed. */
+/**
+ * The result without the lost files. Among per-node results, only those that had such a file fail.
+ */
 function failedWithout(lost: ReadonlySet<string>, report: TaskReport, why: string): TaskReport {
   const failed = { outcome: 'failed', reason: reportedReason(why), outputs: undefined } as const;
   const places = report.places?.map((place) =>

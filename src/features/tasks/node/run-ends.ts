@@ -1,4 +1,4 @@
-/** Lets clients wait for the ends of runs. */
+/** Lets clients wait for runs to finish. */
 import type { OrchestratorDriver } from '../../../drivers/orchestrator/orchestrator-driver.ts';
 
 export class RunEnds {

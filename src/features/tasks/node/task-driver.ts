@@ -56,21 +56,21 @@ export interface TaskHost extends Omit<NodeTasksInit, 'outputsKept'>, TaskListen
 export interface TaskDriverComponents {
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Their instances are tasks. This driver opens and closes them. */
+  /** Runtimes whose instances are tasks. This driver opens and closes them. */
   readonly runtimes: readonly Runtime[];
   readonly secrets: SecretOpenerComponents;
   readonly objects: ObjectSocketSupport;
   readonly host: TaskHost;
 }
 
-/** It has succeeded while the node was off, and its output files are not stored yet. */
+/** A task that succeeded while the node was off, and whose output files are not stored yet. */
 interface UnreadTask {
   readonly id: string;
   readonly runtime: Runtime;
   readonly exit: Omit<TaskExit, 'output'>;
 }
 
-/** A start that fails with one of these may succeed on another node. */
+/** A start that fails with one of these codes may succeed on another node. */
 const OF_NODES: readonly ErrorCode[] = [
   ...NODE_UNABLE,
   'artifact_unavailable',
@@ -90,7 +90,7 @@ export class TaskDriver {
   readonly #retries: Retries;
   /** Aborts when the task has ended. */
   readonly #active = new Map<string, AbortController>();
-  /** Starts that have not ended, by task. One can take long, because artifacts are fetched. */
+  /** Starts in progress, by task. A start can be slow, because it fetches artifacts. */
   readonly #starts = new Map<string, Promise<NodeTaskInput>>();
   readonly #known = new Map<string, KnownTask>();
   readonly #inputs = new InputQueue<NodeTaskInput>((input) => {
@@ -125,8 +125,8 @@ export class TaskDriver {
   }
 
   /**
-   * Finds the tasks from before a restart. It does not wait for their output files, which can be
-   * large: until then, they count as running.
+   * Finds the tasks from before a restart. Their output files can be large, so this does not wait
+   * for them, and the tasks count as running until the files are stored.
    */
   async start(): Promise<void> {
     const found: FoundTask[] = [];
@@ -136,7 +136,7 @@ export class TaskDriver {
       restored = resolve;
     });
     for (const runtime of this.#runtimes.values()) {
-      // A task may end before the core knows it.
+      // A task may exit before the core knows about it.
       const exited = (id: string, exit: RuntimeExit): void =>
         this.#handleOutcome(isRestored.then(() => this.#ended(runtime, id, exit)));
       await runtime.open({ exited });
@@ -159,7 +159,7 @@ export class TaskDriver {
     return this.#active.has(id);
   }
 
-  /** Of all tasks whose files are there. */
+  /** The assignments of all tasks whose files are still on disk. */
   get assignments(): Iterable<ArtifactUser> {
     return this.#known.values();
   }
@@ -189,12 +189,12 @@ export class TaskDriver {
     this.#take({ type: 'diskChecked', verdict });
   }
 
-  /** Services may have freed room. */
+  /** Call this when services may have freed capacity. */
   roomChanged(): void {
     if (this.#core.isAnyWaiting) this.#take({ type: 'timePassed' });
   }
 
-  /** The output of a task. Null: the node does not have it. */
+  /** The output of a task, or null if the node does not have it. */
   logs(id: string, query: LogQuery): AsyncIterable<Uint8Array> | null {
     const output = this.#core.outputOf(id);
     if (output === undefined) return null;
@@ -207,7 +207,7 @@ export class TaskDriver {
     yield* runtime.logs(id, { ...query, ended });
   }
 
-  /** The tasks run on. */
+  /** Running tasks are not stopped. */
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#timer.cancel();
@@ -227,7 +227,7 @@ export class TaskDriver {
     this.#reporter.changed(this.#active.size > 0);
   }
 
-  /** A runtime that does not answer has no tasks, as far as this node knows. */
+  /** A runtime that does not respond is treated as having no tasks. */
   async #find(runtime: Runtime, unread: UnreadTask[]): Promise<FoundTask[]> {
     const found: FoundTask[] = [];
     const listed = await runtime.list().catch(() => []);
@@ -245,7 +245,7 @@ export class TaskDriver {
         found.push({ ...task, isRunning, note, output: '' });
       } else if (exitCode === 0 && note.outputs !== undefined) {
         unread.push({ id, runtime, exit });
-        // It takes no room, and cannot be late any more.
+        // The task has exited, so it needs no capacity and can no longer time out.
         const ended = { ...note, need: ZERO, timeoutMs: undefined };
         found.push({ ...task, isRunning: true, note: ended, output: '' });
       } else found.push({ ...task, isRunning, note, output: await this.#readEnd(runtime, id) });
@@ -253,7 +253,10 @@ export class TaskDriver {
     return found;
   }
 
-  /** The parent stops those whose results it has recorded. Their files are not read again. */
+  /**
+   * The parent stops tasks whose results it has already recorded, so their files are not read
+   * again.
+   */
   async #readFiles(unread: readonly UnreadTask[]): Promise<void> {
     for (const { exit, id, runtime } of unread) {
       if (this.#isClosed) return;
@@ -349,7 +352,7 @@ export class TaskDriver {
     return { type: 'ended', id, exit: await this.#withFiles(runtime, id, exit, paths) };
   }
 
-  /** With the end of its output, and with its output files if it has succeeded. */
+  /** Adds the tail of the task's output, and its output files if it succeeded. */
   async #withFiles(
     runtime: Runtime,
     id: string,

@@ -1,6 +1,6 @@
 /**
- * Loads what runs tasks when a node gets its first one. A node that has never had a task loads none
- * of it.
+ * Loads the task driver when a node gets its first task. A node that has never had a task loads
+ * none of that code.
  */
 
 import type { DiskVerdict } from '../../../core/model/messages/disk-use.ts';
@@ -39,7 +39,7 @@ export class TaskLoader {
     return this.#driver?.isRunning(id) ?? false;
   }
 
-  /** Of all tasks whose files are there. */
+  /** The assignments of all tasks whose files are still on disk. */
   get assignments(): Iterable<ArtifactUser> {
     return this.#driver?.assignments ?? [];
   }
@@ -57,7 +57,7 @@ export class TaskLoader {
         .catch((error) => this.#host.failed(error));
   }
 
-  /** The files of ended tasks make room. */
+  /** Frees disk space by removing the files of finished tasks. */
   diskFull(): void {
     this.#driver?.diskFull();
   }
@@ -70,12 +70,12 @@ export class TaskLoader {
     this.#driver?.diskChecked(verdict);
   }
 
-  /** Services may have freed room. */
+  /** Call this when services may have freed capacity. */
   roomChanged(): void {
     this.#driver?.roomChanged();
   }
 
-  /** Null: the node does not have the output of this task. */
+  /** Returns null if the node does not have this task's output. */
   logs(id: string, query: LogQuery): AsyncIterable<Uint8Array> | null {
     return this.#driver?.logs(id, query) ?? null;
   }

@@ -4,9 +4,9 @@ import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { TaskNote } from '../core/node-tasks.ts';
 
-/** What the driver has to know of a task as long as its files are there. */
+/** What the driver needs to know about a task while its files are on disk. */
 export interface KnownTask {
-  /** Its secrets must not be in its results, and its artifacts must not be removed. */
+  /** Needed to keep the task's secrets out of its results, and its artifacts from being removed. */
   readonly spec: Pick<ServiceSpec, 'blobs' | 'sealed'> & Partial<Pick<ServiceSpec, 'objects'>>;
 }
 

@@ -1,11 +1,16 @@
-/** Passes the room and the results of tasks to the agent, which sends a message for each result. */
+/**
+ * Passes the reserved capacity and the results of tasks to the agent, which sends a message for
+ * each result.
+ */
 import type { Tenant } from '../../../core/access/tenants.ts';
 import { isEqual } from '../../../core/base/equal.ts';
 import { fits, ZERO } from '../../../core/capacity/vectors.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { NodeTasks } from '../core/node-tasks.ts';
 
-/** While other tasks run, a result waits this long, so that one message has several. */
+/**
+ * While other tasks are running, a result is delayed this long so that several share one message.
+ */
 const BATCH_MS = 20;
 
 type TaskStatus = Pick<NodeTasks, 'reports' | 'room' | 'tenants'>;
@@ -32,7 +37,8 @@ export class TaskReporter {
 
   changed(isAnyRunning: boolean): void {
     const { clock, core } = this.#components;
-    // Services must not get the room of a task, so the agent learns of more room at once.
+    // Services must not be given a task's capacity, so the agent is notified immediately when the
+    // reservation grows.
     const isUrgent = !fits(core.room, this.#room) || !isEqual(core.tenants, this.#tenants);
     if (!isAnyRunning || isUrgent) this.#report();
     else this.#cancelTimer ??= clock.startTimer(BATCH_MS, () => this.#report());

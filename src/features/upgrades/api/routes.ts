@@ -67,7 +67,10 @@ export function upgradeRoutes(api: Api, context: RouteContext, router: UpgradeRo
   );
 }
 
-/** A learner has no keys of the orchestrator, and must not get them by a program of its own. */
+/**
+ * A learner does not hold the orchestrator's keys, and must not obtain them by supplying its own
+ * program.
+ */
 function checkVoter(group: ReplicaGroup, peer: ReplicaPeer): void {
   group.checkMember(peer);
   if (group.view().replicas.find(({ id }) => id === peer.id)?.role !== 'voter')

@@ -7,7 +7,7 @@ import { CodedError } from '../../../core/model/errors.ts';
 import type { OrchestratorTree } from '../core/schedule.ts';
 import type { UpgradeClient } from './upgrade-client.ts';
 
-/** Takes the path of a node or a cluster that cannot be reached. */
+/** Called with the path of a node or cluster that is skipped because it cannot be reached. */
 export type PassOver = (path: ClusterPath, reason: string) => void;
 
 export async function survey(

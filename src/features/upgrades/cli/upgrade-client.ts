@@ -8,7 +8,7 @@ import { groupViewSchema, type ReplicaView } from '../../../core/model/views/rep
 import type { ChildView } from '../../../core/model/views/views.ts';
 import { type UpgradeOrder, type UpgradeReport, upgradeReportSchema } from '../core/schema.ts';
 
-/** The answer may wait for a node that restarts. The command shows that itself. */
+/** The response may be delayed by a restarting node, which the command reports itself. */
 const POLL = { isPoll: true, waitMs: 30_000 } as const;
 
 export interface OrchestratorMembers {

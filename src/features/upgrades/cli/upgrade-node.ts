@@ -17,7 +17,7 @@ export interface SentPackage extends PackageFacts {
   readonly file: FileBlob;
 }
 
-/** Each report costs a connection at each level, so the pause grows while nothing changes. */
+/** Each poll costs a connection at every level, so the interval grows while nothing changes. */
 const FIRST_PAUSE_MS = 100;
 const LONGEST_PAUSE_MS = 2_000;
 /** A new leader knows nothing of the restart, and replaces instances after ten seconds. */
@@ -52,7 +52,7 @@ export async function upgradeNode(
       if (isWaiting) await delay(pauseMs);
       pauseMs = isWaiting ? Math.min(pauseMs * 1.3, LONGEST_PAUSE_MS) : FIRST_PAUSE_MS;
     }
-    // The orchestrator records the failure when it passes this on.
+    // The orchestrator records the failure when it forwards this order.
     if (move.type === 'failed') await send('cancel').catch(() => undefined);
     return move;
   } finally {
@@ -69,8 +69,8 @@ function moveAfter(error: unknown, upgrade: NodeUpgrade): UpgradeMove {
 }
 
 /**
- * Resolves after the first notice, and repeats it until `ended`. Without a replica, its cluster may
- * be silent at the parent.
+ * Resolves after the first restart notice, and repeats the notice until `ended` aborts. A replica's
+ * restart is also announced to the parent, because its cluster may go silent there.
  */
 async function announceRestart(
   client: UpgradeClient,

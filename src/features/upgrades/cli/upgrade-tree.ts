@@ -19,7 +19,7 @@ export class TreeUpgrade {
   readonly #client: UpgradeClient;
   readonly #top: ClusterPath;
   readonly #package: SentPackage;
-  /** What each node does that is being upgraded. */
+  /** The current activity of each node that is being upgraded. */
   readonly #activities = new Map<NodeToUpgrade, string>();
   readonly #counts = { upgraded: 0, unchanged: 0, passedOver: 0, failed: 0 };
   #progress: ProgressDisplay | null = null;
@@ -31,7 +31,7 @@ export class TreeUpgrade {
     this.#package = sent;
   }
 
-  /** Throws `Exit` unless all nodes have the version at the end. */
+  /** Throws `Exit` unless all nodes end up with the new version. */
   async run(maxParallel: number): Promise<void> {
     const tree = await survey(this.#client, this.#top, (path, reason) =>
       this.#ended(path, { type: 'passedOver', reason }),

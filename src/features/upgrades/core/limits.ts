@@ -1,6 +1,9 @@
 /** Limits of upgrades (ADR 0035). */
 export const upgradeLimits = {
-  /** A package of tendril, packed and unpacked. Protects the memory of a node that unpacks it. */
+  /**
+   * The size of a tendril package, both packed and unpacked. Protects the memory of a node that
+   * unpacks it.
+   */
   packageBytes: 64 * 1024 * 1024,
   /**
    * Time in which a new version of tendril has to report back. Protects a node from a version that

@@ -15,7 +15,7 @@ export interface PackageFacts {
 
 export type UpgradeOutcome =
   | { readonly type: 'upgraded'; readonly from: string }
-  /** It had the version before. */
+  /** The node already had this version. */
   | { readonly type: 'unchanged' }
   /** Nothing was changed on the node. */
   | { readonly type: 'passedOver'; readonly reason: string }
@@ -27,7 +27,10 @@ export type UpgradeMove =
 
 /** The launcher waits for the whole trial, and then the old version has to connect again. */
 const SILENCE_MS = limits.upgradeTrialMs + 60_000;
-/** Before the first order. The last restart may have caused an election on the way to the node. */
+/**
+ * Applies before the first order. The previous restart may have caused an election on the route to
+ * the node.
+ */
 const FIRST_SILENCE_MS = 30_000;
 
 const ASK_AGAIN = { type: 'order', step: 'report' } as const;
@@ -46,7 +49,7 @@ export class NodeUpgrade {
     this.#package = facts;
   }
 
-  /** Whether the orchestrator should expect the node to be away. */
+  /** Whether the orchestrator should expect the node to be offline. */
   get isRestarting(): boolean {
     return this.#stage === 'restart';
   }

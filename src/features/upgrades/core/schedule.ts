@@ -11,14 +11,14 @@
 export interface OrchestratorTree {
   /** Empty for the root. */
   readonly path: readonly string[];
-  /** Also free nodes. */
+  /** Includes free nodes. */
   readonly workers: readonly string[];
   readonly replicas: readonly { readonly name: string; readonly leads: boolean }[];
   readonly clusters: readonly OrchestratorTree[];
 }
 
 export interface NodeToUpgrade {
-  /** The path of its orchestrator. */
+  /** The path of the node's orchestrator. */
   readonly cluster: readonly string[];
   readonly name: string;
   readonly isReplica: boolean;
@@ -47,12 +47,14 @@ export class UpgradeSchedule {
     this.#maxParallel = maxParallel;
   }
 
-  /** The nodes that have not begun. */
+  /** The nodes whose upgrade has not started. */
   get waiting(): readonly NodeToUpgrade[] {
     return this.#waiting;
   }
 
-  /** A node that may begin now. Null: another one has to end first, or none is left. */
+  /**
+   * Returns a node that may start now, or null if another one must finish first or none is left.
+   */
   take(): NodeToUpgrade | null {
     if (this.#running.size >= this.#maxParallel) return null;
     const index = this.#waiting.findIndex((node, at) => this.#mayBegin(node, at));

@@ -1,4 +1,7 @@
-/** What an operator tells a node during an upgrade, and what the node answers (ADR 0035). */
+/**
+ * The orders that an operator sends to a node during an upgrade, and the node's responses (ADR
+ * 0035).
+ */
 import * as z from 'zod/mini';
 import { boundedString } from '../../../core/base/length-checks.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
@@ -30,9 +33,9 @@ export const upgradeReportSchema = z.strictObject({
   platform: boundedString(limits.softwareLength),
   /** starting: a replica has not yet announced this version to its group. */
   phase: z.enum(['idle', 'preparing', 'prepared', 'restarting', 'starting', 'trial', 'failed']),
-  /** Of the package, while it is preparing. */
+  /** How much of the package has arrived, during the `preparing` phase. */
   receivedBytes: z.int(),
-  /** Why it has failed. */
+  /** Why the upgrade failed. */
   problem: boundedString(limits.reasonLength),
 });
 export type UpgradeReport = z.output<typeof upgradeReportSchema>;

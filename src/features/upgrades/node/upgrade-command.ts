@@ -1,4 +1,7 @@
-/** `tendril upgrade`. It checks the package with the code of a node, before it sends it. */
+/**
+ * `tendril upgrade`. Before uploading the package, the command verifies it with the same code that
+ * a node uses.
+ */
 import { createHash } from 'node:crypto';
 import { readFile, stat } from 'node:fs/promises';
 import { resolve } from 'node:path';

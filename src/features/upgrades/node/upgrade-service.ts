@@ -44,7 +44,7 @@ export class UpgradeService implements UpgradeRouter {
   ): Promise<UpgradeReport> {
     const { driver } = this.#components;
     const { package: file, step, version } = order;
-    // Before the order, because the node may be this process.
+    // This must happen before the order is sent, because the node may be this process.
     if (step === 'restart') {
       const record = { action: 'upgrade', subject: `node/${node}` };
       const details = { version, sha256: file.sha256 };

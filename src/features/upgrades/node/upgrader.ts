@@ -1,6 +1,6 @@
 /**
- * The node's side of an upgrade (ADR 0035). There is one for each process, whatever part the node
- * has. It is loaded with the first order.
+ * The node's side of an upgrade (ADR 0035). Each process has one upgrader, whatever the node's
+ * role, which is loaded when the first order arrives.
  */
 
 import { createHash } from 'node:crypto';
@@ -19,7 +19,7 @@ import type { Clock } from '../../../ports/clock.ts';
 import type { Logger } from '../../../ports/logger.ts';
 import type { UpgradeOrder, UpgradeReport } from '../core/schema.ts';
 
-/** The answer to an order leaves the node before it stops. */
+/** Time for the response to an order to be sent before the node stops. */
 const ANSWER_MS = 200;
 const PLATFORM = `${process.platform}-${process.arch}`;
 
@@ -166,7 +166,7 @@ export class Upgrader {
   }
 }
 
-/** The store of blobs passes bytes on before it has checked them, so this checks them again. */
+/** The blob store forwards bytes before it has verified them, so they are verified again here. */
 async function download(
   { package: file }: UpgradeOrder,
   fetch: FetchBlob,

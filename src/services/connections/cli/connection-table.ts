@@ -9,7 +9,7 @@ import type { OpenPort } from '../../../core/model/spec/publish.ts';
 import type { InstanceView } from '../../../core/model/views/views.ts';
 
 const WAYS = { node: 'same node', direct: 'direct', relayed: 'orchestrators' } as const;
-/** Each node takes one request over the uplink of its site. */
+/** Each node costs one request over its site's uplink. */
 const MAX_SITE_NODES = 100;
 
 export async function connectionTable(
@@ -21,7 +21,7 @@ export async function connectionTable(
   const connections = instances.flatMap((view) => {
     const { id } = view;
     const ofNode = listed.flatMap((list) => (mayRunOn(view, list.node) ? list.connections : []));
-    // A cluster runs its own instance for that of its parent.
+    // A cluster runs its own instance on behalf of the parent's instance.
     const own = ofNode.filter(({ instance }) => instance === id || instance.startsWith(`${id}.`));
     return own.map((connection) => ({ ...connection, id }));
   });
@@ -88,7 +88,7 @@ async function findNodes(
 interface ListOfNode {
   readonly node: string;
   readonly connections: readonly ConnectionView[];
-  /** A line, if the node does not answer. */
+  /** A line to print if the node does not respond. */
   readonly problem: string;
 }
 

@@ -1,6 +1,6 @@
 /**
- * Reads the name of the server for which a TLS connection is meant, from its first bytes (RFC 8446,
- * sections 4.1.2 and 5.1; RFC 6066, section 3).
+ * Reads the server name (SNI) from the first bytes of a TLS connection (RFC 8446, sections 4.1.2
+ * and 5.1; RFC 6066, section 3).
  */
 
 /** `name`: null if the client has sent none. */
@@ -21,7 +21,7 @@ const FIXED_FIELDS = 2 + 32;
 
 class InvalidMessage extends Error {}
 
-/** Reads fields in order. Throws `InvalidMessage` at the end. */
+/** Reads fields in order. Throws `InvalidMessage` when the input runs out. */
 class FieldReader {
   readonly #bytes: Uint8Array;
   #at = 0;
@@ -65,7 +65,7 @@ export function readClientHello(received: Uint8Array): ClientHello {
   }
 }
 
-/** The body of the ClientHello, which may be in several records. Null: it is not complete. */
+/** The body of the ClientHello, which may span several records. Null if it is incomplete. */
 function messageIn(received: Uint8Array): Uint8Array | null {
   const joined = new Uint8Array(received.length);
   let joinedBytes = 0;

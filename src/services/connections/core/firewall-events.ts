@@ -4,7 +4,7 @@ import { CLOCK_SKEW_MAX_MS } from '../../../core/orchestrator/children/admission
 import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
 import type { ChildState } from '../../../core/orchestrator/state/records.ts';
 
-/** `before`, `now`: what the child has reported. */
+/** `before` and `now` are the child's previous and current reports. */
 export function noticeRestoredFirewall(
   context: Pick<OrchestratorContext, 'addEvent' | 'hasEvent' | 'nowMs'>,
   { record }: ChildState,
@@ -25,7 +25,7 @@ export function noticeRestoredFirewall(
   context.addEvent({ level: 'warning', ...event });
 }
 
-/** `before`, `now`: what the child has reported. */
+/** `before` and `now` are the child's previous and current reports. */
 export function noticeDockerRules(
   context: Pick<OrchestratorContext, 'addEvent'>,
   { record }: ChildState,

@@ -1,4 +1,4 @@
-/** Places for services that start together, because `near` joins them. */
+/** Finds places for services that start together because `near` links them. */
 import { must } from '../../../core/base/assert.ts';
 import { ok, type Result, refused } from '../../../core/base/result.ts';
 import type { RefusalView } from '../../../core/model/views/views.ts';
@@ -15,9 +15,9 @@ import { refusalsOf } from '../../../core/placement/scoring.ts';
 import { type NearUse, type NearUses, nameOf } from './near-uses.ts';
 
 export interface StartingService extends GroupMember {
-  /** The number of its instances. */
+  /** The number of the service's instances. */
   readonly count: number;
-  /** Those that start together with it. */
+  /** The used services that start together with this one. */
   readonly uses: readonly NearUse[];
 }
 
@@ -52,7 +52,7 @@ export function findGroupPlaces(
   return ok(children);
 }
 
-/** All have to wait, because one of them has no place. */
+/** The whole group has to wait, because one of its services has no place. */
 export function refuseGroup(
   group: Iterable<string>,
   lacking: string,
@@ -71,8 +71,8 @@ export function refuseGroup(
 }
 
 /**
- * The conditions between instances of two bundles. `near: node` is none of them, because its two
- * instances are in the same bundle.
+ * The `near` constraints between the instances of two bundles. `near: node` never appears here,
+ * because its two instances are in the same bundle.
  */
 function usesBetween(
   group: ReadonlyMap<string, StartingService>,
@@ -99,7 +99,10 @@ function bundlesOf(group: ReadonlyMap<string, StartingService>): readonly Bundle
   );
 }
 
-/** Each node gets an instance of each service. Further ones of the used services may be alone. */
+/**
+ * Each node gets one instance of each service. Additional instances of the used services may be
+ * placed alone.
+ */
 function bundlesOnNodes(services: readonly StartingService[]): readonly Bundle[] {
   const nodes = Math.min(...services.map(({ count }) => count));
   const bundles: GroupMember[][] = Array.from({ length: nodes }, () => []);

@@ -34,12 +34,14 @@ import { type DistantChildren, NearUses } from './near-uses.ts';
 
 /** Where one instance may run. */
 export interface NearPlace {
-  /** The child that was chosen for it when its group got places. */
+  /** The child that was chosen for the instance when its group was placed. */
   readonly child?: string | undefined;
   readonly distant: DistantChildren;
-  /** The children where the instance would be too far away from those that use it. */
+  /** The children on which the instance would be too far from the services that use it. */
   readonly distantFromUsers?: DistantChildren | undefined;
-  /** Whether it waits for room near them, because its predecessor can make some. */
+  /**
+   * Whether the instance waits for capacity near its users, because its predecessor can free some.
+   */
   readonly waitsForRoom?: boolean | undefined;
 }
 
@@ -48,14 +50,17 @@ export interface NearRequest {
   readonly instance: string;
   readonly target: MigrationTarget | null;
   readonly avoid: string | null;
-  /** The instance that it replaces. */
+  /** The instance that this one replaces. */
   readonly replaces?: string | null | undefined;
 }
 
-/** Then a new version starts elsewhere, too far away from those that use it. */
+/**
+ * After this time, a new version starts elsewhere, even though that is too far from the services
+ * that use it.
+ */
 const WAITS_FOR_ROOM_MS = 30_000;
 
-/** For the instances of a large group beyond its limit. */
+/** The refusal for those instances of a large group that exceed its limit. */
 const IN_NEXT_ROUND: RefusalView = {
   child: 'it',
   kind: 'near',
@@ -69,13 +74,13 @@ export class NearPlaces {
   readonly #observed: Observations;
   readonly #demands: DemandCache;
   readonly #uses: NearUses;
-  /** The keys of services with `near`. Without any, placement takes no more time. */
+  /** The keys of services that declare `near`. If there are none, placement has no extra cost. */
   readonly #users = new Set<string>();
-  /** The services that they use so. Null until this round needs them, as are the groups. */
+  /** The services that are used with `near`. Like the groups, null until this round needs them. */
   #used: ReadonlySet<string> | null = null;
   /** Services that start together, by each of their names. */
   #groups: ReadonlyMap<string, ReadonlySet<string>> | null = null;
-  /** The places of this round that no instance has got yet. */
+  /** This round's places that have not been given to an instance yet. */
   readonly #places = new Map<ReadonlySet<string>, GroupPlaces>();
   #nowMs = 0;
 
@@ -143,7 +148,7 @@ export class NearPlaces {
     return distant.ok && distant.value.size === 0;
   }
 
-  /** Whether the service uses another one with `near`, or is used so. */
+  /** Whether the service is on either end of a `near` constraint. */
   isBound(service: ServiceRecord): boolean {
     return this.#users.has(service.key) || this.#usedServices().has(nameWithOwner(service));
   }
@@ -251,7 +256,7 @@ export class NearPlaces {
     return groups;
   }
 
-  /** Whether it should have a number of instances, and none runs where it may stay. */
+  /** Whether the service wants instances, and none is running where it may stay. */
   #isStarting(name: string): boolean {
     const services = this.#state.servicesAlike(name);
     return (

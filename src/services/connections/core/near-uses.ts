@@ -33,7 +33,7 @@ export class NearUses {
     this.#observed = observed;
   }
 
-  /** What the present version of the service uses with `near`. An instance is near itself. */
+  /** What the current version of the service uses with `near`. An instance is near itself. */
   of({ generation, owner, service: name, specs }: ServiceRecord): readonly NearUse[] {
     return (specs.get(generation)?.uses ?? []).flatMap(({ near, service }) => {
       if (near === undefined || service === name) return [];
@@ -64,7 +64,7 @@ export class NearUses {
     return ok(distant);
   }
 
-  /** A cluster itself decides what is near enough inside of it. */
+  /** A cluster decides for itself what is near enough within it. */
   isNear(child: string, other: string, near: Nearness): boolean {
     if (child === other) return true;
     if (near === 'node' || !this.#isNode(child) || !this.#isNode(other)) return false;
@@ -88,9 +88,9 @@ export class NearUses {
   }
 
   /**
-   * The candidates that are too far away from the users of the service which lack an instance near
-   * them. Empty if none lacks one. `children`: where the service runs. `users`: all services that
-   * use others with `near`.
+   * The candidates that are too far from those users of the service that have no instance near
+   * them. Empty if every user has one. `children` are where the service runs, and `users` are all
+   * services that use others with `near`.
    */
   distantFromUsers(
     service: string,
@@ -127,7 +127,10 @@ export class NearUses {
     return this.#state.children.get(child)?.record.kind === 'node';
   }
 
-  /** From the child to this orchestrator and back. NaN: not known, and so near to nothing. */
+  /**
+   * The round trip between the child and this orchestrator. NaN if unknown, so that the child is
+   * near to nothing.
+   */
   #roundTripMs(child: string): number {
     return this.#observed.children.get(child)?.summary?.roundTripMs ?? Number.NaN;
   }

@@ -17,13 +17,13 @@ const TCP6 = 0x21;
 
 /** The first byte of the header. No TLS connection begins with it. */
 export const [PROXY_HEADER_START = 0] = SIGNATURE;
-/** The part with the length of the rest, which its last two bytes contain. */
+/** The size of the header's fixed part, whose last two bytes give the length of the rest. */
 export const PROXY_HEADER_FIXED = SIGNATURE.length + 4;
 
-/** `to`: where the user has connected. */
+/** `to` is the address to which the user has connected. */
 export function proxyHeader(user: SocketAddress, to: SocketAddress): Uint8Array {
   const [source, target] = [user, to].map(({ address }) => addressBytes(address));
-  // The program then takes the address of the connection itself.
+  // With LOCAL, the program uses the address of the connection itself.
   if (!source || source.length !== target?.length)
     return Uint8Array.of(...SIGNATURE, LOCAL, 0, 0, 0);
   const ports = [user, to].flatMap(({ port }) => [port >> 8, port & 0xff]);

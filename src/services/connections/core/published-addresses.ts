@@ -26,8 +26,8 @@ export class PublishedAddresses {
   }
 
   /**
-   * `place`: as `at` in `PublishedPort`. The first address is that of a replica that works. A
-   * cluster without a session has none.
+   * `place` has the format of `at` in `PublishedPort`. The first address belongs to a working
+   * replica. A cluster without a session has no addresses.
    */
   at(place: string): readonly string[] {
     const { init, observations, state } = this.#context;
@@ -40,7 +40,7 @@ export class PublishedAddresses {
     return (reported ?? []).flatMap(({ address, at }) => (at === rest.join('/') ? address : []));
   }
 
-  /** Undefined: none. The same object while nothing has changed. */
+  /** Undefined if there are none. Returns the same object until something changes. */
   get forParent(): readonly PublishedAddress[] | undefined {
     const places = new Set(this.#context.state.parentPublished.map(({ at }) => at));
     const fresh = [...places]

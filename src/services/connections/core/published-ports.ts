@@ -1,7 +1,7 @@
 /**
  * The ports that this orchestrator and the clusters below it open for users of services (ADR 0031).
- * An orchestrator tells each of its clusters what to open, and the cluster stores it. So the ports
- * stay open while the parent is away.
+ * An orchestrator tells each of its clusters what to open, and the cluster stores the list, so the
+ * ports stay open while the parent is offline.
  *
  *  U6. A cluster connects its users only with services that its parent has told it to publish.
  */
@@ -23,19 +23,21 @@ import { instancesOfOwnSite } from './site-scope.ts';
 export class PublishedPorts {
   readonly addresses: PublishedAddresses;
   readonly #context: OrchestratorContext;
-  /** What own services declare, by key. */
+  /** The specs of this orchestrator's own services that publish ports, by key. */
   readonly #declared = new Map<string, ServiceSpec>();
-  /** Those of the parent included. The same object while nothing has changed. */
+  /** Includes the parent's ports. Stays the same object until something changes. */
   #all: readonly PublishedPort[] = [];
   #here: readonly PublishedPort[] = [];
   #ofParent: readonly PublishedPort[] = [];
   #isOutdated = false;
-  /** The ports that each cluster has got last. */
+  /** The ports last sent to each cluster. */
   readonly #sent = new Map<string, { session: string; ports: readonly PublishedPort[] }>();
-  /** What could not be opened here, and what clusters have reported. */
+  /** The ports that could not be opened, here or as reported by clusters. */
   readonly #closed = new Map<string, readonly PortFailure[]>();
   #closedForParent: readonly PortFailure[] | undefined;
-  /** Children that may lack something: they may have connected, or the ports have changed. */
+  /**
+   * Children that may need an update, because they may have connected or the ports have changed.
+   */
   readonly #due = new Set<string>();
 
   constructor(context: OrchestratorContext) {
@@ -53,20 +55,22 @@ export class PublishedPorts {
     });
   }
 
-  /** What this orchestrator opens itself. The same object while nothing has changed. */
+  /**
+   * The ports that this orchestrator opens itself. Returns the same object until something changes.
+   */
   get here(): readonly PublishedPort[] {
     this.#refresh();
     return this.#here;
   }
 
-  /** What the cluster opens, or tells the clusters below it. */
+  /** The ports that the cluster opens, or passes on to the clusters below it. */
   portsOf(child: string): readonly PublishedPort[] {
     this.#refresh();
     return portsBelow(this.#all, child);
   }
 
   /**
-   * The service that the cluster asks for, by the name that it has here. Rejects what the cluster
+   * The local name of the service that the cluster asks for. Rejects a service that the cluster
    * does not publish (U6).
    */
   findFor(child: string, service: string): string {
@@ -75,7 +79,7 @@ export class PublishedPorts {
     throw new CodedError('not_found', `service ${service} in the ports that ${child} publishes`);
   }
 
-  /** The same for a replica of this orchestrator. */
+  /** Like `findFor`, but for a replica of this orchestrator. */
   findHere(service: string): string {
     if (this.here.some((port) => port.service === service)) return service;
     throw new CodedError('not_found', `service ${service} in the ports published here`);
@@ -87,7 +91,8 @@ export class PublishedPorts {
    */
   staysInSite(service: string, child: string | null): boolean {
     if (child === null) return this.here.some((one) => one.service === service && one.staysInSite);
-    // If only some ports of a region may leave their site, the region tells them apart.
+    // If only some of a region's ports may leave their site, the region itself distinguishes
+    // between them.
     return this.portsOf(child).every((one) => one.service !== ABOVE + service || one.staysInSite);
   }
 
@@ -97,9 +102,9 @@ export class PublishedPorts {
   }
 
   /**
-   * The keys under which the published service runs here. For one of an orchestrator above, these
-   * are its instances at this site. They publish the same port, unlike those of another service
-   * with the same name.
+   * The keys under which the published service runs here. For a service of an orchestrator above,
+   * these are its instances at this site, which publish the same port, unlike the instances of
+   * another service with the same name.
    */
   runningHere(service: string): readonly string[] {
     if (!service.startsWith(ABOVE)) return [service];
@@ -113,8 +118,8 @@ export class PublishedPorts {
   }
 
   /**
-   * Where the service with this name has open ports, here and below. An own service hides that of
-   * an orchestrator above.
+   * Where the service with this name has open ports, here and below. A local service shadows one of
+   * the same name from an orchestrator above.
    */
   openPortsOf(name: string): readonly OpenPort[] {
     const closed = [...this.#closed.values()].flat();
@@ -125,12 +130,12 @@ export class PublishedPorts {
       );
   }
 
-  /** What this replica could not open. */
+  /** Records the ports that this replica could not open. */
   closedHere(ports: readonly PortFailure[]): void {
     this.#noteClosed('', ports);
   }
 
-  /** What the cluster has reported: ports that are closed there and below it. */
+  /** Records the ports that the cluster reports as closed, there or below it. */
   closedAt(child: string, ports: readonly PortFailure[]): void {
     const published = this.portsOf(child);
     const known = ports.filter(({ reason, ...port }) =>
@@ -144,12 +149,15 @@ export class PublishedPorts {
     this.#noteClosed(child, seenFromHere);
   }
 
-  /** Those of the parent. Undefined: none. The same object while nothing has changed. */
+  /**
+   * The parent's ports that are closed, or undefined if there are none. Returns the same object
+   * until something changes.
+   */
   get closedForParent(): readonly PortFailure[] | undefined {
     return this.#closedForParent;
   }
 
-  /** Why users cannot reach an own service everywhere. Empty: they can. */
+  /** Why users cannot reach a local service everywhere. Empty if they can. */
   problemOf(service: string): string {
     const { children, name } = this.#context.state;
     for (const place of this.#declared.get(service)?.publish.flatMap(({ at }) => at) ?? []) {
@@ -171,7 +179,7 @@ export class PublishedPorts {
     this.#due.clear();
   }
 
-  /** The child was removed. */
+  /** Called when the child has been removed. */
   withdraw(name: string, link: ObservedChild): void {
     if (link.session !== null && this.#sent.get(name)?.ports.length)
       this.#sendPorts(name, link, link.session, []);
@@ -188,7 +196,10 @@ export class PublishedPorts {
     );
   }
 
-  /** Explains a port at a site where the per-site service does not run. Empty: there is none. */
+  /**
+   * Describes a port at a site where its per-site service does not run. Empty if there is no such
+   * port.
+   */
   #findPortWithoutInstance(service: string): string {
     if (!this.#declared.has(service)) return '';
     const { state } = this.#context;
@@ -209,7 +220,7 @@ export class PublishedPorts {
     if (session === null || via !== null) return;
     const sent = this.#sent.get(name);
     const ports = this.portsOf(name);
-    // A cluster that connects again may have others from before.
+    // A cluster that reconnects may still have different ports from before.
     if (sent?.session !== session || !isEqual(sent.ports, ports))
       this.#sendPorts(name, link, session, ports);
   }
@@ -228,7 +239,7 @@ export class PublishedPorts {
     this.#context.emit({ type: 'sendToChild', child, message });
   }
 
-  /** `place`: the cluster that has reported them, or this replica if it is empty. */
+  /** `place` is the cluster that reported the ports, or empty for this replica. */
   #noteClosed(place: string, ports: readonly PortFailure[]): void {
     const before = this.#closed.get(place) ?? [];
     if (isEqual(before, ports)) return;
@@ -281,7 +292,10 @@ export class PublishedPorts {
   }
 }
 
-/** Undefined: the service publishes nothing. The spec of an instance of the parent counts there. */
+/**
+ * Returns undefined if the service publishes nothing. The ports of a parent's instance are handled
+ * by the parent.
+ */
 function publishingSpec({ services }: OrchestratorState, key: string): ServiceSpec | undefined {
   const service = services.get(key);
   if (!service || service.owner === 'parent' || service.deleting) return undefined;

@@ -11,9 +11,9 @@
 import { limits } from '../../../core/base/limits/limits.ts';
 
 export interface ReceiveWindows {
-  /** Data on its way, for all streams together. */
+  /** Bytes in flight, across all streams. */
   readonly sessionBytes: number;
-  /** Data on its way or unread, for each stream. */
+  /** Bytes in flight or unread, per stream. */
   readonly streamBytes: number;
   /** The round trip with empty queues: the shortest one since the tunnel was last idle. */
   readonly baseRoundTripMs: number;
@@ -23,7 +23,7 @@ export interface ReceiveWindows {
 export interface WindowSample {
   readonly roundTripMs: number;
   readonly receivedBytes: number;
-  /** Of all streams, at the end. */
+  /** The unread bytes of all streams at the end of the ping. */
   readonly unreadBytes: number;
 }
 
@@ -33,8 +33,8 @@ const IDLE_BYTES = 1_024;
 /** Below this, the programs at both ends cause the delay, not the link. */
 const SHORTEST_ROUND_TRIP_MS = 20;
 /**
- * The window holds the data of so many round trips. The receiver renews it when half is used, so it
- * needs more than two to grow.
+ * The window holds this many round trips' worth of data. The receiver renews it when half is used,
+ * so it needs more than two to grow.
  */
 const ROUND_TRIPS = 3;
 
@@ -45,7 +45,8 @@ export const FIRST_WINDOWS: ReceiveWindows = {
 };
 
 export function resizeWindows(windows: ReceiveWindows, sample: WindowSample): ReceiveWindows {
-  // A ping without data beside it has found empty queues. It shows if the way has become longer.
+  // A ping with no concurrent data has found empty queues, so it shows whether the path has become
+  // longer.
   const isIdle = sample.receivedBytes < IDLE_BYTES;
   const baseRoundTripMs = Math.min(
     isIdle ? Number.POSITIVE_INFINITY : windows.baseRoundTripMs,
@@ -53,7 +54,8 @@ export function resizeWindows(windows: ReceiveWindows, sample: WindowSample): Re
   );
   const allowedMs = ROUND_TRIPS * Math.max(baseRoundTripMs, SHORTEST_ROUND_TRIP_MS);
   const fitting = Math.round((sample.receivedBytes / Math.max(sample.roundTripMs, 1)) * allowedMs);
-  // Only a late answer shrinks the window. Few bytes alone may mean an idle sender.
+  // Only a late ping response shrinks the window, because a low byte count alone may mean an idle
+  // sender.
   const wanted = sample.roundTripMs > allowedMs ? fitting : Math.max(fitting, windows.sessionBytes);
   return {
     sessionBytes: Math.min(Math.max(wanted, SMALLEST_BYTES), limits.tunnelWindowBytes),

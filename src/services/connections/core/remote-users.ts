@@ -1,14 +1,14 @@
 /**
- * The users that reach the instances of this node through Tendril (ADR 0031). The kernel sees their
- * connections come from this machine. So they are counted here, at their origin and with the round
- * trip of the whole way.
+ * Tracks the users that reach this node's instances through Tendril (ADR 0031). To the kernel,
+ * their connections come from this machine, so they are counted here instead, with their real
+ * origin and end-to-end round trip.
  */
 import { limits } from '../../../core/base/limits/limits.ts';
 import type { UserConnections } from '../../../core/model/spec/self-organising.ts';
 
 export interface RemoteConnection {
   readonly address: string;
-  /** Of the whole way. Null: it is not measured yet. */
+  /** The end-to-end round trip, or null if it has not been measured yet. */
   readonly roundTripMs: () => number | null;
 }
 
@@ -30,7 +30,7 @@ export class RemoteUsers {
     if (connections?.has(connection)) connections.set(connection, 'closed');
   }
 
-  /** By instance. A closed connection is in one reading. */
+  /** Keyed by instance. A closed connection appears in one reading. */
   read(): ReadonlyMap<string, UserConnections> {
     const readings = new Map<string, UserConnections>();
     for (const [instance, connections] of this.#connections) {
@@ -48,7 +48,9 @@ export class RemoteUsers {
   }
 }
 
-/** Replaces the connections of this node, which the kernel has measured, with their users. */
+/**
+ * Replaces the connections from this node, as measured by the kernel, with the users behind them.
+ */
 export function withRemoteUsers(
   measured: UserConnections,
   remote: UserConnections | undefined,

@@ -1,17 +1,17 @@
-/** In which order a node tries the instances of a used service (ADR 0031). */
+/** Decides the order in which a node tries the instances of a used service (ADR 0031). */
 import type { ServiceTarget, TargetChoice } from '../../../core/model/messages/connections.ts';
 
-/** How a node has reached an instance so far. */
+/** A node's connection history with one instance. */
 export interface TargetRecord {
-  /** How long its last connection took to open. */
+  /** How long the last connection took to open. */
   readonly delayMs: number;
-  /** It has not answered, so it is tried last until then. */
+  /** An instance that did not respond is tried last until this time. */
   readonly avoidedUntilMs: number;
 }
 
 export const NEW_TARGET: TargetRecord = { delayMs: 0, avoidedUntilMs: 0 };
 
-/** `turn`: counts the connections, so that equal instances are used equally. */
+/** `turn` counts the connections, so that equally good instances are used in rotation. */
 export function orderTargets(
   targets: readonly ServiceTarget[],
   choose: TargetChoice,

@@ -29,17 +29,23 @@ import { instancesOfOwnSite, isAtSiteOf, isNode, staysInSite } from './site-scop
 /** Who uses which service. */
 export interface ServiceUse {
   readonly child: string;
-  /** Missing if the cluster `child` has declared the instance, and so has checked the use. */
+  /**
+   * Missing if the instance was declared in the cluster `child`, which has therefore checked the
+   * use.
+   */
   readonly instance?: string | undefined;
   readonly service: string;
-  /** Counts only without `instance`. Otherwise the spec of the instance has the scope. */
+  /** Only applies without `instance`. Otherwise the scope comes from the instance's spec. */
   readonly scope?: ConnectionScope;
 }
 
 export interface UsedService {
-  /** Its ready instances at this orchestrator. Null: the parent knows them. */
+  /**
+   * The service's ready instances at this orchestrator. Null if the parent has to be asked for
+   * them.
+   */
   readonly instances: readonly InstanceRecord[] | null;
-  /** For the parent: the id that it has for the instance that connects. */
+  /** The id under which the parent knows the connecting instance. */
   readonly assignment?: string | undefined;
   readonly scope?: ConnectionScope;
   /** Whether `instances` is limited to the site of the child (U7). */
@@ -59,7 +65,8 @@ export function findUsedService(context: ViewContext, use: ServiceUse): UsedServ
   // Only `default` reaches across levels. Other namespaces of the same name are unrelated.
   const crossesLevels = user === DEFAULT_NAMESPACE && namespaceOf(service) === DEFAULT_NAMESPACE;
   const used = state.services.get(service);
-  // The same for a service that does not exist, so that a site learns nothing about other services.
+  // The same error as for a service that does not exist, so that a site learns nothing about other
+  // services.
   const missing = () =>
     new CodedError('not_found', `service ${service}${owner ? '' : ` with sharedWith: [${SITES}]`}`);
   if (used?.owner === 'user' && (owner ? isSharedWith(used, user) : crossesLevels)) {
@@ -87,7 +94,10 @@ function findAbove(
   return { instances, isPerSite: true };
 }
 
-/** Whether a cluster asks for a service of its own, and the owner has not shared this one (U8). */
+/**
+ * Whether a cluster asks on behalf of its own service, and the owner has not shared this service
+ * with sites (U8).
+ */
 function isWithheld({ instance }: ServiceUse, { generation, specs }: ServiceRecord): boolean {
   return instance === undefined && !isSharedWithSites(specs.get(generation));
 }
@@ -116,8 +126,8 @@ function reachableInstances(
 }
 
 /**
- * The instances with which the child may connect. `above`: what the parent lists, if it knows the
- * service. So instances of the same site are reached without it.
+ * The instances to which the child may connect. `above` is the parent's list, if the parent knows
+ * the service. Instances at the same site are thus reached without the parent.
  */
 export function targetsFor(
   context: ViewContext,
@@ -150,7 +160,7 @@ export function checkLocalInstance(
   );
 }
 
-/** `asking`: the child that wants to connect. Null: this orchestrator, for a user. */
+/** `asking` is the child that wants to connect, or null if this orchestrator connects a user. */
 export function targetsOf(
   context: ViewContext,
   instance: InstanceRecord,
@@ -222,7 +232,10 @@ export function assignedTargets(
   return assigned.map((one) => ({ id: assignmentOf(one), isHere: true }));
 }
 
-/** Those that were declared at the same level as `assignment`, or at any level without it. */
+/**
+ * The assigned services that were declared at the same level as `assignment`, or at any level if it
+ * is missing.
+ */
 function assignedServices(
   state: OrchestratorState,
   assignment: string | undefined,
@@ -241,7 +254,7 @@ export function runsOnDemand({ services }: OrchestratorState, name: string): boo
   return service?.specs.get(service.generation)?.selfOrganising?.min === 0;
 }
 
-/** The ready copies of an instance of the parent. `assignment`: its id there. */
+/** The ready copies of a parent's instance. `assignment` is its id at the parent. */
 export function readyCopies(context: ViewContext, assignment: string): readonly InstanceRecord[] {
   return readyInstances(context, parentKey(assignment));
 }

@@ -1,4 +1,4 @@
-/** Connects the instances of this node with others. Most of it is loaded for the first one. */
+/** Connects this node's instances to others. Most of the code is loaded on first use. */
 
 import type { Duplex } from 'node:stream';
 import { listenToDatagrams } from '../../../adapters/streams/datagrams.ts';
@@ -34,9 +34,9 @@ export type OpenConnections = (
 export interface AgentConnectionsInit {
   readonly agent: () => Agent;
   readonly certificates: HostCertificates;
-  /** 0: other nodes cannot dial this one. */
+  /** 0 if other nodes cannot dial this one. */
   readonly peerPort: number;
-  /** Of this machine, for other nodes. */
+  /** The address at which other nodes reach this machine. */
   readonly address: () => string;
 }
 
@@ -136,7 +136,8 @@ function connectedInstances(
       const report = agent().reports.get(id);
       if (isSwitchingOver(report?.migration))
         throw new CodedError('unavailable', `${id} is switching over to another node`);
-      // Other nodes may have an old list, with an instance that stops or fails its checks.
+      // Other nodes may have a stale list that includes an instance that is stopping or failing its
+      // checks.
       if (report?.state !== 'RUNNING' || report.ready === false) return undefined;
       return report.endpoints.find(({ name }) => name === port?.name);
     },

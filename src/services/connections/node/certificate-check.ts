@@ -19,7 +19,7 @@ export function certificateProblems(
   });
 }
 
-/** Null: there is none. */
+/** Returns null if the certificate is acceptable. */
 function problemOf(
   name: string,
   { text }: SealedSecretSpec,

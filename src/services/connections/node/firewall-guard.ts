@@ -5,9 +5,9 @@
 import type { Clock } from '../../../ports/clock.ts';
 import type { NetworkRules } from '../../../ports/network-rules.ts';
 
-/** A reload of the firewall has several steps, which need only one check. */
+/** A firewall reload has several steps, which this delay merges into one check. */
 const AFTER_CHANGE_MS = 1_000;
-/** While the watch may not work, and after a failure. */
+/** The polling interval while the watch may not be working, and after a failure. */
 const POLL_MS = 5_000;
 /** In case the watch has missed a change. */
 const IDLE_MS = 60_000;
@@ -29,7 +29,7 @@ export class FirewallGuard {
     this.#components = components;
   }
 
-  /** While it is not needed, the guard has no timer and no watch. */
+  /** While the guard is not needed, it has no timer and no watch. */
   setNeeded(isNeeded: boolean): void {
     this.#isNeeded = isNeeded;
     if (isNeeded) {

@@ -1,4 +1,4 @@
-/** The certificates with which this node ends the TLS connections of users. */
+/** The certificates with which this node terminates users' TLS connections. */
 import type { Assignment } from '../../../core/model/messages/messages.ts';
 import type {
   HostCertificate,
@@ -9,15 +9,15 @@ import { openTexts } from '../../../drivers/secrets/sealed-texts.ts';
 
 export class HostCertificates {
   readonly #open: (sealed: string) => string;
-  /** By host. The same objects as long as the secrets are the same. */
+  /** Keyed by host. The objects are reused until the secrets change. */
   readonly #known = new WeakMap<UsedSecrets, Map<string, HostCertificate>>();
 
-  /** `open`: opens a text that was sealed to the key of this node. */
+  /** `open` decrypts a string that was sealed to this node's key. */
   constructor(open: (sealed: string) => string) {
     this.#open = open;
   }
 
-  /** Null: the program ends TLS itself. */
+  /** Returns null if the program terminates TLS itself. */
   find({ spec: { sealed } }: Assignment, host: string): HostCertificate | null {
     if (!sealed?.used.some(({ hosts }) => hosts?.includes(host))) return null;
     const known = this.#known.get(sealed) ?? this.#openAll(sealed);

@@ -1,10 +1,10 @@
 /**
- * Lets instances connect to the services that they use, and closes their ports for others (ADR
- * 0031). For each used service an instance has an address, which `ServiceProxy` serves on one port.
- * With rules of the firewall, each port of the address leads there, for this instance only, and the
- * instance finds the address by the name of the service.
+ * Lets instances connect to the services that they use, and closes their ports to others (ADR
+ * 0031). An instance gets one address per used service, which `ServiceProxy` serves on one port.
+ * With firewall rules, every port of the address leads to that listener, for this instance only,
+ * and the service's name resolves to the address.
  *
- * The address contains the port, so it belongs to one instance on the machine.
+ * The address encodes the port, so it belongs to one instance on the machine.
  */
 
 import * as z from 'zod/mini';
@@ -62,11 +62,11 @@ export interface InstanceNetworksComponents
   readonly logger: Logger;
   readonly rules: NetworkRules;
   readonly store: Store;
-  /** See `Runtime`. Null: its instances have the network of this machine. */
+  /** See `Runtime`. Null if the runtime's instances use the host network. */
   readonly hostAddress: (runtime: RuntimeName) => Promise<string | null>;
   /** See `Runtime`. */
   readonly containerClient: (id: string) => Promise<ContainerClient | null>;
-  /** Another program had removed or changed the rules, and they are back. */
+  /** Called after rules that another program had removed or changed have been restored. */
   readonly onRestored: () => void;
 }
 
@@ -106,7 +106,7 @@ export class InstanceNetworks {
     for (const id of this.#instances.keys()) this.#findContainer(id).catch(() => undefined);
   }
 
-  /** The container may have exited, or this program may have ended before it set the rules. */
+  /** The container may have exited, or this program may have exited before it set the rules. */
   async #findContainer(id: string): Promise<void> {
     const rules = this.#instances.get(id);
     if (!rules || 'uid' in rules.client) return;
@@ -129,7 +129,7 @@ export class InstanceNetworks {
     void this.#renewRules();
   }
 
-  /** Returns a warning if the own address of a container stays open. */
+  /** Returns a warning if the container's own address stays open. */
   async #admit(
     id: string,
     client: Client,
@@ -180,7 +180,7 @@ export class InstanceNetworks {
       );
   }
 
-  /** For an instance that starts. */
+  /** Sets up the network of an instance that is starting. */
   async open(
     assignment: Assignment,
     hostPorts: Readonly<Record<string, number>>,
@@ -220,7 +220,7 @@ export class InstanceNetworks {
     );
   }
 
-  /** If it fails, it has to be repeated. */
+  /** The caller must retry if this fails. */
   async remove(id: string): Promise<void> {
     const rules = this.#instances.get(id);
     if (rules) {
@@ -243,7 +243,7 @@ export class InstanceNetworks {
     this.#services.close();
   }
 
-  /** Returns what its users have to know: that its ports are not closed. */
+  /** Returns a warning for the instance's users if its ports cannot be closed. */
   #warn(problem: string, { spec }: Assignment): string | undefined {
     if (spec.uses.length > 0 && !this.#hasWarned) {
       this.#hasWarned = true;
@@ -266,7 +266,7 @@ export class InstanceNetworks {
     return { address, host: address, port };
   }
 
-  /** Writes the rules of all instances, together for requests that come meanwhile. */
+  /** Writes the rules of all instances. Requests that arrive in the meantime share one write. */
   #writeRules(): Promise<void> {
     this.#next ??= this.#queue.run(() => {
       this.#next = null;

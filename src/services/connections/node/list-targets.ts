@@ -39,7 +39,10 @@ export function headersOfUse(
   };
 }
 
-/** Whether the error is the final answer about a service. After any other, a retry may succeed. */
+/**
+ * Whether the error is a definitive response about a service. After any other error, a retry may
+ * succeed.
+ */
 export function isRefusal(
   error: unknown,
 ): error is CodedError & { code: (typeof FINAL_REFUSALS)[number] } {

@@ -6,7 +6,10 @@ export class MemberTunnels {
   /** By member, the oldest first. */
   readonly #open = new Map<string, Set<Duplex>>();
 
-  /** The newest tunnel stays: after a broken link, the older ones may be dead without a sign. */
+  /**
+   * Keeps the newest tunnel, because after a broken link the older ones may be dead without having
+   * closed.
+   */
   add(member: string, connection: Duplex): void {
     const open = this.#open.get(member) ?? new Set<Duplex>();
     this.#open.set(member, open.add(connection));

@@ -1,4 +1,6 @@
-/** The connections of a node's instances with services, and of others with its instances. */
+/**
+ * Handles the connections from a node's instances to services, and from others to its instances.
+ */
 
 import { randomBytes } from 'node:crypto';
 import type { Duplex } from 'node:stream';
@@ -46,23 +48,26 @@ import { SessionGrant } from './session-grant.ts';
 /** What the agent knows of its instances. */
 export interface ConnectedInstances {
   /**
-   * Where this instance of the node listens. Undefined: it is not ready, or has no such port.
-   * Throws `unavailable` while it switches over to another node, so that the client tries again.
+   * Where this instance listens, or undefined if it is not ready or has no such port. Throws
+   * `unavailable` while the instance is switching over to another node, so that the client retries.
    */
   endpointOf(instance: string, port: TargetPort): Endpoint | undefined;
-  /** Those of the service on this node, if the same orchestrator has declared both services. */
+  /** The service's instances on this node, if the same orchestrator has declared both services. */
   instancesHere(instance: string, service: string): readonly string[];
-  /** Whether its users are measured, because its service organises itself. */
+  /** Whether the instance's users are measured, because its service is self-organising. */
   isMeasured(instance: string): boolean;
   /** Whether the `sharedWith` of the instance has this entry. */
   isSharedWith(instance: string, entry: string): boolean;
-  /** How it uses the service. */
+  /** How the instance's spec declares its use of the service. */
   useOf(instance: string, service: string): ServiceSpec['uses'][number] | undefined;
-  /** With which this node ends TLS for users of the host. Null: the program does. */
+  /**
+   * The certificate with which this node terminates TLS for the host. Null if the program does so
+   * itself.
+   */
   certificateFor(instance: string, host: string): HostCertificate | null;
 }
 
-/** Serve the streams from the orchestrator that are no connections of services. */
+/** Handlers for streams from the orchestrator that are not service connections. */
 export interface OtherStreams {
   readonly serveDebug: (request: StreamRequest) => void;
   readonly serveMigration: (request: StreamRequest) => void;
@@ -70,13 +75,13 @@ export interface OtherStreams {
 
 export interface NodeConnectionsComponents {
   readonly clock: Clock;
-  /** To the orchestrator. */
+  /** Opens a tunnel to the orchestrator. */
   readonly openTunnel: () => Promise<Tunnel>;
   readonly identity: () => ChildIdentity;
   readonly instances: ConnectedInstances;
-  /** Of this machine. */
+  /** The address of this machine. */
   readonly address: () => string;
-  /** Where other nodes can dial this one, as a URL. Null: nowhere. */
+  /** The URL at which other nodes can dial this one, or null if they cannot. */
   readonly peerUrl: () => string | null;
 }
 
@@ -95,7 +100,7 @@ export class NodeConnections {
     this.#tunnel = new KeptTunnel(components.openTunnel);
   }
 
-  /** For an instance that uses the service. Rejects with a `CodedError`. */
+  /** Connects an instance to a service that it uses. Rejects with a `CodedError`. */
   connect(instance: string, service: string, protocol: PortProtocol): Promise<Duplex> {
     const { choose = 'any', port: name } =
       this.#components.instances.useOf(instance, service) ?? {};
@@ -103,14 +108,16 @@ export class NodeConnections {
     return this.#connectionsOf(instance, service).connect(choose, { protocol, name, origin });
   }
 
-  /** For a user of a published port. `host`: the user speaks TLS with it. */
+  /**
+   * Connects a user of a published port. `host` is the server name of the user's TLS connection.
+   */
   connectUser(service: string, host: string | undefined, origin: Origin): Promise<Duplex> {
     const port = { protocol: 'tcp', host, origin } as const;
-    // No instance connects here, so the name of the service takes the place of its id.
+    // There is no connecting instance here, so the service's name stands in for the instance id.
     return this.#connectionsOf(service, service).connect('nearest', port);
   }
 
-  /** To the orchestrator, for a live migration. Rejects with a `CodedError`. */
+  /** Opens a stream to the orchestrator for a live migration. Rejects with a `CodedError`. */
   async openStream(headers: Record<string, string>): Promise<OpenedStream> {
     return (await this.#tunnel.get()).open(headers);
   }
@@ -137,7 +144,7 @@ export class NodeConnections {
     return used.flatMap((service) => service.views());
   }
 
-  /** The instance has ended. */
+  /** Call this when the instance has ended. */
   forget(instance: string): void {
     for (const used of this.#used.get(instance)?.values() ?? []) used.end();
     this.#used.delete(instance);
@@ -156,7 +163,7 @@ export class NodeConnections {
   async servePeer(socket: Duplex): Promise<void> {
     const { clock, identity } = this.#components;
     const secure = await secureAsServer(socket, identity(), null);
-    // A stranger without a ticket would take the place of a node.
+    // An unauthenticated client without a ticket would otherwise occupy a node's connection slot.
     const cancelTimer = clock.startTimer(limits.handshakeTimeoutMs, () => secure.destroy());
     secure.once('close', cancelTimer);
     this.#peers.add(secure);
@@ -182,7 +189,7 @@ export class NodeConnections {
     this.#tunnel.close();
   }
 
-  /** A session with one instance, for many connections. */
+  /** Accepts a session with one instance, which carries many connections. */
   #acceptSession(request: StreamRequest): void {
     const { identity } = this.#components;
     const instance = String(request.headers[INSTANCE]);
@@ -261,7 +268,7 @@ export class NodeConnections {
     program.once('close', () => this.remoteUsers.closed(instance, connection));
   }
 
-  /** With an instance of this node. */
+  /** Connects to an instance on this node. */
   async #connectLocally(instance: string, port: TargetPort): Promise<Duplex> {
     const endpoint = this.#components.instances.endpointOf(instance, port);
     if (!endpoint) {

@@ -9,9 +9,9 @@ import type { Clock } from '../../../ports/clock.ts';
 import { assignedTargets, type UsedService } from '../core/used-services.ts';
 import { isRefusal, listTargets } from './list-targets.ts';
 
-/** For this time, the parent is not asked again for the instances of a service. */
+/** How long a service's instance list is cached before the parent is asked again. */
 const LIST_AGE_MS = 1_000;
-/** Shorter than `limits.connectMs`, in which the node that asks expects a connection. */
+/** Shorter than `limits.connectMs`, within which the requesting node expects a connection. */
 const PARENT_ANSWER_MS = 1_000;
 
 interface CachedTargets {
@@ -30,7 +30,10 @@ export class ParentTargets {
     this.#tunnel = tunnel;
   }
 
-  /** While the parent does not respond, its last list counts, so an offline site keeps working. */
+  /**
+   * While the parent does not respond, its last list is used, so that an offline site keeps
+   * working.
+   */
   async list(
     state: OrchestratorState,
     service: string,

@@ -10,7 +10,7 @@ import { readClientHello } from '../core/client-hello.ts';
 import { proxyHeader } from '../core/proxy-header.ts';
 import { sharePort } from '../core/share-port.ts';
 
-/** The pause before a port that could not be opened is tried again. */
+/** The delay before retrying a port that could not be opened. */
 const RETRY_MS = 5_000;
 
 /** The alert `unrecognized_name` (RFC 8446, section 6), so that the user's program can say why. */
@@ -26,7 +26,7 @@ export interface UserConnection extends Duplex {
 export interface PortPublisherComponents {
   readonly clock: Clock;
   readonly logger: Logger;
-  /** To a ready instance. `host`: its node ends TLS for this name. */
+  /** Connects to a ready instance, whose node terminates TLS for `host`. */
   readonly connect: (
     service: string,
     host: string | undefined,
@@ -42,7 +42,7 @@ export interface PortPublisherComponents {
   readonly onClosed: (ports: readonly PortFailure[]) => void;
 }
 
-/** How many connections of users a port has, and has refused since it was opened. */
+/** How many user connections a port has, and how many it has refused since it was opened. */
 export interface PortUse {
   readonly port: number;
   readonly open: number;
@@ -98,7 +98,7 @@ class PortListener {
   readonly #changed: () => void;
   readonly #users = new Set<Duplex>();
   readonly #admit = shareConnections(limits.publishedConnections);
-  /** Why it is not open. Empty: it is, or it is being opened. */
+  /** Why the port is not open. Empty if it is open or being opened. */
   #problem = '';
   #isClosed = false;
   /** Closes the port, or cancels the next attempt to open it. */
@@ -184,7 +184,7 @@ class PortListener {
     join(user, stream);
   }
 
-  /** The service that the user wants. Null: there is none with this host. */
+  /** The service that the user asks for, or null if none has this host. */
   async #choose(user: Duplex): Promise<PublishedPort | null> {
     const { open } = sharePort(this.published);
     const [first] = open;
@@ -194,7 +194,7 @@ class PortListener {
   }
 }
 
-/** Rejects if the user sends something else than TLS, or takes too long. */
+/** Rejects if the user sends anything other than TLS, or takes too long. */
 function readServerName(clock: Clock, user: Duplex): Promise<string | null> {
   return new Promise((resolve, reject) => {
     let received = Buffer.alloc(0);

@@ -35,7 +35,7 @@ export class PublishedServices implements Subsystem {
   readonly #host: string;
   #isStopped = false;
   #known: readonly PublishedPort[] = [];
-  /** Null as long as no port was published. */
+  /** Null until a port is published. */
   #publisher: Promise<PortPublisher> | null = null;
   #open: PortPublisher | null = null;
   /** By the URL of the replica that knows the instances. */
@@ -75,7 +75,7 @@ export class PublishedServices implements Subsystem {
     this.#open.publish(this.#known);
   }
 
-  /** Ends the sessions with services that are no longer published. */
+  /** Closes the sessions with services that are no longer published. */
   #forgetAllBut(published: readonly PublishedPort[]): void {
     const kept = new Set(published.map(({ service }) => service));
     for (const { service } of this.#known)
@@ -86,7 +86,8 @@ export class PublishedServices implements Subsystem {
   async #createPublisher(): Promise<PortPublisher> {
     const { PortPublisher } = await import('./port-publisher.ts');
     const { listenForUsers } = await import('../../../adapters/streams/user-listener.ts');
-    // koffi does not exist for all machines. There, only the way from here to the instance counts.
+    // koffi is not available on all machines. Without it, only the path from here to the instance
+    // is measured.
     const { readRoundTripMs } = await import('../../../adapters/ebpf/socket-round-trip.ts').catch(
       () => ({
         readRoundTripMs: () => null,

@@ -1,6 +1,6 @@
 /**
- * Passes the connections of services on between the children of this orchestrator, and to its
- * parent (ADR 0031). The nodes at both ends encrypt them, so the relay cannot read them (U2).
+ * Relays service connections between this orchestrator's children, and to its parent (ADR 0031).
+ * The nodes at both ends encrypt them, so the relay cannot read them (U2).
  */
 import type { OutgoingHttpHeaders } from 'node:http2';
 import type { Duplex } from 'node:stream';
@@ -81,7 +81,7 @@ export class Relay implements Subsystem {
   readonly #components: RelayComponents;
   readonly #toChildren = new Map<string, KeptTunnel>();
   readonly #toParent: KeptTunnel;
-  /** For each tunnel from a child or the parent, the function that ends it. */
+  /** For each tunnel from a child or the parent, the function that closes it. */
   readonly #endServed = new Map<Duplex, () => void>();
   readonly #memberTunnels = new MemberTunnels();
   readonly #parentTargets: ParentTargets;
@@ -93,8 +93,8 @@ export class Relay implements Subsystem {
   }
 
   /**
-   * A replica that stops leading forgets which instances are ready. So children have to open new
-   * tunnels, to the leader.
+   * A replica that stops leading forgets which instances are ready, so children have to open new
+   * tunnels to the new leader.
    */
   start(): void {
     this.#components.events.on('groupChanged', () => {
@@ -186,8 +186,8 @@ export class Relay implements Subsystem {
   }
 
   /**
-   * `child`: the cluster that opens the port, or null for a replica. `find`: the service, as in
-   * `PublishedPort`. It throws if the request is not allowed (U6).
+   * `child` is the cluster that opens the port, or null for a replica. `find` returns the service
+   * as in `PublishedPort`, and throws if the request is not allowed (U6).
    */
   #serveUser(
     request: StreamRequest,
@@ -199,7 +199,7 @@ export class Relay implements Subsystem {
     else this.#answer(request, async () => this.#connectUser(find(), child, target, key));
   }
 
-  /** Those at or below this orchestrator, or else those that the parent lists. */
+  /** The targets at or below this orchestrator, or else those that the parent lists. */
   async #targetsForUsers(service: string, child: string | null): Promise<readonly ServiceTarget[]> {
     const ready = () => readyForUsers(this.#context(), service, child);
     if (ready().length === 0) await this.#wake(service, () => ready().length > 0);
@@ -247,7 +247,7 @@ export class Relay implements Subsystem {
       : await this.#parentTargets.list(this.#components.core.state, use.service, found);
     const targets = targetsFor(this.#context(), use, found, above);
     if (targets.length > 0) return targets;
-    // After an empty list, a node would end its sessions with all instances.
+    // An empty list would make a node close its sessions with all instances.
     if (!this.#components.core.areChildrenKnown)
       throw new CodedError('unavailable', 'not all nodes have connected yet');
     checkLocalInstance(this.#context(), use, found);
@@ -255,8 +255,8 @@ export class Relay implements Subsystem {
   }
 
   /**
-   * Starts an instance of a service that has none without users, and waits until it is ready, or
-   * for too long. Resolves to false if the service always has instances.
+   * Starts an instance of a service that scales to zero without users, and waits until it is ready
+   * or a timeout passes. Resolves to false if the service always has instances.
    */
   async #wake(service: string, isReady: () => boolean): Promise<boolean> {
     const { clock, core, driver, wakeService } = this.#components;
@@ -305,13 +305,13 @@ export class Relay implements Subsystem {
     return (await this.#toParent.get()).open({ [INSTANCE]: next, [KEY]: key, [MIGRATION]: '1' });
   }
 
-  /** Of the node that has opened the stream. A cluster names it. */
+  /** The key of the node that opened the stream. A cluster passes it in a header. */
   #keyOf(child: string, { headers }: StreamRequest): string | undefined {
     const { record } = must(this.#components.core.state.children.get(child), child);
     return record.kind === 'node' ? record.publicKeyFingerprint : textOf(headers[KEY]);
   }
 
-  /** With the chosen copy of the instance that the parent means, or else with any. */
+  /** Connects to the chosen copy of the parent's instance, or else to any copy. */
   async #fromParent({ headers }: StreamRequest): Promise<OpenedStream> {
     const assignment = textOf(headers[INSTANCE]) ?? '';
     if (MIGRATION in headers) {
@@ -363,7 +363,8 @@ export class Relay implements Subsystem {
     const known = this.#toChildren.get(child);
     if (known) return known;
     const tunnel = new KeptTunnel(async () => {
-      // It would not get the request, and later connections would wait for the answer, too.
+      // The child would not receive the request, and later connections would wait for its response
+      // too.
       if (!this.#components.core.hasSession(child))
         throw new CodedError('unavailable', `${child} is not connected`);
       return Tunnel.request(await dialChild(this.#components, child), child);

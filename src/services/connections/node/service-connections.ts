@@ -17,30 +17,32 @@ import { isRefusal, listTargets } from './list-targets.ts';
 import { TargetSession, type TargetSessionComponents } from './target-session.ts';
 
 export interface ServiceConnectionsComponents extends TargetSessionComponents {
-  /** With an instance of this node. */
+  /** Connects to an instance on this node. */
   readonly connectLocally: (instance: string, port: TargetPort) => Promise<Duplex>;
   /** See `ConnectedInstances`. */
   readonly instancesHere: (instance: string, service: string) => readonly string[];
 }
 
-/** The list of instances is read again if it is older than this when it is used. */
+/** The instance list is refreshed on use if it is older than this. */
 const LIST_AGE_MS = 1_000;
-/** An instance that has not answered is tried last for this time. */
+/** An instance that did not respond is tried last for this long. */
 const AVOIDED_MS = 10_000;
-/** A connection with another namespace waits this long for a new list. Then the old one counts. */
+/**
+ * A connection to another namespace waits this long for a fresh list before it uses the old one.
+ */
 const SHARING_CHECK_MS = 500;
-/** The pause before all instances are tried again. */
+/** The delay before all instances are tried again. */
 const RETRY_MS = 250;
 
 export class ServiceConnections {
   readonly #components: ServiceConnectionsComponents;
   readonly #instance: string;
   readonly #service: string;
-  /** Whether the service is in another namespace than the instance. */
+  /** Whether the service and the instance are in different namespaces. */
   readonly #isShared: boolean;
   readonly #sessions = new Map<string, TargetSession>();
   readonly #records = new Map<string, TargetRecord>();
-  /** How many, by instance. */
+  /** The number of open streams, by instance. */
   readonly #openStreams = new Map<string, number>();
   readonly #opening = new LimitedQueue(limits.openingConnections);
   #targets: readonly ServiceTarget[];
@@ -52,7 +54,7 @@ export class ServiceConnections {
   #problem: string | null = null;
 
   constructor(components: ServiceConnectionsComponents, instance: string, service: string) {
-    // So a node that starts without its orchestrator connects its own instances.
+    // Lets a node that starts without its orchestrator still connect its own instances.
     this.#targets = components.instancesHere(instance, service).map((id) => ({ id, isHere: true }));
     this.#components = components;
     this.#instance = instance;
@@ -74,8 +76,9 @@ export class ServiceConnections {
   }
 
   /**
-   * Waits while orchestrators or links fail, because another leader or way may follow. Rejects at
-   * once if the orchestrator says that there is no instance, or the node that there is no port.
+   * Keeps waiting while orchestrators or links fail, because another leader or route may follow.
+   * Rejects immediately if the orchestrator reports that there is no instance, or the node that
+   * there is no such port.
    */
   async #connectOrWait(choose: TargetChoice, port: TargetPort): Promise<Duplex> {
     const { clock } = this.#components;
@@ -96,8 +99,8 @@ export class ServiceConnections {
   }
 
   /**
-   * Tries each instance once, or twice if there was a session with it: that may be broken, or lead
-   * to a copy that has ended. Null: there is no ready instance.
+   * Tries each instance once, or twice if it had a session, which may be broken or lead to a copy
+   * that has exited. Returns null if there is no ready instance.
    */
   async #tryAll(choose: TargetChoice, port: TargetPort): Promise<Duplex | null> {
     const { clock } = this.#components;
@@ -108,11 +111,11 @@ export class ServiceConnections {
     let isListNew = false;
     if (clock.elapsedMs() - this.#listedMs > LIST_AGE_MS) {
       const listing = this.#list().catch(() => undefined);
-      // The owner may have ended the sharing since the last list (NS4).
+      // The owner may have stopped sharing the service since the last list (NS4).
       if (this.#isShared) await Promise.race([listing, sleep(clock, SHARING_CHECK_MS)]);
     }
     for (;;) {
-      // Nothing would end a session that opens now.
+      // Nothing would close a session that is opened now.
       if (this.#isEnded)
         throw new CodedError('unavailable', `the instance no longer uses ${this.#service}`);
       const untried = this.#targets.filter(({ id }) => !tried.has(id));
@@ -135,19 +138,19 @@ export class ServiceConnections {
     }
   }
 
-  /** Present connections go on. */
+  /** Existing connections stay open. */
   end(): void {
     this.#isEnded = true;
     for (const session of this.#sessions.values()) session.end();
   }
 
-  /** Ends present connections, too. */
+  /** Also closes existing connections. */
   close(): void {
     this.#isEnded = true;
     for (const session of this.#sessions.values()) session.close();
   }
 
-  /** Of the instances with which it has connected, and of the last failure. */
+  /** Views of the instances that have been connected to, and of the last failure. */
   views(): readonly ConnectionView[] {
     const use = { instance: this.#instance, service: this.#service };
     const isHere = new Set(this.#targets.flatMap((target) => (target.isHere ? target.id : [])));
@@ -169,7 +172,7 @@ export class ServiceConnections {
     const startedMs = clock.elapsedMs();
     const session = isHere ? undefined : this.#sessionWith(id);
     const opening = session ? session.open(port) : connectLocally(id, port);
-    // A timeout keeps the session: on a long way, it is open for the next attempt.
+    // A timeout keeps the session, so that on a slow route it is ready for the next attempt.
     opening.catch(() => this.#endSession(id, session));
     try {
       const stream = await this.#inTime(opening);
@@ -222,14 +225,14 @@ export class ServiceConnections {
     session?.end();
   }
 
-  /** Present connections with the target go on. */
+  /** Existing connections to the target stay open. */
   #forget(target: string): void {
     this.#sessions.get(target)?.end();
     this.#sessions.delete(target);
     this.#records.delete(target);
   }
 
-  /** Several connections can wait for the same answer. */
+  /** Several connections can wait for the same response. */
   #list(): Promise<void> {
     this.#listing ??= this.#readList().finally(() => {
       this.#listing = null;
@@ -243,7 +246,7 @@ export class ServiceConnections {
       this.#keep(await listTargets(await tunnel.get(), this.#instance, this.#service));
     } catch (error) {
       if (isRefusal(error)) {
-        // An owner above may have ended the sharing with sites (U8).
+        // An owner above may have stopped sharing the service with sites (U8).
         const isEnded = this.#isShared || error.code === 'no_local_instance';
         this.#keep(isEnded ? [] : this.#targets.filter(({ id }) => !id.startsWith(ABOVE)));
       }

@@ -15,12 +15,12 @@ import type { Logger } from '../../../ports/logger.ts';
 import type { Store } from '../../../ports/store.ts';
 
 const DOCUMENT = 'used-services.json';
-/** The pause before a port that another program has taken is tried again. */
+/** The delay before retrying a port that another program has taken. */
 const RETRY_MS = 5_000;
 const placeSchema = z.object({
-  /** The instance connects to it. */
+  /** The address to which the instance connects. */
   address: z.string(),
-  /** This program listens there. For a process, it is the same address. */
+  /** The address on which this program listens. For a process, it equals `address`. */
   host: z.string(),
   port: z.int(),
 });
@@ -30,11 +30,11 @@ const storedSchema = z.record(z.string(), z.record(z.string(), placeSchema));
 export type ServicePlace = z.output<typeof placeSchema>;
 
 export interface ServiceProxySupport {
-  /** A connection of the instance with the service. */
+  /** Opens a connection from the instance to the service. */
   readonly connect: (instance: string, service: string, protocol: PortProtocol) => Promise<Duplex>;
-  /** The instance has ended. */
+  /** Called when the instance has ended. */
   readonly forget: (instance: string) => void;
-  /** By instance: its users since the last call that have come through Tendril. */
+  /** The users that have connected through Tendril since the last call, by instance. */
   readonly readRemoteUsers: () => Promise<ReadonlyMap<string, UserConnections>>;
   readonly listen: (
     place: Pick<ServicePlace, 'host' | 'port'>,
@@ -84,7 +84,7 @@ export class ServiceProxy {
         });
   }
 
-  /** Listens for an instance that starts. */
+  /** Opens the listeners for an instance that is starting. */
   async open(
     { id, spec: { uses } }: Assignment,
     choosePlace: () => Promise<ServicePlace>,
@@ -94,13 +94,13 @@ export class ServiceProxy {
     if (missing.length > 0) await this.#save();
   }
 
-  /** By service. Without taken ports, so that no rule leads the instance to another program. */
+  /** Keyed by service. Omits taken ports, so that no rule leads the instance to another program. */
   placesOf(instance: string): ReadonlyMap<string, ServicePlace> {
     const open = [...(this.#listeners.get(instance) ?? [])].filter(([, { isOpen }]) => isOpen);
     return new Map(open.map(([service, { place }]) => [service, place]));
   }
 
-  /** If it fails, it has to be repeated. */
+  /** The caller must retry if this fails. */
   async forget(instance: string): Promise<void> {
     const listeners = this.#listeners.get(instance);
     if (!listeners) return;
@@ -122,7 +122,7 @@ export class ServiceProxy {
     this.#keep(instance, service, await this.#openPort(instance, service, place));
   }
 
-  /** A running instance knows only this port, so it is tried until it is free. */
+  /** A running instance only knows this port, so listening is retried until the port is free. */
   #listenLater(instance: string, service: string, place: ServicePlace): void {
     let isWanted = true;
     const retry = async () => {

@@ -1,6 +1,6 @@
 /**
- * Connections of this node with one instance on another node (ADR 0031). They share a session,
- * which goes over the orchestrators, and a second one that goes directly where that is possible.
+ * Connections from this node to one instance on another node (ADR 0031). They share a session that
+ * is relayed by the orchestrators, and a second, direct session where that is possible.
  */
 import type { Duplex } from 'node:stream';
 import { dialTcp } from '../../../adapters/streams/dial-tcp.ts';
@@ -28,19 +28,19 @@ import type { Clock } from '../../../ports/clock.ts';
 
 export interface TargetSessionComponents {
   readonly clock: Clock;
-  /** To the orchestrator of this node. */
+  /** The tunnel to this node's orchestrator. */
   readonly tunnel: KeptTunnel;
   readonly identity: () => ChildIdentity;
 }
 
-/** The instance of this node, the service that it uses, and the chosen instance of that. */
+/** A local instance, the service that it uses, and the chosen instance of that service. */
 export interface TargetUse {
   readonly instance: string;
   readonly service: string;
   readonly target: string;
 }
 
-/** The pause after an attempt to find a direct way. */
+/** The delay between attempts to find a direct route. */
 const DIRECT_RETRY_MS = 10_000;
 
 export class TargetSession {
@@ -65,7 +65,7 @@ export class TargetSession {
   async open(port: TargetPort): Promise<Duplex> {
     const direct = await this.#openDirectly(port);
     if (direct) return direct;
-    // `#relayed` would open a tunnel again, and nothing would end that.
+    // `#relayed` would open a new tunnel, which nothing would close.
     if (this.#isEnded) throw new CodedError('unreachable', 'the session has ended');
     const relayed = await this.#relayed.get();
     const { stream } = await relayed.open(headersOf(port));
@@ -73,21 +73,21 @@ export class TargetSession {
     return stream;
   }
 
-  /** Present connections go on. */
+  /** Existing connections stay open. */
   end(): void {
     this.#isEnded = true;
     this.#relayed.end();
     this.#direct?.end();
   }
 
-  /** Ends present connections, too. */
+  /** Also closes existing connections. */
   close(): void {
     this.#isEnded = true;
     this.#relayed.close();
     this.#direct?.close();
   }
 
-  /** Null: there is no direct way at present. */
+  /** Returns null if there is currently no direct route. */
   async #openDirectly(port: TargetPort): Promise<Duplex | null> {
     if (!this.#direct || this.#direct.isClosed) return null;
     try {
@@ -107,14 +107,19 @@ export class TargetSession {
     return this.#secure(stream);
   }
 
-  /** The other end may never answer, for example another program at the address of the node. */
+  /**
+   * The other end may never respond, for example if another program listens at the node's address.
+   */
   async #secure(connection: Duplex): Promise<Tunnel> {
     const { clock, identity } = this.#components;
     const cancelTimer = clock.startTimer(limits.handshakeTimeoutMs, () => connection.destroy());
     return new Tunnel(await secureAsClient(connection, identity(), this.#key).finally(cancelTimer));
   }
 
-  /** The other node says where it accepts this one. Rejects if it does not. */
+  /**
+   * Asks the other node where it accepts direct connections from this one. Rejects if it accepts
+   * none.
+   */
   async #findDirectWay(relayed: Tunnel): Promise<void> {
     const nowMs = this.#components.clock.elapsedMs();
     if (nowMs - this.#directTriedMs < DIRECT_RETRY_MS) return;
@@ -125,7 +130,7 @@ export class TargetSession {
     const socket = await dialTcp(hostname.replace(/^\[|\]$/g, ''), Number(port));
     const tunnel = await this.#secure(socket);
     try {
-      // The ticket expires with the relayed session, so the direct session shows it at once.
+      // The ticket expires with the relayed session, so the direct session presents it immediately.
       (await tunnel.open({ [TICKET]: headers[TICKET], [PEER]: 'wanted' })).stream.destroy();
     } catch (error) {
       tunnel.close();

@@ -15,7 +15,7 @@ export async function followMigration(
   id: string,
 ): Promise<InstanceView> {
   const instances = new Map<string, InstanceView>();
-  // That of an earlier attempt may still be stopping.
+  // The successor of an earlier attempt may still be stopping.
   const successor = () =>
     [...instances.values()].find(({ replaces, state }) => replaces === id && state !== 'STOPPING');
   const progress = showProgress(shell.stderr, () => {

@@ -72,7 +72,7 @@ async function migrateLive(client: ApiClient, shell: Shell, id: string, place: M
   shell.stdout.write(`instance/${id} is now running as ${successor} on ${node}${pause}\n`);
 }
 
-/** `path`: of the node, such as `garching/n2`. */
+/** `path` is the node's path, such as `garching/n2`. */
 function isThere(child: string | null, path: string, { cluster, node }: MigrationPlace): boolean {
   return [child, path].includes([cluster, node].filter((name) => name !== undefined).join('/'));
 }

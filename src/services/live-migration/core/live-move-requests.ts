@@ -11,7 +11,7 @@ import {
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { reviseAssignment } from '../../reconcile/core/services.ts';
 
-/** Why the instance cannot move live, as far as the log knows. Null: it can. */
+/** Why the instance cannot be migrated live, as far as the log knows. Null if it can. */
 export function liveMoveObstacle(
   state: OrchestratorState,
   instance: InstanceRecord,
@@ -43,7 +43,9 @@ export function awaitMachine(
   if (old?.move?.live === 'requested') state.setMove(old, { ...old.move, live: 'preparing' });
 }
 
-/** Only the source knows whether it has handed the machine over. So its report ends the move. */
+/**
+ * Only the source knows whether it has handed the machine over, so the move ends with its report.
+ */
 export function cancelTransfer(
   state: OrchestratorState,
   old: InstanceRecord,
@@ -80,7 +82,7 @@ export function switchOver(
   changes.event(`instance/${successor.id}`, `resumed the virtual machine of ${old.id}${pause}`);
 }
 
-/** The move has ended without success. */
+/** Records that the move has failed. */
 export function endLiveMove(
   state: OrchestratorState,
   old: InstanceRecord,

@@ -31,14 +31,14 @@ export function advanceLiveMoves(plan: ServicePlan): void {
       plan.dropSuccessorOf(instance);
     }
     if (migration?.role !== 'target' || plan.service.migration) continue;
-    // Without its source, it would wait for ever.
+    // Without its source, the target would wait forever.
     const old = plan.find(replaces ?? '');
     if (!old) plan.stop(instance, 'surplus');
     else if ((old.move?.live ?? 'requested') === 'requested') plan.dropSuccessorOf(old);
   }
 }
 
-/** Returns why the move has failed. Null: it goes on. */
+/** Returns why the move has failed, or null if it continues. */
 function advance(plan: ServicePlan, old: InstanceRecord, move: RequestedMove): string | null {
   const successor = plan.successors.get(old.id);
   if (move.live === 'requested') {
@@ -89,7 +89,7 @@ function transfer(
   }
   if (!plan.isHere(old)) return `${old.child} is offline`;
   if (source?.phase === 'failed') {
-    // QEMU at the target also ends when the source gives up.
+    // The target's QEMU also exits when the source gives up.
     const crash = old.migration?.isCancelled ? null : crashOf(plan, successor);
     return [source.problem, crash].filter(Boolean).join('; ');
   }

@@ -14,7 +14,9 @@ export const machineFactsSchema = z.object({
 });
 export type MachineFacts = z.output<typeof machineFactsSchema>;
 
-/** The first difference, for a person to read. Null: the target can continue the guest. */
+/**
+ * A human-readable description of the first difference, or null if the target can resume the guest.
+ */
 export function incompatibility(source: MachineFacts, target: MachineFacts): string | null {
   for (const key of ['architecture', 'accelerator', 'processor'] as const)
     if (source[key] !== target[key])

@@ -16,13 +16,16 @@ import {
 } from '../../../core/model/messages/live-migration.ts';
 
 export interface InstanceMigration {
-  /** The order that the driver has got. */
+  /** The order that was passed to the driver. */
   order: MigrationOrder | null;
-  /** Whether its QEMU was started as a target, and has not continued the guest yet. */
+  /** Whether the instance's QEMU was started as a target and has not resumed the guest yet. */
   awaitsGuest: boolean;
 }
 
-/** The process of the instance runs: it was started, or it has outlived a restart of tendril. */
+/**
+ * Records that the instance's process is running, because it was started or has survived a restart
+ * of tendril.
+ */
 export function noteProcess(instance: InstanceOnNode, isAdopted: boolean): void {
   const { migration: order, spec } = instance.runtimeAssignment ?? instance.assignment;
   const mayBePaused = order !== undefined || (isAdopted && spec.runtime === 'vm'); // LM3

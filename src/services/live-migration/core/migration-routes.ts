@@ -9,7 +9,10 @@ import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { assignmentOf } from '../../reconcile/core/services.ts';
 
-/** The successor, or else the id that the parent has for the source. Throws `not_found`. */
+/**
+ * Returns the successor, or else the id under which the parent knows the source. Throws
+ * `not_found`.
+ */
 export function routeFromSource(
   state: OrchestratorState,
   child: string,

@@ -1,11 +1,11 @@
 /**
  * The steps with which a node sends a running virtual machine to another node (ADR 0038). The
- * driver performs one step at a time, and reports how it ends.
+ * driver performs one step at a time and reports its outcome.
  *
  * Invariants:
- *  LM1. The target continues the guest only after the source's QEMU has ended.
- *  LM2. After a failure before that, the guest runs on at the source.
- *  LM3. Each step has a time limit. A guest that cannot be continued is ended, so that it boots.
+ *  LM1. The target resumes the guest only after the source's QEMU has exited.
+ *  LM2. After a failure before that point, the guest keeps running at the source.
+ *  LM3. Each step has a time limit. A guest that cannot be resumed is terminated, so that it boots.
  */
 import { limits } from '../../../core/base/limits/limits.ts';
 import type {
@@ -23,7 +23,7 @@ export const SOURCE_STEPS = [
   'resumeTarget',
 ] as const;
 
-/** `takeBack` cancels the copies and continues the guest. `endMachine` ends QEMU. */
+/** `takeBack` cancels the copies and resumes the guest. `endMachine` terminates QEMU. */
 export type SourceStep = (typeof SOURCE_STEPS)[number] | 'takeBack' | 'endMachine';
 
 export interface TransferProgress {
@@ -36,8 +36,8 @@ export interface TransferProgress {
 }
 
 /**
- * The outcome of a step names it, because a step that was given up may end late. `pauseMs`: the
- * pause so far, from `copyMemory` and `resumeTarget`.
+ * An outcome names its step, because an abandoned step may finish late. `pauseMs` is the guest's
+ * pause so far, as reported by `copyMemory` and `resumeTarget`.
  */
 export type SourceInput =
   | {
@@ -47,12 +47,12 @@ export type SourceInput =
     }
   | { readonly type: 'stepFailed'; readonly step: SourceStep; readonly problem: string }
   | { readonly type: 'progressed'; readonly step: SourceStep; readonly progress: TransferProgress }
-  /** By the user, or because the link or tendril ends. */
+  /** Interrupted by the user, or because the link closes or tendril stops. */
   | { readonly type: 'interrupted'; readonly problem: string }
   | { readonly type: 'timePassed' };
 
 export type SourceEffect =
-  /** Aborts the step before. `pausedMs`: how long the guest has been paused. */
+  /** Aborts the previous step. `pausedMs` is how long the guest has been paused. */
   | { readonly type: 'perform'; readonly step: SourceStep; readonly pausedMs: number }
   | { readonly type: 'report'; readonly report: MigrationReport }
   /** The last effect. */
@@ -65,7 +65,7 @@ const PHASES: Readonly<Partial<Record<SourceStep, MigrationPhase>>> = {
   copyRest: 'paused',
 };
 
-/** Each report passes all orchestrators above. */
+/** Reports are rate-limited, because each one passes through all orchestrators above. */
 const REPORT_EACH_MS = 500;
 
 /**

@@ -9,7 +9,7 @@ export type StreamPurpose =
   | 'confirm' // the target accepts when it has the whole machine
   | 'resume'; // the target accepts when the guest runs
 
-/** Of `offer`: the `MachineFacts` of the source, as URL-encoded JSON. */
+/** A header of `offer` with the source's `MachineFacts` as URL-encoded JSON. */
 export const FACTS = 'tendril-facts';
-/** Of `resume`: the pause so far. Of its answer: the whole pause. */
+/** A header with the pause so far in a `resume` request, and the total pause in its response. */
 export const PAUSE_MS = 'tendril-pause-ms';

@@ -14,7 +14,7 @@ export class MigrationLoader {
   readonly #directory: string;
   #loading: Promise<NodeMigrations> | null = null;
 
-  /** `directory`: that of the instances of this machine. */
+  /** `directory` holds this machine's instances. */
   constructor(components: MigrationLoaderComponents, directory: string) {
     this.#components = components;
     this.#directory = directory;

@@ -1,6 +1,6 @@
 /**
- * The target of a live migration: serves one session of the source (ADR 0038). It needs no time
- * limits. The source has them, and the orchestrator removes a target that is given up.
+ * The target of a live migration, which serves one session from the source (ADR 0038). It needs no
+ * timeouts, because the source enforces them and the orchestrator removes an abandoned target.
  */
 import type { Duplex } from 'node:stream';
 import type { QemuMachine } from '../../../adapters/native/vm/qemu-machine.ts';
@@ -24,7 +24,7 @@ export interface MigrationReceiverComponents {
 }
 
 export class MigrationReceiver {
-  /** Resolves when its QEMU has ended, or after `interrupt`. */
+  /** Resolves when the target's QEMU has exited, or after `interrupt`. */
   readonly finished: Promise<void>;
   readonly #components: MigrationReceiverComponents;
   readonly #id: string;
@@ -43,13 +43,13 @@ export class MigrationReceiver {
     return this.#phase === 'waiting';
   }
 
-  /** A guest that runs already needs its session for one more answer. */
+  /** A guest that is already running needs its session for one more response. */
   interrupt(): void {
     if (this.#phase === 'resumed') this.#session = null;
     this.#components.machine.close();
   }
 
-  /** `session`: with the node that the orchestrators have named as the source (LM4). */
+  /** `session` leads to the node that the orchestrators have named as the source (LM4). */
   serve(session: Duplex): void {
     if (!this.isWaiting) {
       session.destroy();
@@ -103,7 +103,7 @@ export class MigrationReceiver {
     request.accept().resume();
   }
 
-  /** The two nodes have no common clock. So each adds its own part of the pause. */
+  /** The two nodes share no clock, so each adds its own part of the pause. */
   async #resume(request: StreamRequest): Promise<void> {
     const { clock, machine } = this.#components;
     const askedMs = clock.elapsedMs();
@@ -118,7 +118,10 @@ export class MigrationReceiver {
     this.#enter('resumed', { pauseMs });
   }
 
-  /** A machine that was received stays so: the source may have ended its own (LM1). */
+  /**
+   * A received machine never counts as failed, because the source may have terminated its own copy
+   * (LM1).
+   */
   #fail(problem: string): void {
     if (this.#phase === null || this.#phase === 'receiving')
       this.#enter('failed', { problem: reportedReason(problem) });
@@ -134,7 +137,7 @@ function unexpected(purpose: unknown): CodedError {
   return new CodedError('invalid_request', `the target did not expect this stream: ${purpose}`);
 }
 
-/** Without the title of its code, which would say little about a migration. */
+/** Omits the title of the error code, which would say little about a migration. */
 export function describeFailure(error: unknown): string {
   if (error instanceof CodedError) return withoutTitle(error.code, error.message);
   return error instanceof Error ? error.message : String(error);

@@ -21,15 +21,15 @@ import { describeFailure } from './migration-receiver.ts';
 export interface MigrationSenderComponents {
   readonly clock: Clock;
   readonly machine: QemuMachine;
-  /** Resolves when QEMU has ended. */
+  /** Resolves when QEMU has exited. */
   readonly endMachine: () => Promise<void>;
-  /** To the target. */
+  /** Opens a session with the target. */
   readonly openSession: () => Promise<Tunnel>;
   readonly report: (report: MigrationReport) => void;
 }
 
 export class MigrationSender {
-  /** Resolves when the machine has left, or runs on here. */
+  /** Resolves when the machine has left, or keeps running here. */
   readonly finished: Promise<void>;
   readonly #components: MigrationSenderComponents;
   readonly #core: MigrationSource;

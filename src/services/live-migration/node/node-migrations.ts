@@ -24,12 +24,12 @@ import { MigrationSender } from './migration-sender.ts';
 export interface NodeMigrationsComponents {
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Null: no QEMU of the instance runs. */
+  /** Resolves to null if the instance has no running QEMU. */
   readonly openMachine: (instance: string) => Promise<QemuMachine | null>;
-  /** Resolves when its QEMU has ended. */
+  /** Resolves when the instance's QEMU has exited. */
   readonly endMachine: (instance: string) => Promise<void>;
   readonly connections: () => Promise<{
-    /** To the orchestrator of this node. */
+    /** Opens a stream to this node's orchestrator. */
     openStream(headers: Record<string, string>): Promise<OpenedStream>;
     readonly identity: ChildIdentity;
   }>;
@@ -37,7 +37,7 @@ export interface NodeMigrationsComponents {
 
 export class NodeMigrations {
   readonly #components: NodeMigrationsComponents;
-  /** By instance. */
+  /** This node's end of each migration, by instance. */
   readonly #ends = new Map<string, MigrationSender | MigrationReceiver>();
   readonly #queue = new KeyedQueue();
 
@@ -121,7 +121,7 @@ export class NodeMigrations {
       await (hasGuest ? machine.resume() : endMachine(instance));
       return hasGuest;
     } catch (error) {
-      // If QEMU has ended meanwhile, its runtime reports that.
+      // If QEMU has exited in the meantime, its runtime reports that.
       logger.warn({ instance, problem: describeFailure(error) }, 'QEMU is not responding');
       return true;
     } finally {

@@ -181,7 +181,7 @@ function changeInstance(
   if (instance.replaces !== null) changes.changedInstances.add(instance.replaces);
 }
 
-/** Its child has refused it. */
+/** Unplaces an instance that its child has refused. */
 function unplaceInstance(
   state: OrchestratorState,
   instance: InstanceRecord,
@@ -210,12 +210,12 @@ function stopInstance(
   removeFromDesiredState(state, instance, changes, decision);
 }
 
-/** It waits for the last user, and now has to end at once. */
+/** Whether an instance that is waiting for its last user must now stop immediately. */
 function isHurried({ leaving }: InstanceRecord, decision: Decision): boolean {
   return leaving === 'idle' && decision.do === 'stop' && decision.leaving !== 'idle';
 }
 
-/** The service wants one instance less. */
+/** After an idle instance ends, the service wants one instance fewer. */
 function endIdle(state: OrchestratorState, instance: InstanceRecord): void {
   const service = must(state.services.get(instance.service), `service ${instance.service}`);
   if (!service.deleting) service.replicas -= 1;
@@ -243,7 +243,7 @@ function moveProblem(state: OrchestratorState, moved: string, target: MigrationT
     : `could not be placed at ${describeTarget(target)} in time`;
 }
 
-/** Its child has confirmed that it is gone. */
+/** Removes an instance whose child has confirmed that it is gone. */
 function forgetInstance(
   state: OrchestratorState,
   instance: InstanceRecord,
@@ -261,7 +261,7 @@ function forgetInstance(
 }
 
 /**
- * The target of a move counts until the moved instance is told to stop. If the place is lost later,
+ * A move's target applies until the moved instance is ordered to stop. If that place is lost later,
  * the successor may go anywhere.
  */
 function forgetFinishedMove(state: OrchestratorState, instance: InstanceRecord): void {
@@ -346,7 +346,7 @@ function addToDesiredState(
   const { atMs, term, leader, votes } = decider;
   const member = state.children.get(child);
   if (!member) return;
-  // S6, also if the state has changed since the decision.
+  // Enforces S6, even if the state has changed since the decision.
   if (
     hasVolumes(state, instance) &&
     ((!inheritsVolumes(state, instance, child) &&

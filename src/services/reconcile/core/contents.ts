@@ -31,7 +31,7 @@ interface Contents {
   resource(kind: string, name: string): Pick<ResourceRecord, 'spec'> | undefined;
 }
 
-/** Only what the namespace may use (NS4). */
+/** Only the contents that the namespace may use (NS4). */
 function contentsFor(state: Contents, namespace: string): Contents {
   return {
     resource(kind, name) {
@@ -59,7 +59,7 @@ export function resourcesUsedBy(spec: UserOfContents | SpecWithVariants): string
   ];
 }
 
-/** What the service uses and what does not exist, for a person to read. */
+/** A human-readable list of the resources that the service uses but that do not exist. */
 export function missingContents(
   all: Contents,
   spec: UserOfContents | SpecWithVariants,
@@ -107,8 +107,8 @@ function certificatesOf({ publish = [] }: Pick<UserOfContents, 'publish'>): read
 }
 
 /**
- * Variables of the service win over those of its secrets, and these over those of its configs. A
- * later config or secret wins over an earlier one.
+ * The service's own variables take precedence over those from its secrets, which take precedence
+ * over those from its configs. A later config or secret overrides an earlier one.
  */
 export function withContents(all: Contents, declared: PlainSpec, namespace: string): PlainSpec;
 export function withContents(all: Contents, declared: ServiceSpec, namespace: string): ServiceSpec;
@@ -173,7 +173,10 @@ function blobsOf(state: Contents, spec: ServiceSpec): ServiceSpec['blobs'] {
   return blobs.length === 0 ? undefined : blobs;
 }
 
-/** Without the artifacts that their owners share no longer. `spec`: with its contents. */
+/**
+ * Removes the artifacts that their owners no longer share. `spec` must already include its
+ * contents.
+ */
 export function withoutUnshared(all: Contents, spec: ServiceSpec): ServiceSpec {
   const { blobs = [], namespace = DEFAULT_NAMESPACE } = spec;
   const usable = contentsFor(all, namespace);

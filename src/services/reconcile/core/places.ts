@@ -39,12 +39,12 @@ import type { ServicePlan } from './service-plan.ts';
 export type PlaceState = (typeof PLACE_STATES)[number];
 export type Places = ReadonlyMap<string, PlaceState>;
 
-/** Of the states of several nodes, the first one in this list counts. */
+/** When nodes have different states, the one that comes first in this list wins. */
 const PLACE_STATES = ['open', 'closed', 'unknown'] as const;
 
 /**
- * The only place where the instance may run. Undefined: any child. An instance from when the
- * service had a number of replicas belongs to the child that runs it.
+ * The only place where the instance may run, or undefined for any child. An instance from when the
+ * service had a fixed replica count belongs to the child that runs it.
  */
 export function placeOfInstance(
   state: OrchestratorState,
@@ -91,7 +91,7 @@ export class PlaceFinder {
   }
 }
 
-/** Null: `placement` does not select the child. */
+/** Returns null if `placement` does not select the child. */
 function stateOfPlace(demand: Demand, candidate: Candidate): PlaceState | null {
   if (suitsAvailableNode(demand, candidate)) return 'open';
   if (matchesPlacement(demand, candidate)) return 'closed';

@@ -19,7 +19,7 @@ import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts'
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { resourcesUsedBy } from './contents.ts';
 
-/** PJ1. Null: the request has no project, or stays within it. */
+/** Enforces PJ1. Returns null if the request has no project or stays within it. */
 export function findProjectConflict(
   state: OrchestratorState,
   request: ClientRequest,
@@ -51,7 +51,7 @@ function describeConflict(state: OrchestratorState, request: ClientRequest): str
   }
 }
 
-/** Null: the resource does not exist, or `project` may change it. */
+/** Returns null if the resource does not exist or `project` may change it. */
 function describeOwner(
   state: OrchestratorState,
   kind: string,
@@ -97,7 +97,7 @@ function describeForeignVolume(
     : null;
 }
 
-/** Records whose data the volumes of a deleted service hold. */
+/** Records which project owns the data in the volumes of a deleted service. */
 export function retainVolumes(state: OrchestratorState, { key, labels }: ServiceRecord): void {
   const project = projectOf(labels);
   if (project === undefined) return;

@@ -1,7 +1,7 @@
 /**
- * The services that have to be reconciled, and their order. reconcile.ts decides what one service
- * needs. A round ends when it is full, or when the budget of its step is spent. So services may
- * have to wait for the next one.
+ * The queue of services that need reconciling. reconcile.ts decides what one service needs. A round
+ * ends when it is full or its step budget is spent, so services may have to wait for the next
+ * round.
  */
 
 import { must } from '../../../core/base/assert.ts';
@@ -26,9 +26,9 @@ import { describeVolumes, refusalsOfKeepers } from '../../volumes/core/volumes.t
 import { reconcileService } from './reconcile.ts';
 
 /**
- * Each report about an instance leads to a look at all instances of its service. So a large service
- * that needed no decision pauses, for a time that grows with its size. In an overloaded process,
- * the look itself can use up that time. So there the pause lasts until the next tick.
+ * Debounces the reconciliation of large services, because each instance report causes a scan of all
+ * their instances. A large service that needed no decision waits for a time that grows with its
+ * size. Under overload the scan itself can use up that time, so the wait lasts until the next tick.
  */
 const LARGE_SERVICE_INSTANCES = 256;
 const PAUSE_MS_PER_INSTANCE = 0.05;
@@ -39,7 +39,7 @@ export interface ReconcileQueueComponents {
   readonly feed: ChangeFeed;
   readonly budget: StepBudget;
   readonly users: UserContext;
-  /** These two change with time. */
+  /** Unlike the other fields, these two change over time. */
   readonly isParentConnected: boolean;
   readonly isOverloaded: boolean;
 }
@@ -59,11 +59,14 @@ export class ReconcileQueue {
   readonly #forEachPlace = new Set<string>();
   /** Services with an instance that has no place. */
   readonly #waiting = new Set<string>();
-  /** When large services have needed no decision last. */
+  /** When each large service last needed no decision. */
   readonly #settledAtMs = new Map<string, number>();
-  /** A child may accept an instance that had no place. These are tried again when time passes. */
+  /**
+   * Set when a child may now accept an unplaced instance. Such instances are retried when time
+   * passes.
+   */
   #hasCapacityFreed = false;
-  /** The reason of each candidate, by instance without a place. */
+  /** Each candidate's reason for refusing, by unplaced instance. */
   readonly #refusals = new Map<string, readonly RefusalView[]>();
   readonly #refusalTexts = new WeakMap<readonly RefusalView[], string>();
 
@@ -144,7 +147,7 @@ export class ReconcileQueue {
     this.#hasCapacityFreed = false;
   }
 
-  /** `unseenLostAfterMs`: how long a child may stay away that has not connected yet. */
+  /** `unseenLostAfterMs` is how long a child that has not connected yet may stay offline. */
   next(nowMs: number, unseenLostAfterMs: number): Decision[] {
     const isIdle = this.#dirty.size === 0 && !this.#scores?.due.length;
     if (isIdle || this.#state.epoch === '') return [];
@@ -205,7 +208,10 @@ export class ReconcileQueue {
     return decisions;
   }
 
-  /** All children report at about the same time on a service with an instance for each place. */
+  /**
+   * The threshold is lower for a service with one instance per place, because all children report
+   * on it at about the same time.
+   */
   #isLarge(key: string): boolean {
     const count = this.#state.countOf(key);
     return this.#forEachPlace.has(key)

@@ -69,7 +69,8 @@ export function reconcileService(service: ServiceRecord, context: ReconcileConte
   markLost(plan);
   unplaceRefused(plan);
   keepUsedVolumes(plan);
-  // A version that fails changes what every instance should be, so all else waits for that.
+  // A failed version changes the desired state of every instance, so all other decisions wait for
+  // it.
   if (judgeVersion(plan) || refusePlacelessVersion(plan)) return plan.decisions;
   adoptSameProgram(plan);
   advanceLiveMoves(plan);
@@ -96,8 +97,8 @@ function forgetStopped(plan: ServicePlan): void {
 }
 
 /**
- * An instance that waits for its last user ends now if its service or its node has to, or if it
- * runs an earlier program.
+ * An instance that is waiting for its last user stops now if its service or its node requires that,
+ * or if it runs an earlier program.
  */
 function endWaiting(plan: ServicePlan): void {
   const { service } = plan;
@@ -129,7 +130,8 @@ function markLost(plan: ServicePlan): void {
     }
     if (instance.lost && !silent && link.session !== null) regainReturned(plan, instance);
   }
-  // The instance that it was to replace still counts, so it needs another successor.
+  // The instance that this successor was meant to replace still counts, so it needs another
+  // successor.
   for (const [oldId, successor] of plan.successors) {
     const old = plan.find(oldId);
     const isNeeded = old && (plan.isHere(old) || successor.isStaging);
@@ -137,7 +139,7 @@ function markLost(plan: ServicePlan): void {
   }
 }
 
-/** R4. */
+/** Handles an instance that returns after it was replaced (R4). */
 function regainReturned(plan: ServicePlan, instance: InstanceRecord): void {
   const successor = plan.successors.get(instance.id);
   // After a live migration, only the successor has the guest.
@@ -156,7 +158,7 @@ function unplaceRefused(plan: ServicePlan): void {
     if (instance.child === null || !plan.isHere(instance)) continue;
     const report = observations.reportOf(instance);
     if (report?.state !== 'REFUSED') continue;
-    // With a newer assignment, the child has been asked again.
+    // Ignore the refusal if the child has been sent a newer assignment since.
     const { version = 0 } = observations.children.get(instance.child) ?? {};
     if (version < assignedVersion(instance)) continue;
     observations.refused(instance, instance.child, report.reason, nowMs);
@@ -177,9 +179,9 @@ function keepUsedVolumes(plan: ServicePlan): void {
 }
 
 /**
- * A successor may have started beside the old instance before a node reported the `VOLUME`s of the
- * image. It has empty ones, so it stops. The old instance is replaced only after that, because the
- * next instance gets the data that was released last.
+ * A successor may have started alongside the old instance before any node reported the image's
+ * `VOLUME`s. Its volumes are empty, so it is stopped. The old instance is only replaced afterwards,
+ * because the next instance gets the data that was released last.
  */
 function dropSuccessorsWithoutData(plan: ServicePlan): void {
   if (hasState(plan.spec) || !plan.isStateful) return;
@@ -219,15 +221,16 @@ function beginMoves(plan: ServicePlan): void {
     const moves = (move !== null || plan.isDraining(instance)) && canMove(plan, instance);
     if (moves && !successor && plan.mayPlaceMore)
       plan.create(instance, { target: move?.target ?? null, avoid: instance.child });
-    // The move was given up, or the node is no longer drained. A successor that was created for it
-    // and is not ready yet is not needed. An update creates a successor of its own, for any place.
+    // The move was abandoned, or the node is no longer being drained, so a successor that was
+    // created for it and is not ready yet is unnecessary. An update creates its own successor, for
+    // any place.
     const updates =
       instance.generation !== generation && successor?.target === null && successor.avoid === null;
     if (!moves && !updates && successor && !plan.isReady(successor)) plan.dropSuccessorOf(instance);
   }
 }
 
-/** An instance that is bound to one child cannot move; matchPlaces ends it. */
+/** An instance that is bound to one child cannot move, and matchPlaces stops it instead. */
 function canMove(plan: ServicePlan, instance: InstanceRecord): boolean {
   const hasOwnPlace = (plan.placeOf(instance) ?? OWN_NODES) !== OWN_NODES;
   return instance.child !== null && !hasOwnPlace && !plan.isBound(instance);
@@ -269,7 +272,7 @@ function matchCount(plan: ServicePlan): void {
   }
 }
 
-/** An instance that waits for its last user must not lead to more than `max` (N1). */
+/** Instances that are waiting for their last user must not push the count above `max` (N1). */
 function makeRoom(plan: ServicePlan, wanted: number): void {
   const { max = Number.POSITIVE_INFINITY } = plan.spec.selfOrganising ?? {};
   while (wanted + plan.waitingForUsers.length > max) if (!plan.endWaiting('surplus')) return;
@@ -283,8 +286,8 @@ function stillStopping(plan: ServicePlan): number {
 }
 
 /**
- * Of an instance and its successor one counts: the old one, until it is stopped, or lost and
- * replaced.
+ * Only one of an instance and its successor counts: the old instance, until it is stopped, or lost
+ * and replaced.
  */
 function doesCount(plan: ServicePlan, instance: InstanceRecord): boolean {
   if (plan.stopped.has(instance.id)) return false;

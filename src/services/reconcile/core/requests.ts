@@ -141,7 +141,7 @@ function growthOfService(
   next?: ServiceSpec,
 ): QuotaUse {
   const service = state.services.get(name);
-  // A new service for each place needs room for its first instance.
+  // A new service with one instance per place needs quota for its first instance.
   if (!service) return next ? useOfSpecs([next], replicas, () => 1) : NO_USE;
   const [present, ...earlier] = specsThatMayRun(state, service);
   const isPresentKept = present && (!next || changeOf(present, next) === 'instances');

@@ -36,7 +36,10 @@ export class ServiceDecider implements Decider {
     this.#queue.touchAll();
   }
 
-  /** `hadOtherLeader`: another replica led before, so the children know where to go. */
+  /**
+   * `hadOtherLeader` is true if another replica led before, so the children already know where to
+   * connect.
+   */
   leadTaken(hadOtherLeader: boolean): void {
     this.#hadOtherLeader = hadOtherLeader;
   }

@@ -32,13 +32,16 @@ export interface ReconcileContext {
   readonly state: OrchestratorState;
   readonly observations: Observations;
   readonly nowMs: number;
-  /** How long a child may stay away that has not connected yet. */
+  /** How long a child that has not connected yet may stay offline. */
   readonly unseenLostAfterMs: number;
   /** Null if there is no place. The queue keeps the reasons. */
   readonly findPlace: (spec: ServiceSpec, request: PlacementRequest) => PlacementResult | null;
-  /** The same, but nothing waits for the place. */
+  /** Like `findPlace`, but nothing waits for a place if there is none. */
   readonly tryPlace: (spec: ServiceSpec, request: PlacementRequest) => PlacementResult | null;
-  /** Whether the service gets no place yet: the policy module or a ranking has to score. */
+  /**
+   * Whether the service cannot be placed yet, because the policy module or a ranking still has to
+   * compute scores.
+   */
   readonly isAwaitingScores: () => boolean;
   /**
    * Whether the successor fits on the child of `old` once `old` has stopped. With `isOnlyPlace`,
@@ -49,16 +52,16 @@ export interface ReconcileContext {
     old: InstanceRecord,
     isOnlyPlace: boolean,
   ) => { readonly fits: boolean; readonly facts?: PlacementFacts | undefined };
-  /** Why the instance is not ready, for a person to read. */
+  /** A human-readable reason why the instance is not ready. */
   readonly problemOf: (instance: InstanceRecord) => string;
-  /** Where a service needs an instance that has one for each place. */
+  /** For a service with one instance per place, the places that need an instance. */
   readonly placesOf: (spec: ServiceSpec) => Places;
-  /** These places get no instance until a quota has room. */
+  /** These places get no instance until the quota allows it. */
   readonly waitForQuota: (places: readonly string[]) => void;
   /** For self-organising services. */
   readonly users: UserContext;
   readonly isParentConnected: boolean;
-  /** Returns each number once in a round. */
+  /** Returns a number that is unique within the round. */
   readonly nextNumber: () => number;
   /** After this many decisions, no further place is searched for in this round (R5). */
   readonly placementBudget: number;
@@ -69,14 +72,19 @@ interface NewInstance {
   /** The child that the replaced instance leaves. */
   readonly avoid?: string | null;
   readonly place?: string | undefined;
-  /** Default: that of the replaced instance. */
+  /** Defaults to the replaced instance's addition. */
   readonly addition?: Addition | undefined;
-  /** Default: that of the replaced instance while a canary waits, otherwise the present one. */
+  /**
+   * Defaults to the replaced instance's generation while a canary is waiting, and to the current
+   * generation otherwise.
+   */
   readonly generation?: number;
   readonly isLive?: true;
 }
 
-/** Decided while the instance serves clients: it loses its address first. */
+/**
+ * Stop reasons that apply while the instance is serving clients, so its address is withdrawn first.
+ */
 const WITHDRAWING: readonly StopReason[] = ['updating', 'migrating', 'scaling', 'surplus', 'idle'];
 
 export class ServicePlan {
@@ -92,7 +100,7 @@ export class ServicePlan {
   readonly unplaced = new Set<string>();
   readonly stopped = new Set<string>();
   readonly adopted = new Set<string>();
-  /** By the instance that they replace. */
+  /** Keyed by the instance that each successor replaces. */
   readonly successors = new Map<string, InstanceRecord>();
   /** Instances that get a successor in this round (R2). */
   readonly replacedNow = new Set<string>();
@@ -120,17 +128,19 @@ export class ServicePlan {
     return found?.service === this.service.key && found.leaving === null ? found : undefined;
   }
 
-  /** Whether its child can still report on it, so that it makes sense to wait for the report. */
+  /**
+   * Whether the instance's child can still report on it, so that waiting for a report makes sense.
+   */
   mayReport({ child, lost }: InstanceRecord): boolean {
     return child !== null && !lost && this.context.observations.hasSession(child);
   }
 
-  /** Whether it is neither stopped nor lost. */
+  /** Whether the instance is neither stopped nor lost. */
   isHere({ id }: InstanceRecord): boolean {
     return !this.stopped.has(id) && !this.lost.has(id);
   }
 
-  /** Whether an update waits for it. */
+  /** Whether an update waits for the instance. */
   isUpdatable(instance: InstanceRecord): boolean {
     return (
       this.isHere(instance) && canProgress(this.context, instance, this.hasPresentVersion(instance))
@@ -141,7 +151,7 @@ export class ServicePlan {
     return placeOfInstance(this.context.state, this.spec, instance);
   }
 
-  /** Whether it cannot move, because its data is on its child. */
+  /** Whether the instance cannot move, because its data is on its child. */
   isBound(instance: InstanceRecord): boolean {
     return isBoundToData(this.context.state, instance);
   }
@@ -151,7 +161,7 @@ export class ServicePlan {
     return isStateful(this.context.state, this.service.key, this.spec);
   }
 
-  /** Whether the old instance of an update ends before the new one starts. */
+  /** Whether an update stops the old instance before it starts the new one. */
   get isStopFirst(): boolean {
     const { order, strategy } = this.spec.update;
     // A canary starts beside the old instances, unless it needs their data.
@@ -169,12 +179,12 @@ export class ServicePlan {
     return !this.lost.has(instance.id) && this.context.observations.isReady(instance);
   }
 
-  /** Whether it has the present version, or will have it after this round. */
+  /** Whether the instance has the current version, or will have it after this round. */
   hasPresentVersion({ id, generation }: InstanceRecord): boolean {
     return generation === this.service.generation || this.adopted.has(id);
   }
 
-  /** R6. */
+  /** Whether the instance is ready and its version has proven itself (R6). */
   isProven(instance: InstanceRecord): boolean {
     if (!this.isReady(instance)) return false;
     const { generation } = instance;
@@ -191,18 +201,18 @@ export class ServicePlan {
     return isProven;
   }
 
-  /** Whether it is replaced when it is lost. */
+  /** Whether the instance is replaced when it is lost. */
   isReplaceable(instance: InstanceRecord): boolean {
     return this.context.state.specOf(instance).disconnect.replace && !this.isBound(instance);
   }
 
-  /** Whether the instance that it replaces still counts, so that the instance itself does not. */
+  /** Whether this instance's predecessor still counts, in which case this instance does not. */
   isSuccessor({ replaces }: InstanceRecord): boolean {
     const old = this.find(replaces ?? '');
     return old !== undefined && !this.stopped.has(old.id) && !this.isBeingReplaced(old);
   }
 
-  /** Whether it is lost, and another child may take over. */
+  /** Whether the instance is lost and another child may take over. */
   isBeingReplaced(instance: InstanceRecord): boolean {
     if (!this.lost.has(instance.id) || !this.isReplaceable(instance)) return false;
     return (this.placeOf(instance) ?? OWN_NODES) === OWN_NODES;
@@ -221,8 +231,8 @@ export class ServicePlan {
   }
 
   /**
-   * Instances in the order in which they are kept: first those that are ready, then those with the
-   * present version, then the oldest.
+   * Instances in the order in which they are kept: ready ones first, then those with the current
+   * version, then the oldest.
    */
   byUsefulness(): InstanceRecord[] {
     const rank = (instance: InstanceRecord) =>
@@ -233,14 +243,17 @@ export class ServicePlan {
     );
   }
 
-  /** Instances that end for lack of users, but may have got some meanwhile. */
+  /** Instances that are stopping for lack of users, but may have gained some in the meantime. */
   get waitingForUsers(): readonly InstanceRecord[] {
     return this.context.state
       .instancesOf(this.service.key)
       .filter(({ id, leaving }) => leaving === 'idle' && !this.stopped.has(id));
   }
 
-  /** An instance that waits for its last user ends now. Returns false if there is none. */
+  /**
+   * Immediately stops one instance that is waiting for its last user. Returns false if there is
+   * none.
+   */
   endWaiting(leaving: StopReason): boolean {
     const [first] = this.waitingForUsers;
     if (!first) return false;
@@ -253,7 +266,7 @@ export class ServicePlan {
     return member !== undefined && !mayHaveWork(member);
   }
 
-  /** R5. */
+  /** Whether the round has used up its budget of decisions (R5). */
   get isFull(): boolean {
     return this.decisions.length >= this.context.placementBudget;
   }
@@ -300,7 +313,7 @@ export class ServicePlan {
     this.created += 1;
   }
 
-  /** One more instance where it helps. Returns false if there is no such place. */
+  /** Adds an instance in a place where it helps. Returns false if there is no such place. */
   add(addition: Addition, avoid: string | null): boolean {
     const { key, specs } = this.service;
     const generation = this.#generationFor(null);
@@ -362,7 +375,7 @@ export class ServicePlan {
     return old?.generation ?? generation;
   }
 
-  /** R8. */
+  /** Moves the instance to the current generation without replacing it (R8). */
   adopt({ id }: InstanceRecord): void {
     this.adopted.add(id);
     this.decisions.push({ do: 'adopt', instance: id, generation: this.service.generation });

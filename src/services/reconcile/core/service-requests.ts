@@ -92,7 +92,9 @@ export const applyService: RequestHandler<'applyService'> = (state, request, cha
   return ok({ effect: 'changed', name });
 };
 
-/** `added`: how many more instances it wants. Null: the service can be applied. */
+/**
+ * `added` is how many more instances the service wants. Returns null if the service can be applied.
+ */
 function checkService(
   state: OrchestratorState,
   { name, spec }: RequestOf<'applyService'>,
@@ -143,7 +145,7 @@ function configsChanged(spec: ServiceSpec | undefined, changes: Changes): void {
   if (spec) for (const resource of resourcesUsedBy(spec)) changes.changedResources.add(resource);
 }
 
-/** Not that of the parent, and not while it is being deleted. */
+/** Ignores the parent's services and services that are being deleted. */
 function findOwnService(state: OrchestratorState, name: string): ServiceRecord | undefined {
   const service = state.services.get(name);
   return service?.owner === 'user' && !service.deleting ? service : undefined;
@@ -262,7 +264,7 @@ export const migrateInstance: RequestHandler<'migrateInstance'> = (
   return ok({ effect: 'changed', name: instance.id });
 };
 
-/** The target is the present place, so a move that is under way ends. */
+/** The target is the instance's current place, so any move in progress ends. */
 function stayThere(
   state: OrchestratorState,
   instance: InstanceRecord,

@@ -48,7 +48,7 @@ export function serviceView(service: ServiceRecord, context: ViewContext): Servi
   };
 }
 
-/** Without secrets, which the spec of an instance of the parent contains. */
+/** Omits the secrets that the spec of a parent's instance contains. */
 function shownSpec(
   { service }: ServiceRecord,
   { sealed: _, namespace: __, ...spec }: ServiceSpec,
@@ -58,7 +58,9 @@ function shownSpec(
   return withRelativeNames('Service', named, namespaceOf(service));
 }
 
-/** With an instance for each place, each one has a record, also while its child is offline. */
+/**
+ * With one instance per place, every place has an instance record, even while its child is offline.
+ */
 function wantedOf(
   { deleting, replicas }: ServiceRecord,
   spec: ServiceSpec,
@@ -151,7 +153,7 @@ function phaseOf(
     };
   if (isEverywhere) return phaseOfPlaces(service, current, context);
   const notReady = states.filter((one) => one.state === 'RUNNING' && !one.isReady);
-  // A move has no successor yet while the policy module is asked.
+  // A move has no successor yet while the policy module is being queried.
   const isMoving = current.some(({ lost, move }) => move !== null && !lost);
   if (isMoving || states.some((one) => one.state === 'MIGRATING'))
     return { phase: 'MIGRATING', reason: (waiting ?? notReady[0])?.reason ?? '' };
@@ -172,7 +174,7 @@ function reasonOfCopies(site: InstanceRecord, context: ViewContext): string {
   return `${site.child} replaces its instances${reason === '' ? '' : `; ${reason}`}`;
 }
 
-/** With an instance for each place: which places are missing. */
+/** For a service with one instance per place, reports which places are missing. */
 function phaseOfPlaces(
   service: ServiceRecord,
   instances: readonly InstanceRecord[],
@@ -189,13 +191,16 @@ function phaseOfPlaces(
   };
 }
 
-/** With an instance for each place: which places an update has not reached, or waits for. */
+/**
+ * For a service with one instance per place, reports which places an update has not reached or is
+ * waiting for.
+ */
 function reasonOfUpdate(
   { generation }: ServiceRecord,
   instances: readonly InstanceRecord[],
   context: ViewContext,
 ): string {
-  // The successor of an instance has the same place, and says more.
+  // An instance's successor has the same place and a more informative state.
   const places = instances.filter(({ id }) => context.state.successorOf(id) === null);
   const isNew = (one: InstanceRecord) => one.generation === generation;
   const { observations } = context;
@@ -203,7 +208,7 @@ function reasonOfUpdate(
     (one) => !isNew(one) || !observations.isReady(one) || isUpdatingCopies(one, observations),
   );
   const said = `${places.length - missing.length} of ${places.length} have the new version`;
-  // The update waits for those that have begun.
+  // The update is waiting for the places where it has already started, so they come first.
   const ordered = missing.toSorted((a, b) => Number(isNew(b)) - Number(isNew(a)));
   return missing.length === 0 ? said : `${said}; not yet: ${listPlaces(ordered, context)}`;
 }

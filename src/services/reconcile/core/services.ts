@@ -90,7 +90,7 @@ export function changeService(
   changes.changedServices.add(service.key);
 }
 
-/** Gives the present instances new settings. */
+/** Applies new settings to the existing instances. */
 export function changeSettings(
   state: OrchestratorState,
   service: ServiceRecord,
@@ -102,7 +102,9 @@ export function changeSettings(
     if (instance.generation === service.generation) reviseAssignment(state, instance, changes);
 }
 
-/** Sends the child the present spec of its instance. Earlier reports about it stay valid. */
+/**
+ * Sends the child the current spec of its instance. Earlier reports about the instance stay valid.
+ */
 export function reviseAssignment(
   state: OrchestratorState,
   instance: InstanceRecord,
@@ -131,7 +133,7 @@ export function adoptInstance(
   if (change === 'none') return;
   reviseAssignment(state, instance, changes);
   if (change !== 'instances' || instance.child === null) return;
-  // Its copies serve users while the cluster replaces them one by one.
+  // The instance's copies keep serving users while the cluster replaces them one by one.
   if (spec.selfOrganising) instance.updatedSince = assignedVersion(instance);
   // What its cluster has reported so far is about the earlier program (O2).
   else instance.since = assignedVersion(instance);

@@ -1,4 +1,6 @@
-/** What `restart`, `rollback` and `promote` share: each changes the version of a service. */
+/**
+ * Shared by `restart`, `rollback` and `promote`, each of which changes the version of a service.
+ */
 
 import type { Command } from 'commander';
 import type { ApplyOutcome } from '../../../api/schemas.ts';

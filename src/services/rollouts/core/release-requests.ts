@@ -1,4 +1,4 @@
-/** Requests that begin, continue or take back an update of a service. */
+/** Requests that start, continue or roll back an update of a service. */
 import { must } from '../../../core/base/assert.ts';
 import { ok } from '../../../core/base/result.ts';
 import { changeOf } from '../../../core/model/spec/spec-change.ts';

@@ -38,7 +38,10 @@ export function placeInstance(plan: ServicePlan, instance: InstanceRecord): void
   if (fits) decisions.push({ do: 'place', instance: id, child: old.child, seen, isStaging: true });
 }
 
-/** R1: for example a fixed host port on the only node, or a node without room for both. */
+/**
+ * The exceptions of R1, such as a fixed host port on the only node, or a node without capacity for
+ * both.
+ */
 function mayStopFirst(plan: ServicePlan, successor: InstanceRecord, old: InstanceRecord): boolean {
   const { state, tryPlaceOf } = plan.context;
   const isUpdate = old.id === successor.replaces && old.generation !== successor.generation;
@@ -83,12 +86,15 @@ function stopPredecessor(plan: ServicePlan, old: InstanceRecord): void {
   );
   const isServing = (one: InstanceRecord) => plan.isReady(one) && plan.mayReport(one);
   if (plan.isStopFirst || others.length === 0) plan.stop(old, 'updating');
-  // Its clients can use another instance, so it may lose its address first. If the others still
-  // start, or their children are not connected, it waits for them.
+  // The old instance's clients can use another instance, so its address may be withdrawn first. If
+  // the others are still starting or their children are not connected, it waits for them.
   else if (others.some(isServing) || !plan.isReady(old)) plan.withdraw(old, 'updating');
 }
 
-/** An old instance on another child that is offline cannot confirm its end, so it is skipped. */
+/**
+ * An old instance on another child that is offline cannot confirm that it has stopped, so it is
+ * skipped.
+ */
 function mustWait(plan: ServicePlan, instance: InstanceRecord): boolean {
   const { observations, state } = plan.context;
   return replacedInstances(state, instance).some((old) => {

@@ -15,14 +15,14 @@ import { canUpdateCopies } from '../../self-organising/core/copy-updates.ts';
 import { lastWorking, presentVersion, versionOf } from './versions.ts';
 
 /**
- * A version has failed when an instance of it has failed so often. With the usual back-off that is
- * half a minute, which a database may need to start beside it.
+ * A version has failed once one of its instances has failed this many times. With the default
+ * back-off that takes half a minute, which a database starting alongside it may need.
  */
 const FAILED_STARTS_MAX = 7;
 
 /**
- * Decides whether the present version has worked or has failed. Without an earlier version that
- * worked, the service goes on trying. Returns whether it has failed.
+ * Decides whether the current version has worked or failed, and returns true if it has failed.
+ * Without an earlier working version, the service keeps trying.
  */
 export function judgeVersion(plan: ServicePlan): boolean {
   const { decisions, kept, service } = plan;
@@ -81,7 +81,7 @@ function hasHeldUp({ context, service, spec }: ServicePlan, instance: InstanceRe
   return context.observations.isProven(instance, spec.update.provenAfter, context.nowMs);
 }
 
-/** The last version that worked, or else one of which an instance is ready. */
+/** The last version that worked, or else one that has a ready instance. */
 function returnTarget(plan: ServicePlan): number | undefined {
   const { kept, service } = plan;
   const isOfEarlier = (instance: InstanceRecord) =>
@@ -91,7 +91,7 @@ function returnTarget(plan: ServicePlan): number | undefined {
   return lastWorking(service)?.generation ?? kept.findLast(isOfEarlier)?.generation;
 }
 
-/** Whether its next step may depend on the time. */
+/** Whether the service's next step may depend on the time. */
 export function isUpdating(state: OrchestratorState, service: ServiceRecord): boolean {
   return (
     presentVersion(service)?.outcome === 'open' ||
@@ -99,12 +99,12 @@ export function isUpdating(state: OrchestratorState, service: ServiceRecord): bo
   );
 }
 
-/** Why the instance does not work where it is; null: it works, or still has time to start. */
+/** Why the instance does not work where it is. Null if it works or still has time to start. */
 export function failureOf(plan: ServicePlan, instance: InstanceRecord): string | null {
   const { nowMs, observations, problemOf } = plan.context;
   const { deadline, provenAfter } = plan.spec.update;
   const waitsMs = nowMs - observations.unprovenSinceMs(instance, provenAfter, nowMs);
-  // A program that is ready and dead by turns never proves itself.
+  // A program that alternates between ready and dead never proves itself.
   const limitMs = plan.isReady(instance) ? deadline + provenAfter : deadline;
   const { restarts = 0, state, updateFailures } = observations.reportOf(instance) ?? {};
   const failures = updateFailures ?? (state === 'FAILED' ? restarts + 1 : 0);
@@ -120,7 +120,10 @@ export function failureOf(plan: ServicePlan, instance: InstanceRecord): string |
   return problem === '' ? said : `${said}: ${problem}`;
 }
 
-/** R8. */
+/**
+ * Adopts the instances that already run the current version's program, instead of replacing them
+ * (R8).
+ */
 export function adoptSameProgram(plan: ServicePlan): void {
   const { context, service, spec } = plan;
   if (service.versions === undefined && !isForEachPlace(spec) && !spec.selfOrganising) return;
@@ -149,7 +152,7 @@ export function finishReplacements(plan: ServicePlan): void {
     if (!old || plan.stopped.has(oldId) || !plan.isReady(successor)) continue;
     if (plan.lost.has(oldId)) continue; // R4 decides when it returns
     const isUpdate = old.generation !== successor.generation;
-    // Meanwhile there is a newer version, or the service has returned to an earlier one.
+    // A newer version has been applied in the meantime, or the service was rolled back.
     if (isUpdate && !plan.hasPresentVersion(successor)) continue;
     const hasToLeave = old.move !== null || plan.isDraining(old);
     if (isUpdate && plan.isCanaryWaiting && !hasToLeave) continue;
@@ -179,8 +182,8 @@ export function recreatedInstances(plan: ServicePlan): readonly InstanceRecord[]
 
 export function updateOutdated(plan: ServicePlan): void {
   const { service, spec, successors } = plan;
-  // First those without users, for example because another update is not complete. A successor
-  // is replaced with its predecessor.
+  // Instances without users come first, for example those left by an incomplete update. A successor
+  // is replaced together with its predecessor.
   const turnOf = (one: InstanceRecord) =>
     one.replaces !== null && plan.find(one.replaces) ? 2 : Number(plan.isReady(one));
   const outdated = plan.kept
@@ -202,7 +205,7 @@ export function updateOutdated(plan: ServicePlan): void {
       continue;
     }
     const successor = successors.get(instance.id);
-    // Beside a canary, instances still move with the version that they have.
+    // While a canary is waiting, instances still move with the version that they have.
     const keepsSuccessor =
       successor !== undefined && (plan.hasPresentVersion(successor) || plan.isCanaryWaiting);
     if (successor && !keepsSuccessor) plan.withdraw(successor, 'surplus');
@@ -215,14 +218,14 @@ export function updateOutdated(plan: ServicePlan): void {
 }
 
 /**
- * The update waits for the end of the move. The guest may be at the successor already, so to stop
+ * The update waits for the move to finish. The guest may already be at the successor, so stopping
  * the successor would leave the service without a running machine (R1).
  */
 function isInLiveMove(plan: ServicePlan, { move, replaces }: InstanceRecord): boolean {
   return (move?.live ?? plan.find(replaces ?? '')?.move?.live) !== undefined;
 }
 
-/** Whether it stands for several instances of a cluster, which updates them by itself. */
+/** Whether the instance stands for several instances in a cluster, which updates them by itself. */
 function isOfCluster(plan: ServicePlan, instance: InstanceRecord): boolean {
   const child = plan.context.state.children.get(instance.child ?? '');
   if (child?.record.kind !== 'cluster') return false;

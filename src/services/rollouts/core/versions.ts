@@ -1,6 +1,6 @@
 /**
- * The versions of a service. Each change of its program makes one (`generation`), and the numbers
- * only grow. To return to an earlier version means to use its spec again in a new one.
+ * The versions of a service. Each change of its program creates a version (`generation`), and the
+ * numbers only increase. A rollback reuses an earlier version's spec in a new version.
  */
 
 import { must } from '../../../core/base/assert.ts';
@@ -43,7 +43,7 @@ export function addVersion(service: ServiceRecord, version: NewVersion, changes:
   noteVersion(service, version);
 }
 
-/** Adds the present generation to the versions, and forgets the oldest ones. */
+/** Adds the current generation to the version history, and drops the oldest entries. */
 export function noteVersion(
   service: ServiceRecord,
   { cause, sameAs, declared, atMs }: Omit<NewVersion, 'spec'>,
@@ -90,7 +90,7 @@ interface Return {
   readonly atMs: number;
 }
 
-/** The spec of an earlier version becomes that of a new one. */
+/** Creates a new version from the spec of an earlier one. */
 export function returnTo(
   state: OrchestratorState,
   service: ServiceRecord,
@@ -99,10 +99,10 @@ export function returnTo(
 ): void {
   const sameAs = target.generation;
   const present = must(service.specs.get(service.generation), 'present spec');
-  // An earlier version does not give access back that has ended (NS4).
+  // A rollback does not restore access that has been revoked (NS4).
   const declared = target.declared && withSharingOf(present, target.declared);
   const spec = withSharingOf(present, withoutUnshared(state, specOf(service, target)));
-  // A number of instances stays as it is.
+  // A numeric replica count is not rolled back.
   if (isForEachPlace(present) || isForEachPlace(spec)) service.replicas = replicasOf(spec);
   else if (spec.selfOrganising)
     service.replicas = clampReplicas(spec.selfOrganising, service.replicas);
@@ -129,7 +129,7 @@ function withSharingOf({ sharedWith }: ServiceSpec, spec: ServiceSpec): ServiceS
   return isEqual(sharedWith, spec.sharedWith) ? spec : { ...spec, sharedWith };
 }
 
-/** Applies the leader's verdict on the present version, unless there is a newer one. */
+/** Applies the leader's verdict on the current version, unless there is a newer one. */
 export function applyVerdict(
   state: OrchestratorState,
   decision: Extract<Decision, { do: 'completeVersion' | 'failVersion' }>,
@@ -157,7 +157,7 @@ export function applyVerdict(
   returnTo(state, service, { target, cause: 'failure', atMs }, changes);
 }
 
-/** The version to which a failed update returns. */
+/** The version to which a failed update rolls back. */
 export function lastWorking({ versions, generation }: ServiceRecord): VersionRecord | undefined {
   return versions?.findLast(
     (version) => version.outcome === 'worked' && version.generation !== generation,
@@ -165,8 +165,8 @@ export function lastWorking({ versions, generation }: ServiceRecord): VersionRec
 }
 
 /**
- * The version to which `tendril rollback` returns. Without a number: the last one with another
- * program that worked, or else that has not failed.
+ * The version that `tendril rollback` restores. Without `to`, this is the latest version with a
+ * different program that worked, or else that has not failed.
  */
 export function rollbackTarget(service: ServiceRecord, to?: number): VersionRecord | undefined {
   if (to !== undefined) return versionOf(service, to);
@@ -178,7 +178,7 @@ export function rollbackTarget(service: ServiceRecord, to?: number): VersionReco
   return others.findLast(({ outcome }) => outcome === 'worked') ?? others.at(-1);
 }
 
-/** Removes specs that no version and no instance has any more. */
+/** Removes specs that no version or instance refers to any more. */
 export function dropUnusedSpecs(state: OrchestratorState, service: ServiceRecord): void {
   if (service.specs.size === 1) return;
   const used = new Set([service.generation]);

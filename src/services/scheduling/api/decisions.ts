@@ -12,7 +12,7 @@ import { CodedError } from '../../../core/model/errors.ts';
 
 const tags = ['decisions'];
 
-/** By default. */
+/** How many records are listed by default. */
 const LISTED = 50;
 
 export function decisionRoutes(api: Api): void {

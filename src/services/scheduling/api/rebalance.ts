@@ -34,7 +34,7 @@ export function rebalanceRoute(api: Api): void {
         const migration = { type: 'migrateInstance', instance, [kind]: to } as const;
         const outcome = await backend.submit(migration);
         if (outcome.ok) return [move];
-        // The instance or its target was removed while the plan was made.
+        // The instance or its target was removed while the plan was being computed.
         if (outcome.error.code === 'not_found') return [];
         throw refusalError(outcome.error);
       };

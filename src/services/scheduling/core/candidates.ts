@@ -1,13 +1,13 @@
 /**
- * The children as candidates for placement. Each candidate has the free resources that its child
- * has reported, less those of instances that the child does not report yet. Candidates are kept
- * between rounds, and only those of changed children are computed again.
+ * The children as placement candidates. Each candidate has the free resources that its child
+ * reported, minus those of instances that the child does not report yet. Candidates are cached
+ * between rounds, and only recomputed for children that have changed.
  *
  * Invariants:
- *  B1. A round begins with the present state of every candidate. Placements of an earlier round
- *      that were not committed are undone. A child becomes silent only when time passes.
+ *  B1. A round begins with the current state of every candidate. Uncommitted placements of an
+ *      earlier round are undone. A child becomes silent only when time passes.
  *  B3. If exactly the proposed placements of a child are committed, in their order and with nothing
- *      in between, its candidate is kept and not computed again.
+ *      in between, its candidate is kept and not recomputed.
  */
 import { assert, must } from '../../../core/base/assert.ts';
 import type { Summary } from '../../../core/model/messages/summary.ts';
@@ -50,7 +50,7 @@ export class Candidates {
   readonly #disconnected = new Set<string>();
   /** The placements of this round by child, in order. They may not be committed. */
   readonly #given = new Map<string, TentativePlacement[]>();
-  /** Children that may have changed. Null: all of them. */
+  /** Children that may have changed. Null means all of them. */
   #touched: Set<string> | null = null;
   #changes: string[] = [];
   #nowMs = 0;
@@ -100,7 +100,10 @@ export class Candidates {
     this.#nowMs = nowMs;
   }
 
-  /** Silence begins because of the time alone. All other changes of a child call `touch`. */
+  /**
+   * A child becomes silent through the passage of time alone. All other changes to a child call
+   * `touch`.
+   */
   timePassed(nowMs: number): void {
     this.#nowMs = nowMs;
     if (this.#touched === null) return;
@@ -115,8 +118,8 @@ export class Candidates {
   }
 
   /**
-   * B1. Called at the beginning of a round. Looks at `limit` children at most, and returns whether
-   * all candidates are up to date.
+   * Called at the start of a round (B1). Examines at most `limit` children, and returns whether all
+   * candidates are up to date.
    */
   refresh(limit = Number.POSITIVE_INFINITY): boolean {
     this.#touched ??= new Set([...this.#state.children.keys(), ...this.#candidates.keys()]);
@@ -194,7 +197,7 @@ export class Candidates {
     this.#changes.push(name);
   }
 
-  /** B3. */
+  /** Whether exactly the proposed placements were committed (B3). */
   #isCommitted(
     given: readonly TentativePlacement[],
     known: ChildCapacity,
@@ -260,7 +263,9 @@ export class Candidates {
     return known;
   }
 
-  /** B1, for simulation and tests: a candidate that would not be computed again is up to date. */
+  /**
+   * Checks B1 in simulations and tests: every candidate that would not be recomputed is up to date.
+   */
   assertFresh(): void {
     const touched = this.#touched;
     if (touched === null) return;
@@ -279,7 +284,7 @@ export class Candidates {
   }
 }
 
-/** A quick comparison. Candidates that it calls different may still be equal. */
+/** A quick comparison that may report equal candidates as different. */
 function isSame(a: Candidate | undefined, b: Candidate | undefined): boolean {
   if (!a || !b) return a === b;
   const hasPorts = (a.usedHostPorts?.size ?? 0) + (b.usedHostPorts?.size ?? 0) > 0;
@@ -303,9 +308,9 @@ function textOf(candidate: Candidate | undefined): string {
 }
 
 /**
- * The instances that the child was assigned since then, if nothing else has changed. Otherwise
- * null. Each change has a version of its own (S3), so it is enough to compare the number of new
- * instances with the number of new versions.
+ * The instances assigned to the child since then, or null if anything else has changed. Each change
+ * has its own version (S3), so it is enough to compare the number of new instances with the number
+ * of new versions.
  */
 function addedSince(
   before: ChildCapacity,

@@ -47,7 +47,7 @@ export class DecisionChain {
     return this.#chain.tip;
   }
 
-  /** D1. */
+  /** Starts the chain from the epoch (D1). */
   begin(epoch: string): void {
     this.#chain.begin(epoch);
   }
@@ -57,7 +57,7 @@ export class DecisionChain {
     while (this.#chain.length > limits.decisionRecords) this.#chain.dropOldest();
   }
 
-  /** D4. */
+  /** Records the chain link that a round of decisions names (D4). */
   witness(link: ChainLink): void {
     this.#chain.witness(link);
   }
@@ -67,7 +67,7 @@ export class DecisionChain {
     return sealed && recordOf(sealed);
   }
 
-  /** The oldest first. Without `after`, the newest ones. */
+  /** Lists records oldest first. Without `after`, returns the newest ones. */
   list(limit: number, after?: number): readonly DecisionRecord[] {
     const { ends, length } = this.#chain;
     const from = Math.max(0, after === undefined ? length - limit : after - ends.anchor.number);
@@ -123,7 +123,7 @@ type CanonicalRecord = readonly [
         ])[],
         others: number,
         rejected: readonly (readonly [reason: string, count: number])[],
-        // At most one, so that records without a module keep their hashes.
+        // At most one element, so that records without a module keep their hashes.
         ...module: (readonly [effect: ModuleFacts['effect'], scores: number[], excluded: number])[],
       ]
     | null,
@@ -134,10 +134,7 @@ type CanonicalRecord = readonly [
   before: string,
 ];
 
-/**
- * The hashed text is a list, so it does not depend on the order of keys. Reasons are sorted by
- * name.
- */
+/** The hashed string is a list, so it does not depend on key order. Reasons are sorted by name. */
 function canonicalText(record: Content, number: number, before: string): string {
   const { seen, votes } = record;
   const canonical: CanonicalRecord = [

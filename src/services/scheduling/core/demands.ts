@@ -10,9 +10,11 @@ import { type Demand, demandOf, type Requirement } from '../../../core/placement
 
 export interface PlacementDemand {
   readonly policy: PlacementPolicyName;
-  /** Whether the service or the instance needs this policy. If not, it is the default. */
+  /**
+   * Whether the service or the instance requires this policy, as opposed to it being the default.
+   */
   readonly isOwnPolicy: boolean;
-  /** The same for all services with equal demands. Ties are settled by it (B2). */
+  /** Identical for all services with equal demands, and used to break ties (B2). */
   readonly text: string;
   readonly demand: Demand;
 }
@@ -28,7 +30,7 @@ export class DemandCache {
   readonly #defaultPolicy: PlacementPolicyName;
   readonly #known = new WeakMap<ServiceSpec, PlacementDemand>();
 
-  /** `policy`: for services that name none. */
+  /** `policy` is the default for services that name none. */
   constructor(state: OrchestratorState, policy: PlacementPolicyName) {
     this.#state = state;
     this.#defaultPolicy = policy;
@@ -62,7 +64,7 @@ export class DemandCache {
   }
 }
 
-/** The user's own area, if there is one, stays. */
+/** An area that the user has specified is kept. */
 function nearPlacement(
   { placement }: ServiceSpec,
   near: Position,

@@ -48,7 +48,7 @@ export class ModulePlacer {
     if (scores === 'awaited') return refused([]);
     const scoreOf = ({ candidate }: ScoredCandidate) => scores?.get(candidate.name) ?? 0;
     const accepted = fitting.filter(({ candidate }) => scores?.has(candidate.name) ?? true);
-    // The sort is stable, so the built-in policy settles equal scores.
+    // The sort is stable, so the built-in policy breaks ties.
     if (!isOwnPolicy) accepted.sort((a, b) => scoreOf(b) - scoreOf(a));
     const listed = accepted.slice(0, limits.decisionCandidates);
     const choice = ranking.choiceOf(listed, exclude);

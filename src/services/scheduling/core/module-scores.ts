@@ -1,12 +1,12 @@
 /**
- * The scores of the operator's policy module: asks for them, keeps them, and knows which services
- * wait for them (ADR 0040).
+ * Requests and caches the scores of the operator's policy module, and tracks which services are
+ * waiting for them (ADR 0040).
  *
  * Invariants:
- *  PM1. One question is open at a time. Services take turns.
+ *  PM1. One query is in flight at a time. Services take turns.
  *  PM2. Scores are used for the same candidates only, and expire. If a candidate has changed, they
- *       are used only while they are new and no instance was placed since the question.
- *  PM3. No placement waits for a module that is down. It is asked again after a pause.
+ *       are used only while they are fresh and no instance was placed since the query.
+ *  PM3. No placement waits for a module that is down. It is queried again after a back-off.
  *  PM4. A failure causes an event, and repeated failures cause few.
  */
 import { must } from '../../../core/base/assert.ts';
@@ -21,24 +21,26 @@ import type {
 import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
 
 const NEW_MS = 5_000;
-/** The operator may edit the module, and the module may ask another program. */
+/**
+ * Scores expire because the operator may edit the module, and the module may query another program.
+ */
 const EXPIRY_MS = 30_000;
 const RETRY_MIN_MS = 5_000;
 const RETRY_MAX_MS = 60_000;
-/** The same problem causes one event in this time. */
+/** The same problem causes at most one event within this time. */
 const REPEAT_EVENT_MS = 600_000;
 const SUBJECT = 'policy-module';
 
 interface AskedQuestion {
-  /** The same for questions about the same service and the same names of candidates. */
+  /** Identical for queries about the same service and the same candidate names. */
   readonly topic: string;
   readonly hash: string;
-  /** How many instances were placed before the question. */
+  /** How many instances were placed before the query. */
   readonly placements: number;
 }
 
 interface KeptAnswer extends AskedQuestion {
-  /** Null: the module has failed. */
+  /** Null if the module has failed. */
   readonly scores: PolicyScores | null;
   readonly atMs: number;
 }
@@ -52,14 +54,14 @@ export class ModuleScores {
   readonly #context: OrchestratorContext;
   /** By topic, the oldest first. */
   readonly #answers = new Map<string, KeptAnswer>();
-  /** `service`: null for a retry, for which no service waits. */
+  /** `service` is null for a retry that no service is waiting for. */
   #open: (AskedQuestion & { readonly service: string | null }) | null = null;
-  /** The service whose answer has arrived. */
+  /** The service whose response has arrived. */
   #answered: string | null = null;
   /** The services that wait for their turn to ask, in order. */
   readonly #queue = new Set<string>();
   #turn: string | null = null;
-  /** Services that have used scores of changed candidates. They may need another answer. */
+  /** Services that have used scores for candidates that changed, and may need a new response. */
   readonly #outdated = new Set<string>();
   /** Services for which the module has excluded all candidates, and since when. */
   readonly #excludedAtMs = new Map<string, number>();
@@ -91,13 +93,13 @@ export class ModuleScores {
     return this.#open?.service === service || this.#queue.has(service);
   }
 
-  /** The services that can go on now. */
+  /** The services that can proceed now. */
   get due(): readonly string[] {
     if (this.#open?.service) return [];
     return this.#answered === null ? [...this.#queue] : [this.#answered, ...this.#queue];
   }
 
-  /** PM1. Yields the due services, until one of them has asked. */
+  /** Yields the due services until one of them has sent a query (PM1). */
   *turns(): Iterable<string> {
     for (const service of new Set(this.due)) {
       if (this.#open?.service) return;
@@ -108,7 +110,10 @@ export class ModuleScores {
     }
   }
 
-  /** Null: the built-in policy decides. `awaited`: the service is due when it can go on. */
+  /**
+   * Returns null if the built-in policy decides, and `awaited` if the service must wait. It becomes
+   * due when it can proceed.
+   */
   scoresFor(service: string, question: PolicyQuestion): PolicyScores | null | 'awaited' {
     this.#lastQuestion = question;
     if (this.#outage) return null; // PM3
@@ -189,7 +194,7 @@ export class ModuleScores {
     this.#context.addEvent({ level: 'info', subject: SUBJECT, message: 'is responding again' });
   }
 
-  /** PM4. */
+  /** Reports a failure as an event, with few repeats (PM4). */
   #warn(problem: string): void {
     const { nowMs } = this.#context;
     for (const [known, atMs] of this.#warnedAtMs)

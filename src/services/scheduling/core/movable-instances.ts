@@ -33,7 +33,8 @@ export function surveyForRebalance(
   );
   if (wanted !== undefined && services.length === 0)
     return refuseRequest('not_found', `service ${wanted}`);
-  // A moving instance reserves room on two children, so a plan would move others for nothing.
+  // A moving instance reserves capacity on two children, so a plan would move other instances
+  // needlessly.
   const moving = [...state.instances.values()].find(
     (one) => isPresent(context, one) && (one.move !== null || one.leaving === 'migrating'),
   );
@@ -51,7 +52,10 @@ export function surveyForRebalance(
   return ok({ candidates, movable, skipped, maxMoves, hasModule: placer.module !== null });
 }
 
-/** `alike`: in a cluster, each instance of the parent is a service. Null: they may move. */
+/**
+ * `alike` exists because in a cluster, each instance of the parent is a separate service. Returns
+ * null if the instances may move.
+ */
 function reasonToStay(
   context: OrchestratorContext,
   placer: Placer,

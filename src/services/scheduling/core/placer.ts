@@ -40,13 +40,13 @@ import type { ModulePlacer } from './module-placer.ts';
 import { counted, RankingCache } from './ranking-cache.ts';
 
 /**
- * After this many steps, one step does all the rest. A service with more demands than there are
- * cached rankings would otherwise never be ready.
+ * After this many steps, a single step does all the remaining work. Otherwise a service with more
+ * demands than there are cached rankings would never be ready.
  */
 const PREPARING_STEPS_MAX = 64;
 
 export interface PlacementRequest extends NearRequest {
-  /** See places.ts. Undefined: any child. */
+  /** See places.ts. Undefined means any child. */
   readonly place?: string | undefined;
   readonly addition?: Addition | undefined;
 }
@@ -57,7 +57,7 @@ export interface PlacementResult {
 }
 
 export class Placer {
-  /** Null: the operator has no policy module. */
+  /** Null if the operator has no policy module. */
   readonly module: ModulePlacer | null;
   readonly #state: OrchestratorState;
   readonly #observed: Observations;
@@ -109,12 +109,12 @@ export class Placer {
     this.beginRound(0);
   }
 
-  /** The child may have changed. */
+  /** Marks the child as possibly changed. */
   touch(child: string): void {
     this.#candidates.touch(child);
   }
 
-  /** Any child may have changed. */
+  /** Marks all children as possibly changed. */
   touchAll(nowMs: number): void {
     this.#candidates.touchAll(nowMs);
   }
@@ -136,7 +136,10 @@ export class Placer {
     this.#near.beginRound(nowMs);
   }
 
-  /** Whether this round finds no more places: candidates or a ranking need another step. */
+  /**
+   * Whether this round cannot find any more places, because the candidates or a ranking need
+   * another step.
+   */
   get isPreparing(): boolean {
     return this.#isPreparing;
   }
@@ -208,7 +211,9 @@ export class Placer {
     return ok({ child: found.child, facts: found.facts });
   }
 
-  /** For a demand that no other instance has. `among`: only these children. Empty: all. */
+  /**
+   * For a demand that no other instance shares. `among` restricts the children, unless it is empty.
+   */
   #findOnce(
     demanded: PlacementDemand,
     { instance, place, service }: PlacementRequest,
@@ -261,8 +266,8 @@ export class Placer {
 
   /**
    * Checks whether the successor fits on the child of `old` once `old` has stopped. A summary does
-   * not say which node of a cluster runs `old`, so a cluster that only lacks room is asked, and
-   * checks for itself. Returns the facts for the decision record, if there are any.
+   * not say which of a cluster's nodes runs `old`, so a cluster that only lacks capacity is asked
+   * to check for itself. Returns the facts for the decision record, if there are any.
    */
   findPlaceOf(
     successor: InstanceRecord,
@@ -294,12 +299,15 @@ export class Placer {
     return kind === 'cluster' && mayFit ? ok(undefined) : found;
   }
 
-  /** Whether any child could run the service with nothing else on it. If not, the reasons. */
+  /**
+   * Whether any child could run the service if it were otherwise empty. If not, returns the
+   * reasons.
+   */
   checkSatisfiable(spec: ServiceSpec, nowMs: number): Result<null, readonly RefusalView[]> {
     return checkSatisfiable(this.#demands.requirementOf(spec), this.candidatesAt(nowMs));
   }
 
-  /** Outside a round. */
+  /** The current candidates, for use outside a round. */
   candidatesAt(nowMs: number): readonly Candidate[] {
     this.beginRound(nowMs);
     this.#refresh();
@@ -314,7 +322,7 @@ export class Placer {
     return this.#near.isBound(service);
   }
 
-  /** B1, for simulation and tests. */
+  /** Checks B1, for simulation and tests. */
   assertFresh(): void {
     this.#candidates.assertFresh();
   }

@@ -1,7 +1,8 @@
 /**
- * Instances with the same demand share one ranking of the candidates, which is kept between rounds
- * and only takes in what has changed. With the policy `spread`, it contains the instances of the
- * service that used it last. For the next service, only the children of these two are scored again.
+ * Instances with the same demand share one ranking of the candidates, which is cached between
+ * rounds and updated incrementally. With the policy `spread`, the ranking reflects the instances of
+ * the service that used it last. For the next service, only the children of those two services are
+ * rescored.
  */
 import { must } from '../../../core/base/assert.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
@@ -17,11 +18,14 @@ type InstanceCounts = ReadonlyMap<string, number>;
 
 interface CachedRanking {
   readonly ranking: Ranking;
-  /** How many of the changed candidates the ranking has taken in. */
+  /** How many of the candidate changes the ranking has processed. */
   changes: number;
-  /** The counts that the ranking has taken in. */
+  /** The instance counts that the ranking reflects. */
   counts: InstanceCounts;
-  /** Children that it has to take in before the changes. A new ranking begins with all. */
+  /**
+   * Children that the ranking must process before the changes. A new ranking starts with all of
+   * them.
+   */
   readonly outdated: string[];
   usedMs: number;
 }
@@ -35,7 +39,7 @@ export class RankingCache {
   readonly #candidates: Candidates;
   /** By demand and policy. The last used ranking comes last. */
   readonly #rankings = new Map<string, CachedRanking>();
-  /** The reasons why no candidate can take a demand, until a candidate changes. */
+  /** The reasons why no candidate can satisfy a demand, cached until a candidate changes. */
   readonly #refusals = new Map<
     string,
     { readonly changes: number; readonly refusals: readonly RefusalView[] }
@@ -61,8 +65,8 @@ export class RankingCache {
   }
 
   /**
-   * The ranking for the service with these counts. Null: it had to take in more than `limit`
-   * candidates, and the next call continues.
+   * The ranking for the service with these counts. Returns null if more than `limit` candidates
+   * needed processing, in which case the next call continues.
    */
   rankingFor(demanded: PlacementDemand, limit: number, counts = NO_COUNTS): Ranking | null {
     const ranked = this.#use(demanded);

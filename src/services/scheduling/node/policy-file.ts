@@ -1,6 +1,6 @@
 /**
- * The policy module in a file of the operator. A process runs it from the first question on, and
- * for a short time only. The file is read for each question, so a change needs no restart.
+ * Runs the policy module from the operator's file. A short-lived process is started at the first
+ * query. The file is read for each query, so a change needs no restart.
  */
 import { readFile, stat } from 'node:fs/promises';
 import * as z from 'zod/mini';
@@ -12,7 +12,7 @@ import type { PolicyAnswer, PolicyQuestion } from '../../../core/model/policy-mo
 import type { PolicyModule } from '../../../ports/policy-module.ts';
 import { PolicyProcess, type PolicyProcessComponents } from './policy-process.ts';
 
-/** Well below the limit of its CPU time. An idle orchestrator has no such process. */
+/** Well below the process's CPU time limit. An idle orchestrator has no such process. */
 const PROCESS_LIFETIME_MS = 20_000;
 const QUOTED_CHARACTERS = 200;
 
@@ -28,7 +28,7 @@ export class PolicyFile implements PolicyModule {
   #process: PolicyProcess | null = null;
   #source = '';
   #cancelEnd: (() => void) | null = null;
-  /** Resolves when all earlier questions are answered. */
+  /** Resolves when all earlier queries have completed. */
   #turn: Promise<unknown> = Promise.resolve();
   #isStopped = false;
 
@@ -64,7 +64,7 @@ export class PolicyFile implements PolicyModule {
     return done;
   }
 
-  /** A process with the present contents of the file. */
+  /** A process that runs the current contents of the file. */
   async #loaded(): Promise<Result<PolicyProcess, string>> {
     const source = await readSource(this.#path);
     if (!source.ok) return source;
@@ -146,7 +146,7 @@ function readScores(
   return ok(accepted);
 }
 
-/** Text of the module becomes part of an event. */
+/** Quotes a string from the module, which becomes part of an event. */
 function quote(text: string): string {
   return text.slice(0, QUOTED_CHARACTERS).replace(/\p{C}+/gu, ' ');
 }

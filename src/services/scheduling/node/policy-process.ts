@@ -1,6 +1,6 @@
 /**
- * One process that runs a policy module (ADR 0040). It gets lines of JSON on its standard input,
- * and answers each with one line. The module can write any answer, so answers are not trusted.
+ * One process that runs a policy module (ADR 0040). It reads lines of JSON from its standard input,
+ * and responds to each with one line. The module can write anything, so responses are not trusted.
  */
 import type { ChildProcess } from 'node:child_process';
 import { withoutFiles } from '../../../adapters/native/linux/exec-chain.ts';
@@ -14,7 +14,7 @@ import type { Logger } from '../../../ports/logger.ts';
 
 /** An id that owns no files, for machines without a range of generated ids. */
 const OVERFLOW_ID = 65_534;
-/** The kernel ends a module that loops after `tendril` was killed. */
+/** Makes the kernel terminate a module that keeps looping after `tendril` was killed. */
 const CPU_SECONDS = 60;
 const LOGGED_CHARACTERS = 2_000;
 const MEMORY_KIB = limits.policyModuleMemoryBytes / 1024;
@@ -22,8 +22,8 @@ const MEMORY_KIB = limits.policyModuleMemoryBytes / 1024;
 const HEAP_MIB = MEMORY_KIB / 1024 / 4;
 
 /**
- * Answers go to descriptor 3, and all that the module prints goes to the standard error. The limit
- * of the data segment also covers buffers, which are outside the heap of V8.
+ * Responses go to descriptor 3, and everything that the module prints goes to standard error. The
+ * data segment limit also covers buffers, which are outside the V8 heap.
  */
 const SHELL_SCRIPT = [
   `ulimit -c 0; ulimit -t ${CPU_SECONDS}; ulimit -d ${MEMORY_KIB};`,
@@ -31,8 +31,8 @@ const SHELL_SCRIPT = [
 ].join(' ');
 
 /**
- * The program around the module. The first line is the source, and each further line a question.
- * It changes its user itself, because Node may be installed where only root can reach it.
+ * The host program for the module. Its first input line is the source, and each further line is a
+ * query. It switches user itself, because Node may be installed where only root can reach it.
  */
 const HOST_PROGRAM = `
 import { writeFileSync } from 'node:fs';
@@ -70,14 +70,14 @@ export interface PolicyProcessComponents {
   readonly logger: Logger;
 }
 
-/** A line of the process, or why it has ended. */
+/** A line from the process, or the reason why it has exited. */
 type ProcessReply = Result<string, string>;
 
 export class PolicyProcess {
   readonly #components: PolicyProcessComponents;
   readonly #child: ChildProcess;
   #line = '';
-  /** Since the last request. */
+  /** The bytes of output since the last request. */
   #outputBytes = 0;
   #loggedCharacters = 0;
   #isOutOfMemory = false;
@@ -99,7 +99,10 @@ export class PolicyProcess {
     return this.#ending !== null;
   }
 
-  /** Call it first, right after the constructor. The start of Node is not the module's time. */
+  /**
+   * Call this right after the constructor, so that Node's start-up does not count against the
+   * module's time.
+   */
   started(): Promise<ProcessReply> {
     return this.#nextLine(limits.policyModuleStartMs);
   }

@@ -1,4 +1,6 @@
-/** Makes the plan of `tendril rebalance`: answers the questions of the planner by the module. */
+/**
+ * Computes the plan for `tendril rebalance`, passing the planner's queries to the policy module.
+ */
 import { must } from '../../../core/base/assert.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { ok, type Result, refused } from '../../../core/base/result.ts';
@@ -28,7 +30,7 @@ export async function makeRebalancePlan(
   while (!step.done) {
     const answer = await must(policyModule, 'a policy module').ask(step.value);
     if (!answer.ok) return refuse(`the policy module ${answer.error.problem}`);
-    // The first answer includes the start of the process.
+    // The first response includes the start-up time of the process.
     deadlineMs ??= clock.elapsedMs() + limits.rebalanceTimeoutMs;
     if (clock.elapsedMs() > deadlineMs)
       return refuse('the policy module is too slow; specify one service, or allow fewer moves');

@@ -7,7 +7,7 @@ import type { CapacityGrid, ServiceUsersView } from '../../../core/model/spec/se
 
 const MOVES_SHOWN = 10;
 
-/** Titles with their texts. */
+/** Pairs of section title and text. */
 export function userSections(view: ServiceUsersView): (readonly [title: string, text: string])[] {
   const { grid, groups, instances, moves, siblings } = view;
   return [

@@ -1,6 +1,6 @@
 /**
- * Where a self-organising service got one more instance for its users, and how long the next one
- * waits if that did not help.
+ * Records where a self-organising service added an instance for its users, and the back-off for the
+ * next addition if that did not help.
  */
 import { backOffMs } from '../../../core/base/back-off.ts';
 import { distanceKm } from '../../../core/capacity/geo.ts';
@@ -12,10 +12,10 @@ import type {
 } from '../../../core/orchestrator/state/records.ts';
 import { GROUP_RADIUS_KM } from './groups.ts';
 
-/** The pause before a second instance is added for the same place. It doubles each time. */
+/** The back-off before a second instance is added for the same place. It doubles each time. */
 const PAUSE_MS = 120_000;
 const PAUSE_MAX_MS = 3_600_000;
-/** Places that a service remembers. The others were long ago. */
+/** How many of the most recent places a service remembers. */
 const REMEMBERED = 64;
 
 export function isAdditionPaused(
@@ -24,13 +24,13 @@ export function isAdditionPaused(
   nowMs: number,
 ): boolean {
   const before = near && placeNear(additions, near);
-  // If the clock was set back, it may be far in the future.
+  // If the clock was set back, `atMs` may be far in the future.
   return before ? Math.abs(nowMs - before.atMs) < pauseMs(before) : false;
 }
 
 export function noteAddition(service: ServiceRecord, near: Position, atMs: number): void {
   const before = placeNear(service.additions, near);
-  // If the last one has helped for long, this is a new need.
+  // If the last addition helped for a long time, this is a new need.
   const isInARow = before && atMs - before.atMs < 2 * pauseMs(before);
   const added = { position: near, atMs, count: isInARow ? before.count + 1 : 1 };
   const others = (service.additions ?? []).filter((one) => one !== before);

@@ -57,7 +57,7 @@ function moveUsers(
 ): void {
   const service = state.services.get(key);
   if (!service || service.deleting) return;
-  // Older moves say where the users must not go back to.
+  // Older moves are kept, because they say where the users must not be sent back to.
   const kept = (service.moves ?? []).filter(
     (move) => atMs - move.atMs < NOT_BACK_MS || !networks.includes(move.network),
   );
@@ -78,7 +78,10 @@ export function exceedsMax(
   return replicas >= (specs.get(generation)?.selfOrganising?.max ?? Number.POSITIVE_INFINITY);
 }
 
-/** N2: the service may have got a larger `min`, or a fixed number, since the end was decided. */
+/**
+ * N2: since the stop was decided, the service may have been given a larger `min` or a fixed replica
+ * count.
+ */
 export function isNeeded(state: OrchestratorState, { service: key }: InstanceRecord): boolean {
   const { deleting, generation, replicas, specs } = must(state.services.get(key), `service ${key}`);
   const { min = Number.POSITIVE_INFINITY } = specs.get(generation)?.selfOrganising ?? {};

@@ -1,7 +1,8 @@
 /**
- * Whether a destination promises a better service to a group of users than their present instance,
- * and which destination is the best (VineIO, section 3.1.2). VineIO gives no rule for "promising".
- * This one leads to the results of both of its experiments (sections 4.1.2 and 4.2.2).
+ * Decides whether a destination promises a group of users better service than their current
+ * instance, and which destination is best (VineIO, section 3.1.2). VineIO gives no rule for
+ * "promising". The rule used here reproduces the results of both of its experiments (sections 4.1.2
+ * and 4.2.2).
  */
 import { minBy } from '../../../core/base/collections/min-by.ts';
 import { distanceKm, type Point } from '../../../core/capacity/geo.ts';
@@ -11,9 +12,9 @@ import type { UserGroup } from './groups.ts';
 const NEARER_SHARE = 0.8;
 /** ... and at least this much. */
 const NEARER_KM = 1;
-/** Users this near to their instance have another problem than the distance. */
+/** If users are this close to their instance, distance is not their problem. */
 const BESIDE_KM = 25;
-/** Light in fibre needs a millisecond for this distance and back. */
+/** The distance for which a round trip in fibre takes one millisecond. */
 const KM_PER_MS = 100;
 
 export interface LocatedDestination {
@@ -22,7 +23,9 @@ export interface LocatedDestination {
   readonly measuredMs?: number | undefined;
 }
 
-/** `from`: the present instance of the group. Returns null if no destination promises more. */
+/**
+ * `from` is the group's current instance. Returns null if no destination promises better service.
+ */
 export function findBetterDestination<P extends LocatedDestination>(
   group: Pick<UserGroup, 'position' | 'latencyMs'>,
   from: Point,
@@ -44,7 +47,10 @@ export function findBetterDestination<P extends LocatedDestination>(
   return presentKm <= BESIDE_KM ? minBy(possible, distanceOf) : null;
 }
 
-/** The distance from the users within which a destination is clearly nearer. Negative: none is. */
+/**
+ * The distance from the users within which a destination is clearly nearer. Negative if none can
+ * be.
+ */
 export function nearerRadiusKm(position: Point, from: Point): number {
   const presentKm = distanceKm(position, from);
   return Math.min(presentKm * NEARER_SHARE, presentKm - NEARER_KM);

@@ -17,13 +17,13 @@ import type { Position } from '../../../core/model/spec/service.ts';
 
 export interface AskingUser {
   readonly address: string;
-  /** Null: it is not known. */
+  /** Null if the position is unknown. */
   readonly position: Position | null;
 }
 
 export interface ChosenDestination {
   readonly destination: Destination;
-  /** For a person to read. */
+  /** A human-readable reason for the choice. */
   readonly why: string;
 }
 
@@ -55,8 +55,8 @@ export function chooseDestination(
 }
 
 /**
- * A private address is of no use on the Internet. It is the answer only if there is no public one:
- * the user may be in the same network behind a public address.
+ * A private address is useless on the Internet, so it is only returned if there is no public one.
+ * The user may then be in the same network, behind a public address.
  */
 function reachableDestinations(
   destinations: readonly Destination[],
@@ -67,7 +67,7 @@ function reachableDestinations(
   return publicOnes.length > 0 ? publicOnes : destinations;
 }
 
-/** Of the replicas of one orchestrator, the first one is known to work. */
+/** Among the replicas of one orchestrator, the first is known to work. */
 function nearestPublished(
   published: readonly Destination[],
   user: AskingUser,

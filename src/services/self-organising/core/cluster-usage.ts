@@ -28,7 +28,7 @@ export function clusterUsage(
     const destination = destinations.find(({ instance }) => instance === to);
     return destination ? { network, address: destination.address, port: destination.port } : [];
   });
-  // Otherwise users can move to a copy that is not overloaded, without help of the parent.
+  // Unless all copies are overloaded, users can move to another copy without the parent's help.
   const overload = ready.every(({ usage }) => usage.overload)
     ? ready[0]?.usage.overload
     : undefined;

@@ -10,7 +10,7 @@ import { stateOf, type ViewContext } from '../../../core/orchestrator/views/view
 import { needsNoMore } from '../../../core/placement/requirement.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
 
-/** Whether the cluster can give all copies of this instance the present version. */
+/** Whether the cluster can update all copies of this instance to the current version. */
 export function canUpdateCopies(plan: ServicePlan, instance: InstanceRecord): boolean {
   const { context, replacedNow, spec, successors } = plan;
   const copies = context.observations.reportOf(instance)?.usage?.copies ?? 1;

@@ -16,7 +16,7 @@ import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { centreOf } from '../../../core/placement/policy-question.ts';
 
-/** In percent. With less of its CPU free, an instance gets no further users. */
+/** In percent. An instance with less free CPU than this gets no more users. */
 const MIN_FREE_CPU = 15;
 
 export interface MeasuredInstance {
@@ -51,7 +51,7 @@ export function destinationsOf(
   ];
 }
 
-/** Without ports that only the same machine or other services reach. */
+/** Omits ports that are only reachable from the same machine or from other services. */
 function endpointsForUsers(
   endpoints: readonly Endpoint[],
   { ports }: ServiceSpec,

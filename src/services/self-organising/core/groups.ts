@@ -14,7 +14,7 @@ export interface UserGroup {
   readonly users: number;
   /** The mean position of the users. */
   readonly position: Position;
-  /** The mean of their round trips. */
+  /** The users' mean round trip. */
   readonly latencyMs: number;
 }
 
@@ -26,8 +26,8 @@ interface GrowingGroup {
 }
 
 /**
- * `positionOf`: where the users of a network are. Those without a known position count as being
- * beside their instance, at `instanceAt`.
+ * `positionOf` locates the users of a network. Users without a known position are assumed to be
+ * next to their instance, at `instanceAt`.
  */
 export function groupUsers(
   users: readonly UsersOfNetwork[],
@@ -52,7 +52,7 @@ function join(group: GrowingGroup, one: UsersOfNetwork, position: Position): voi
   const mean = (before: number, now: number) => (before * group.users + now * one.users) / users;
   group.networks.push(one.network);
   group.latencyMs = mean(group.latencyMs, one.latencyMs);
-  // Both may be near 180 degrees, on different sides.
+  // Both longitudes may be near 180 degrees, on opposite sides.
   const turns = Math.round((group.position.longitude - position.longitude) / 360);
   const longitude = mean(group.position.longitude, position.longitude + 360 * turns);
   group.position = {

@@ -1,9 +1,9 @@
 /**
- * What a node has measured about the users of one instance: their round trips, summed up by
- * network, and how long there have been none (VineIO, sections 3.1.2 and 3.2.4).
+ * A node's measurements of one instance's users: their round trips, aggregated by network, and how
+ * long the instance has had no users (VineIO, sections 3.1.2 and 3.2.4).
  *
- * A health check can connect to the instance as a user does. It comes from the same machine. So as
- * many of the shortest connections are left out as there were such checks.
+ * A health check can connect to the instance just like a user, but from the same machine. For each
+ * such check, one of the shortest connections is therefore discarded.
  */
 import { limits } from '../../../core/base/limits/limits.ts';
 import { networkOf } from '../../../core/base/networks.ts';
@@ -12,7 +12,7 @@ import { MovingWindow } from './moving-window.ts';
 
 export interface NetworkFigures {
   readonly users: number;
-  /** The mean of their medians. */
+  /** The mean of the users' median round trips. */
   readonly latencyMs: number;
 }
 
@@ -21,9 +21,9 @@ interface RoundTripsOfUser {
   readonly window: MovingWindow;
 }
 
-/** If the time between two measurements is longer, the clock was set or the machine slept. */
+/** A longer gap between two measurements means that the clock was adjusted or the machine slept. */
 const STEP_MAX_MS = 10_000;
-/** A round trip within a machine takes less. */
+/** A round trip within one machine takes less than this. */
 const LOCAL_MS = 1;
 
 export class InstanceUsers {
@@ -44,7 +44,10 @@ export class InstanceUsers {
     this.#endedChecks = endedChecks;
   }
 
-  /** `startedChecks`: how many have connected to it, also those that have not ended yet. */
+  /**
+   * `startedChecks` is how many health checks have connected to the instance, including unfinished
+   * ones.
+   */
   measured({ connected, roundTrips }: UserConnections, startedChecks: number, nowMs: number): void {
     this.#connected = new Set(connected);
     const ofUsers = withoutChecks(roundTrips, startedChecks - this.#endedChecksBefore);
@@ -60,11 +63,11 @@ export class InstanceUsers {
     const sinceMs = nowMs - (this.#measuredAtMs ?? nowMs);
     this.#measuredAtMs = nowMs;
     if (this.areConnected || ofUsers.length > 0) this.#idleMs = 0;
-    // Otherwise an open connection may be that of a check or of a user.
+    // With an open connection, it is unclear whether it belongs to a health check or a user.
     else if (connected.length === 0) this.#idleMs += Math.min(Math.max(sinceMs, 0), STEP_MAX_MS);
   }
 
-  /** Nothing is known about the users now. So the time without users begins again. */
+  /** Restarts the idle time, because nothing is known about the users now. */
   notMeasured(): void {
     this.#connected = new Set();
     this.areConnected = false;
@@ -107,7 +110,7 @@ function withoutChecks(
   return ofChecks.length === 0 ? roundTrips : roundTrips.filter((one) => !ofChecks.includes(one));
 }
 
-/** In a container, checks come from another address than 127.0.0.1. */
+/** In a container, health checks do not come from 127.0.0.1. */
 function likelihoodOfCheck({ address, latencyMs }: UserRoundTrip): number {
   return (address === '127.0.0.1' ? LOCAL_MS : 0) - latencyMs;
 }

@@ -35,7 +35,7 @@ export class MovingWindow {
   }
 }
 
-/** By insertion: for ten values, that is four times as fast as `Array.sort`. */
+/** Insertion sort, which is four times as fast as `Array.sort` for ten values. */
 function sort(values: readonly TimedValue[]): readonly number[] {
   const sorted: number[] = [];
   for (const { value } of values) {

@@ -46,9 +46,9 @@ import type { UserContext } from './user-context.ts';
 
 /** The same users move at most once in this time. */
 const MOVE_PAUSE_MS = 120_000;
-/** An overloaded instance loses one group of users in this time. */
+/** An overloaded instance sheds one group of users per this interval. */
 const RELIEF_PAUSE_MS = 15_000;
-/** An instance that is not ready for this time does not keep others from being added. */
+/** An instance that has not become ready within this time no longer blocks further additions. */
 const START_MAX_MS = 300_000;
 
 interface InstanceWithUsers {
@@ -109,7 +109,9 @@ class UserPlan {
     this.#users.noteUnserved(service.key, this.#hasNeeds ? [...this.#unserved.values()] : null);
   }
 
-  /** N2. One at a time: the others may get its users. */
+  /**
+   * Stops idle instances one at a time, because the others may get the stopped one's users (N2).
+   */
   #endIdle(instance: InstanceRecord): void {
     const { kept, service, stopped, successors } = this.#plan;
     const isChanging = successors.size > 0 || kept.some((one) => !this.#plan.isReady(one));
@@ -120,7 +122,7 @@ class UserPlan {
   #serveUsers(from: InstanceWithUsers): void {
     const { position, instance, usage } = from;
     const users = usage.users.filter((one) => this.#needsDecision(one, instance));
-    // They were moved here, and are still slow. The parent may know a better instance.
+    // These users were moved here and are still slow. The parent may know a better instance.
     const stillSlow = usage.users.filter(
       (one) => one.isSlow && !users.includes(one) && this.#lastMove(one)?.to === instance.id,
     );
@@ -128,7 +130,7 @@ class UserPlan {
     const slow = users.filter(({ isSlow }) => isSlow);
     for (const group of groupUsers(slow, this.#users.positionOf, position))
       this.#serveFaster(from, group);
-    // Without users, another instance would relieve nothing. Slow ones have been moved already.
+    // Without users, another instance would relieve nothing. Slow users have already been moved.
     if (usage.overload && usage.users.length > 0) this.#relieve(from, slow.length > 0 ? [] : users);
   }
 
@@ -137,7 +139,7 @@ class UserPlan {
     if (this.#movedNow.has(users.network)) return false;
     const move = this.#lastMove(users);
     if (!move || !this.#allDestinations().some(({ instance }) => instance === move.to)) return true;
-    // If they were moved away, they use the new address with their next connection.
+    // Users who were moved away use the new address for their next connection.
     return move.to === id && !this.#isWithin(MOVE_PAUSE_MS, move.atMs);
   }
 
@@ -164,7 +166,7 @@ class UserPlan {
       this.#noteUnserved(usersIn(group, from));
   }
 
-  /** If the present instances are not nearer to the users, a new instance near them is better. */
+  /** If no existing instance is nearer to the users, a new instance near them is better. */
   #addNearer(
     { instance }: InstanceWithUsers,
     { position }: UserGroup,
@@ -192,8 +194,8 @@ class UserPlan {
   }
 
   /**
-   * Whether the users should wait for an instance: one is added now or in the next round, or was
-   * added so lately that it has to help first.
+   * Returns whether the users should wait for an instance, because one is added now or in the next
+   * round, or was added too recently to have helped yet.
    */
   #add(addition: Addition, from: InstanceRecord): boolean {
     const { kept, mayPlaceMore, service } = this.#plan;
@@ -230,7 +232,7 @@ class UserPlan {
     });
   }
 
-  /** N3. */
+  /** The destinations to which the users may move (N3). */
   #destinationsFor(
     { id }: InstanceRecord,
     { networks }: UserGroup,
@@ -275,14 +277,14 @@ class UserPlan {
     return this.#movesOf([network]).at(-1);
   }
 
-  /** Those of each network, oldest first. */
+  /** The moves of each network, oldest first. */
   #movesOf(networks: readonly string[]): readonly UserMove[] {
     this.#moves ??= byNetwork(this.#plan.service.moves ?? []);
     const moves = this.#moves;
     return networks.flatMap((network) => moves.get(network) ?? []);
   }
 
-  /** If the clock was set back, `atMs` may be far in the future. Then it does not count. */
+  /** If the clock was set back, `atMs` may be far in the future, in which case it is ignored. */
   #isWithin(ms: number, atMs: number): boolean {
     return Math.abs(this.#nowMs - atMs) < ms;
   }

@@ -18,8 +18,8 @@ import {
 import type { UserContext } from './user-context.ts';
 
 /**
- * `name`: as users know the service. In a cluster, its own service comes before the parent's of the
- * same name. Null if there is neither.
+ * `name` is the name by which users know the service. In a cluster, a local service takes
+ * precedence over the parent's service of the same name. Returns null if there is neither.
  */
 export function serviceDirectory(
   name: string,
@@ -51,7 +51,7 @@ export function serviceDirectory(
       movesInside.set(`${id} ${network}`, destination);
     }
   for (const { network, to } of services.flatMap((service) => service.moves ?? [])) {
-    // A cluster may have moved them on to another of its copies.
+    // A cluster may have moved the users on to another of its copies.
     const destination =
       movesInside.get(`${to} ${network}`) ??
       nearestTo(network, destinationsAt(to, destinations), users);
@@ -83,7 +83,7 @@ function publishedDestinations(
   return ports.map(({ address, at, port }, number) => {
     const [child = ''] = at.split('/');
     const position = positionOfInstance({ child }, observations);
-    // It is a label in DNS, too.
+    // This name is also used as a DNS label.
     const instance = `published-${number + 1}.${at.split('/').at(-1) || state.name}`;
     return { instance, address, port, ...(position && { position }) };
   });
@@ -100,7 +100,7 @@ function roundTripsIn(
 ): ServiceDirectory['measured'] {
   const possible = destinationsAt(id, destinations);
   return (usage?.users ?? []).flatMap(({ latencyMs, network }) => {
-    // A cluster does not say at which of its copies it has measured.
+    // A cluster does not report at which of its copies it took the measurement.
     const destination = nearestTo(network, possible, users);
     return destination
       ? { network, destination: destinations.indexOf(destination), latencyMs }

@@ -1,20 +1,21 @@
 /**
- * How many copies of a self-organising service each cluster may run: its share of `max`. A cluster
- * adds and ends copies by itself, also while it is cut off. So it gets its share beforehand (N1 in
- * self-organisation.ts).
+ * Decides how many copies of a self-organising service each cluster may run: its share of `max`. A
+ * cluster adds and stops copies by itself, even while it is offline, so it gets its share in
+ * advance (N1 in self-organisation.ts).
  */
 import type { SelfOrganising } from '../../../core/model/spec/self-organising.ts';
 import { assignedVersion, type InstanceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
 
-/** A cluster whose share became smaller gets no larger one for this time. */
+/** After a cluster's share is reduced, it is not increased for this long. */
 const REDUCED_FOR_MS = 120_000;
-/** A cluster has this time to use a larger share. */
+/** How long a cluster has to make use of an increased share. */
 const UNUSED_FOR_MS = 5_000;
 
 /**
- * How many more instances the service may have after the decisions so far (N1). Instances that end
- * count if that can take long: they wait for their last user, or their cluster is cut off.
+ * How many more instances the service may have after the decisions so far (N1). Stopping instances
+ * count if stopping can take long, because they are waiting for their last user or their cluster is
+ * offline.
  */
 export function countFree(plan: ServicePlan, { max }: SelfOrganising): number {
   const leaving = plan.context.state
@@ -31,8 +32,8 @@ export function countFree(plan: ServicePlan, { max }: SelfOrganising): number {
 }
 
 /**
- * All copies that the service may have. `copiesOf`: those of one instance. Leaving instances do not
- * count, and missing ones do, because they will be created.
+ * All copies that the service may have, where `copiesOf` counts the copies of one instance. Leaving
+ * instances do not count, but missing ones do, because they will be created.
  */
 function countShared(plan: ServicePlan, copiesOf: (instance: InstanceRecord) => number): number {
   const shares = new Map<string, number>();
@@ -80,14 +81,14 @@ function nextShare(plan: ServicePlan, instance: InstanceRecord, free: number): n
   const half = Math.floor(Math.max(0, free) / 2);
   if (share === undefined) return 1 + half;
   const usage = plan.context.observations.reportOf(instance)?.usage;
-  // Its unused copies were taken back. It would not use them now either.
+  // The cluster's unused copies were just reclaimed, and it would not use them now either.
   const wasJustReduced = Math.abs(plan.context.nowMs - reducedAtMs) < REDUCED_FOR_MS;
   if (!usage || wasJustReduced || free <= 0) return share;
   const needsMore = usage.users.length > 0 || usage.overload !== undefined;
   return needsMore && (usage.copies ?? 1) >= share ? share + Math.min(free, 1 + half) : share;
 }
 
-/** Whether the cluster has got more copies so lately that it may not have used them yet. */
+/** Whether the cluster's share was increased so recently that it may not have used it yet. */
 export function canAddCopies(
   { context, decisions }: ServicePlan,
   { id, raisedAtMs = Number.NEGATIVE_INFINITY, share = 1 }: InstanceRecord,
@@ -116,7 +117,10 @@ export function takeBackCopies(plan: ServicePlan): void {
   plan.decisions.push({ do: 'setShare', instance: instance.id, share });
 }
 
-/** N1: a smaller share counts once the cluster has it, and runs no more copies than that. */
+/**
+ * N1: a reduced share takes effect once the cluster has received it and runs no more copies than it
+ * allows.
+ */
 export function confirmShares(plan: ServicePlan): void {
   const { observations } = plan.context;
   for (const instance of plan.kept) {

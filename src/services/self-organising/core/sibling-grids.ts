@@ -1,8 +1,8 @@
 /**
- * Tells each cluster where the other instances of its self-organising services are. So it can send
- * users there without asking, also while it is cut off. One grid stands for all of them, whose size
- * does not grow with their number. Nothing is sent while nothing changes, and loads that change are
- * sent seldom.
+ * Tells each cluster where the other instances of its self-organising services are, so that it can
+ * send users there without asking, even while it is offline. One grid represents all of these
+ * instances, and its size does not grow with their number. Nothing is sent while nothing changes,
+ * and load changes are sent rarely.
  */
 
 import { isEqual } from '../../../core/base/equal.ts';
@@ -16,8 +16,8 @@ import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/s
 import { gridOfInstance, hasRoom } from './destinations.ts';
 
 /**
- * Loads change all the time. As long as the same destinations have room, the siblings do not need
- * them sooner.
+ * Loads change constantly. As long as the same destinations have capacity, the siblings need no
+ * more frequent updates.
  */
 const LOADS_EACH_MS = 15 * 60_000;
 
@@ -31,9 +31,9 @@ export class SiblingGrids {
   readonly #context: OrchestratorContext;
   readonly #changed = new Set<string>();
   readonly #sent = new Map<string, SentGrids>();
-  /** By service: the destinations that the grids were made of last, and when. */
+  /** For each service, the destinations from which its grids were last built, and when. */
   readonly #latest = new Map<string, { readonly destinations: string; readonly atMs: number }>();
-  /** Services of which only loads have changed since. */
+  /** Services for which only the loads have changed since then. */
   readonly #waiting = new Set<string>();
 
   constructor(context: OrchestratorContext) {
@@ -55,7 +55,7 @@ export class SiblingGrids {
     });
   }
 
-  /** From the parent of this cluster. */
+  /** Accepts the sibling grids from this cluster's parent. */
   received(siblings: NonNullable<DesiredMessage['siblings']>): void {
     const { feed, users } = this.#context;
     users.siblingsReceived(siblings);
@@ -75,7 +75,7 @@ export class SiblingGrids {
     for (const [child, grids] of byChild) this.#send(child, grids);
   }
 
-  /** Whether loads were sent lately. */
+  /** Whether loads were sent recently. */
   #isEarly(key: string): boolean {
     const agoMs = this.#context.nowMs - (this.#latest.get(key)?.atMs ?? 0);
     return agoMs >= 0 && agoMs < LOADS_EACH_MS;
@@ -100,7 +100,7 @@ export class SiblingGrids {
       const sent = child === null ? null : this.#sentTo(child);
       const grid = grids[at];
       if (!sent || child === null || !grid) continue;
-      // A cluster may know siblings that have ended since. So an empty grid counts too.
+      // A cluster may still know of siblings that have since stopped, so an empty grid is sent too.
       if (isEqual(grid, sent.grids.get(id))) continue;
       sent.grids.set(id, grid);
       const others = byChild.get(child);
@@ -109,7 +109,7 @@ export class SiblingGrids {
     }
   }
 
-  /** Without the loads. A child with a new session knows no grids yet. */
+  /** Omits the loads. A child with a new session knows no grids yet. */
   #describeDestinations({ child, id }: InstanceRecord, grid = NO_CELLS): string {
     const session = this.#context.observations.children.get(child ?? '')?.session;
     const cells = grid.cells.map(
@@ -124,7 +124,7 @@ export class SiblingGrids {
     return report && gridOfInstance(instance, report, state.specOf(instance), observations);
   }
 
-  /** Null if the child is no cluster that is connected to this replica. */
+  /** Returns null unless the child is a cluster that is connected to this replica. */
   #sentTo(child: string): SentGrids | null {
     const { observations, state } = this.#context;
     const link = observations.children.get(child);
@@ -163,8 +163,8 @@ export class SiblingGrids {
 const NO_CELLS: CapacityGrid = mergeGrids([]);
 
 /**
- * For each grid, all others in one. Merges can be nested, so the grids before it and those after it
- * are merged only once.
+ * For each grid, merges all the others into one. Merges can be nested, so the grids before it and
+ * those after it are merged only once.
  */
 function mergeOthers(grids: readonly CapacityGrid[]): readonly CapacityGrid[] {
   const before: CapacityGrid[] = [];

@@ -16,7 +16,10 @@ export class UsageMonitor {
   readonly #emit: EmitEffect;
   readonly #machine: MachineUseHistory;
   #isMeasuring = false;
-  /** Whether the latest measurement had instances. After the last one, the driver has to end it. */
+  /**
+   * Whether the latest measurement had instances. After the last instance is gone, the driver has
+   * to stop measuring.
+   */
   #hadInstances = false;
   /** When the latest measurement began. */
   #latestMs = Number.NEGATIVE_INFINITY;
@@ -40,7 +43,7 @@ export class UsageMonitor {
       this.#nextAtMs = Number.POSITIVE_INFINITY;
       return;
     }
-    // A health check that is under way would look like a user. So it may finish first.
+    // A health check in progress would look like a user, so it is given time to finish.
     const delayMs = instances.some((one) => connectingChecksUnderWay(one) > 0) ? EACH_MS : 0;
     const waitMs = this.#latestMs + EACH_MS + delayMs - nowMs;
     // If the clock was set back, do not wait.
@@ -71,7 +74,7 @@ export class UsageMonitor {
     for (const [id, measured] of input.users) {
       const instance = this.#instances.get(id);
       const rules = instance?.assignment.spec.selfOrganising;
-      // It may have restarted meanwhile.
+      // The instance may have restarted in the meantime.
       if (!instance?.users || !rules) continue;
       const { users } = instance;
       if (measured.ok) {

@@ -1,7 +1,6 @@
 /**
- * What a node reports about the use of an instance (VineIO, table 3.1). Each change of the report
- * is a message to the parent, so figures change in steps, and the limit of the service has a
- * hysteresis.
+ * What a node reports about an instance's usage (VineIO, table 3.1). Every change to the report is
+ * a message to the parent, so figures change in steps, and the service's limit has hysteresis.
  */
 
 import type { MachineUse } from '../../../core/agent/machine-use.ts';
@@ -14,10 +13,10 @@ import type {
 } from '../../../core/model/spec/self-organising.ts';
 import type { NetworkFigures } from './instance-users.ts';
 
-/** A figure stays the same until it has changed by more than this part. */
+/** A figure stays the same until it has changed by more than this fraction. */
 const STEP = 0.25;
 const LATENCY_STEP_MIN_MS = 1;
-/** Slow users are served well again at this part of the limit. */
+/** Slow users count as well served again at this fraction of the limit. */
 const RECOVERY = 0.9;
 
 export interface UsageFigures {

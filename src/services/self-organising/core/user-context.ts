@@ -9,7 +9,7 @@ import type { Position } from '../../../core/model/spec/service.ts';
 
 export class UserContext {
   readonly positionOf: (network: string) => Position | null;
-  /** By service whose users or machines need something. */
+  /** Keyed by the services whose users or machines need something. */
   readonly #unserved = new Map<string, readonly UsersOfNetwork[]>();
   readonly #siblings = new Map<string, CapacityGrid>();
 
@@ -22,7 +22,7 @@ export class UserContext {
     return this.#siblings.get(service) ?? null;
   }
 
-  /** By assignment of the parent. They count also while the parent is away. */
+  /** Keyed by the parent's assignment. The grids remain valid while the parent is offline. */
   siblingsReceived(siblings: Readonly<Record<string, CapacityGrid>>): void {
     for (const [id, grid] of Object.entries(siblings)) this.#siblings.set(parentKey(id), grid);
   }
@@ -33,8 +33,8 @@ export class UserContext {
   }
 
   /**
-   * `unserved`: null if users and machines need nothing. Otherwise the service is reconciled again
-   * when time passes, because the next step may have to wait for a pause to end.
+   * `unserved` is null if users and machines need nothing. Otherwise the service is reconciled
+   * again when time passes, because the next step may have to wait for a back-off.
    */
   noteUnserved(service: string, unserved: readonly UsersOfNetwork[] | null): void {
     if (unserved) this.#unserved.set(service, unserved);

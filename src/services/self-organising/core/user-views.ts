@@ -7,7 +7,7 @@ import { measuredInstances, positionOfInstance } from './destinations.ts';
 import { groupUsers } from './groups.ts';
 import type { UserContext } from './user-context.ts';
 
-/** The last moves of users, of which there can be thousands. */
+/** Only the latest user moves are shown, because there can be thousands. */
 const MOVES_SHOWN = 100;
 
 /** Null if the service does not organise itself. */

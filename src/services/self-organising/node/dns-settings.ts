@@ -12,16 +12,21 @@ export const dnsSettingsSchema = z.object({
 export type DnsSettings = z.output<typeof dnsSettingsSchema>;
 
 export interface DnsFlags {
-  /** false: `--no-dns`. */
+  /** False for `--no-dns`. */
   readonly dns?: string | false;
   readonly dnsZone?: string;
 }
 
-/** So that the name of an instance fits before it: a whole name has at most 253 characters. */
+/**
+ * Leaves space for an instance name before the zone, since a full name has at most 253 characters.
+ */
 const ZONE =
   /^(?=.{1,100}$)[a-z0-9_]([a-z0-9_-]{0,61}[a-z0-9_])?(\.[a-z0-9_]([a-z0-9_-]{0,61}[a-z0-9_])?)*$/;
 
-/** Null: the server is switched off. Undefined: no flag was given. Throws `invalid_request`. */
+/**
+ * Returns null if the server is switched off, and undefined if no flag was given. Throws
+ * `invalid_request`.
+ */
 export function parseDnsFlags({
   dns: listen,
   dnsZone,
@@ -38,7 +43,7 @@ export function parseDnsFlags({
   return { ...(listen !== undefined && { listen }), ...(zone !== undefined && { zone }) };
 }
 
-/** Undefined: there is no DNS server. Throws `invalid_request`. */
+/** Returns undefined if there is no DNS server. Throws `invalid_request`. */
 export function settleDns(
   requested: Partial<DnsSettings> | null | undefined,
   stored: DnsSettings | undefined,

@@ -24,7 +24,8 @@ export function createDns(
   { leadership = 'standing', parent }: Profile,
 ): Subsystem {
   const { clock, core, logger, positions } = components;
-  // Its own, so that strangers who ask too much hide no other refusal.
+  // A separate log, so that a flood of queries from unauthenticated clients cannot hide other
+  // refusals.
   const rejections = new RejectionLog(clock, logger);
   const server = new DnsServer(
     {
@@ -34,7 +35,7 @@ export function createDns(
           services: new ServiceDirectories(components, leadership),
           positions,
           nameServers: () => nameServersIn(core.state),
-          // Replicas that have joined a cluster learn it from the log.
+          // Replicas that have joined a cluster learn about its parent from the log.
           hasParent: () => parent !== null || core.state.upstream !== null,
         },
         zone,
@@ -52,7 +53,7 @@ export function createDns(
   };
 }
 
-/** All replicas of the orchestrator, because each can answer. */
+/** All replicas of the orchestrator, because each of them can respond to queries. */
 function nameServersIn({ replicas }: Orchestrator['state']): readonly NameServer[] {
   return [...replicas.values()].map(({ name, url }) => ({
     name,

@@ -4,11 +4,11 @@ import type { LatencyProbe } from '../../../ports/latency-probe.ts';
 
 export interface OpenedProbe {
   readonly probe: LatencyProbe;
-  /** What measures, and why nothing better does. */
+  /** The measurement method, and why no better one is available. */
   readonly detail: string;
 }
 
-/** Takes eBPF, or else `ss`. Rejects with the reasons if neither works. */
+/** Uses eBPF, and falls back to `ss`. Rejects with the reasons if neither works. */
 export async function openLatencyProbe(): Promise<OpenedProbe> {
   try {
     const { EbpfLatencyProbe } = await import('../../../adapters/ebpf/ebpf-probe.ts');

@@ -1,17 +1,19 @@
 /**
- * Measures the users of an instance, also where a proxy accepts their connections. Such a user
- * would otherwise seem to be on this machine.
+ * Measures the users of an instance, even where a proxy accepts their connections. Such users would
+ * otherwise appear to be on this machine.
  *
- * Docker leads users to a container by NAT, or with docker-proxy where it may not change the
- * firewall. By default it does both: docker-proxy serves the programs on the same machine. So both
- * places are watched, and the connections between proxy and instance are left out.
+ * Docker routes users to a container by NAT, or through docker-proxy where it may not change the
+ * firewall. By default it does both, with docker-proxy serving programs on the same machine. Both
+ * places are therefore watched, and the connections between proxy and instance are excluded.
  */
 import type { LatencyProbe, UserConnections } from '../../../ports/latency-probe.ts';
 import type { ListeningProcess } from '../../../ports/runtime.ts';
 
 interface Proxy {
   readonly address: string;
-  /** Without a connection to the proxy, those from its address are connections of users. */
+  /**
+   * While nothing connects to the proxy, connections from its address count as user connections.
+   */
   isUsed: boolean;
 }
 

@@ -1,7 +1,7 @@
 /**
- * The directories of services for the DNS server of this replica. Under standing leadership only
- * the leader knows the instances, so the others fetch a directory from it. They keep the last one
- * while there is no leader, and until a new leader has heard its children.
+ * The service directories for this replica's DNS server. With standing leadership only the leader
+ * knows the instances, so the other replicas fetch directories from it. They keep the last
+ * directory while there is no leader, and until a new leader has heard from its children.
  */
 import { call } from '../../../adapters/tls/call.ts';
 import type { LeaderAddress } from '../../../adapters/tls/leader-forwarding.ts';
@@ -26,11 +26,11 @@ import type { AskingUser } from '../core/choose-destination.ts';
 
 /** A directory is used for this long before it is read again. */
 const FRESH_MS = 1_000;
-/** A question waits no longer for a new directory if there is an older one. */
+/** The longest that a query waits for a fresh directory if an older one exists. */
 const PATIENCE_MS = 300;
-/** For the answer of the leader. Resolvers ask again after one to five seconds. */
+/** The timeout for the leader's response. Resolvers retry after one to five seconds. */
 const CALL_TIMEOUT_MS = 2_000;
-/** A question waits this long for the first instance of a service. */
+/** How long a query waits for the first instance of a service. */
 const START_TIMEOUT_MS = 4_000;
 const START_POLL_MS = 200;
 
@@ -54,7 +54,7 @@ export class ServiceDirectories {
   readonly #reading = new Map<string, Promise<ServiceDirectory>>();
   /** One start at a time for each service. */
   readonly #starting = new Map<string, Promise<ServiceDirectory>>();
-  /** How many questions wait for each service. */
+  /** How many queries are waiting for each service. */
   readonly #waiting = new Map<string, number>();
 
   constructor(components: ServiceDirectoriesComponents, leadership: LeadershipMode) {
@@ -62,7 +62,10 @@ export class ServiceDirectories {
     this.#leadership = leadership;
   }
 
-  /** All replicas know which services there are, so strangers cannot make them ask the leader. */
+  /**
+   * Every replica knows which services exist, so unauthenticated clients cannot make it query the
+   * leader.
+   */
   isKnown(service: string): boolean {
     const { clock, core } = this.#components;
     return this.#isFresh(service) || core.directoryOf(service, clock.nowMs()) !== null;
@@ -75,8 +78,8 @@ export class ServiceDirectories {
   }
 
   /**
-   * Starts an instance near the user if the service has ended for lack of users. If too many
-   * questions wait for the service already, this one gets the last directory at once.
+   * Starts an instance near the user if the service has stopped for lack of users. If too many
+   * queries are already waiting for the service, this one gets the last directory immediately.
    */
   async directoryFor(service: string, user: AskingUser): Promise<ServiceDirectory> {
     const waiting = this.#waiting.get(service) ?? 0;
@@ -161,7 +164,7 @@ export class ServiceDirectories {
     return directory;
   }
 
-  /** Null if this replica leads, or if none does. */
+  /** Null if this replica is the leader, or if there is none. */
   get #leader(): LeaderAddress | null {
     const { core, group } = this.#components;
     return core.leads ? null : knownLeader(core, group);

@@ -1,6 +1,6 @@
 /**
- * Measures the users of self-organising services, and the use of the machine. The latency probe is
- * opened for the first of their instances and closed after the last one, so other nodes have
+ * Measures the users of self-organising services and the machine's resource usage. The latency
+ * probe is opened for the first such instance and closed after the last, so other nodes pay for
  * neither its code nor its memory.
  */
 import { SerialQueue } from '../../../async/serial-queue.ts';
@@ -36,7 +36,7 @@ export interface UsageMeterComponents {
 interface Watch {
   readonly pid: number;
   readonly sinceMs: number;
-  /** Why the instance cannot be watched; null: the probe watches it. */
+  /** Why the instance cannot be watched, or null if the probe is watching it. */
   readonly problem: string | null;
 }
 
@@ -50,7 +50,7 @@ export class UsageMeter {
     this.#components = components;
   }
 
-  /** `assignments`: of all instances that are measured now. Never rejects. */
+  /** `assignments` lists all instances that are currently measured. Never rejects. */
   measure(assignments: readonly Assignment[]): Promise<AgentInput> {
     return this.#queue.run(async () => {
       const ids = new Set(assignments.map(({ id }) => id));

@@ -21,7 +21,7 @@ import { nameWithOwner } from '../../../core/orchestrator/state/records.ts';
 import { type OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { type GivenPlace, hasVolumes, ownerOf, WAITS_FOR_VOLUMES } from './volumes.ts';
 
-/** The children where an instance may run. Empty: any child. */
+/** The children where an instance may run. Empty means any child. */
 export interface FolderHomes {
   readonly children: readonly string[];
   /** What these children have, such as `the folder /srv/shop`. */
@@ -34,11 +34,14 @@ interface FolderQuery {
   readonly spec: ServiceSpec;
   /** The placements of this round. */
   readonly given: readonly GivenPlace[];
-  /** False for a child that the placement of the service rules out. Its folders are other data. */
+  /**
+   * False for a child that the service's placement rules out, because its folders hold unrelated
+   * data.
+   */
   readonly isEligible: (child: string) => boolean;
 }
 
-/** R10. Refuses if the folders of the instance have been written on different children. */
+/** Enforces R10. Refuses if the instance's folders have been written on different children. */
 export function findFolderHomes(
   state: OrchestratorState,
   query: FolderQuery,

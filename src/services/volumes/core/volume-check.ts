@@ -8,9 +8,12 @@ import { splitLevel } from '../../../core/base/ids.ts';
 import type { KnownVolume, VolumeReport } from '../../../core/model/messages/volume-ids.ts';
 
 export interface VolumeOnDisk {
-  /** The id beside the folder. Null: there is none. */
+  /** The id stored beside the folder, or null if there is none. */
   readonly id: string | null;
-  /** `replaced`: it is empty and not the folder that was used, such as a bare mount point. */
+  /**
+   * `replaced` means that the folder is empty and is not the one that was used, such as a bare
+   * mount point.
+   */
   readonly folder: 'present' | 'absent' | 'replaced';
 }
 

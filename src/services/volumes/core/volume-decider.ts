@@ -1,4 +1,4 @@
-/** The leader writes to the log what children report about their volumes, when it has changed. */
+/** The leader writes the children's volume reports to the log whenever they change. */
 
 import type { VolumeReport } from '../../../core/model/messages/volume-ids.ts';
 import type { ObservedChild } from '../../../core/orchestrator/children/observed-child.ts';
@@ -8,7 +8,7 @@ import type { Command } from '../../../core/orchestrator/state/commands.ts';
 import type { VolumeRecord } from './volume-id-table.ts';
 import { isNews } from './volume-ids.ts';
 
-/** An entry takes no further child once it has this many reports. */
+/** No further child is added to a log entry once it has this many reports. */
 const REPORTS_PER_ENTRY = 1_000;
 const NONE: readonly VolumeReport[] = [];
 
@@ -30,7 +30,7 @@ export class VolumeDecider implements Decider {
     this.#context = context;
   }
 
-  /** On demand, another replica may have recorded them since. */
+  /** With on-demand leadership, another replica may have recorded the reports in the meantime. */
   get isAnyDue(): boolean {
     return this.#isDue && this.#findNews().length > 0;
   }

@@ -23,16 +23,22 @@ const NONE: readonly VolumeRecord[] = [];
 
 export class VolumeIdTable {
   #current = new Map<string, readonly VolumeRecord[]>();
-  /** Of removed children, oldest first. A machine that joins under such a name needs that data. */
+  /**
+   * The records of removed children, oldest first. A machine that joins under such a name needs
+   * that data.
+   */
   #former = new Map<string, readonly VolumeRecord[]>();
   #forParent: readonly VolumeReport[] | undefined | null = null;
 
-  /** The same array until the records change. */
+  /** Returns the same array until the records change. */
   of(child: string): readonly VolumeRecord[] {
     return this.#current.get(child) ?? this.#former.get(child) ?? NONE;
   }
 
-  /** At all children, also removed ones. `volume`: such as `db/data`. */
+  /**
+   * The volume's records at all children, including removed ones. `volume` is a name such as
+   * `db/data`.
+   */
   named(volume: string): VolumeRecord[] {
     return [...this.#current.values(), ...this.#former.values()].flatMap((records) =>
       records.filter(({ name }) => name === volume),
@@ -59,7 +65,10 @@ export class VolumeIdTable {
     if (this.#former.size > limits.formerVolumeHolders) this.#former.delete(oldest);
   }
 
-  /** What a cluster reports. The same array until a record changes. Undefined: nothing. */
+  /**
+   * What a cluster reports to its parent, or undefined if there is nothing. Returns the same array
+   * until a record changes.
+   */
   get forParent(): readonly VolumeReport[] | undefined {
     if (this.#forParent !== null) return this.#forParent;
     const reports = [...this.#current.values()].flat().flatMap(reportForParent);

@@ -53,7 +53,7 @@ import {
 /** A machine that joins may bring data. It reports its volumes as soon as it has connected. */
 const AFTER_JOIN_MS = 3_600_000;
 
-/** For the assignment of the instance. Undefined: there are none. */
+/** The volume ids for the instance's assignment, or undefined if there are none. */
 export function knownVolumesOf(
   state: OrchestratorState,
   instance: InstanceRecord,
@@ -273,7 +273,9 @@ export const acceptVolumeLoss: RequestHandler<'acceptVolumeLoss'> = (state, requ
   return ok({ effect: 'changed', name: volume });
 };
 
-/** In a cluster: takes the ids in an assignment of the parent, and the losses that it accepts. */
+/**
+ * In a cluster, stores the volume ids from a parent's assignment, and the losses that it accepts.
+ */
 export function takeKnownVolumes(
   state: OrchestratorState,
   service: ServiceRecord,
@@ -311,9 +313,9 @@ interface VolumeDemand {
 }
 
 /**
- * Whether a spec without state may still depend on data that a restored log does not know: in the
- * `VOLUME` of its image, or in a host folder that it reads. Services from the backup are exempt, so
- * that they still fail over. So are those of the parent, which sends the ids of their volumes.
+ * Whether a stateless spec may still depend on data that a restored log does not know about, in its
+ * image's `VOLUME` or in a host folder that it reads. Services from the backup are exempt, so that
+ * they still fail over. So are the parent's services, because the parent sends their volume ids.
  */
 function mayHaveUnknownData(service: ServiceRecord, spec: ServiceSpec): boolean {
   if (service.isRestored || service.owner !== 'user') return false;
@@ -330,7 +332,7 @@ export function mayAwaitVolumes(state: OrchestratorState, key: string, spec: Ser
   return false;
 }
 
-/** R12: why the instance has to wait for its data before it gets a place. Null: it need not. */
+/** Why the instance must wait for its data before it is placed (R12), or null if it need not. */
 export function findAwaitedVolumes(
   state: OrchestratorState,
   { demand, isNew, place, service, spec }: VolumeDemand,

@@ -26,7 +26,7 @@ type Found = Result<PlacementResult, readonly RefusalView[]>;
 
 interface VolumeRequest extends PlacementRequest {
   readonly exclude: ReadonlyMap<string, string>;
-  /** The place beside another service. Present data counts more. */
+  /** The place next to another service. Existing data takes precedence. */
   readonly nearPlace: string | undefined;
   readonly demand: Demand;
 }
@@ -36,7 +36,7 @@ const BY_PLACEMENT: readonly string[] = ['cluster', 'node', 'labels', 'location'
 
 export class VolumePlacer {
   readonly #state: OrchestratorState;
-  /** The places that instances have got in this round. */
+  /** The places given to instances in this round. */
   readonly #given = new Map<string, GivenPlace>();
 
   constructor(state: OrchestratorState) {
@@ -57,8 +57,8 @@ export class VolumePlacer {
   }
 
   /**
-   * `findAmong`: finds a place among these children. Empty: among all. Returns null if no data
-   * restricts the instance.
+   * `findAmong` finds a place among the given children, or among all if the list is empty. Returns
+   * null if no data restricts the instance.
    */
   find(
     spec: ServiceSpec,
@@ -121,7 +121,7 @@ export class VolumePlacer {
       const candidate = byName.get(child);
       if (candidate)
         return !BY_PLACEMENT.includes(explainPermanently(demand, candidate)?.kind ?? '');
-      // Only the name of this child is known. In doubt, the instance waits for it.
+      // Only this child's name is known. When in doubt, the instance waits for it.
       return (demand.cluster ?? (kind === 'node' ? demand.node : null) ?? child) === child;
     };
     const given = [...this.#given].flatMap(([other, one]) => (other === id ? [] : one));

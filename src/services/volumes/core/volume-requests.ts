@@ -33,7 +33,7 @@ export const beginVolumeDeletion: RequestHandler<'beginVolumeDeletion'> = (
   return ok({ effect: 'changed', name: `${owner}/${name}` });
 };
 
-/** The last step: its child has deleted the data. */
+/** The last step, after the child has deleted the data. */
 export const deleteVolume: RequestHandler<'deleteVolume'> = (state, request, changes) => {
   const { child, name, owner } = request;
   const sets = deletableSets(state, request);
@@ -68,7 +68,7 @@ function deletableSets(
   return reason === null ? ok(sets) : refuseRequest('conflict', reason);
 }
 
-/** Why the volume cannot be deleted now, for a person to read. Null: it can. */
+/** A human-readable reason why the volume cannot be deleted now, or null if it can. */
 export function whyKept(
   state: OrchestratorState,
   owner: string,
@@ -85,7 +85,7 @@ export function whyKept(
       const next = isStopping ? 'wait until it has stopped' : 'delete its service first';
       return `volume ${owner}/${name} on ${child} is used by ${user.id}; ${next}`;
     }
-    // A service that was applied meanwhile waits for the end of the deletion.
+    // A service that was applied in the meantime waits for the deletion to finish.
     if (state.volumes.isDeleting(owner, name, child)) continue;
     const spec = service.specs.get(service.generation);
     const placed = users.filter((one) => one.leaving === null && one.child !== null).length;
@@ -111,7 +111,10 @@ export function servicesOf(state: OrchestratorState, owner: string): readonly Se
     .filter((one) => volumeOwner(`${assignmentOf(one)}.0`, one.service) === owner);
 }
 
-/** An operator has given up the child. Its ids are kept, in case the name returns without data. */
+/**
+ * Called when an operator has given up the child. Its volume ids are kept, in case the name returns
+ * without data.
+ */
 export function forgetVolumesOf(state: OrchestratorState, child: string, changes: Changes): void {
   state.volumes.ids.childRemoved(child);
   for (const set of state.volumes.all()) {

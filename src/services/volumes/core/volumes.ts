@@ -38,7 +38,7 @@ interface ReportedVolume extends Pick<VolumeSet, 'child' | 'isUnconfirmed' | 'ow
 }
 
 export class VolumeTable {
-  /** By owner. The set that an instance has left last comes last. */
+  /** Keyed by owner. The most recently released set comes last. */
   readonly #sets = new Map<string, readonly VolumeSet[]>();
   #size = 0;
   readonly ids = new VolumeIdTable();
@@ -60,7 +60,7 @@ export class VolumeTable {
     return this.of(owner).filter(({ isUnconfirmed }) => !isUnconfirmed);
   }
 
-  /** The last of its sets at this child. */
+  /** The owner's last set at this child. */
   findAt(owner: string, child: string): VolumeSet | undefined {
     return this.of(owner).findLast((set) => set.child === child);
   }
@@ -76,7 +76,7 @@ export class VolumeTable {
     this.#size += 1;
   }
 
-  /** Whether the child has a volume of any service, also of a deleted one. */
+  /** Whether the child has a volume of any service, including deleted ones. */
   hasAnyAt(child: string): boolean {
     return this.all().some((set) => set.child === child);
   }
@@ -174,7 +174,7 @@ export function inheritsVolumes(
   );
 }
 
-/** The instances with volumes of the same owner, also those that are stopping. */
+/** The instances with volumes of the same owner, including those that are stopping. */
 function instancesOfOwner(
   state: OrchestratorState,
   asked: Pick<InstanceRecord, 'id' | 'service'>,
@@ -218,7 +218,10 @@ export function addFolders(
       set.folders = [...new Set([...folders, ...(set.folders ?? [])])].slice(0, FOLDERS_MAX);
 }
 
-/** Notes that an instance leaves its volumes. `isRefused`: its child has refused it. */
+/**
+ * Records that an instance releases its volumes. `isRefused` is true if its child has refused the
+ * instance.
+ */
 export function leaveVolumes(
   state: OrchestratorState,
   instance: InstanceRecord,
@@ -232,12 +235,12 @@ export function leaveVolumes(
   else state.volumes.put(set);
 }
 
-/** From now on, new instances go to these volumes (R9), also if their child refuses them. */
+/** From now on, new instances go to these volumes (R9), even if their child refuses them. */
 export function keepVolumes(state: OrchestratorState, instance: InstanceRecord): void {
   for (const set of unusedVolumes(state, instance)) set.isUsed = true;
 }
 
-/** The volume sets at its child that no instance has run with yet. */
+/** The volume sets at the instance's child that no instance has run with yet. */
 export function unusedVolumes(
   state: OrchestratorState,
   instance: InstanceRecord,
@@ -247,7 +250,9 @@ export function unusedVolumes(
   return sets.filter(({ child, isUsed }) => child === instance.child && !isUsed);
 }
 
-/** A volume of `spec` whose deletion has begun at the child, as `db/data`. Null: there is none. */
+/**
+ * A volume of `spec` that is being deleted at the child, such as `db/data`. Null if there is none.
+ */
 export function deletingVolume(
   state: OrchestratorState,
   owner: string,
@@ -261,9 +266,14 @@ export function deletingVolume(
 }
 
 export interface VolumePlaces {
-  /** The children whose volumes wait for the instance. Empty: it gets new ones anywhere. */
+  /**
+   * The children whose volumes are waiting for the instance. If empty, it gets new volumes
+   * anywhere.
+   */
   readonly keepers: readonly string[];
-  /** An instance that is still at this child. Null: there is none, or the child has more sets. */
+  /**
+   * An instance that is still at this child. Null if there is none, or if the child has more sets.
+   */
   userAt(child: string, kind: 'node' | 'cluster', spec: ServiceSpec): string | null;
 }
 
@@ -288,7 +298,8 @@ export function volumePlaces(
   const { place } = asked;
   const isNode = ({ child }: VolumeSet) => state.children.get(child)?.record.kind !== 'cluster';
   const open = place === undefined ? waiting : place === OWN_NODES ? waiting.filter(isNode) : [];
-  // Each instance without a place can have any of the sets that all of them will get.
+  // Each unplaced instance may take any of the sets that the unplaced instances will get between
+  // them.
   const withoutPlace = 1 + staying.filter(({ child }) => child === null).length;
   return {
     keepers: [...new Set(open.slice(0, withoutPlace).map(({ child }) => child))],
@@ -313,7 +324,7 @@ interface VolumeUser {
   readonly isLeaving: boolean;
 }
 
-/** Those besides the instance, also those that this round has placed. */
+/** The users other than this instance, including those placed in this round. */
 function otherUsers(
   state: OrchestratorState,
   asked: Pick<InstanceRecord, 'id' | 'service'>,
@@ -334,12 +345,12 @@ function otherUsers(
   return [...known, ...planned].filter(({ id }) => id !== asked.id);
 }
 
-/** The sets that none of these instances has, the last used one first. */
+/** The sets that none of these instances has, most recently used first. */
 function waitingSets(
   sets: readonly VolumeSet[],
   staying: readonly VolumeUser[],
 ): readonly VolumeSet[] {
-  /** By child: its instances that have no set yet. */
+  /** For each child, how many of its instances have no set yet. */
   const users = new Map<string | null, number>();
   for (const { child } of staying) users.set(child, (users.get(child) ?? 0) + 1);
   return sets.toReversed().filter(({ child }) => {
@@ -349,7 +360,7 @@ function waitingSets(
   });
 }
 
-/** Such as `volume data` or `folder /srv/shop`, for a person to read. */
+/** A human-readable description, such as `volume data` or `folder /srv/shop`. */
 export function describeVolumes(spec: ServiceSpec): string {
   const list = (noun: string, names: readonly string[]) =>
     `${noun}${names.length === 1 ? '' : 's'} ${names.join(' and ')}`;
@@ -375,7 +386,7 @@ export function refusalsOfKeepers(
   });
 }
 
-/** S6, for simulation and tests. */
+/** Checks S6, for simulation and tests. */
 export function assertVolumes(state: OrchestratorState): void {
   const users = new Map<string, string>();
   for (const instance of state.instances.values()) {

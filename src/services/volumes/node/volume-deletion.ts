@@ -19,8 +19,8 @@ export interface VolumeDeletionComponents {
 }
 
 /**
- * On all children where no instance needs the volume. Rejects with a CodedError if there is none,
- * or if one of them does not answer. `owner`: see `volumeOwner`.
+ * Deletes the volume on all children where no instance needs it. Rejects with a CodedError if there
+ * is no such child, or if one of them does not respond. For `owner`, see `volumeOwner`.
  */
 export async function deleteVolume(
   { callNode, driver }: VolumeDeletionComponents,
@@ -38,7 +38,7 @@ export async function deleteVolume(
   for (const child of children) {
     if (whyKept(state, owner, name, child) !== null) continue;
     const isCluster = state.children.get(child)?.record.kind === 'cluster';
-    // A mark cannot be taken back, so none is set if the next step has to fail.
+    // A mark cannot be undone, so none is set if the next step is bound to fail.
     if (!isReachable(child)) throw new CodedError('unavailable', `${child} is not connected`);
     await submit(driver, { type: 'beginVolumeDeletion', owner, name, child }, sender);
     const volume = `${isCluster ? ownerInCluster(owner) : owner}/${name}`;

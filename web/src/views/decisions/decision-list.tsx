@@ -14,7 +14,7 @@ import { isChosen } from '../../state/namespace.ts';
 import { href } from '../../state/router.ts';
 
 const DECISIONS_SHOWN = 200;
-/** The orchestrator hashes all records for it. */
+/** Polled rarely, because the orchestrator hashes all records for each check. */
 const VERIFY_MS = 60_000;
 
 const COLUMNS: readonly TableColumn<DecisionRecord>[] = [

@@ -17,7 +17,7 @@ import { Table, type TableColumn } from '../../components/table.tsx';
 import { href } from '../../state/router.ts';
 import { Unanswered } from '../missing.tsx';
 
-/** A record never changes. Only a failed request needs a repetition. */
+/** A record never changes, so only a failed request needs repeating. */
 const RECORD_MS = 30_000;
 
 export function DecisionPage({ name }: { readonly name: string }) {

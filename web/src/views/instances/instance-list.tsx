@@ -40,7 +40,10 @@ export function InstanceTable({ instances }: { readonly instances: readonly Inst
   return <Table label="instances" rows={instances} columns={COLUMNS} keyOf={({ id }) => id} />;
 }
 
-/** Its node, or the cluster that has not chosen one yet. Empty: it has no place. */
+/**
+ * The instance's node, or its cluster if that has not chosen a node yet. Empty if the instance is
+ * unplaced.
+ */
 export function placeOf({ node, child }: InstanceView): string {
   return node || (child ?? '');
 }

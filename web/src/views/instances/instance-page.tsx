@@ -1,4 +1,4 @@
-/** One instance with its output. The page stays of use when the instance has ended. */
+/** One instance with its output. The page remains useful after the instance has ended. */
 
 import { formatEndpoint, isOfService } from '../../../../src/cli/texts/services.ts';
 import { namespaceOfId } from '../../../../src/core/base/namespaces.ts';

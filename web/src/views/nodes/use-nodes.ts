@@ -4,7 +4,7 @@ import type { NodeList } from '../../../../src/api/schemas.ts';
 import { useAllNodes } from '../../api/use-answer.ts';
 import { children, compareNames } from '../../state/live.ts';
 
-/** The watch sends neither the nodes of clusters, nor the use of any node. */
+/** The watch sends neither the nodes of clusters nor the resource usage of any node. */
 const EVERY_MS = { withClusters: 3_000, forUse: 15_000 };
 
 export function useNodes(): NodeList {

@@ -6,7 +6,7 @@ export interface TreeRow extends HealthCondition {
   /** Such as `garching` or `garching/n2`. */
   readonly path: string;
   readonly isCluster: boolean;
-  /** The children of which it is the sum. */
+  /** The children that this row sums up. */
   readonly parts: readonly ChildView[];
   readonly below: readonly TreeRow[];
 }
@@ -62,7 +62,7 @@ function clusterCondition(
   return { health: worst.health, label: `${count} ${worst.label}` };
 }
 
-/** A summary counts only connected nodes, so it serves only if the nodes are not known. */
+/** A summary only counts connected nodes, so it is only used if the nodes are unknown. */
 export function countNodes({ isCluster, parts, below }: TreeRow): number {
   if (!isCluster) return 1;
   return below.reduce((sum, row) => sum + countNodes(row), 0) || (parts[0]?.summary?.nodes ?? 0);

@@ -79,7 +79,7 @@ function ServiceNotices({ service, instances }: ServiceNoticesProps) {
   const { assignment = '', owner, reason, failedUpdate } = service;
   const isExplained = instances.some((one) => isUnplaced(one) && one.reason === reason);
   const { health } = serviceCondition(service);
-  // For example, it runs, but a published port cannot be opened.
+  // For example, the service is running but a published port cannot be opened.
   const isAmiss = health === 'good' && service.wanted > 0;
   const above = clusterPath.value.slice(0, -1);
   const atParent = { clusters: above, view: 'instances', name: assignment };

@@ -22,7 +22,10 @@ export function groupInstances<Key>(
   return [...groups.values()];
 }
 
-/** Its cluster. Empty: a node of this orchestrator has it. null: it has no place. */
+/**
+ * The instance's cluster. Empty if it is on a node of this orchestrator, and null if it is
+ * unplaced.
+ */
 export function siteOf({ child, node }: InstanceView): string | null {
   return child === node ? '' : child;
 }

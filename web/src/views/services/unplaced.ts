@@ -23,19 +23,19 @@ const ADVICE: Partial<Record<PlacementRefusalKind, string>> = {
 
 export interface RefusalGroup {
   readonly kind: string;
-  /** Empty: there is none. */
+  /** Empty if there is no advice. */
   readonly advice: string;
   readonly refusals: readonly RefusalView[];
 }
 
-/** Without a reason, it only waits for the next round of decisions. */
+/** An instance without a reason is only waiting for the next round of decisions. */
 export function isUnplaced({ state, reason, node }: InstanceView): boolean {
   const isWaiting =
     state === 'REQUESTED' || state === 'REFUSED' || (state === 'SCHEDULED_CLUSTER' && node === '');
   return isWaiting && reason !== '';
 }
 
-/** These children are not meant at all, so their refusals explain the least. */
+/** The placement names a different node or cluster, so these refusals explain the least. */
 const NOT_NAMED = ['node', 'cluster'];
 
 /** The most frequent problem comes first. */

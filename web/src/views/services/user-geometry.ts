@@ -12,7 +12,7 @@ export interface CellArea {
   readonly cell: GridCell;
   readonly northWest: Position;
   readonly southEast: Position;
-  /** The mean of its instances, in percent. */
+  /** The mean over the cell's instances, in percent. */
   readonly freeCpu: number;
 }
 
@@ -30,7 +30,10 @@ export function areasOf({ bits, cells }: CapacityGrid): CellArea[] {
   }));
 }
 
-/** By instance. A cell knows the node of an instance in a cluster, a summary only the cluster. */
+/**
+ * Keyed by instance. A cell knows the node of an instance in a cluster, whereas a summary only
+ * knows the cluster.
+ */
 export function locateInstances(
   instances: readonly InstanceView[],
   children: readonly ChildView[],
@@ -58,10 +61,13 @@ export interface MigrationArrow {
   readonly to: Position;
 }
 
-/** Users have moved this recently, so their arrow is still drawn. */
+/** The arrow for a move of users is drawn for this long. */
 const RECENT_MS = 5 * 60_000;
 
-/** Of users to another instance, and of instances to their successors. Both ends have to exist. */
+/**
+ * Arrows for users that moved to another instance, and from instances to their successors. Both
+ * ends must exist.
+ */
 export function arrowsOf(
   moves: ServiceUsersView['moves'],
   instances: readonly InstanceView[],

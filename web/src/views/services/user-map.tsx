@@ -81,7 +81,7 @@ function cellShape({ northWest, southEast, freeCpu }: CellArea, locate: Locate, 
   );
 }
 
-/** `served`: the position of their instance. */
+/** `served` is the position of the group's instance. */
 function groupShape(
   { position, users, latencyMs }: ServiceUsersView['groups'][number],
   served: Position | undefined,

@@ -32,7 +32,7 @@ export function UnplacedServices() {
   );
 }
 
-/** `instances`: of one service. */
+/** `instances` must all belong to one service. */
 export function WhyUnplaced({ instances }: { readonly instances: readonly InstanceView[] }) {
   const byReason = groupInstances(instances.filter(isUnplaced), ({ reason }) => reason);
   return (

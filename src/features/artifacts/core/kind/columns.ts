@@ -1,7 +1,7 @@
 import { formatLabels, type KindColumn } from '../../../../core/kinds/kind.ts';
 import type { ArtifactView } from './schema.ts';
 
-/** As much of a hash as people compare. */
+/** The number of hash characters shown, which is as many as people compare. */
 const SHOWN_LENGTH = 12;
 
 export const artifactColumns: readonly KindColumn<ArtifactView>[] = [

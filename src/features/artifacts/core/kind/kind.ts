@@ -44,6 +44,6 @@ function artifactView(
   state: OrchestratorState,
 ): ArtifactView {
   const usedBy = usersOf(state, `Artifact/${name}`).map(({ key }) => key);
-  // Parsed when it was applied.
+  // The cast is safe: the spec was parsed when it was applied.
   return { name, labels, createdAtMs, updatedAtMs, usedBy, spec: spec as ArtifactSpec };
 }

@@ -8,7 +8,7 @@ import { checkGrowth } from '../../../../core/quotas/check-growth.ts';
 import { bytesOf } from '../../../../core/quotas/namespace-use.ts';
 import type { ArtifactSpec } from './schema.ts';
 
-/** Whole nodes have configs and secrets, but no artifacts. */
+/** Unlike configs and secrets, artifacts cannot be delivered to nodes as a whole. */
 type ForServices = ArtifactSpec & { readonly nodes?: undefined };
 
 export const artifactRules: ResourceRules<ForServices> = {

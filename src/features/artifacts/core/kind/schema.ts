@@ -6,7 +6,7 @@ import { blobReferenceSchema } from '../../../../core/model/spec/artifact.ts';
 import { API_VERSION } from '../../../../core/model/spec/service.ts';
 
 const artifactSpecSchema = z.extend(blobReferenceSchema, {
-  /** Other namespaces whose services and tasks may use it. */
+  /** Other namespaces whose services and tasks may use the artifact. */
   sharedWith: z.optional(sharedWithSchema),
 });
 export type ArtifactSpec = z.output<typeof artifactSpecSchema>;
@@ -23,7 +23,7 @@ export const artifactViewSchema = z.strictObject({
   labels: labelsSchema,
   createdAtMs: z.number(),
   updatedAtMs: z.number(),
-  /** Services that use it. */
+  /** The services that use the artifact. */
   usedBy: z.array(z.string()),
   spec: artifactSpecSchema,
 });

@@ -1,10 +1,10 @@
 /**
- * Blobs as files in a folder. `HASH` is a complete one, `HASH.part.NAME` a draft, and
- * `HASH.folder` has links to the files of a folder, for containers. The modification time of a file
- * is that of its last use.
+ * Stores blobs as files in a folder. `HASH` is a complete blob, `HASH.part.NAME` is a draft, and
+ * `HASH.folder` holds links to the files of a folder, for containers. The modification time of a
+ * file is the time of its last use.
  *
- * Instances have links to these files, so all users may read and execute them, and none may write.
- * But only tendril can enter the folder.
+ * Instances have links to these files, so all users may read and execute them, and none may write
+ * them. Only tendril can enter the folder, however.
  */
 import { createHash } from 'node:crypto';
 import { createReadStream, existsSync } from 'node:fs';
@@ -34,7 +34,7 @@ import type { StoredBlob } from '../../core/eviction.ts';
 import { codedBlobError, isMissing } from './blob-errors.ts';
 
 const READ_BYTES = 256 * 1024;
-/** One record of TLS. */
+/** The size of one TLS record. */
 const READ_BYTES_MIN = 16 * 1024;
 const COMPLETE_MODE = 0o555;
 const WHOLE = { force: true, recursive: true };
@@ -51,7 +51,7 @@ export class FileBlobStore implements BlobStore {
     this.#directory = directory;
   }
 
-  /** Of a complete blob. */
+  /** The path of a complete blob. */
   pathOf(hash: string): string {
     return join(this.#directory, hash);
   }
@@ -124,8 +124,8 @@ export class FileBlobStore implements BlobStore {
   }
 
   /**
-   * A folder with links to these files, which are here. Returns its path. `makeRoom` is awaited
-   * with the number of its subfolders before they are created.
+   * Creates a folder with links to these files, which must be stored here, and returns its path.
+   * `makeRoom` is awaited with the number of subfolders before they are created.
    */
   linkFolder(
     hash: string,
@@ -154,7 +154,7 @@ export class FileBlobStore implements BlobStore {
 
   async remove(hash: string, draft?: string): Promise<void> {
     if (draft !== undefined) return rm(this.#partOf(hash, draft), WHOLE);
-    // The blob goes last: `list` does not show a folder without it.
+    // Remove the blob last, because `list` does not show a folder without it.
     for (const end of ['.folder.new', '.folder', '']) await rm(this.pathOf(hash) + end, WHOLE);
   }
 
@@ -170,7 +170,7 @@ export class FileBlobStore implements BlobStore {
     }
   }
 
-  /** It may become complete between the two attempts. */
+  /** The blob may become complete between the two attempts to open it. */
   async #open(hash: string, draft: string | undefined): Promise<FileHandle> {
     const complete = this.pathOf(hash);
     const paths =
@@ -202,7 +202,9 @@ export class FileBlobStore implements BlobStore {
   }
 }
 
-/** Containers can have other users, whatever the file mode creation mask of tendril is. */
+/**
+ * Containers can run as other users, so the folder must be readable whatever tendril's umask is.
+ */
 async function makeReadable(folder: string): Promise<void> {
   await mkdir(folder);
   await chmod(folder, 0o755);

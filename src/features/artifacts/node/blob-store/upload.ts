@@ -10,7 +10,7 @@ import { codedBlobError } from './blob-errors.ts';
 
 const CHECKED_BYTES = 8 * 1024 * 1024;
 
-/** Keeps what arrives in a file while `action` reads it. Rejects with a `CodedError`. */
+/** Buffers an upload in a file while `action` reads it. Rejects with a `CodedError`. */
 export async function withUpload<T>(
   directory: string,
   arriving: AsyncIterable<Uint8Array>,

@@ -206,7 +206,7 @@ const HANDLERS: { readonly [T in FormationStep['do']]: StepHandler<T> } = {
   },
 };
 
-/** M2. Null: all nodes can be reserved. */
+/** Enforces M2. Returns null if all nodes can be reserved. */
 function findConflict(
   state: OrchestratorState,
   { together, topology }: OperationRecord,
@@ -231,7 +231,7 @@ function findConflict(
   return null;
 }
 
-/** M1. Whether no other cluster has any of these nodes. */
+/** Whether none of these nodes belongs to another cluster (M1). */
 function areFreeFor(
   { formations }: OrchestratorState,
   cluster: string,
@@ -278,7 +278,9 @@ function formerOf(
   return [...new Set([...earlier, ...left])];
 }
 
-/** A node that joins a cluster was at home, so it knows already that it has left the others. */
+/**
+ * A node joins a cluster from its home, so it already knows that it has left its former clusters.
+ */
 function forgetInOthers(formations: Formations, { cluster: name, members }: Formation): void {
   const isMember = (node: string) => members.some((member) => member.node === node);
   for (const other of formations.clusters.values())
@@ -289,7 +291,7 @@ function forgetInOthers(formations: Formations, { cluster: name, members }: Form
       });
 }
 
-/** M4. The topology returns to what it was before. So do those that were changed with it. */
+/** Rolls back the topology and all topologies that were changed together with it (M4). */
 function failOperation(context: ChangeContext, operation: OperationRecord, reason: string): void {
   undoOperation(context, operation, reason);
   for (const id of operation.together) {
@@ -315,13 +317,13 @@ function undoOperation(context: ChangeContext, operation: OperationRecord, reaso
   }
 }
 
-/** The child that an earlier founder has registered, or that has ended. */
+/** Removes the child that an earlier founder registered, or whose cluster was dissolved. */
 function removeFormerChild({ atMs, changes, state }: ChangeContext, name: string): void {
   if (state.children.has(name))
     removeChild(state, { type: 'removeChild', child: name }, changes, atMs);
 }
 
-/** The nodes of the pool, and the cluster itself, have to learn the new formation. */
+/** The pool nodes and the cluster itself must be notified of the new formation. */
 export function tellMembers(
   { changes, state }: Pick<ChangeContext, 'changes' | 'state'>,
   cluster: string,

@@ -1,4 +1,4 @@
-/** In a formed cluster: what it consists of from now on, from the home of its nodes (ADR 0025). */
+/** Applies, inside a formed cluster, the formation received from its nodes' home (ADR 0025). */
 
 import { removeFormerKey } from '../../../../core/orchestrator/children/child-requests.ts';
 import type { Changes } from '../../../../core/orchestrator/state/changes.ts';
@@ -12,7 +12,7 @@ export function applyOwnFormation({ changes, state }: ChangeContext, formation: 
   const { formations } = state;
   const before = formations.own;
   if (!isNewer(formation, before)) return;
-  // Its home has had the cluster founded again by another node, so this one ends.
+  // The home has had another node found the cluster again, so this cluster dissolves.
   const hasSuccessor = before !== null && formation.firstNumber !== before.firstNumber;
   const own = hasSuccessor ? { ...before, number: formation.number, members: [] } : formation;
   formations.own = own;

@@ -1,6 +1,6 @@
 /**
- * Decides which operations on topologies begin now. Those that were requested together get all of
- * their nodes, or none of them begins (M2).
+ * Decides which topology operations start now. Operations that were requested together either all
+ * get their nodes, or none of them starts (M2).
  */
 import { backOffMs } from '../../../../core/base/back-off.ts';
 import type { PlannedCluster } from '../plan-topology.ts';
@@ -11,7 +11,8 @@ import { operationLimitsOf, RETRY_PAUSE_MAX_MS, whyInQueue } from './operation-q
 import { type PlanContext, planOperation } from './plan-operation.ts';
 
 /**
- * `pending`: those that have not begun. One plan at a time, so that it knows which nodes are free.
+ * `pending` holds the operations that have not started. They are planned one at a time, so that
+ * each plan knows which nodes are free.
  */
 export function beginOperations(
   context: PlanContext & { readonly nowMs: number },
@@ -50,13 +51,13 @@ function planTogether(
   return steps;
 }
 
-/** A cluster that exists already holds its present nodes until it has given them up. */
+/** An existing cluster holds its current nodes until it has released them. */
 function nodesOf({ state }: PlanContext, { members, name: cluster }: PlannedCluster) {
   const present = state.formations.clusters.get(cluster)?.formation.members ?? [];
   return [...present, ...members].map(({ node }) => ({ cluster, node }));
 }
 
-/** Or tries again later, if the queue says so. */
+/** Fails the operation, or postpones it if its queue allows a retry. */
 function giveUp(
   { state }: PlanContext,
   group: readonly OperationRecord[],

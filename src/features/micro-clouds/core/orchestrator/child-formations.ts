@@ -1,4 +1,4 @@
-/** What children have to know of formations, and what formed clusters report (ADR 0025). */
+/** The formation data that is sent to children, and the reports of formed clusters (ADR 0025). */
 
 import type { Observations } from '../../../../core/orchestrator/children/observations.ts';
 import { replicaNamed } from '../../../../core/orchestrator/state/apply-replicas.ts';
@@ -14,10 +14,10 @@ export interface FormationView {
 }
 
 /**
- * Null: the child has to know nothing.
+ * Returns null if there is no formation to send to the child.
  *
- * In a formed cluster, a node that is not a member any more learns it when the cluster can do
- * without it. Then it goes home.
+ * In a formed cluster, a removed member is only notified once the cluster no longer needs it. The
+ * node then returns home.
  */
 export function formationFor(context: FormationView, { record }: ChildState): Formation | null {
   const { formations } = context.state;
@@ -31,8 +31,8 @@ export function formationFor(context: FormationView, { record }: ChildState): Fo
 }
 
 /**
- * For a node that asks its home because it does not reach its cluster. All replicas that the node
- * knows may have been replaced, so the answer has the present address.
+ * The formation for a node that queries its home because it cannot reach its cluster. All replicas
+ * that the node knows may have been replaced, so the response includes the current address.
  */
 export function formationForCutOffNode(context: FormationView, node: string): Formation | null {
   const formation = context.state.formations.formationOf(node);
@@ -43,7 +43,7 @@ export function formationForCutOffNode(context: FormationView, node: string): Fo
     : formation;
 }
 
-/** Differs when the formation says anything new. */
+/** A version string that changes whenever the formation has new information. */
 export function formationVersion({ meetingPoint, number }: Formation): string {
   return `${number}${meetingPoint ? ' joinable' : ''}`;
 }
@@ -64,8 +64,8 @@ export function isVoting({ observations, state }: FormationView, node: string): 
 }
 
 /**
- * Whether instances on the child have to find another place before it can go. Those that are lost,
- * or stop without a connection, cannot be saved, unless they wait for their volumes.
+ * Whether the child has instances that must be moved before it can leave. Instances that are lost,
+ * or that stop without a connection, cannot be saved unless they are waiting for their volumes.
  */
 export function hasWork({ observations, state }: FormationView, child: string): boolean {
   const isConnected = observations.hasSession(child);
@@ -84,7 +84,7 @@ export function holdsVolumes(context: FormationView, cluster: string): boolean {
   return context.state.volumes.hasAnyAt(cluster) || holdersIn(context, cluster).length > 0;
 }
 
-/** The clusters of the topology with services of their own users. */
+/** The topology's clusters in which their own users have declared services. */
 export function clustersWithOwnServices(context: FormationView, topology: string): string[] {
   return context.state.formations.clustersOf(topology).flatMap(({ formation: { cluster } }) => {
     const count = reportOfCluster(context, cluster)?.ownServices ?? 0;
@@ -92,7 +92,7 @@ export function clustersWithOwnServices(context: FormationView, topology: string
   });
 }
 
-/** What a formed cluster has reported last. Null: it is not connected. */
+/** The latest report of a formed cluster, or null if it is not connected. */
 export function reportOfCluster(
   { observations }: Pick<FormationView, 'observations'>,
   cluster: string,
@@ -102,8 +102,8 @@ export function reportOfCluster(
 }
 
 /**
- * What a formed cluster reports to the home of its nodes. Undefined for other clusters. `self`: the
- * id of this replica, where further members can join.
+ * The report that a formed cluster sends to its nodes' home, or undefined for other clusters.
+ * `self` is the id of this replica, at which further members can join.
  */
 export function formationReport(
   context: FormationView,
@@ -113,7 +113,7 @@ export function formationReport(
   const { observations, state } = context;
   const { own } = state.formations;
   if (own === null) return undefined;
-  // A new cluster is complete once its members have also heard each other.
+  // A new cluster is only complete once its members have also reached each other by gossip.
   const needsGossip = own.founder !== undefined && own.members.length > 1;
   const missing = own.members.flatMap(({ isVoter, name, node }) => {
     const isInPart = observations.hasSession(name) && (!isVoter || isVoting(context, name));

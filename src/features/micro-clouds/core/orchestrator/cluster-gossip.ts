@@ -1,10 +1,10 @@
 /**
- * Gossip in a cluster that was formed from free nodes (ADR 0026). It tells each member where the
- * others are, and takes in what the node of this replica hears of them.
+ * Gossip in a cluster that was formed from free nodes (ADR 0026). Sends each member the addresses
+ * of the others, and processes what this replica's node learns about them.
  *
- *  G1. Gossip alone never ends a session. With one missed heartbeat, its verdict does.
- *  G2. While a member has a session, this replica vouches for it if UDP does not reach it. Without
- *      a session it does not: its node would never take the member for dead.
+ *  G1. Gossip alone never closes a session. Its verdict does so only after a missed heartbeat.
+ *  G2. This replica vouches for a member that has a session but is unreachable over UDP. It never
+ *      vouches without a session, because its node would then never declare the member dead.
  */
 import { isEqual } from '../../../../core/base/equal.ts';
 import { isLate } from '../../../../core/orchestrator/children/failure-detection.ts';
@@ -17,7 +17,7 @@ import type { OrchestratorState } from '../../../../core/orchestrator/state/stat
 import type { Verdict } from '../../../../core/swim/contract.ts';
 import type { GossipSettings } from '../gossip.ts';
 
-/** A connected member is heard by gossip within this time, or UDP does not reach it. */
+/** A connected member that gossip has not reached within this time is unreachable over UDP. */
 const HEARD_WITHIN_MS = 3_000;
 
 export interface ClusterGossipContext {
@@ -34,9 +34,9 @@ export interface ClusterGossipContext {
 export class ClusterGossip {
   readonly #context: ClusterGossipContext;
   #settings: GossipSettings | null = null;
-  /** By the names of members: whether the last verdict was that they are alive. */
+  /** Whether the last verdict was "alive", by member name. */
   readonly #isAlive = new Map<string, boolean>();
-  /** Since when a member is connected, but not heard. */
+  /** Since when each member has been connected without being reachable by gossip. */
   readonly #unheardSinceMs = new Map<string, number>();
   readonly #vouched = new Set<string>();
 
@@ -45,7 +45,7 @@ export class ClusterGossip {
     context.feed.subscribe({ observationsReset: () => this.#vouchOnlyFor(new Set()) });
   }
 
-  /** Whether this replica knows by gossip that the member is there, or vouches for it. */
+  /** Whether gossip reports the member as alive, or this replica vouches for it. */
   isKnown(member: string): boolean {
     const isSelf = member === this.#context.self;
     return isSelf || this.#isAlive.get(member) === true || this.#vouched.has(member);
@@ -59,7 +59,7 @@ export class ClusterGossip {
     this.#context.feed.childChanged(member);
   }
 
-  /** Null if the child has them, or does not gossip. */
+  /** Returns null if the child already has the current settings or does not gossip. */
   newSettingsFor(child: string, link: ObservedChild): GossipSettings | null {
     const settings = this.#settings;
     if (settings === null || link.gossipAddress === null || link.sentGossip === settings)
@@ -76,7 +76,7 @@ export class ClusterGossip {
     for (const name of names) if (name !== this.#context.self) this.#follow(name);
   }
 
-  /** Equal settings stay the same object. */
+  /** Keeps the same object if the settings have not changed. */
   #updateSettings(): void {
     const { observations, state } = this.#context;
     const { own } = state.formations;
@@ -111,7 +111,7 @@ export class ClusterGossip {
     for (const name of this.#vouched) if (!members.has(name)) this.#vouch(name, false);
   }
 
-  /** G2. */
+  /** Implements G2. */
   #vouch(member: string, isAlive: boolean): void {
     if (this.#vouched.has(member) === isAlive) return;
     if (isAlive) this.#vouched.add(member);

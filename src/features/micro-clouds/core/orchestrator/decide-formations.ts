@@ -26,17 +26,29 @@ import { explainWait } from './formation-waits.ts';
 import type { Formations } from './formations.ts';
 import { type PlanContext, planWhole } from './plan-operation.ts';
 
-/** The members of a cluster have this long for each step. */
+/** The timeout for each step of a cluster's members. */
 const PART_MS = 30_000;
-/** Then they are told again, or another member founds the cluster. This often in all. */
+/**
+ * The total number of attempts. After a timeout, the members are notified again or another member
+ * founds the cluster.
+ */
 const ATTEMPTS_MAX = 3;
-/** Without an operation there is no last attempt, but the pauses grow up to this. */
+/** Without an operation, attempts are unlimited and the back-off grows up to this value. */
 const PAUSE_MAX_MS = 600_000;
-/** The nodes of a cluster that ends have this long to come home. Later they come by themselves. */
+/**
+ * How long to wait for the nodes of a dissolved cluster to return home. Late nodes return on their
+ * own.
+ */
 const RETURN_MS = 30_000;
-/** A cluster begins without nodes that have not come home this long after the last step. */
+/**
+ * This long after the last step, a cluster is founded without the nodes that have not returned
+ * home.
+ */
 const GATHER_MS = 5_000;
-/** An operation fails after this time without a step. Only a topology that ends may wait longer. */
+/**
+ * An operation fails after this time without progress. Only a topology that is being deleted may
+ * wait longer.
+ */
 const STALLED_MS = 300_000;
 
 export interface FormationContext extends PlanContext {
@@ -81,7 +93,7 @@ class TopologySteps {
   readonly #topology: string;
   readonly #clusters: readonly FormedCluster[];
   readonly #goal: ReadonlyMap<string, PlannedCluster>;
-  /** Null: the topology is not being changed, and only has to stay as it is. */
+  /** Null if the topology is not being changed and only needs to be maintained. */
   readonly #operation: OperationRecord | null;
   readonly #steps: FormationStep[] = [];
 
@@ -116,13 +128,13 @@ class TopologySteps {
     );
   }
 
-  /** Whether the operation has had no step for this time. Without an operation, it is always so. */
+  /** Whether the operation has made no progress for this long. Always true without an operation. */
   #isQuietFor(ms: number): boolean {
     const operation = this.#operation;
     return !operation || this.#hasPassed(ms, operation.steps.at(-1)?.atMs ?? operation.createdAtMs);
   }
 
-  /** Everything but what takes nodes from a cluster. */
+  /** Handles every change except removing nodes from a cluster. */
   #follow(cluster: FormedCluster): void {
     const { changedAtMs, formation, former } = cluster;
     const { cluster: name, members, number } = formation;
@@ -136,7 +148,7 @@ class TopologySteps {
     else if (!losesNodes(cluster, target)) this.#change(cluster, target);
   }
 
-  /** Null: the cluster has to end. */
+  /** Returns null if the cluster must be dissolved. */
   #targetOf({ formation }: FormedCluster): Target | null {
     const planned = this.#goal.get(formation.cluster);
     if (!planned || !canBecome(formation, planned)) return null;
@@ -150,7 +162,7 @@ class TopologySteps {
       : { planned, members: withVoters(members, planned.voters, votes) };
   }
 
-  /** The work of the home moves away first, unless all clusters change at once. */
+  /** The home's workloads are drained first, unless all clusters change at once. */
   #end(cluster: string): void {
     const child = this.#context.state.children.get(cluster);
     const isAtOnce = this.#operation?.stopsWork || !this.#isRolling;
@@ -161,12 +173,12 @@ class TopologySteps {
       this.#steps.push({ do: 'endCluster', cluster });
   }
 
-  /** The cluster has the right members. They have to do their parts. */
+  /** The cluster has the right members, which still have to assume their roles. */
   #settle(cluster: FormedCluster, target: Target): void {
     const { formation, isSettled } = cluster;
     const { cluster: name, number } = formation;
     const report = reportOfCluster(this.#context, name);
-    // This home was restored from a copy, and has forgotten numbers.
+    // This home was restored from a backup and has lost the latest formation numbers.
     if (report && report.number > number) this.#change(cluster, target);
     else if (isSettled) return;
     else if (isDone(cluster, report)) this.#steps.push({ do: 'settle', cluster: name, number });
@@ -191,14 +203,14 @@ class TopologySteps {
     const { attempts, formation } = cluster;
     const { founder, members } = formation;
     const isAlive = reportOfCluster(this.#context, formation.cluster) !== null;
-    // Without an operation, a cluster that works in part goes on.
+    // Without an operation, a partly working cluster keeps running.
     const isReplaceable = founder !== undefined && !holdsVolumes(this.#context, formation.cluster);
     if (isReplaceable && (this.#operation || !isAlive)) this.#found(target, attempts);
     else if (this.#operation || members.some(({ node }) => this.#isAtHome(node)))
       this.#change(cluster, target);
   }
 
-  /** Each attempt has another founder, voters first. */
+  /** Each attempt uses a different founder, voters first. */
   #found({ members, planned }: Target, attempts: number): void {
     const byVote = members.toSorted((a, b) => Number(b.isVoter) - Number(a.isVoter));
     const founder = must(byVote[attempts % byVote.length], 'a member').node;
@@ -219,7 +231,7 @@ class TopologySteps {
     this.#steps.push({ do: 'changeMembers', cluster, members, url: report?.url, seenNumber });
   }
 
-  /** One cluster after the other gives up nodes, unless all change at once. */
+  /** Clusters release nodes one at a time, unless all change at once. */
   #shrink(): void {
     const isBusy = (cluster: FormedCluster) =>
       !cluster.isSettled &&
@@ -233,7 +245,7 @@ class TopologySteps {
     }
   }
 
-  /** Nodes that come home later join the cluster then. */
+  /** Nodes that return home late join the cluster afterwards. */
   #foundMissing(): void {
     for (const [name, planned] of this.#goal) {
       if (this.#context.state.formations.clusters.has(name)) continue;
@@ -244,7 +256,10 @@ class TopologySteps {
     }
   }
 
-  /** Only if there are other nodes. A node that joins again with a new key is another one. */
+  /**
+   * Replaces lost members only if other nodes are available. A node that rejoins with a new key
+   * counts as a different node.
+   */
   #replaceLost(): readonly FormationStep[] {
     const { state } = this.#context;
     const topology = this.#topology;
@@ -307,13 +322,14 @@ class TopologySteps {
     return this.#isAtHome(node) && !this.#context.state.formations.clusterOf(node);
   }
 
-  /** A node that has another cluster by now was at home before. */
+  /** A node that now belongs to another cluster must have returned home first. */
   #isBack(node: string): boolean {
     return this.#isAtHome(node) || this.#context.state.formations.clusterOf(node) !== undefined;
   }
 
   /**
-   * Only time in which this leader could hear of nodes counts. The clock may have been set since.
+   * Only counts time during which this leader could observe nodes. The clock may have been adjusted
+   * in the meantime.
    */
   #hasPassed(ms: number, sinceMs: number): boolean {
     const { nowMs, observingSinceMs } = this.#context;
@@ -327,7 +343,7 @@ interface Target {
   readonly members: readonly FormationMember[];
 }
 
-/** A cluster can change neither how it is led nor the names of its nodes. */
+/** A cluster can change neither its leadership mode nor the names of its nodes. */
 function canBecome(formation: Formation, planned: PlannedCluster): boolean {
   return (
     planned.replaces !== formation.firstNumber &&

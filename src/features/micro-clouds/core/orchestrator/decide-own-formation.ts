@@ -8,7 +8,7 @@ import type { ChildState } from '../../../../core/orchestrator/state/records.ts'
 import { type FormationView, formationVersion, hasWork, isVoting } from './child-formations.ts';
 import type { FormationStep } from './formation-steps.ts';
 
-/** By then, a node without its cluster has asked its home. */
+/** Within this time, a node that is cut off from its cluster has queried its home. */
 const AWAY_MS = 60_000;
 
 interface OwnFormationContext extends FormationView {
@@ -17,7 +17,7 @@ interface OwnFormationContext extends FormationView {
 
 export function decideOwnFormation(context: OwnFormationContext): readonly FormationStep[] {
   const { own } = context.state.formations;
-  // If the cluster ends, its nodes go home at once.
+  // If the cluster is being dissolved, its nodes return home immediately.
   return own === null || own.members.length === 0
     ? []
     : [...decideReplicas(context), ...decideDismissals(context)];
@@ -62,7 +62,7 @@ function decideDismissals(context: OwnFormationContext): readonly FormationStep[
   });
 }
 
-/** A node that has not been told may connect again, and then learns it. */
+/** A node that has not been notified yet may reconnect, and is notified then. */
 function hasLeft(
   context: OwnFormationContext,
   { joinedAtMs, name }: ChildState['record'],

@@ -1,6 +1,6 @@
 /**
- * The services of all namespaces may run in a formed cluster, and their volumes end with it. So a
- * request that ends clusters needs the permission to delete these volumes.
+ * Services of any namespace may run in a formed cluster, and their volumes are deleted with it. A
+ * request that dissolves clusters therefore needs permission to delete those volumes.
  */
 import { isAllowed, type Principal } from '../../../../core/access/principal.ts';
 import { scopeOfVolume } from '../../../../core/access/scopes.ts';
@@ -11,7 +11,7 @@ import type { TopologySpec } from '../topology.ts';
 
 const KIND = 'Topology';
 
-/** Null: the request may go on. The refusal does not name the other namespace. */
+/** Returns null if the request may proceed. The refusal does not reveal the other namespace. */
 export function refuseForeignVolumes(
   state: OrchestratorState,
   principal: Principal,
@@ -34,7 +34,7 @@ export function refuseForeignVolumes(
 
 function topologiesEndedBy(state: OrchestratorState, request: ClientRequest): string[] {
   const recreates = ({ name, spec }: { readonly name: string; readonly spec: unknown }) =>
-    // It was parsed with the schema of its kind.
+    // The spec was already parsed with the schema of its kind.
     (spec as TopologySpec).strategy.type === 'recreate' &&
     !isEqual(state.resource(KIND, name)?.spec, spec);
   switch (request.type) {

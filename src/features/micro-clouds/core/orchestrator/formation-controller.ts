@@ -20,7 +20,8 @@ import { LostMembers } from './lost-members.ts';
 import { ScalingWatch } from './scaling-watch.ts';
 
 /**
- * The most that counts between two checks. The clock may have been set, or this process stopped.
+ * Caps the time counted between two checks, because the clock may have been adjusted or this
+ * process stopped.
  */
 const PASSED_MAX_MS = 2_000;
 
@@ -30,9 +31,9 @@ export class FormationController implements FeatureController {
   readonly #progress = new FormationProgress();
   readonly #scaling: ScalingWatch;
   #checkedAtMs = 0;
-  /** Anything has changed since the last round. */
+  /** Whether anything has changed since the last round. */
   #isDirty = true;
-  /** What the last round proposed. Until time passes, the same again would change nothing. */
+  /** The steps of the last round. Proposing them again has no effect until time has passed. */
   #proposed: readonly FormationStep[] = [];
   /** The formation of this cluster, from its founder or from the home of its nodes. */
   #received: Formation | null;
@@ -75,7 +76,7 @@ export class FormationController implements FeatureController {
       this.#touch();
   }
 
-  /** The home of the nodes has changed what this cluster consists of. */
+  /** Called when the nodes' home has changed this cluster's formation. */
   desiredReceived({ formation }: DesiredMessage): void {
     if (formation) this.#received = formation;
   }

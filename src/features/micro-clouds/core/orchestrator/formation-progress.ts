@@ -1,14 +1,16 @@
 /**
- * When there was last a change in what each formed cluster lacks. A slow machine may need most of
- * the timeout for one member, so the timeout begins again with each change.
+ * Tracks when each formed cluster last made progress, meaning a change in what it still lacks. A
+ * slow machine may need most of the timeout for one member, so every change restarts the timeout.
  */
 import { type FormationView, reportOfCluster } from './child-formations.ts';
 
 export class FormationProgress {
-  /** By cluster: what it lacked last, and since when. A new leader begins again. */
+  /**
+   * What each cluster lacked at the last check, and since when. A new leader starts from scratch.
+   */
   readonly #lacking = new Map<string, { readonly what: string; readonly sinceMs: number }>();
 
-  /** 0: nothing is known. */
+  /** Returns 0 if unknown. */
   lastChangeMs(cluster: string): number {
     return this.#lacking.get(cluster)?.sinceMs ?? 0;
   }

@@ -8,7 +8,7 @@ import type { Formation } from '../formation.ts';
 import type { OperationAction, OperationState } from '../operation.ts';
 import type { PlannedCluster } from '../plan-topology.ts';
 
-/** A cluster that exists, is being formed, or is ending. */
+/** A cluster that exists, is being formed or is being dissolved. */
 export interface FormedCluster {
   readonly topology: string;
   readonly region: string;
@@ -16,11 +16,13 @@ export interface FormedCluster {
   readonly formation: Formation;
   /** When the formation got its number. */
   readonly changedAtMs: number;
-  /** Whether all members have done their part since then. */
+  /** Whether all members have assumed their roles since the last change. */
   readonly isSettled: boolean;
-  /** How often these members have been told their parts since the cluster was complete. */
+  /**
+   * How many times these members have been sent their roles since the cluster was last complete.
+   */
   readonly attempts: number;
-  /** Nodes that have left. Those that do not know yet have to learn it. */
+  /** Nodes that were removed from the cluster. Some may still have to be notified. */
   readonly former: readonly string[];
   /** Why members cannot do their part. */
   readonly problems: readonly { readonly node: string; readonly reason: string }[];
@@ -32,28 +34,28 @@ export interface FormerTopology {
   readonly clusters: readonly PlannedCluster[];
 }
 
-/** The clusters of a topology as they should be. */
+/** The desired clusters of a topology. */
 export interface TopologyGoal {
   readonly clusters: readonly PlannedCluster[];
   /** The operation that changes the topology, or has changed it last. */
   readonly operation: string;
   /**
-   * Some of the clusters are canaries, which wait until the user promotes or reverts them. The
-   * topology would return to this. Null: there are none.
+   * The topology to restore if the user reverts the canary clusters. Null if no canaries are
+   * waiting to be promoted or reverted.
    */
   readonly beforeCanary: FormerTopology | null;
   /**
-   * When the topology was deleted without its clusters. They go on as they are, until the topology
-   * is applied or deleted again. Both begin with a new goal.
+   * When the topology was deleted without its clusters. The clusters keep running unchanged until
+   * the topology is applied or deleted again, either of which creates a new goal.
    */
   readonly orphanedAtMs?: number | undefined;
 }
 
-/** The cluster that gets another number of nodes. */
+/** The cluster whose node count changes. */
 export interface ScaledCluster {
   /** As in a ScalingPolicy: `milan/north/m1`. */
   readonly path: string;
-  /** How many nodes it should select. */
+  /** How many nodes the cluster should select. */
   readonly count: number;
 }
 
@@ -65,7 +67,7 @@ export interface OperationRecord {
   /** Only if the action is `scale`. */
   readonly scaled?: ScaledCluster | undefined;
   readonly state: OperationState;
-  /** Why it has failed. */
+  /** Why the operation failed. */
   readonly reason: string;
   readonly createdAtMs: number;
   readonly endedAtMs: number | null;
@@ -75,19 +77,24 @@ export interface OperationRecord {
     readonly subject: string;
     readonly message: string;
   }[];
-  /** The queue in which it waits until it begins. */
+  /** The queue in which the operation waits until it starts. */
   readonly queue: string;
-  /** Why it could not begin, how often, and when it tries again. Null: it has not tried. */
+  /**
+   * Why and how often the operation failed to start, and when it retries. Null before the first
+   * attempt.
+   */
   readonly postponed: {
     readonly reason: string;
     readonly times: number;
     readonly untilMs: number;
   } | null;
-  /** Its clusters end without waiting until their work has moved elsewhere. */
+  /** Whether to dissolve the clusters without waiting for their workloads to move elsewhere. */
   readonly stopsWork?: boolean;
-  /** Operations that succeed or fail together, this one included. Empty: it is alone. */
+  /**
+   * Operations that succeed or fail together, including this one. Empty for a standalone operation.
+   */
   readonly together: readonly string[];
-  /** If it fails, the topology returns to this. Null: there was none. */
+  /** The topology to restore if the operation fails. Null if it did not exist before. */
   readonly before: (FormerTopology & Pick<TopologyGoal, 'beforeCanary'>) | null;
 }
 

@@ -1,6 +1,6 @@
 /**
- * Requests of nodes about the cluster to which they belong, and of users about topologies: to end a
- * canary, or to delete a topology without its clusters.
+ * Handles requests from nodes about their cluster, and user requests to finish a canary or to
+ * delete a topology without its clusters.
  */
 import { ok } from '../../../../core/base/result.ts';
 import { reportedReason } from '../../../../core/model/messages/messages.ts';
@@ -24,7 +24,7 @@ export const foundCluster: RequestHandler<'foundCluster'> = (
   const { formations } = state;
   const cluster = formations.clusterOf(node);
   const formation = cluster?.formation;
-  // Its members may have changed since the founder was told.
+  // The cluster's members may have changed since the founder was notified.
   if (!cluster || formation?.firstNumber !== number || formation.founder !== node)
     return refuseRequest(
       'conflict',
@@ -48,7 +48,7 @@ export const foundCluster: RequestHandler<'foundCluster'> = (
   return ok({ effect: 'created', name });
 };
 
-/** The reason is shown, and another member may found the cluster. */
+/** Records the reason for display. Another member may then found the cluster. */
 export const reportFormationProblem: RequestHandler<'reportFormationProblem'> = (
   state,
   { node, number, reason: said },

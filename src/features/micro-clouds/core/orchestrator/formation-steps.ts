@@ -17,7 +17,7 @@ export type FormationStep =
       /** Whether some of the clusters wait until the user promotes or reverts them. */
       readonly hasCanaries: boolean;
     }
-  /** Begins a cluster. If it has begun before, another member founds it now. */
+  /** Founds a cluster. If an earlier attempt exists, another member founds it now. */
   | {
       readonly do: 'found';
       readonly topology: string;
@@ -25,34 +25,34 @@ export type FormationStep =
       readonly members: readonly FormationMember[];
       readonly founder: string;
     }
-  /** Changes the members of a cluster, or tells them their parts again. */
+  /** Changes the members of a cluster, or resends their roles. */
   | {
       readonly do: 'changeMembers';
       readonly cluster: ClusterHead;
       readonly members: readonly FormationMember[];
-      /** Where members can join now. Undefined: as before. */
+      /** The address at which members can join. Undefined if unchanged. */
       readonly url?: string | undefined;
       /** The highest number that the cluster has seen. */
       readonly seenNumber: number;
     }
-  /** All members have done their part. */
+  /** All members have assumed their roles. */
   | { readonly do: 'settle'; readonly cluster: string; readonly number: number }
-  /** The work of the home moves away, because the cluster is to end. */
+  /** Drains the home's workloads from a cluster that is about to be dissolved. */
   | { readonly do: 'drainCluster'; readonly cluster: string }
-  /** All nodes go home. */
+  /** Dissolves the cluster and sends all of its nodes home. */
   | { readonly do: 'endCluster'; readonly cluster: string }
-  /** The cluster has ended. */
+  /** Removes the record of a dissolved cluster. */
   | { readonly do: 'forgetCluster'; readonly cluster: string; readonly number: number }
   /** Begins an operation that selects other nodes instead of those that are gone. */
   | { readonly do: 'replaceNodes'; readonly topology: string; readonly nodes: readonly string[] }
-  /** Begins an operation that gives a cluster another number of nodes. */
+  /** Starts an operation that changes a cluster's node count. */
   | {
       readonly do: 'scale';
       readonly policy: string;
       readonly cluster: ScaledCluster;
       readonly reason: string;
     }
-  /** The operation cannot get its nodes now, and tries again. */
+  /** The operation cannot get its nodes now and will be retried. */
   | {
       readonly do: 'postponeOperation';
       readonly operation: string;
@@ -61,9 +61,12 @@ export type FormationStep =
     }
   | { readonly do: 'completeOperation'; readonly operation: string }
   | { readonly do: 'failOperation'; readonly operation: string; readonly reason: string }
-  /** In a formed cluster, like the next ones: a member has another part in the orchestrator. */
+  /**
+   * Changes a member's role in the orchestrator. This step and the following ones apply inside a
+   * formed cluster.
+   */
   | { readonly do: 'setReplicaRole'; readonly node: string; readonly role: ReplicaRole }
-  /** A node that leaves is no replica any more. */
+  /** Removes the replica of a node that is leaving. */
   | { readonly do: 'removeReplica'; readonly node: string }
   /** A node has left. */
   | { readonly do: 'dismissNode'; readonly node: string };

@@ -17,7 +17,7 @@ import {
 import { explainWait } from './formation-waits.ts';
 import { whyInQueue } from './operation-queues.ts';
 
-/** `record`: of a Topology. */
+/** `record` must be a Topology resource. */
 export function topologyView(record: ResourceRecord, context: ViewContext): TopologyView {
   const { createdAtMs, labels, name, spec, updatedAtMs } = record;
   const { formations } = context.state;

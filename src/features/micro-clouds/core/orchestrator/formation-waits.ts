@@ -4,7 +4,7 @@ import { DEFAULT_NAMESPACE, namespaceOf } from '../../../../core/base/namespaces
 import { type FormationView, hasWork, reportOfCluster } from './child-formations.ts';
 import type { FormedCluster } from './formation-records.ts';
 
-/** Empty: nothing is missing. */
+/** Returns an empty string if nothing is missing. */
 export function explainWait(context: FormationView, topology: string): string {
   const { formations } = context.state;
   for (const cluster of formations.clustersOf(topology)) {
@@ -48,7 +48,7 @@ function describeInstance(id: string, topology: string): string {
   return isOwn ? id : 'an instance of another namespace';
 }
 
-/** Only a topology that is deleted can stop its work instead. */
+/** Stopping the workloads is only an option when the topology is being deleted. */
 function hintToStop({ state }: FormationView, topology: string): string {
   return state.formations.operationOf(topology)?.action === 'dissolve'
     ? `, or stop it: tendril delete topology ${topology} --stop`

@@ -24,7 +24,10 @@ export interface StoredFormations {
   readonly buckets: readonly (readonly [string, TokenCount])[];
 }
 
-/** How many operations of a queue could begin at a time. Each one takes a token. */
+/**
+ * A queue's token count: how many operations could start at a given time. Each operation takes one
+ * token.
+ */
 export interface TokenCount {
   readonly tokens: number;
   readonly atMs: number;
@@ -39,7 +42,7 @@ export interface NodeHolder {
 interface NodeIndex {
   /** The cluster in which a node is a member. */
   readonly clusters: ReadonlyMap<string, FormedCluster>;
-  /** For other nodes: the last cluster that they have left, if it still exists. */
+  /** For nodes in no cluster, the last cluster that they left, if it still exists. */
   readonly former: ReadonlyMap<string, FormedCluster>;
   readonly holders: ReadonlyMap<string, NodeHolder>;
 }
@@ -84,7 +87,7 @@ export class Formations {
     return this.#nodes.clusters.get(node);
   }
 
-  /** What a node of the pool has to know. Null: it belongs to no cluster. */
+  /** The formation to send to a pool node, or null if the node belongs to no cluster. */
   formationOf(node: string): Formation | null {
     const { clusters, former } = this.#nodes;
     return (clusters.get(node) ?? former.get(node))?.formation ?? null;
@@ -115,7 +118,10 @@ export class Formations {
     this.#index = null;
   }
 
-  /** `path`: as in a ScalingPolicy. A canary comes before the cluster that it may replace. */
+  /**
+   * `path` has the same format as in a ScalingPolicy. A canary takes precedence over the cluster
+   * that it may replace.
+   */
   plannedAt(path: string): PlannedCluster | undefined {
     const [topology = '', region, cluster] = path.split('/');
     return this.#goals
@@ -127,7 +133,7 @@ export class Formations {
     return this.#operations.get(this.#goals.get(topology)?.operation ?? '');
   }
 
-  /** Adds or changes it. The last operation of a topology is never forgotten. */
+  /** Adds or updates the operation. A topology's latest operation is never pruned. */
   putOperation(operation: OperationRecord): void {
     if (this.#operations.get(operation.id)?.state !== operation.state) this.#index = null;
     this.#operations.set(operation.id, operation);
@@ -139,7 +145,7 @@ export class Formations {
     }
   }
 
-  /** The last operation of a topology is not among them. */
+  /** Never includes a topology's latest operation. */
   operationsEndedBefore(ms: number): readonly string[] {
     const last = new Set([...this.#goals.values()].map((goal) => goal.operation));
     return [...this.#operations.values()].flatMap(({ endedAtMs, id }) =>

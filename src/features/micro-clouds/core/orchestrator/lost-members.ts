@@ -5,7 +5,7 @@ import { type FormationView, reportOfCluster } from './child-formations.ts';
 const LOST_AFTER_MS = 600_000;
 
 export class LostMembers {
-  /** How long each member has been missing, by its name at home. A new leader begins again. */
+  /** How long each member has been missing, by its name at home. A new leader starts from zero. */
   #missingForMs: ReadonlyMap<string, number> = new Map();
 
   get names(): ReadonlySet<string> {
@@ -14,8 +14,8 @@ export class LostMembers {
   }
 
   /**
-   * Members of a cluster that is cut off may be well, so they do not count. A member with a volume
-   * does not count either, because no other node can replace it.
+   * Members of a disconnected cluster do not count, because they may be healthy. Neither do members
+   * with a volume, because no other node can replace them.
    */
   update(context: FormationView, passedMs: number): void {
     const missing = [...context.state.formations.clusters.keys()].flatMap((cluster) => {

@@ -9,8 +9,8 @@ import { clustersOf, type PlacedCluster, type TopologySpec } from '../topology.t
 import type { OperationRecord } from './formation-records.ts';
 
 /**
- * What the other topologies give up, and this one wants by the same name. `taken`: nodes that the
- * others need for something else.
+ * The clusters that other topologies release and this one claims under the same name. `taken` holds
+ * the nodes that the other topologies need for something else.
  */
 export function clustersMovedTo(
   state: OrchestratorState,
@@ -46,7 +46,7 @@ function declaredIn(state: OrchestratorState, topology: string): readonly Placed
   return spec ? clustersOf(spec) : [];
 }
 
-/** The clusters that exist already belong to this topology from now on. */
+/** Transfers the clusters that already exist to this topology. */
 export function assignClusters(
   { formations }: OrchestratorState,
   topology: string,

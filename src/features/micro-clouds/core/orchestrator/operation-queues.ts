@@ -17,10 +17,10 @@ export function operationLimitsOf(state: OrchestratorState, queue: string): Oper
   return spec?.operations ?? DEFAULT_OPERATION_LIMITS;
 }
 
-/** The longest pause before an operation is tried again. */
+/** The maximum back-off before an operation is retried. */
 export const RETRY_PAUSE_MAX_MS = 3_600_000;
 
-/** Why an operation that waits cannot begin now. Null: it can. */
+/** Why a queued operation cannot start now, or null if it can. */
 export function whyInQueue(
   state: OrchestratorState,
   { action, postponed, queue }: OperationRecord,

@@ -19,9 +19,9 @@ import { clustersMovedTo } from './moved-clusters.ts';
 import { poolMembers } from './pool.ts';
 
 export interface PlanContext extends FormationView {
-  /** Whether all nodes have connected to this leader, or have had the time to. */
+  /** Whether all nodes have connected to this leader, or have had enough time to do so. */
   readonly areChildrenKnown: boolean;
-  /** Members that their clusters have missed for too long. */
+  /** Members that have been missing from their clusters for too long. */
   readonly lost: ReadonlySet<string>;
   /** Nodes that the same decision reserves for other topologies. */
   readonly taken?: ReadonlyMap<string, NodeHolder>;
@@ -59,7 +59,7 @@ export function planOperation(
     : canaries;
 }
 
-/** The whole topology, from free nodes and those that it has. */
+/** Plans the whole topology from the free nodes and the nodes that it already has. */
 export function planWhole(
   context: PlanContext,
   operation: Pick<OperationRecord, 'action' | 'topology'> & Partial<OperationRecord>,
@@ -124,8 +124,8 @@ function namesOfOthers({ state: { formations }, taken }: PlanContext, topology: 
 }
 
 /**
- * The leader keeps the number of nodes that a cluster has. Users change it only where no
- * ScalingPolicy does.
+ * Operations started by the leader preserve a cluster's node count. Users can change the count only
+ * where no ScalingPolicy controls it.
  */
 function selectionIn(
   state: OrchestratorState,
@@ -177,7 +177,7 @@ function findRenamed(
   });
 }
 
-/** At least one cluster. */
+/** Always returns at least one cluster. */
 function canariesOf({ regions, strategy: { share = 1 } }: TopologySpec): TopologySpec['regions'] {
   const clusters = clustersOf({ regions }).sort((a, b) =>
     `${a.region}/${a.cluster}` < `${b.region}/${b.cluster}` ? -1 : 1,

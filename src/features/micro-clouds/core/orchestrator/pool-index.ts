@@ -13,7 +13,7 @@ export class PoolIndex {
   #nodes: PoolNode[] = [];
   /** The index of each node in `#nodes`. */
   readonly #places = new Map<string, number>();
-  /** Children that may have changed. Null: all of them. */
+  /** Children that may have changed. Null means all of them. */
   #touched: Set<string> | null = null;
 
   constructor(context: OrchestratorContext) {

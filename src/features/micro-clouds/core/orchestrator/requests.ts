@@ -37,12 +37,12 @@ export type MicroCloudRequest =
     }
   /** The canaries of a topology replace its other clusters. */
   | { readonly type: 'promoteTopology'; readonly name: string }
-  /** The canaries of a topology end. */
+  /** Dissolves the canary clusters of a topology. */
   | { readonly type: 'revertTopology'; readonly name: string }
   /**
-   * Deletes a topology with its clusters, as `deleteResource` does. `stopsWork`: their instances
-   * stop at once, also if no other place has room. `isForced`: also those of the clusters' own
-   * users.
+   * Deletes a topology with its clusters, as `deleteResource` does. With `stopsWork`, their
+   * instances stop immediately, even if there is no capacity elsewhere. With `isForced`, so do the
+   * instances of the clusters' own users.
    */
   | {
       readonly type: 'dissolveTopology';
@@ -56,7 +56,7 @@ export type MicroCloudRequest =
   | {
       readonly type: 'foundCluster';
       readonly node: string;
-      /** The number with which the cluster began. */
+      /** The cluster's first formation number. */
       readonly number: number;
       readonly url: string;
       readonly caFingerprint: string;

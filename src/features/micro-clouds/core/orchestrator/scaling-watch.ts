@@ -1,6 +1,6 @@
 /**
- * Follows the load of clusters with a ScalingPolicy, and begins an operation if the load stays too
- * high or too low. All of this is in the memory of the leader, and a new leader begins again.
+ * Watches the load of clusters with a ScalingPolicy, and starts an operation if the load stays too
+ * high or too low. The state lives in the leader's memory, so a new leader starts from scratch.
  */
 import { backOffMs } from '../../../../core/base/back-off.ts';
 import { formatDuration } from '../../../../core/base/duration.ts';
@@ -20,11 +20,11 @@ import { isOpen } from './formation-records.ts';
 import type { FormationStepOf } from './formation-steps.ts';
 import { planWhole } from './plan-operation.ts';
 
-/** The longest pause after attempts that have failed. */
+/** The maximum back-off after failed attempts. */
 const PAUSE_MAX_MS = 3_600_000;
 
 export interface ScalingStatus {
-  /** In whole percent. Null: it is not known. */
+  /** In whole percent. Null if unknown. */
   readonly load: ClusterLoad | null;
   /** Why the number of nodes stays as it is, or what will change it. */
   readonly reason: string;
@@ -37,13 +37,13 @@ interface Demand {
   /** How many nodes the cluster has. */
   readonly count: number;
   readonly isGrowth: boolean;
-  /** For how long, since it began or was tried last. */
+  /** How long the demand has lasted since it began or was last attempted. */
   readonly heldMs: number;
   /** Each further attempt waits twice as long. */
   readonly attempts: number;
   /** Why the last attempt was not possible. */
   readonly problem: string;
-  /** Null: it is not due. */
+  /** Null if no step is due. */
   readonly step: ScaleStep | null;
 }
 
@@ -91,7 +91,7 @@ export class ScalingWatch {
     const before = this.#demands.get(policy);
     const measured = measureCluster(this.#context, spec.cluster);
     if (!measured.ok) {
-      // An operation may be an attempt that fails, so the attempts still count.
+      // The operation may be a failing attempt, so the attempt count is kept.
       if (before) this.#demands.set(policy, { ...before, heldMs: 0, step: null });
       return { load: null, reason: measured.error };
     }

@@ -45,7 +45,7 @@ export function beginOperation(
   changes.changedResources.add(`Topology/${topology}`);
 }
 
-/** Records how it has ended. */
+/** Records the operation's outcome. */
 export function endOperation(
   context: ChangeContext,
   operation: OperationRecord,

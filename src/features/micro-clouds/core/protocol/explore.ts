@@ -7,18 +7,27 @@ import { assert } from '../../../../core/base/assert.ts';
 import { type Protocol, partsOf } from './protocol.ts';
 import { nextEvents, openSession, type Session, type SessionEvent } from './session.ts';
 
-/** More means that a participant sends without waiting for answers. The states would never end. */
+/**
+ * Exceeding this means that a participant sends without waiting for responses, so the state space
+ * would be infinite.
+ */
 const IN_FLIGHT_MAX = 20;
 
 export interface Exploration {
   readonly states: number;
-  /** A fault with the shortest way to it, as text for people. Null if there is none. */
+  /**
+   * A readable description of a fault and the shortest trace that leads to it. Null if there is
+   * none.
+   */
   readonly fault: string | null;
 }
 
 interface State {
   readonly session: Session;
-  /** The last event on the shortest way here, and the state before it. Null: the start. */
+  /**
+   * The last event on the shortest trace to this state, and the state before it. Null for the
+   * initial state.
+   */
   readonly reachedBy: { readonly event: SessionEvent; readonly before: State } | null;
   readonly reachedFrom: State[];
 }
@@ -30,7 +39,7 @@ export function explore(localTypes: Readonly<Record<string, Protocol>>): Explora
   for (const { reachedFrom } of canReachEnd)
     for (const state of reachedFrom) canReachEnd.add(state);
   const faulty = states.filter((state) => !canReachEnd.has(state));
-  // Where nothing more can happen, the fault is plain to see.
+  // Prefer a state with no further events, where the fault is easiest to see.
   const fault = faulty.find(({ session }) => nextEvents(session).length === 0) ?? faulty[0];
   return { states: states.length, fault: fault === undefined ? null : describeFault(fault) };
 }

@@ -1,17 +1,17 @@
 /**
- * What Tendril's processes send each other about one formation of a cluster (ADR 0025). `home` is
- * the orchestrator that has the nodes, and `cluster` the one that is formed. At first, the founder
- * is the cluster.
+ * The messages that Tendril's processes exchange about one formation of a cluster (ADR 0025).
+ * `home` is the orchestrator that owns the nodes, and `cluster` is the one being formed. Initially,
+ * the founder is the cluster.
  *
- * Two requests are left out, because they fit at any time: a node asks its home for its formation,
- * or reports a problem. The answers of requests are left out too.
+ * Two requests are omitted because they are valid at any time: a node querying its home for its
+ * formation, and a node reporting a problem. Responses are omitted too.
  */
 import { attempt, type Protocol, parallel } from './protocol.ts';
 
 /**
- * Orchestrators repeat a formation on each new connection, and nodes repeat a request until it is
- * answered. If the cluster has to change, or takes too long, its home sends a newer formation. Each
- * participant gives up the old one when it hears of that.
+ * Orchestrators resend a formation on each new connection, and nodes repeat a request until they
+ * get a response. If the cluster has to change or takes too long, its home sends a newer formation,
+ * and each participant abandons the old one on receiving it.
  */
 export function formationProtocol(members: readonly string[]): Protocol {
   return [
@@ -31,7 +31,7 @@ export function formationProtocol(members: readonly string[]): Protocol {
         'cluster → home: complete+',
       ],
       [
-        // A node may hear of it from its cluster, from its home, or from both.
+        // A node may be notified by its cluster, by its home, or by both.
         parallel(
           [
             'home → cluster: newer+',

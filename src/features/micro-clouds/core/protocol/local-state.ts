@@ -36,7 +36,10 @@ export class LocalState {
     this.#known = known.set(JSON.stringify(content), this);
   }
 
-  /** The state after the participant has sent or received `message`. Null if that does not fit. */
+  /**
+   * The state after the participant has sent or received `message`, or null if the protocol does
+   * not allow it.
+   */
   after(message: Message): LocalState | null {
     const known = this.#after.get(message);
     if (known !== undefined) return known;

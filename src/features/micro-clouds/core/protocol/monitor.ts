@@ -7,7 +7,7 @@ import type { LocalState } from './local-state.ts';
 import { isSame, type Message, type Protocol, partsOf, projections } from './protocol.ts';
 import { openSession, receive, type Session, send } from './session.ts';
 
-/** The automata of a protocol are built as far as they are used. Its monitors share them. */
+/** A protocol's automata are built lazily and shared by its monitors. */
 const starts = new WeakMap<Protocol, Session>();
 
 export class ProtocolMonitor {
@@ -19,8 +19,8 @@ export class ProtocolMonitor {
   }
 
   /**
-   * Takes the next message that was sent. Returns null if it fits, else what its sender could do
-   * instead. A message that does not fit changes nothing.
+   * Checks the next sent message. Returns null if it conforms to the protocol, and otherwise what
+   * its sender could have done instead. A non-conforming message leaves the state unchanged.
    */
   check(message: Message): string | null {
     const { from } = partsOf(message);
@@ -43,8 +43,8 @@ export class ProtocolMonitor {
 }
 
 /**
- * The session after the participant has received one more message, or null if there is none. News
- * of a timeout comes last, because the participant may have acted before it arrived.
+ * The session after the participant has received one more message, or null if there is none.
+ * Timeout notices are delivered last, because the participant may have acted before they arrived.
  */
 function receiveNext(session: Session, { participant, waitsFor }: LocalState): Session | null {
   const rank = (message: Message) => waitsFor.findIndex((expected) => isSame(expected, message));

@@ -5,7 +5,7 @@ export interface Move {
   readonly message: Message;
   /** What remains after the message. */
   readonly next: Protocol;
-  /** What remained of an attempt that this message gives up, else null. */
+  /** The remaining steps of the attempt that this message abandons, or null. */
   readonly abandoned: Protocol | null;
 }
 
@@ -19,8 +19,8 @@ export function movesOf(remaining: Protocol): readonly Move[] {
 }
 
 /**
- * Whether the participant may be disconnected now. If a choice has a branch without it, it is not
- * told of that branch, and waits until the session ends.
+ * Whether the participant may be disconnected now. If a branch of a choice does not involve the
+ * participant, it is not notified of that branch and waits until the session ends.
  */
 export function canEnd(remaining: Protocol): boolean {
   return remaining.every((step) => {

@@ -6,8 +6,9 @@
 import { must } from '../../../../core/base/assert.ts';
 
 /**
- * `a → b: m`: a sends m to b. With `≫`, it also brings b into the session. With a plus at its end,
- * the message can be sent again at any later time, and the receiver ignores it then.
+ * `a → b: m` means that a sends m to b. With `≫`, the message also brings b into the session. A
+ * trailing plus means that the message may be resent at any later time, and the receiver then
+ * ignores it.
  */
 export type Message = `${string} ${'→' | '≫'} ${string}: ${string}`;
 
@@ -38,9 +39,9 @@ export function parallel(...branches: readonly Protocol[]): Block {
 }
 
 /**
- * During `steps`, the participant that sends first in `afterTimeout` can go over to it at any time.
- * Each participant that hears of it follows, and ignores messages of `steps` that are late
- * (Demangeon et al., Practical interruptible conversations, 2015).
+ * At any time during `steps`, the participant that sends first in `afterTimeout` can switch to
+ * `afterTimeout`. Each participant that learns of the switch follows, and ignores late messages
+ * from `steps` (Demangeon et al., Practical interruptible conversations, 2015).
  */
 export function attempt(steps: Protocol, afterTimeout: Protocol): Block {
   return { type: 'attempt', branches: [steps, afterTimeout] };
@@ -54,7 +55,7 @@ export interface MessageParts {
   readonly repeats: boolean;
 }
 
-/** Protocols have few messages, and each is looked at again and again. */
+/** Cached, because protocols have few messages and each is inspected repeatedly. */
 const knownParts = new Map<Message, MessageParts>();
 
 export function partsOf(message: Message): MessageParts {

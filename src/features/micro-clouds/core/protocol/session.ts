@@ -1,6 +1,6 @@
 /**
- * A session: its participants, and the messages between them. Messages between the same two stay in
- * order. Others can overtake each other.
+ * A session: its participants and the messages between them. Messages between the same two
+ * participants stay in order, while others can overtake each other.
  */
 import { must } from '../../../../core/base/assert.ts';
 import { LocalState } from './local-state.ts';

@@ -7,17 +7,17 @@ import type { RequestDefinitions } from '../../../../core/orchestrator/requests/
 import type { TaskWork } from '../task-messages.ts';
 import { cancelRun, findQueueRefusal, submitRuns } from './task-requests.ts';
 
-/** `id` is chosen by the client. If there is such a run, the request does nothing. */
+/** `id` is chosen by the client. If a run with that id exists, the request does nothing. */
 export interface RunRequest {
   readonly id: string;
-  /** Without `work`, it is that of a declared task. `work`: its place in `works`. */
+  /** `work` is an index into `works`. Without `work`, this is the name of a declared task. */
   readonly name: string;
   readonly work?: number | undefined;
   readonly parameters?: Readonly<Record<string, string>> | undefined;
 }
 
 export type TaskRequest =
-  /** Runs tasks, all or none of them. */
+  /** Starts either all of the runs or none. */
   | {
       readonly type: 'submitRuns';
       readonly works: readonly TaskWork[];

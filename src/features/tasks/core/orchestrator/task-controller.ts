@@ -1,7 +1,7 @@
 /**
- * The leader's decisions about tasks: records results, and leases parts that wait to children with
- * room. As for services (I1), one round is in flight at a time, so a busy leader decides about many
- * tasks at once.
+ * The leader's decisions about tasks: records results, and leases waiting parts to children with
+ * free capacity. As with services (I1), only one round is in flight at a time, so a busy leader
+ * decides about many tasks at once.
  */
 
 import { isPending } from '../../../../core/base/deadlines.ts';
@@ -24,9 +24,12 @@ import { isGone, partsToGiveUp, placesOfRun, taskChildren } from './task-places.
 import { TaskSchedules } from './task-schedules.ts';
 import { TaskSessions } from './task-sessions.ts';
 
-/** A child that ends tasks quickly gets as many ahead as it has ended in this time. */
+/**
+ * A child that finishes tasks quickly is leased as many in advance as it finished within this
+ * window.
+ */
 const AHEAD_MS = 250;
-/** It ends them quickly if it has ended so many in this time. */
+/** A child counts as quick if it finished this many tasks within the window. */
 const AHEAD_FROM = 4;
 
 interface Pace {
@@ -40,7 +43,7 @@ export class TaskController implements FeatureController {
   readonly #sessions: TaskSessions;
   readonly #schedules: TaskSchedules;
   readonly #paces = new Map<string, Pace>();
-  /** Anything has changed since the last round. */
+  /** Whether anything has changed since the last round. */
   #isDirty = true;
 
   constructor(context: OrchestratorContext) {
@@ -191,7 +194,7 @@ export class TaskController implements FeatureController {
   }
 }
 
-/** Whether the child has run the program to its end. */
+/** Whether the child ran the program to completion. */
 function hasRun({ outcome }: TaskReport): boolean {
   return outcome === 'succeeded' || outcome === 'failed' || outcome === 'timedOut';
 }

@@ -20,7 +20,10 @@ import type { TaskStep } from '../steps.ts';
 import { explainQuotaWait, quotaNamespaceOf } from '../task-quotas.ts';
 import { demandOf, type TaskDemand, type WaitingPart } from '../waiting-parts.ts';
 
-/** What a cluster cannot begin within this time may begin sooner elsewhere. */
+/**
+ * A part that a cluster cannot start within this time is returned, because it may start sooner
+ * elsewhere.
+ */
 const RETURN_AFTER_MS = 10_000;
 
 /** How long a part waits for the offline or cordoned nodes of its site before it fails. */
@@ -30,7 +33,7 @@ export interface KnownChild extends TaskChild {
   readonly isConnected: boolean;
 }
 
-/** Those that may have work, and were connected a short while ago. */
+/** The children that may be given work and were recently connected. */
 export function taskChildren(
   { nowMs, observations, state }: Pick<ViewContext, 'nowMs' | 'observations' | 'state'>,
   aheadOf: (child: string) => number,
@@ -57,7 +60,7 @@ export function taskChildren(
   return children;
 }
 
-/** The run as its users see it. Says if no child can run it now. */
+/** The user-facing view of the run, which says so if no child can run it now. */
 export function waitingRunView(context: ViewContext, run: TaskRun): RunView {
   const view = runView(run);
   const reason = view.state === 'QUEUED' ? reasonToWait(context, run) : null;
@@ -83,7 +86,7 @@ function devicesOf({ need }: TaskDemand): string[] {
   return Object.entries(need.devices ?? {}).map(([kind, count]) => `${count} device ${kind}`);
 }
 
-/** The nodes and clusters for which a run gets a part. `children`: also those that are silent. */
+/** The nodes and clusters for which a run gets a part. `children` includes unresponsive ones. */
 export function placesOfRun(
   { state }: OrchestratorContext,
   run: TaskRun,
@@ -110,7 +113,9 @@ export function placesOfRun(
   return { places, clusters, nodes: Object.fromEntries(sizes) };
 }
 
-/** Parts that no child can run, and parts of the parent that it should give to another child. */
+/**
+ * Parts that no child can run, and parts that the parent should lease to another of its children.
+ */
 export function partsToGiveUp(
   context: OrchestratorContext,
   children: readonly TaskChild[],
@@ -122,7 +127,7 @@ export function partsToGiveUp(
     for (const one of heap.inOrder()) {
       const cause = causeToGiveUp(context, one, children, names);
       if (cause !== null) steps.push({ do: 'giveUp', attempt: attemptId(one), ...cause });
-      // The others have the same demand. Only those of the parent may differ, by their age.
+      // The remaining parts have the same demand. Only the parent's parts may differ, by their age.
       else if (context.state.upstream === null) break;
       checked += 1;
       if (checked >= limits.taskLeases) break;
@@ -154,7 +159,8 @@ function causeToGiveUp(
     const needs = [...devicesOf(demand), 'the labels and the runtime'].join(', ');
     return { outcome: 'refused', reason: reportedReason(`no node has ${needs} that it needs`) };
   }
-  // Only this cluster can run what is bound to a place in it, or what it has begun.
+  // A part cannot be returned if it is bound to a place in this cluster, or has already started
+  // here.
   const mayReturn = part.attempt === 0 && place === undefined && isParentConnected;
   return mayReturn && nowMs - run.createdAtMs > RETURN_AFTER_MS
     ? { outcome: 'returned', reason: 'no capacity' }
@@ -168,7 +174,7 @@ function mayAccept(child: TaskChild, demand: TaskDemand): boolean {
   return (place !== OWN_NODES || child.kind === 'node') && meetsDemand(child, demand);
 }
 
-/** Children with the same reason share it. */
+/** Groups the children that refused for the same reason. */
 export function joinRefusals(refusals: Readonly<Record<string, string>>): string {
   const children = new Map<string, string[]>();
   for (const [child, why] of Object.entries(refusals))

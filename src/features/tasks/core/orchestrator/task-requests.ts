@@ -56,7 +56,7 @@ export const submitRuns: RequestHandler<'submitRuns'> = (state, { runs, works },
   return ok({ effect: 'created', name });
 };
 
-/** Its processes are stopped, and what they have done so far stays. */
+/** Stops the run's processes without undoing what they have done so far. */
 export const cancelRun: RequestHandler<'cancelRun'> = (state, { id }, changes, atMs) => {
   const run = state.tasks.runs.get(id);
   if (!run) return refuseRequest('not_found', `run ${id}`);
@@ -65,7 +65,7 @@ export const cancelRun: RequestHandler<'cancelRun'> = (state, { id }, changes, a
   return ok({ effect: 'changed', name: id });
 };
 
-/** The tasks that have waited for the success of these. */
+/** Starts the tasks that were waiting for the tasks that have just succeeded. */
 export function startFollowers(state: OrchestratorState, changes: Changes, atMs: number): void {
   for (const succeeded of changes.tasks.succeeded)
     for (const record of state.resourcesOf('Task')) {
@@ -75,7 +75,7 @@ export function startFollowers(state: OrchestratorState, changes: Changes, atMs:
     }
 }
 
-/** The schedule of a task says that it begins now. */
+/** Starts a task whose schedule is due. */
 export function startScheduled(
   state: OrchestratorState,
   name: string,

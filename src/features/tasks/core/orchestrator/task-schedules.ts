@@ -1,6 +1,6 @@
 /**
- * Finds the tasks whose schedules say that they start now. Times that have passed while no leader
- * was there are made up once.
+ * Finds the tasks whose schedules are due. Start times that were missed while there was no leader
+ * cause a single catch-up run.
  */
 
 import type { OrchestratorContext } from '../../../../core/orchestrator/context.ts';
@@ -8,7 +8,10 @@ import type { ResourceRecord } from '../../../../core/orchestrator/state/records
 import type { BeginTask } from '../steps.ts';
 import type { DeclaredTask, TaskSchedule } from '../task.ts';
 
-/** The first time after `afterMs`. Null: there is none, or the schedule is not valid. */
+/**
+ * Returns the first start time after `afterMs`, or null if there is none or the schedule is
+ * invalid.
+ */
 export type NextStart = (schedule: TaskSchedule, afterMs: number) => number | null;
 
 export class TaskSchedules {

@@ -1,6 +1,6 @@
 /**
- * The messages between this orchestrator and its children about tasks. After a hello, a child gets
- * everything that it should know again. So a message that was lost with a session does no harm.
+ * Handles the task messages between this orchestrator and its children. After a hello, a child is
+ * sent all of its orders again, so a message lost with a session does no harm.
  */
 import { scopeOfAttempt } from '../../../../core/access/scopes.ts';
 import { limits } from '../../../../core/base/limits/limits.ts';
@@ -15,7 +15,10 @@ import { filesOf } from '../store-outputs.ts';
 import type { TaskOrders, TaskReport, TaskWork } from '../task-messages.ts';
 import type { WorkRecord } from '../works.ts';
 
-/** With the longest outputs, so many take half of what a vote may bring (`peerAttachmentBytes`). */
+/**
+ * With maximum-length outputs, this many results fill half of a vote's attachment
+ * (`peerAttachmentBytes`).
+ */
 const PEER_RESULTS = 64;
 
 export class TaskSessions {
@@ -28,7 +31,7 @@ export class TaskSessions {
     context.feed.subscribe({ observationsReset: () => this.results.clear() });
   }
 
-  /** `reports`: all attempts that the child has. */
+  /** `reports` lists all attempts that the child has. */
   helloReceived(child: string, reports: readonly TaskReport[]): void {
     const { tasks } = this.#context.state;
     const known = new Set(reports.map(({ id }) => id));
@@ -58,32 +61,35 @@ export class TaskSessions {
     if (this.results.size > 0) this.#context.emit({ type: 'reportToLeader' });
   }
 
-  /** Its output files are stored, or it has failed. */
+  /** Called when the report's output files have been stored, or storing them has failed. */
   outputsFetched(child: string, report: TaskReport): void {
     if (countsReport(this.#context.state.tasks, child, report)) {
       this.results.set(report.id, { child, report });
       this.#context.emit({ type: 'reportToLeader' });
       return;
     }
-    // Another attempt has ended the part meanwhile.
+    // Another attempt has finished the part in the meantime.
     const orders = new TaskChanges().ordersFor(child);
     orders.recorded.push(report.id);
     this.#send(child, orders);
   }
 
-  /** On demand: what another replica has to record. The others follow in the next report. */
+  /**
+   * With on-demand leadership, the results for another replica to record. The rest follow in the
+   * next report.
+   */
   get resultsForPeers(): NonNullable<PeerReport['tasks']> {
     return [...this.results.values()].slice(0, PEER_RESULTS);
   }
 
-  /** On demand: the children of another replica have reported these. */
+  /** With on-demand leadership, accepts the results reported by another replica's children. */
   peerReported(results: NonNullable<PeerReport['tasks']>): void {
     for (const result of results)
       if (countsReport(this.#context.state.tasks, result.child, result.report))
         this.results.set(result.report.id, result);
   }
 
-  /** An entry of the log has changed these. */
+  /** Called with the task changes of a log entry. */
   changed({ orders, runs }: TaskChanges): void {
     for (const name of runs) {
       this.#context.parentTasks.runChanged(name);
@@ -113,7 +119,7 @@ export class TaskSessions {
     }
   }
 
-  /** A cluster replaces its values for its own nodes, as in services. */
+  /** As with services, a cluster fills in its own template values for its nodes. */
   #forNode<T extends TaskWork>(work: T): T {
     return { ...work, program: withClusterValues(work.program, this.#context.placeValues) };
   }
@@ -139,7 +145,7 @@ export class TaskSessions {
     }
   }
 
-  /** As many as fit into one message, with their works. */
+  /** Takes as many parts as fit into one message, together with their works. */
   #firstWorks(start: readonly PartOfRun[]): { count: number; works: WorkRecord[] } {
     const works = new Set<WorkRecord>();
     let count = 0;

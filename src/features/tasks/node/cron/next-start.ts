@@ -1,8 +1,13 @@
-/** Reads cron lines, as in crontab(5), with time zones and their changes of the clock. */
+/**
+ * Parses cron expressions as in crontab(5), taking time zones and their clock changes into account.
+ */
 import { Cron } from 'croner';
 import type { TaskSchedule } from '../../core/task.ts';
 
-/** The first time after `afterMs`. Null: there is none, or the schedule is not valid. */
+/**
+ * Returns the first start time after `afterMs`, or null if there is none or the schedule is
+ * invalid.
+ */
 export function nextStart({ cron, timeZone }: TaskSchedule, afterMs: number): number | null {
   try {
     const line = new Cron(cron, { mode: '5-part', paused: true, timezone: timeZone });

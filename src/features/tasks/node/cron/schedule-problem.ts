@@ -11,7 +11,7 @@ const FIELDS = [
   { name: 'day of the week', values: '0 to 7 or SUN to SAT' },
 ] as const;
 
-/** Null: the schedule has a start after `nowMs`. */
+/** Returns null if the schedule has a start time after `nowMs`. */
 export function scheduleProblem(schedule: TaskSchedule, nowMs: number): ErrorDetail | null {
   if (nextStart(schedule, nowMs) !== null) return null;
   const hasStart = (cron: string) => nextStart({ ...schedule, cron }, nowMs) !== null;

@@ -13,21 +13,21 @@ export type ClusterLoad = Readonly<Record<(typeof LOAD_RESOURCES)[number], numbe
 export type ScalingRules = Pick<ScalingPolicySpec, 'min' | 'max' | 'up' | 'down' | 'step'>;
 
 export interface CountChoice {
-  /** The present number: nothing changes. */
+  /** Equal to the current node count if nothing should change. */
   readonly count: number;
   readonly reason: string;
-  /** The choice has to stay the same for this time. */
+  /** How long the choice must stay the same before it takes effect. */
   readonly afterMs: number;
 }
 
-/** After a shrink, each load is at most this part of the upper limit. */
+/** After a shrink, each load may be at most this fraction of the upper limit. */
 const HEADROOM = 0.8;
-/** A number outside of the bounds needs no further proof. */
+/** A node count outside the policy's bounds is corrected without waiting for the load. */
 const BOUNDS_AFTER_MS = 10_000;
 
 /**
- * What instances have reserved, or what the CPUs measure if that is more. `fewer`: how many nodes
- * leave. They may be the largest ones.
+ * The load from instance reservations, or from measured CPU usage if that is higher. `fewer` is the
+ * number of nodes to remove, assuming that the largest ones leave.
  */
 export function loadOf({ free, groups, load, total }: Summary, fewer = 0): ClusterLoad {
   const percentOf = (used: number, resource: 'cpuMilli' | 'memoryBytes') => {

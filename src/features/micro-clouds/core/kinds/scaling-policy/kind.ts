@@ -73,7 +73,7 @@ function scalingPolicyView(
   };
 }
 
-/** As users write it. */
+/** The policy in the form that users write in a manifest. */
 function writtenPolicy({
   down,
   prefer,

@@ -44,7 +44,7 @@ export const scalingPolicyRules: ResourceRules<ScalingPolicySpec> = {
   },
 };
 
-/** Null: the cluster can have this policy. */
+/** Returns null if the cluster can have this policy. */
 function findProblem(state: OrchestratorState, policy: string, path: string): string | null {
   const [topology = ''] = path.split('/');
   const spec = state.resource('Topology', topology)?.spec as TopologySpec | undefined;

@@ -10,7 +10,7 @@ import { percentSchema, quantity } from '../../../../../core/model/spec/fields.t
 import { API_VERSION } from '../../../../../core/model/spec/service.ts';
 import { OPERATION_STATES } from '../../operation.ts';
 
-/** The resources whose load decides. */
+/** The resources whose load drives scaling. */
 export const LOAD_RESOURCES = ['cpu', 'memory'] as const;
 
 const clusterSchema = boundedString(200).check(
@@ -19,7 +19,7 @@ const clusterSchema = boundedString(200).check(
 
 const countSchema = z.int().check(z.minimum(1), z.maximum(limits.formationMembers));
 
-/** Shorter times would follow every peak. */
+/** A shorter window would react to every load spike. */
 const windowSchema = quantity(
   parseDurationMs,
   DURATION_PATTERN,
@@ -45,9 +45,9 @@ const scalingPolicySpecSchema = z
     /** The bounds of `count`: how many nodes are selected for the cluster. */
     min: countSchema,
     max: countSchema,
-    /** The cluster grows if any load is above this for so long. */
+    /** The cluster grows if any load stays above this threshold for the given time. */
     up: thresholdSchema(75, 80, 120_000),
-    /** It shrinks if all loads are below this for so long. */
+    /** The cluster shrinks if all loads stay below this threshold for the given time. */
     down: thresholdSchema(30, 40, 900_000),
     /** The most nodes that one change adds or removes. */
     step: z._default(countSchema, 1),
@@ -86,13 +86,13 @@ export const scalingPolicyViewSchema = z.strictObject({
   labels: labelsSchema,
   createdAtMs: z.number(),
   updatedAtMs: z.number(),
-  /** How many nodes are selected for the cluster now. null: there is no such cluster. */
+  /** How many nodes are currently selected for the cluster, or null if it does not exist. */
   nodes: z.nullable(z.int()),
-  /** null: it is not known. */
+  /** Null if the load is unknown. */
   load: z.nullable(z.strictObject({ cpu: percent, memory: percent })),
-  /** Why the number stays as it is, or what would change it. */
+  /** Why the node count stays as it is, or what would change it. */
   reason: z.string(),
-  /** The last operation that changed the number. null: none is remembered. */
+  /** The last operation that changed the node count, or null if none is on record. */
   lastChange: z.nullable(
     z.strictObject({
       operation: z.string(),
@@ -101,7 +101,7 @@ export const scalingPolicyViewSchema = z.strictObject({
       message: z.string(),
     }),
   ),
-  /** As in a manifest. */
+  /** The spec as written in a manifest. */
   spec: z.strictObject({
     cluster: z.string(),
     min: z.int(),

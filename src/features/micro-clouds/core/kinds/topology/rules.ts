@@ -91,7 +91,7 @@ function isSameAsBefore(state: OrchestratorState, { name, spec }: Declaration<To
   return present !== undefined && isEqual(present.spec, spec) && !hasFailed && !isEnding;
 }
 
-/** Null: it can be applied. */
+/** Returns null if the topology can be applied. */
 function findRefusal(
   state: OrchestratorState,
   declaration: Declaration<TopologySpec>,
@@ -102,7 +102,7 @@ function findRefusal(
   const last = formations.operationOf(name);
   const isSame = isSameAsBefore(state, declaration);
   if (isSame && isEqual(present?.labels, labels)) return null;
-  // Until an operation has ended, nothing else changes the clusters.
+  // Nothing else may change the clusters until the open operation has finished.
   if (last && isOpen(last))
     return last.action === 'dissolve'
       ? refuse(

@@ -21,9 +21,9 @@ export const topologySchema = z.strictObject({
 });
 
 /**
- * `FORMING`: its last change is not complete. `CANARY`: some of its clusters wait until the user
- * promotes or reverts them. `FAILED`: the last change was taken back. `ORPHANED`: it was deleted,
- * but its clusters go on.
+ * `FORMING`: the topology's last change is not complete. `CANARY`: some of its clusters are waiting
+ * for the user to promote or revert them. `FAILED`: the last change was rolled back. `ORPHANED`:
+ * the topology was deleted, but its clusters keep running.
  */
 export const TOPOLOGY_PHASES = [
   'FORMING',
@@ -37,17 +37,20 @@ export const TOPOLOGY_PHASES = [
 const clusterViewSchema = z.strictObject({
   region: z.string(),
   cluster: z.string(),
-  /** Its name among the clusters of this orchestrator. */
+  /** The cluster's name among the clusters of this orchestrator. */
   name: z.string(),
   state: z.enum(['reserved', 'forming', 'ready', 'ending']),
   nodes: z.array(
     z.strictObject({
-      /** Its name in the pool. */
+      /** The node's name in the pool. */
       node: z.string(),
-      /** Its name in the cluster. */
+      /** The node's name in the cluster. */
       name: z.string(),
       isVoter: z.boolean(),
-      /** Why it is not there; empty: it is, or nothing is known. */
+      /**
+       * Why the node is missing from the cluster. Empty if it is not missing or the reason is
+       * unknown.
+       */
       problem: z.string(),
     }),
   ),

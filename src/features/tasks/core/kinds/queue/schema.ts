@@ -7,7 +7,7 @@ import { API_VERSION } from '../../../../../core/model/spec/service.ts';
 import { QUEUE_ORDERS } from '../../orders.ts';
 
 const queueSpecSchema = z.strictObject({
-  /** Which task is next: the first, the shortest, or that with the highest priority. */
+  /** Which task runs next: the oldest, the shortest, or the one with the highest priority. */
   order: z._default(z.enum(QUEUE_ORDERS), 'fifo'),
   operations: z.prefault(operationLimitsSchema, {}),
 });
@@ -25,7 +25,7 @@ export const queueViewSchema = z.strictObject({
   labels: labelsSchema,
   createdAtMs: z.number(),
   updatedAtMs: z.number(),
-  /** How many parts of runs wait in it. */
+  /** How many parts of runs are waiting in the queue. */
   waiting: z.int(),
   spec: queueSpecSchema,
 });

@@ -45,7 +45,7 @@ export const taskRules: ResourceRules<DeclaredTask> = {
   },
 };
 
-/** The tasks that lead from `name` back to it. Null: there is no such way. */
+/** The cycle of tasks that leads from `name` back to itself, or null if there is none. */
 function circleOf(state: OrchestratorState, name: string, spec: DeclaredTask): string[] | null {
   const seen = new Set<string>();
   const follow = (path: readonly string[], after: readonly string[]): string[] | null => {
