@@ -70,7 +70,6 @@ export class MemoryBackend implements Backend {
     [VIEWER, principalOfRole('token viewer', 'viewer')],
   ]);
   access = new AccessIndex([]);
-  /** Those of a release without users. */
   /** By cluster: opens a connection to its API. */
   readonly dialling = new Map<string, () => Promise<Duplex>>();
   /** By instance: its output. */
