@@ -20,7 +20,7 @@ import type {
   ServiceRecord,
 } from '../../../core/orchestrator/state/records.ts';
 import { nameWithOwner } from '../../../core/orchestrator/state/records.ts';
-import { type OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import type { Candidate } from '../../../core/placement/requirement.ts';
 import type { DemandCache } from '../../scheduling/core/demands.ts';
 import {

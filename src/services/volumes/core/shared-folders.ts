@@ -18,7 +18,7 @@ import { hasState } from '../../../core/model/spec/volume.ts';
 import type { RefusalView } from '../../../core/model/views/views.ts';
 import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import { nameWithOwner } from '../../../core/orchestrator/state/records.ts';
-import { type OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { type GivenPlace, hasVolumes, ownerOf, WAITS_FOR_VOLUMES } from './volumes.ts';
 
 /** The children where an instance may run. Empty means any child. */
