@@ -42,7 +42,7 @@ async function runUp(flags: UpFlags, token: string | undefined, shell: Shell): P
   const directory = await chooseDataDirectory({ option: flags.dataDir, environment: shell.env });
   const loggerOf = createLoggers(flags, shell);
   const environmentToken = shell.env.TENDRIL_TOKEN;
-  // Child processes must not inherit it. It remains visible in /proc/PID/environ.
+  // Child processes must not inherit the token. It remains visible in /proc/PID/environ.
   delete process.env.TENDRIL_TOKEN;
   let failure: Error | null = null;
   const stopped = new AbortController();
@@ -65,7 +65,8 @@ async function runUp(flags: UpFlags, token: string | undefined, shell: Shell): P
     {
       loggerOf,
       software: shell.software,
-      // The previous program has to understand the log and the assignments if it returns (UP6).
+      // The previous version must still understand the log and the assignments after a rollback
+      // (UP6).
       protocol: Math.min(
         PROTOCOL_VERSION,
         Number(previous ?? PROTOCOL_VERSION) || FIRST_PROTOCOL_VERSION,
@@ -98,7 +99,7 @@ async function runUp(flags: UpFlags, token: string | undefined, shell: Shell): P
   if (launch.failure !== undefined) logger.warn({ problem: launch.failure }, 'upgrade failed');
   await untilAborted(stopped.signal);
   if (failure !== null) {
-    // Closing may fail for the same reason, usually the disk, so this comes first.
+    // Log first, because closing may fail for the same reason, usually the disk.
     logger.error({ problem: (failure as Error).message }, 'fatal error; instances keep running');
     await node.close().catch(() => undefined);
     throw failure;
@@ -139,7 +140,7 @@ function createLoggers(flags: UpFlags, shell: Shell): (node: string) => Logger {
       : jsonLogger(level, { node });
 }
 
-/** Returns the name of the context that was written for the CLI, or an empty text. */
+/** Returns the name of the context that was written for the CLI, or an empty string. */
 async function announce(
   node: RunningNode,
   { saveContext }: UpFlags,
