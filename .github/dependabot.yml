@@ -12,13 +12,13 @@ updates:
     groups:
       # Vitest requires a coverage provider of the same version.
       vitest:
-        patterns: [vitest, '@vitest/*']
+        patterns: [vitest, "@vitest/*"]
       minor-and-patch:
         update-types: [minor, patch]
     ignore:
       # The types follow the oldest supported version of Node.
-      - dependency-name: '@types/node'
-        update-types: ['version-update:semver-major']
+      - dependency-name: "@types/node"
+        update-types: ["version-update:semver-major"]
 
   - package-ecosystem: github-actions
     directory: /
@@ -28,4 +28,4 @@ updates:
       prefix: ci
     groups:
       actions:
-        patterns: ['*']
+        patterns: ["*"]

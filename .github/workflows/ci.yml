@@ -6,7 +6,7 @@ on:
     branches: [main]
   pull_request:
   schedule:
-    - cron: '17 2 * * 0'
+    - cron: "17 2 * * 0"
   workflow_dispatch:
 
 permissions:
