@@ -210,7 +210,7 @@ describe('on one node', () => {
     }
     expect(await heldBack()).toMatchObject({
       state: 'FAILED',
-      reason: expect.stringContaining('ended twice while starting'),
+      reason: expect.stringContaining('crashed twice while starting'),
     });
     const { length } = await readFile(starts);
     await throughout(

@@ -213,7 +213,7 @@ test('a clock that is far off is refused before anything is signed or used up', 
   for (const skewMs of [-10 * 60_000, 10 * 60_000]) {
     const answer = await askToJoin('skewed', text, { nowMs: Date.now() + skewMs });
     expect([answer.status, codeOf(answer)]).toEqual([400, 'clock_skew']);
-    expect(answer.text).toContain('skewed has 20');
+    expect(answer.text).toContain('the time on skewed is 20');
   }
   expect(turnedAway('clock_skew', 'skewed')).toBe(true);
   expect(await usesLeft(text)).toBe(1);

@@ -152,7 +152,7 @@ test('she gets access to machines while her namespace allows it', async () => {
 
   await declare('Namespace', 'shop', {});
   expect((await exec()).stderr).toContain('the user nobody needs host.user');
-  expect((await asAda('events', '-n', 'shop')).stdout).toContain('keeps the user nobody');
+  expect((await asAda('events', '-n', 'shop')).stdout).toContain('still uses the user nobody');
   expect(await site.running('root', 'gpio.shop', 1)).toMatchObject([{ id: instance?.id }]);
   expect(await asAda('delete', 'service', 'gpio.shop')).toMatchObject({ exitCode: 0 });
 });

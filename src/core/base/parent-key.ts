@@ -10,4 +10,4 @@ export function parentKey(assignment: string): string {
 }
 
 /** For use in patterns. */
-export const PARENT_KEY_SOURCE = parentKey(ID_SOURCE);
+export const PARENT_KEY_SOURCE = `parent:${ID_SOURCE}`;
