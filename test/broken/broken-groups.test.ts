@@ -26,7 +26,7 @@ const BROKEN_GROUPS: Readonly<Record<string, BrokenGroup>> = {
     find: 'return quiescedLeader !== null && leader === null && !this.#isOurs && !isKeptElsewhere;',
     replace: 'return false;',
     mode: 'on-demand',
-    seed: 581,
+    seed: 626,
     caught: /no link with the group/,
   },
   'takes the children of a lost replica for lost at once': {
