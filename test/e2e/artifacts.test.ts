@@ -36,8 +36,10 @@ function blobsOf(node: string): string {
 }
 
 test('a file survives the death of the leader while it is sent, and reaches all replicas', async () => {
-  const sending = put('model');
   const leader = await group.leader();
+  // A new context knows only its own replica, so that one must survive.
+  const follower = leader === 'n2' ? 'n3' : 'n2';
+  const sending = site.cli('--context', follower, 'artifact', 'put', 'model', join(files, 'model'));
   await site.until(
     'a part has arrived',
     async () => (await readdir(blobsOf(leader)).catch(() => [])).length > 0,
