@@ -56,6 +56,8 @@ import {
   versionViewSchema,
   volumeViewSchema,
 } from '../core/model/views/views.ts';
+import { artifactLimits } from '../features/artifacts/core/limits.ts';
+import { taskLimits } from '../features/tasks/core/limits.ts';
 import { checkProgram, taskSpecSchema } from '../features/tasks/core/task.ts';
 
 export function list<T extends z.core.$ZodType>(item: T) {
@@ -191,7 +193,7 @@ export const runSchema = z.strictObject({
 /** A run as a client may write it. */
 export type RunSubmission = z.input<typeof runSchema>;
 export const submitRunsBodySchema = z.strictObject({
-  runs: z.array(runSchema).check(z.minLength(1), maxItems(limits.taskSubmissions)),
+  runs: z.array(runSchema).check(z.minLength(1), maxItems(taskLimits.taskSubmissions)),
 });
 export const blobParamsSchema = z.strictObject({ sha256: hashSchema });
 export const blobQuerySchema = z.strictObject({
@@ -200,7 +202,7 @@ export const blobQuerySchema = z.strictObject({
 });
 /** The blobs that a voter is asked to copy in one request. */
 export const blobsBodySchema = z.strictObject({
-  blobs: z.array(blobReferenceSchema).check(maxItems(limits.objectsPerRequest)),
+  blobs: z.array(blobReferenceSchema).check(maxItems(artifactLimits.objectsPerRequest)),
 });
 export const blobProgressSchema = z.strictObject({ received: z.int() });
 export const emptySchema = z.strictObject({});
@@ -228,7 +230,9 @@ export const instanceObjectParamsSchema = z.strictObject({
 });
 export const instanceObjectBodySchema = z.omit(objectValueSchema, { key: true, sharedWith: true });
 export const setObjectsBodySchema = z.strictObject({
-  objects: z.array(objectValueSchema).check(z.minLength(1), maxItems(limits.objectsPerRequest)),
+  objects: z
+    .array(objectValueSchema)
+    .check(z.minLength(1), maxItems(artifactLimits.objectsPerRequest)),
 });
 
 export const runsQuerySchema = z.strictObject({

@@ -3,10 +3,11 @@
  * (docs/how-to/debugging.md). A WebSocket carries one frame in each message. In a stream, its
  * length precedes it in four bytes.
  */
+
 import type { Writable } from 'node:stream';
-import { limits } from '../core/base/limits/limits.ts';
 import { parseJson } from '../core/base/parse-json.ts';
 import { CodedError, withoutTitle } from '../core/model/errors.ts';
+import { debugLimits } from '../features/debug/core/limits.ts';
 import {
   type DebugControl,
   type DebugOrder,
@@ -25,7 +26,7 @@ export type DebugFrame = { readonly type: DataChannel; readonly bytes: Buffer } 
 export const END_OF_INPUT = Buffer.of(CHANNELS.indexOf('input'));
 
 export function* dataFrames(channel: DataChannel, bytes: Uint8Array): Generator<Buffer> {
-  const step = limits.debugFrameBytes - 1;
+  const step = debugLimits.debugFrameBytes - 1;
   for (let at = 0; at < bytes.length; at += step)
     yield Buffer.concat([Buffer.of(CHANNELS.indexOf(channel)), bytes.subarray(at, at + step)]);
 }
@@ -66,7 +67,7 @@ export async function* readFrames(stream: AsyncIterable<Uint8Array>): AsyncGener
   const reader = new ChunkReader(stream, incomplete);
   while (await reader.hasMore()) {
     const length = (await reader.take(LENGTH_BYTES)).readUInt32BE();
-    if (length > limits.debugFrameBytes) throw new CodedError('too_large', 'a frame');
+    if (length > debugLimits.debugFrameBytes) throw new CodedError('too_large', 'a frame');
     yield await reader.take(length);
   }
 }

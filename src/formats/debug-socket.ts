@@ -1,11 +1,12 @@
 /** Flow control and heartbeats, shared by both ends of a debug session's WebSocket. */
+
 import { Readable } from 'node:stream';
 import type { WebSocket } from 'ws';
-import { limits } from '../core/base/limits/limits.ts';
+import { debugLimits } from '../features/debug/core/limits.ts';
 
 export const SOCKET_OPTIONS = {
   perMessageDeflate: false,
-  maxPayload: limits.debugFrameBytes,
+  maxPayload: debugLimits.debugFrameBytes,
   // A pager may read the last frames much later. The heartbeats detect an end that has vanished.
   closeTimeout: 2 ** 31 - 1,
 };
@@ -31,13 +32,13 @@ export class DebugSocket {
       });
     // Both ends send pings, because a paused end does not respond to any.
     const heartbeats = setInterval(() => {
-      silentMs = socket.isPaused ? 0 : silentMs + limits.debugHeartbeatMs;
-      if (silentMs >= limits.debugSilenceMs) socket.terminate();
+      silentMs = socket.isPaused ? 0 : silentMs + debugLimits.debugHeartbeatMs;
+      if (silentMs >= debugLimits.debugSilenceMs) socket.terminate();
       else {
         socket.ping();
         onHeartbeat();
       }
-    }, limits.debugHeartbeatMs);
+    }, debugLimits.debugHeartbeatMs);
     socket.on('message', (frame) => frames.push(frame) || socket.pause());
     socket.on('error', () => socket.terminate());
     socket.once('close', () => {

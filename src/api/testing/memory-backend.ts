@@ -4,7 +4,6 @@ import type { Duplex, Readable } from 'node:stream';
 import { AccessIndex } from '../../core/access/access-index.ts';
 import { type Identity, type Principal, principalOfRole } from '../../core/access/principal.ts';
 import { must } from '../../core/base/assert.ts';
-import { limits } from '../../core/base/limits/limits.ts';
 import { ok, type Result, refused } from '../../core/base/result.ts';
 import type { Declaration, ResourceKind } from '../../core/kinds/kind.ts';
 import { rateLimitOf } from '../../core/kinds/namespace/rules.ts';
@@ -39,6 +38,7 @@ import { apply } from '../../core/orchestrator/state/apply.ts';
 import { testInit } from '../../core/orchestrator/testing/init.ts';
 import { operationView } from '../../features/micro-clouds/core/orchestrator/operation-view.ts';
 import type { PoolNode } from '../../features/micro-clouds/core/pool.ts';
+import { taskLimits } from '../../features/tasks/core/limits.ts';
 import type { RunSelection } from '../../features/tasks/core/run-view.ts';
 import { runViews } from '../../features/tasks/core/run-views.ts';
 import type { LogQuery } from '../../ports/runtime.ts';
@@ -166,7 +166,8 @@ export class MemoryBackend implements Backend {
   pool = () => this.freeNodes;
   tokens = () => [...this.#tokens.values()];
   runs = (selection: RunSelection) => runViews(this.#core.state.tasks, selection);
-  run = (id: string) => this.runs({ limit: limits.taskRuns }).find((run) => run.id === id) ?? null;
+  run = (id: string) =>
+    this.runs({ limit: taskLimits.taskRuns }).find((run) => run.id === id) ?? null;
   get objects() {
     return this.#core.state.objects;
   }

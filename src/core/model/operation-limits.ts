@@ -9,7 +9,7 @@ import { durationSchema } from './spec/fields.ts';
 /** The default queue exists without being declared as a resource. */
 export const DEFAULT_QUEUE = 'default';
 
-const count = z.int().check(z.minimum(1), z.maximum(limits.topologies));
+const count = z.int().check(z.minimum(1), z.maximum(limits.queueOperations));
 
 export const operationLimitsSchema = z.strictObject({
   /** Operations that run at the same time. */

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { must } from '../../core/base/assert.ts';
 import { limits } from '../../core/base/limits/limits.ts';
+import { taskLimits } from '../../features/tasks/core/limits.ts';
 import type { TaskReport } from '../../features/tasks/core/task-messages.ts';
 import { decodeReport, encodeReport } from './peer-attachment.ts';
 
@@ -33,8 +34,12 @@ test('the outputs of many nodes are shortened', () => {
 
 test('without the results of its nodes, a run keeps its outcome but not its files', () => {
   const places = (outputs?: (typeof file)[]) =>
-    Array.from({ length: limits.taskParts }, (_, at) => ({ ...result, node: `n${at}`, outputs }));
-  const reason = expect.stringContaining(`${limits.taskParts} nodes`);
+    Array.from({ length: taskLimits.taskParts }, (_, at) => ({
+      ...result,
+      node: `n${at}`,
+      outputs,
+    }));
+  const reason = expect.stringContaining(`${taskLimits.taskParts} nodes`);
   expect(sent({ ...result, places: places() })).toMatchObject([{ outcome: 'succeeded', reason }]);
   expect(sent({ ...result, places: places([file]) })).toMatchObject([
     { outcome: 'failed', reason },

@@ -1,15 +1,11 @@
 /**
- * All size and time limits of Tendril. Each comment says what the limit bounds and what it
- * protects; docs/reference/limits.md is generated from them. At a limit Tendril refuses with a
- * clear error, and loses nothing that it has accepted.
+ * The size and time limits of the kernel; each feature has its own in `core/limits.ts`. Each
+ * comment says what the limit bounds and what it protects; docs/reference/limits.md is generated
+ * from them. At a limit Tendril refuses with a clear error, and loses nothing that it has accepted.
  */
 
-import { artifactLimits } from '../../../features/artifacts/core/limits.ts';
-import { debugLimits } from '../../../features/debug/core/limits.ts';
-import { formationLimits } from '../../../features/micro-clouds/core/limits.ts';
-import { taskLimits } from '../../../features/tasks/core/limits.ts';
-import { upgradeLimits } from '../../../features/upgrades/core/limits.ts';
 import { accessLimits } from './access-limits.ts';
+import { blobLimits } from './blob-limits.ts';
 import { configLimits } from './config-limits.ts';
 import { connectionLimits } from './connection-limits.ts';
 import { containerLimits } from './container-limits.ts';
@@ -126,11 +122,32 @@ export const limits = {
    * bombs. The limit is an eighth of what a small machine allows.
    */
   instanceProcesses: 4_096,
-  ...formationLimits,
-  ...taskLimits,
-  ...artifactLimits,
+  /** The extended header of a file in a tar archive. Protects the memory of the reader. */
+  tarHeaderBytes: 1024 * 1024,
+  /** Characters of trailing output that a result contains. Protects the log. */
+  taskOutputLength: 1_024,
+  /** How long a process waits for the next task of its WebAssembly module. Protects memory. */
+  wasmIdleMs: 5_000,
+  /**
+   * Idle WebAssembly processes on one node. Protects the node's memory, because they reserve none.
+   */
+  wasmIdleProcesses: 8,
+  /**
+   * The size of a tendril package, both packed and unpacked. Protects the memory of a node that
+   * unpacks it.
+   */
+  packageBytes: 64 * 1024 * 1024,
+  /**
+   * Time for which the instances of a node that restarts are not replaced. An upgrade renews it.
+   * Protects services from an upgrade that was interrupted.
+   */
+  restartLeaseMs: 30_000,
+  /**
+   * Operations that a queue runs at once, or starts in a burst. Protects users from a typing error.
+   */
+  queueOperations: 100,
+  ...blobLimits,
   ...diskLimits,
-  ...upgradeLimits,
   ...connectionLimits,
   ...configLimits,
   /** Secrets of one service. Protects the messages to nodes. */
@@ -396,7 +413,6 @@ export const limits = {
   ...accessLimits,
   ...userLimits,
   ...gossipLimits,
-  ...debugLimits,
   ...readingLimits,
   ...migrationLimits,
   ...quotaLimits,

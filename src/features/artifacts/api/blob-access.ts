@@ -10,7 +10,6 @@
 import type { UserBackend } from '../../../api/access/user-backend.ts';
 import type { BlobService } from '../../../api/context.ts';
 import { isAllowed, type Principal } from '../../../core/access/principal.ts';
-import { limits } from '../../../core/base/limits/limits.ts';
 import { namespaceKind } from '../../../core/kinds/namespace/kind.ts';
 import type { NamespaceSpec } from '../../../core/kinds/namespace/schema.ts';
 import { ALL_OBJECTS } from '../../../core/model/object.ts';
@@ -18,6 +17,7 @@ import type { ClientRequest, RequestRefusal } from '../../../core/model/requests
 import { type BlobReference, blobOf } from '../../../core/model/spec/artifact.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import { artifactKind } from '../core/kind/kind.ts';
+import { artifactLimits } from '../core/limits.ts';
 import { UnnamedUploads } from './unnamed-uploads.ts';
 
 type Reader = Pick<UserBackend, 'objects' | 'principal' | 'resources'>;
@@ -38,7 +38,7 @@ export class BlobAccess {
   /** Records that the user has uploaded the blob, or may read an object that contains it. */
   allow(principal: Principal, sha256: string): void {
     if (this.#isKnown(principal, sha256)) return;
-    if (this.#knownCount >= limits.knownBlobs) this.#forgetOne();
+    if (this.#knownCount >= artifactLimits.knownBlobs) this.#forgetOne();
     this.#known.set(principal.name, (this.#known.get(principal.name) ?? new Set()).add(sha256));
     this.#knownCount += 1;
   }

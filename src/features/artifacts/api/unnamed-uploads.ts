@@ -1,11 +1,13 @@
 /**
  * Counts the uploads that no artifact or object names yet. They belong to no namespace, but they
- * stay on the disk for `limits.blobKeptMs`, so without a limit one user could fill it (ADR 0051).
+ * stay on the disk for `artifactLimits.blobKeptMs`, so without a limit one user could fill it (ADR
+ * 0051).
  */
-import { limits } from '../../../core/base/limits/limits.ts';
+
 import { formatBytes } from '../../../core/base/quantity.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import { diskBytesOf, type FileBlob } from '../../../core/model/spec/artifact.ts';
+import { artifactLimits } from '../core/limits.ts';
 
 interface UserUploads {
   /** By `keyOf`, least recently written first. */
@@ -24,20 +26,20 @@ export class UnnamedUploads {
   add(user: string, blob: FileBlob, nowMs: number, quotaBytes: () => number): void {
     const uploads = this.#users.get(user) ?? { blobs: new Map(), diskBytes: 0 };
     for (const [key, { atMs }] of uploads.blobs) {
-      if (nowMs - atMs < limits.blobKeptMs) break;
+      if (nowMs - atMs < artifactLimits.blobKeptMs) break;
       forget(uploads, key);
     }
     const diskBytes = diskBytesOf(blob.bytes);
     if (!forget(uploads, keyOf(blob))) {
-      const maxBytes = 2 * quotaBytes() + limits.artifactListBytes;
+      const maxBytes = 2 * quotaBytes() + artifactLimits.artifactListBytes;
       if (maxBytes === Number.POSITIVE_INFINITY) return;
       if (uploads.diskBytes + diskBytes > maxBytes) {
         const [wanted, most] = [uploads.diskBytes + diskBytes, maxBytes].map(formatBytes);
         const what = `disk: your unnamed uploads would use ${wanted}; the limit is ${most}`;
         throw new CodedError('quota_exceeded', what);
       }
-      if (uploads.blobs.size >= limits.knownBlobs)
-        throw new CodedError('limit_reached', `${limits.knownBlobs} unnamed uploads`);
+      if (uploads.blobs.size >= artifactLimits.knownBlobs)
+        throw new CodedError('limit_reached', `${artifactLimits.knownBlobs} unnamed uploads`);
     }
     uploads.blobs.set(keyOf(blob), { diskBytes, atMs: nowMs });
     uploads.diskBytes += diskBytes;

@@ -10,11 +10,11 @@ import { formatAge } from '../../../cli/output/age.ts';
 import { readableBytes } from '../../../cli/output/amounts.ts';
 import { formatTable } from '../../../cli/output/table.ts';
 import type { Shell } from '../../../cli/shell.ts';
-import { limits } from '../../../core/base/limits/limits.ts';
 import { fullKey, relativeKey, shortKey } from '../../../core/base/namespaces.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import { artifactKind } from '../core/kind/kind.ts';
 import type { ArtifactView } from '../core/kind/schema.ts';
+import { artifactLimits } from '../core/limits.ts';
 import { fetchContents, filesOf } from './fetch.ts';
 import { sendContents } from './send.ts';
 import { folderOrigin, originsOf } from './sources.ts';
@@ -199,8 +199,8 @@ function registerRestore(group: Command, shell: Shell): void {
           sha256,
           bytes,
         }));
-        for (let at = 0; at < values.length; at += limits.objectsPerRequest)
-          await client.objects.set(values.slice(at, at + limits.objectsPerRequest));
+        for (let at = 0; at < values.length; at += artifactLimits.objectsPerRequest)
+          await client.objects.set(values.slice(at, at + artifactLimits.objectsPerRequest));
         shell.stdout.write(`${values.length} objects restored\n`);
       }),
   );

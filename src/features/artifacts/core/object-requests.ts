@@ -1,12 +1,12 @@
 /** Applies changes to objects, whose bytes are already on a majority of the voters. */
 
 import { isEqual } from '../../../core/base/equal.ts';
-import { limits } from '../../../core/base/limits/limits.ts';
 import { ok } from '../../../core/base/result.ts';
 import {
   type RequestHandler,
   refuseRequest,
 } from '../../../core/orchestrator/requests/request-handler.ts';
+import { artifactLimits } from './limits.ts';
 
 /** Sets all of the objects, or none of them. */
 export const setObjects: RequestHandler<'setObjects'> = (state, { objects }, _changes, atMs) => {
@@ -17,8 +17,8 @@ export const setObjects: RequestHandler<'setObjects'> = (state, { objects }, _ch
       return refuseRequest('conflict', `object ${key} has version ${version}, not ${ifVersion}`);
   }
   const added = present.filter((object) => object === undefined).length;
-  if (state.objects.size + added > limits.objects)
-    return refuseRequest('limit_reached', `${limits.objects} objects in one orchestrator`);
+  if (state.objects.size + added > artifactLimits.objects)
+    return refuseRequest('limit_reached', `${artifactLimits.objects} objects in one orchestrator`);
   const name = objects.length === 1 ? (objects[0]?.key ?? '') : `${objects.length} objects`;
   const changed = objects.filter(({ sha256, sharedWith }, index) => {
     const before = present[index];

@@ -4,12 +4,12 @@
  *
  *  Z4. An acknowledged artifact is on the disks of a majority of the voters.
  */
+
 import { download } from '../../../adapters/tls/download.ts';
 import type { BlobService } from '../../../api/context.ts';
 import { Condition } from '../../../async/condition.ts';
 import { SerialQueue } from '../../../async/serial-queue.ts';
 import { keyAtParent, type ProgramObjects } from '../../../core/access/program-objects.ts';
-import { limits } from '../../../core/base/limits/limits.ts';
 import { tolerant } from '../../../core/model/compatibility.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import { type ChildPeer, isMember } from '../../../core/model/messages/membership.ts';
@@ -32,6 +32,7 @@ import type { ReplicaEvents } from '../../../server/orchestrator/replica-events.
 import type { ReplicatedGroup } from '../../../server/replica/replicated-group.ts';
 import type { Subsystem } from '../../../server/subsystem.ts';
 import { OutputFetcher } from '../../tasks/node/output-fetcher.ts';
+import { artifactLimits } from '../core/limits.ts';
 import { objectUsesOf } from '../core/object-uses.ts';
 import { namedBlobs, usedBlobs } from '../core/used-blobs.ts';
 import { ArtifactFiles, childBlobPath } from './artifact-files.ts';
@@ -155,7 +156,7 @@ export class ArtifactService implements Subsystem, BlobService {
         `/v1/children/objects/${encodeURIComponent(above)}`,
       );
       const object = { ...tolerant(objectViewSchema).parse(answer), key, readAtMs: clock.nowMs() };
-      if (this.#parentObjects.size >= limits.objects) this.#parentObjects.clear();
+      if (this.#parentObjects.size >= artifactLimits.objects) this.#parentObjects.clear();
       this.#parentObjects.set(key, object);
       return object;
     } catch (error) {

@@ -5,6 +5,7 @@ import { VirtualClock } from '../../../adapters/memory/clock.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import { type BlobReference, writeFolder } from '../../../core/model/spec/artifact.ts';
+import { artifactLimits } from '../core/limits.ts';
 import { BlobCache, type BlobSource } from './blob-cache.ts';
 
 const ADMIN = { name: 'admin', maySkip: true };
@@ -43,7 +44,7 @@ function machineWith(texts: readonly string[], breaksAfter = Number.POSITIVE_INF
 function cacheWith(
   sources: readonly BlobSource[],
   used: readonly BlobReference[] = [],
-  space: Partial<Record<keyof typeof limits, number>> = {},
+  space: Partial<Record<keyof typeof artifactLimits | 'blockBytes', number>> = {},
 ) {
   const store = new MemoryBlobStore(clock, 1_000);
   const own = {

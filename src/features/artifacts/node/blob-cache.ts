@@ -6,6 +6,7 @@
  *  Z8. Each sender and each claimed size has its own draft, so wrong bytes or a wrong size cannot
  *      corrupt another transfer, and a sender cannot tell whether the blob is stored (ADR 0051).
  */
+
 import { KeyedQueue } from '../../../async/keyed-queue.ts';
 import { SerialQueue } from '../../../async/serial-queue.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
@@ -22,6 +23,7 @@ import { sha256 as hashOf } from '../../../drivers/sha256.ts';
 import type { BlobDraft, BlobStore } from '../../../ports/blob-store.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import { makeRoom, type SpaceLimits, type StoredBlob } from '../core/eviction.ts';
+import { artifactLimits } from '../core/limits.ts';
 import { BlobFetch } from './blob-fetch.ts';
 
 /** Another machine that may have a blob. */
@@ -65,7 +67,10 @@ export class BlobCache {
   readonly #spaceChecks = new SerialQueue();
   #uncheckedBytes = Number.POSITIVE_INFINITY;
 
-  constructor(components: BlobCacheComponents, spaceLimits: CacheLimits = limits) {
+  constructor(
+    components: BlobCacheComponents,
+    spaceLimits: CacheLimits = { ...artifactLimits, blockBytes: limits.blockBytes },
+  ) {
     this.#components = components;
     this.#limits = spaceLimits;
   }
@@ -132,7 +137,7 @@ export class BlobCache {
     const fetchNext = async (): Promise<void> => {
       for (let file = files.pop(); file; file = files.pop()) await this.#obtain(blobOf(file));
     };
-    await Promise.all(Array.from({ length: limits.blobFetches }, fetchNext));
+    await Promise.all(Array.from({ length: artifactLimits.blobFetches }, fetchNext));
   }
 
   /** Streams the blob from byte `from` on, even while it is still being fetched. */
@@ -144,7 +149,7 @@ export class BlobCache {
 
   /** The files of a folder whose list is here. */
   async filesOf({ bytes, sha256 }: BlobReference): Promise<readonly FolderFile[]> {
-    if (bytes > limits.artifactListBytes)
+    if (bytes > artifactLimits.artifactListBytes)
       throw new CodedError('too_large', `the list of files has ${bytes} bytes`);
     const chunks: Uint8Array[] = [];
     let readBytes = 0;

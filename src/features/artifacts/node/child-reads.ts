@@ -2,12 +2,13 @@
  * Decides which blobs a child may download (CA1). Knowing a hash is not enough: hashes appear in
  * old assignments, and anyone can compute the hash of a guessed file.
  */
-import { limits } from '../../../core/base/limits/limits.ts';
+
 import { CodedError } from '../../../core/model/errors.ts';
 import type { ObjectView } from '../../../core/model/object.ts';
 import type { BlobReference, FolderFile } from '../../../core/model/spec/artifact.ts';
 import { assignedBlobs, mayReadObject } from '../../../core/orchestrator/children/child-access.ts';
 import type { Orchestrator } from '../../../core/orchestrator/orchestrator.ts';
+import { artifactLimits } from '../core/limits.ts';
 
 /** A child requests the files of a folder one by one, and a list can have thousands of them. */
 const CACHED_FOLDERS = 8;
@@ -41,13 +42,18 @@ export class ChildReads {
    */
   allowObject(child: string, object: ObjectView): boolean {
     if (!mayReadObject(this.#components.core.state, child, object)) return false;
-    remember(this.#grants, this.#grantOf(child, object.sha256), object.key, limits.knownBlobs);
+    remember(
+      this.#grants,
+      this.#grantOf(child, object.sha256),
+      object.key,
+      artifactLimits.knownBlobs,
+    );
     return true;
   }
 
   /** Allows a package that is named in an upgrade order for the child, or for a node below it. */
   allowPackage(child: string, sha256: string): void {
-    remember(this.#grants, this.#grantOf(child, sha256), null, limits.knownBlobs);
+    remember(this.#grants, this.#grantOf(child, sha256), null, artifactLimits.knownBlobs);
   }
 
   async mayRead(child: string, sha256: string): Promise<boolean> {

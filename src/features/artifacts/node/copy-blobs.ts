@@ -1,7 +1,7 @@
 import { call } from '../../../adapters/tls/call.ts';
 import type { ChildIdentity } from '../../../adapters/tls/dial.ts';
-import { limits } from '../../../core/base/limits/limits.ts';
 import type { BlobReference } from '../../../core/model/spec/artifact.ts';
+import { artifactLimits } from '../core/limits.ts';
 
 /** The other replica continues to copy after this timeout, so the caller can retry. */
 export const COPIES_TIMEOUT_MS = 5_000;
@@ -15,8 +15,8 @@ export async function copyBlobs(
   blobs: readonly BlobReference[],
   trust: ChildIdentity,
 ): Promise<void> {
-  for (let at = 0; at < blobs.length; at += limits.objectsPerRequest) {
-    const body = { blobs: blobs.slice(at, at + limits.objectsPerRequest) };
+  for (let at = 0; at < blobs.length; at += artifactLimits.objectsPerRequest) {
+    const body = { blobs: blobs.slice(at, at + artifactLimits.objectsPerRequest) };
     const timeoutMs = COPIES_TIMEOUT_MS;
     await call({ url, method: 'POST', path: '/v1/replicas/blobs', trust, body, timeoutMs });
   }

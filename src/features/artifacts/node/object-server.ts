@@ -7,11 +7,11 @@
  * The tag of an object (ETag) names its version. So a program can set it only if nothing else has
  * changed it (If-Match), and read it only if something has (If-None-Match).
  */
+
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { PipelineLimit } from '../../../adapters/tls/pipeline-limit.ts';
 import { must } from '../../../core/base/assert.ts';
-import { limits } from '../../../core/base/limits/limits.ts';
 import { tolerant } from '../../../core/model/compatibility.ts';
 import { CodedError, type ErrorCode } from '../../../core/model/errors.ts';
 import { type ObjectView, objectKeySchema, objectViewSchema } from '../../../core/model/object.ts';
@@ -22,6 +22,7 @@ import { sendBytes, sendError } from '../../../io/http-responses.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Logger } from '../../../ports/logger.ts';
 import type { RequestParent } from '../../../server/membership.ts';
+import { artifactLimits } from '../core/limits.ts';
 import { withUpload } from './blob-store/upload.ts';
 import type { ObjectContents } from './object-sockets.ts';
 
@@ -125,7 +126,7 @@ export class ObjectServer {
     const { clock, request } = this.#components;
     try {
       const object = tolerant(objectViewSchema).parse(await request('GET', path));
-      if (this.#copies.size >= limits.objects) this.#copies.clear();
+      if (this.#copies.size >= artifactLimits.objects) this.#copies.clear();
       this.#copies.set(path, { readAtMs: clock.nowMs(), ...object });
       return object;
     } catch (error) {

@@ -2,15 +2,16 @@
  * Queries each node below this orchestrator for its current resource usage and that of its
  * instances.
  */
+
 import * as z from 'zod/mini';
 import { type ChildContext, listOf } from '../../../api/child-clusters.ts';
 import { type Api, callSignal, type RouteContext } from '../../../api/context.ts';
 import { integerText } from '../../../api/schemas.ts';
-import { limits } from '../../../core/base/limits/limits.ts';
 import { isConnected } from '../../../core/model/child-state.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { ChildView, InstanceView } from '../../../core/model/views/views.ts';
 import { callNode } from '../../../io/node-client.ts';
+import { debugLimits } from '../core/limits.ts';
 import { READ_TOP } from '../core/node-calls.ts';
 import { type NodeTop, TOP_PATH, type TopView, topViewSchema } from '../core/top.ts';
 
@@ -40,7 +41,7 @@ export function topRoute(api: Api, context: RouteContext): void {
         for (let child = waiting.pop(); child && !signal.aborted; child = waiting.pop())
           parts.push(await topOf({ ...context, backend }, child, instances, { withinMs, signal }));
       };
-      await Promise.all(Array.from({ length: limits.topNodesAtOnce }, askInTurn));
+      await Promise.all(Array.from({ length: debugLimits.topNodesAtOnce }, askInTurn));
       return {
         nodes: parts.flatMap(({ nodes }) => nodes),
         instances: parts.flatMap(({ instances }) => instances),

@@ -1,4 +1,4 @@
-/** The limits of `exec`, `cp`, `port-forward` and `top`. They are part of `limits`. */
+/** The limits of `exec`, `cp`, `port-forward` and `top`. */
 export const debugLimits = {
   /** One message of `exec`, `cp` or `port-forward`. Protects the memory of each level. */
   debugFrameBytes: 256 * 1024,
@@ -12,8 +12,6 @@ export const debugLimits = {
    * client has vanished.
    */
   debugSilenceMs: 30_000,
-  /** The extended header of a file in a tar archive. Protects the memory of the reader. */
-  tarHeaderBytes: 1024 * 1024,
   /** Nodes that an orchestrator queries concurrently for `top`. Protects its other streams. */
   topNodesAtOnce: 64,
 } as const;

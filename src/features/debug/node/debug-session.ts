@@ -1,6 +1,6 @@
 /** The node's end of one debug session: turns frames into input, and output into frames. */
+
 import { type Duplex, PassThrough } from 'node:stream';
-import { limits } from '../../../core/base/limits/limits.ts';
 import type { CodedError } from '../../../core/model/errors.ts';
 import {
   controlFrame,
@@ -14,6 +14,7 @@ import {
   writeFrame,
 } from '../../../formats/debug-frames.ts';
 import type { Clock } from '../../../ports/clock.ts';
+import { debugLimits } from '../core/limits.ts';
 import type { DebugControl, TerminalSize } from '../core/schema.ts';
 
 export class DebugSession {
@@ -71,7 +72,7 @@ export class DebugSession {
   /** A broken link is not noticeable by itself, so the first orchestrator sends heartbeats. */
   async #receive(): Promise<void> {
     const startTimer = () =>
-      this.#clock.startTimer(limits.debugSilenceMs, () => this.#stream.destroy());
+      this.#clock.startTimer(debugLimits.debugSilenceMs, () => this.#stream.destroy());
     let cancelTimer = startTimer();
     try {
       const chunks = this.#stream.iterator({ destroyOnReturn: false });
@@ -91,7 +92,7 @@ export class DebugSession {
    */
   async #passInput(bytes: Buffer): Promise<void> {
     const startTimer = (): (() => void) =>
-      this.#clock.startTimer(limits.debugHeartbeatMs, () => {
+      this.#clock.startTimer(debugLimits.debugHeartbeatMs, () => {
         sendHeartbeat(this.#stream);
         cancelTimer = startTimer();
       });

@@ -3,6 +3,7 @@
  * the same message to the nodes and to the cluster, which forwards it to its own nodes. Every
  * change increases the formation's number, and a node follows the highest number that it has seen.
  */
+
 import * as z from 'zod/mini';
 import { boundedString, maxItems } from '../../../core/base/length-checks.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
@@ -11,6 +12,7 @@ import { tolerant } from '../../../core/model/compatibility.ts';
 import { labelsSchema } from '../../../core/model/labels.ts';
 import { nameSchema } from '../../../core/model/spec/service.ts';
 import { LEADERSHIP_MODES } from '../../../core/model/views/replicas.ts';
+import { formationLimits } from './limits.ts';
 
 const sha256 = z.string().check(z.regex(/^[0-9a-f]{64}$/));
 const number = z.int().check(z.minimum(1));
@@ -59,7 +61,7 @@ export const formationSchema = z.strictObject({
   /** How long the cluster keeps the resource usage history of its nodes. */
   retention: z.optional(z.int().check(z.minimum(0), z.maximum(limits.retentionMs))),
   /** Empty if the cluster is being dissolved and its nodes return home. */
-  members: z.array(memberSchema).check(maxItems(limits.formationMembers)),
+  members: z.array(memberSchema).check(maxItems(formationLimits.formationMembers)),
 });
 export type Formation = z.output<typeof formationSchema>;
 
@@ -69,9 +71,9 @@ export const formationReportSchema = z.strictObject({
   /**
    * The members that are not connected or have not assumed their role yet, by their names at home.
    */
-  missing: z.array(nameSchema).check(maxItems(limits.formationMembers)),
+  missing: z.array(nameSchema).check(maxItems(formationLimits.formationMembers)),
   /** The members that hold a volume, by their names at home. Omitted if there are none. */
-  holders: z.optional(z.array(nameSchema).check(maxItems(limits.formationMembers))),
+  holders: z.optional(z.array(nameSchema).check(maxItems(formationLimits.formationMembers))),
   /** Where further members can join now. Missing if the cluster does not know. */
   url: z.optional(urlSchema),
   /** Services that the cluster's own users have declared there. */

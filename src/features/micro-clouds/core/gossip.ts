@@ -1,8 +1,10 @@
 /** What the members of a formed cluster need for their gossip (ADR 0026). */
+
 import * as z from 'zod/mini';
 import { boundedString, maxItems } from '../../../core/base/length-checks.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { nameSchema } from '../../../core/model/spec/service.ts';
+import { formationLimits } from './limits.ts';
 
 /** For example `192.0.2.7:7443` or `[2001:db8::7]:7443`. */
 export const gossipAddressSchema = boundedString(limits.addressLength).check(
@@ -17,6 +19,6 @@ export const gossipSettingsSchema = z.strictObject({
   /** An empty list tells the members to stop gossiping. */
   members: z
     .array(z.strictObject({ name: nameSchema, address: z.nullable(gossipAddressSchema) }))
-    .check(maxItems(limits.formationMembers)),
+    .check(maxItems(formationLimits.formationMembers)),
 });
 export type GossipSettings = z.output<typeof gossipSettingsSchema>;

@@ -1,4 +1,4 @@
-/** The limits of clusters that are formed from free nodes: a part of limits.ts. */
+/** The limits of clusters that are formed from free nodes. */
 export const formationLimits = {
   /** Topologies of one orchestrator. Protects its memory and its snapshots. */
   topologies: 100,

@@ -2,6 +2,7 @@
  * The spec of a Topology: regions with clusters, which are formed from free nodes (ADR 0025). The
  * nodes of a cluster are named, or selected by their labels.
  */
+
 import * as z from 'zod/mini';
 import { DURATION_PATTERN, parseDurationMs } from '../../../core/base/duration.ts';
 import { boundedString } from '../../../core/base/length-checks.ts';
@@ -12,6 +13,7 @@ import { DEFAULT_QUEUE } from '../../../core/model/operation-limits.ts';
 import { quantity } from '../../../core/model/spec/fields.ts';
 import { nameSchema } from '../../../core/model/spec/service.ts';
 import { LEADERSHIP_MODES } from '../../../core/model/views/replicas.ts';
+import { formationLimits } from './limits.ts';
 
 const namedNodeSchema = z.strictObject({
   /** The node's name in the cluster. Defaults to its name in the pool. */
@@ -38,7 +40,7 @@ const clusterSchema = z
      */
     select: z.optional(boundedString(limits.selectorLength).check(z.minLength(1))),
     /** How many nodes are selected. */
-    count: z.optional(z.int().check(z.minimum(1), z.maximum(limits.formationMembers))),
+    count: z.optional(z.int().check(z.minimum(1), z.maximum(formationLimits.formationMembers))),
     /** Labels to give to the cluster's nodes. */
     labels: z._default(labelsSchema, {}),
     /**

@@ -21,8 +21,6 @@ export const taskLimits = {
   taskRetries: 100,
   /** Attempts leased by one message or one log entry. Bounds the size of both. */
   taskLeases: 1_000,
-  /** Characters of trailing output that a result contains. Protects the log. */
-  taskOutputLength: 1_024,
   /**
    * Characters of results in one message or log entry, both of which have their own size limit. The
    * remaining results go into the next one.
@@ -30,10 +28,4 @@ export const taskLimits = {
   taskResultsLength: 512 * 1024,
   /** The most recent finished tasks whose full output a node keeps. Protects the node's disk. */
   taskOutputs: 64,
-  /** How long a process waits for the next task of its WebAssembly module. Protects memory. */
-  wasmIdleMs: 5_000,
-  /**
-   * Idle WebAssembly processes on one node. Protects the node's memory, because they reserve none.
-   */
-  wasmIdleProcesses: 8,
 } as const;

@@ -1,5 +1,5 @@
 /** Keeps the results of tasks within the limits of messages and of entries of the log. */
-import { limits } from '../../../core/base/limits/limits.ts';
+import { taskLimits } from './limits.ts';
 import type { TaskReport } from './task-messages.ts';
 
 /** The approximate length of a result without its strings. */
@@ -18,7 +18,7 @@ export function firstThatFit<T>(results: Iterable<T>, reportOf: (result: T) => T
   for (const result of results) {
     const { places = [], ...own } = reportOf(result);
     for (const one of [own, ...places]) length += lengthOf(one);
-    if (first.length > 0 && length > limits.taskResultsLength) return first;
+    if (first.length > 0 && length > taskLimits.taskResultsLength) return first;
     first.push(result);
   }
   return first;
@@ -26,7 +26,7 @@ export function firstThatFit<T>(results: Iterable<T>, reportOf: (result: T) => T
 
 /** Shortens the outputs of many nodes, so that their results fit into one message. */
 export function shortenOutputs<T extends Result>(places: readonly T[]): T[] {
-  const length = Math.floor(limits.taskResultsLength / Math.max(1, places.length));
+  const length = Math.floor(taskLimits.taskResultsLength / Math.max(1, places.length));
   return places.map((place) =>
     place.output === undefined || place.output.length <= length
       ? place

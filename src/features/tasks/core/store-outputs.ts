@@ -1,10 +1,10 @@
 /** The output files of tasks become objects of the orchestrator that got the request (ADR 0030). */
 
-import { limits } from '../../../core/base/limits/limits.ts';
 import { namespaceOfKey } from '../../../core/base/namespaces.ts';
 import { explainScarcity, NO_USE } from '../../../core/capacity/quota-use.ts';
 import { keyAt, type ObjectValue, objectKeySchema } from '../../../core/model/object.ts';
 import type { FileBlob } from '../../../core/model/spec/artifact.ts';
+import { artifactLimits } from '../../artifacts/core/limits.ts';
 import type { ObjectTable } from '../../artifacts/core/object-table.ts';
 import type { TaskReport, TaskRules } from './task-messages.ts';
 import type { QuotaLookup } from './task-quotas.ts';
@@ -41,8 +41,8 @@ export function storeOutputs(
     }
   }
   const added = [...values.keys()].filter((key) => objects.get(key) === undefined).length;
-  if (objects.size + added > limits.objects)
-    return `its output files cannot be stored: the limit of ${limits.objects} objects is reached`;
+  if (objects.size + added > artifactLimits.objects)
+    return `its output files cannot be stored: the limit of ${artifactLimits.objects} objects is reached`;
   for (const namespace of new Set([...values.keys()].map(namespaceOfKey))) {
     const found = quotas(namespace);
     const growth = { ...NO_USE, disk: objects.growthIn(namespace, [...values.values()]) };

@@ -2,6 +2,7 @@
  * Tasks in messages between a parent and its child (ADR 0029). The parent leases attempts to the
  * child, and the child reports their results until the parent has recorded them.
  */
+
 import * as z from 'zod/mini';
 import { ID_PATTERN } from '../../../core/base/ids.ts';
 import { boundedString, maxItems } from '../../../core/base/length-checks.ts';
@@ -12,6 +13,7 @@ import { fileBlobSchema } from '../../../core/model/spec/artifact.ts';
 import { durationSchema, filePathSchema } from '../../../core/model/spec/fields.ts';
 import { COVERAGES, type PlainSpec } from '../../../core/model/spec/service.ts';
 import { storedPlainSpecSchema, writeSpec } from '../../../core/model/spec/stored-spec.ts';
+import { taskLimits } from './limits.ts';
 
 /** Where a task runs, how often it is tried, and for how long. */
 export const taskRulesSchema = z.strictObject({
@@ -23,13 +25,13 @@ export const taskRulesSchema = z.strictObject({
    */
   parallel: z._default(
     z.union(
-      [z.int().check(z.minimum(1), z.maximum(limits.taskParts)), z.enum(COVERAGES)],
-      `expected a whole number up to ${limits.taskParts}, per-node or per-cluster`,
+      [z.int().check(z.minimum(1), z.maximum(taskLimits.taskParts)), z.enum(COVERAGES)],
+      `expected a whole number up to ${taskLimits.taskParts}, per-node or per-cluster`,
     ),
     1,
   ),
   /** How many parts run at the same time. After a failure, no further part starts. */
-  rolling: z.optional(z.int().check(z.minimum(1), z.maximum(limits.taskParts))),
+  rolling: z.optional(z.int().check(z.minimum(1), z.maximum(taskLimits.taskParts))),
   /** The name of a `kind: Queue`. If no such queue exists, the order is first in, first out. */
   queue: z._default(fullNameSchema, 'default'),
   /** For queues with the order `priority`: higher comes first. */
@@ -73,7 +75,7 @@ export const taskRulesSchema = z.strictObject({
   /** An attempt that takes longer is terminated. By default there is no timeout. */
   timeout: z.optional(durationSchema),
   /** How many times a failed program is retried. */
-  retries: z._default(z.int().check(z.minimum(0), z.maximum(limits.taskRetries)), 0),
+  retries: z._default(z.int().check(z.minimum(0), z.maximum(taskLimits.taskRetries)), 0),
   /** The back-off before the first retry, which doubles each time. */
   retryAfter: z._default(durationSchema, 10_000),
 });
@@ -110,11 +112,11 @@ export const taskOrdersSchema = z.strictObject({
           rules: taskRulesSchema,
         }),
       )
-      .check(maxItems(limits.taskLeases)),
+      .check(maxItems(taskLimits.taskLeases)),
     [],
   ),
   /** Attempts leased to the child. `work` refers to one of `works`. */
-  start: z._default(z.array(startSchema).check(maxItems(limits.taskLeases)), []),
+  start: z._default(z.array(startSchema).check(maxItems(taskLimits.taskLeases)), []),
   /** Attempts to stop, because their results no longer matter. */
   stop: z._default(z.array(attemptIdSchema), []),
   /** Attempts whose results the parent has recorded. */
@@ -164,6 +166,6 @@ export const taskReportSchema = z.extend(resultSchema, {
   /** How many of a cluster's attempts have failed. */
   failures: z.optional(z.int()),
   /** The results of individual nodes, if a cluster runs the task on each of them. */
-  places: z.optional(z.array(resultSchema).check(maxItems(limits.taskParts))),
+  places: z.optional(z.array(resultSchema).check(maxItems(taskLimits.taskParts))),
 });
 export type TaskReport = z.output<typeof taskReportSchema>;

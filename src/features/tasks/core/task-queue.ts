@@ -11,12 +11,13 @@
  *  V5. With `rolling`, no more parts have begun at the same time. A cluster runs as many on its own
  *      nodes, so its part counts as all of them.
  */
+
 import { assert, must } from '../../../core/base/assert.ts';
-import { limits } from '../../../core/base/limits/limits.ts';
 import { idPrefixOf } from '../../../core/base/namespaces.ts';
 import type { ResourceVector } from '../../../core/model/messages/summary.ts';
 import type { TaskChanges } from './changes.ts';
 import { Leases } from './leases.ts';
+import { taskLimits } from './limits.ts';
 import { type QueueOrder, RANKS } from './orders.ts';
 import {
   attemptId,
@@ -287,7 +288,7 @@ export class TaskQueue {
     this.runs.set(run.id, run);
     if (run.isOfParent) return;
     this.#ended.add(run);
-    if (this.#ended.size > limits.taskResults)
+    if (this.#ended.size > taskLimits.taskResults)
       this.remove(must(this.#oldestEnded.next().value, 'the oldest run'), changes);
   }
 

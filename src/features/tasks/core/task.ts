@@ -13,6 +13,7 @@ import { checkAbilities } from '../../../core/model/spec/runtime-abilities.ts';
 import { VARIABLE_PATTERN } from '../../../core/model/spec/secrets.ts';
 import { runtimeError, serviceSpecSchema } from '../../../core/model/spec/service.ts';
 import { checkModule } from '../../../core/model/spec/wasm.ts';
+import { taskLimits } from './limits.ts';
 import { type TaskWork, taskRulesSchema } from './task-messages.ts';
 
 export const TASK_STATES = [
@@ -81,7 +82,7 @@ const starts = {
     {},
   ),
   /** The task runs whenever all of these tasks have succeeded. */
-  after: z._default(z.array(fullNameSchema).check(maxItems(limits.taskTriggers)), []),
+  after: z._default(z.array(fullNameSchema).check(maxItems(taskLimits.taskTriggers)), []),
   schedule: z.optional(scheduleSchema),
 };
 

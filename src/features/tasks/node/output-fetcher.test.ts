@@ -1,4 +1,5 @@
 /** Output files come from real HTTP servers, which stand for the children. Time is virtual. */
+
 import { createHash } from 'node:crypto';
 import { createServer, type Server, type ServerResponse } from 'node:http';
 import { type AddressInfo, connect } from 'node:net';
@@ -10,6 +11,7 @@ import { limits } from '../../../core/base/limits/limits.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { FileBlob } from '../../../core/model/spec/artifact.ts';
 import { silentLogger } from '../../../ports/logger.ts';
+import { artifactLimits } from '../../artifacts/core/limits.ts';
 import { BlobCache, type BlobSource } from '../../artifacts/node/blob-cache.ts';
 import { BlobOffers } from '../../artifacts/node/blob-offers.ts';
 import { TaskChanges } from '../core/changes.ts';
@@ -52,7 +54,7 @@ async function child(name: string, answer: Answer): Promise<void> {
 /** `others`: machines that are asked after the children. */
 function rig(others: readonly BlobSource[] = [], diskReserveBytes = 0) {
   const store = new MemoryBlobStore(clock);
-  const space = { ...limits, diskReserveBytes };
+  const space = { ...artifactLimits, blockBytes: limits.blockBytes, diskReserveBytes };
   const cache = new BlobCache(
     {
       clock,

@@ -5,7 +5,6 @@
 
 import { InputQueue } from '../../../async/input-queue.ts';
 import { must, unreachable } from '../../../core/base/assert.ts';
-import { limits } from '../../../core/base/limits/limits.ts';
 import { ZERO } from '../../../core/capacity/vectors.ts';
 import { CodedError, type ErrorCode } from '../../../core/model/errors.ts';
 import type { DiskVerdict } from '../../../core/model/messages/disk-use.ts';
@@ -32,6 +31,7 @@ import type { Logger } from '../../../ports/logger.ts';
 import type { LogQuery, Runtime, RuntimeExit } from '../../../ports/runtime.ts';
 import type { ArtifactLoader, ArtifactUser } from '../../artifacts/node/artifact-loader.ts';
 import { type ObjectSocketSupport, ObjectSockets } from '../../artifacts/node/object-sockets.ts';
+import { taskLimits } from '../core/limits.ts';
 import {
   type FoundTask,
   type NodeTaskEffect,
@@ -105,7 +105,7 @@ export class TaskDriver {
     const { clock, host, logger, runtimes, secrets } = components;
     this.#components = components;
     this.#runtimes = new Map(runtimes.map((runtime) => [runtime.name, runtime]));
-    this.#core = new NodeTasks({ ...host, outputsKept: limits.taskOutputs });
+    this.#core = new NodeTasks({ ...host, outputsKept: taskLimits.taskOutputs });
     this.#secrets = new SecretOpener(secrets);
     this.#complete = assignmentCompleter(host.node, this.#secrets, (task) =>
       host.devices.variablesOf(task),

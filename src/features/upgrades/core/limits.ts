@@ -1,20 +1,10 @@
 /** Limits of upgrades (ADR 0035). */
 export const upgradeLimits = {
   /**
-   * The size of a tendril package, both packed and unpacked. Protects the memory of a node that
-   * unpacks it.
-   */
-  packageBytes: 64 * 1024 * 1024,
-  /**
    * Time in which a new version of tendril has to report back. Protects a node from a version that
    * hangs.
    */
   upgradeTrialMs: 120_000,
-  /**
-   * Time for which the instances of a node that restarts are not replaced. An upgrade renews it.
-   * Protects services from an upgrade that was interrupted.
-   */
-  restartLeaseMs: 30_000,
   /** Nodes that one upgrade works on at the same time. Protects the streams of orchestrators. */
   parallelUpgrades: 20,
   /** Time for the upgrade of one node, with its download. Protects it from a node that stalls. */

@@ -2,8 +2,9 @@
  * The operator's side of the upgrade of one node (ADR 0035): chooses the next order from the last
  * report. All state is on the node, so an upgrade that was interrupted can be repeated.
  */
+
 import { unreachable } from '../../../core/base/assert.ts';
-import { limits } from '../../../core/base/limits/limits.ts';
+import { upgradeLimits } from './limits.ts';
 import type { UpgradeOrder, UpgradeReport } from './schema.ts';
 
 /** What a package contains. */
@@ -26,7 +27,7 @@ export type UpgradeMove =
   | UpgradeOutcome;
 
 /** The launcher waits for the whole trial, and then the old version has to connect again. */
-const SILENCE_MS = limits.upgradeTrialMs + 60_000;
+const SILENCE_MS = upgradeLimits.upgradeTrialMs + 60_000;
 /**
  * Applies before the first order. The previous restart may have caused an election on the route to
  * the node.
@@ -55,8 +56,8 @@ export class NodeUpgrade {
   }
 
   reported(report: UpgradeReport, nowMs: number): UpgradeMove {
-    if (report.phase !== 'idle' && nowMs - this.#startedMs > limits.nodeUpgradeMs) {
-      const reason = `it still reports "${report.phase}" after ${limits.nodeUpgradeMs / 60_000} minutes`;
+    if (report.phase !== 'idle' && nowMs - this.#startedMs > upgradeLimits.nodeUpgradeMs) {
+      const reason = `it still reports "${report.phase}" after ${upgradeLimits.nodeUpgradeMs / 60_000} minutes`;
       return { type: 'failed', reason };
     }
     if (report.phase === 'starting') return this.#wait('it has not joined its group', nowMs);

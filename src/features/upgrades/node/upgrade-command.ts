@@ -2,6 +2,7 @@
  * `tendril upgrade`. Before uploading the package, the command verifies it with the same code that
  * a node uses.
  */
+
 import { createHash } from 'node:crypto';
 import { readFile, stat } from 'node:fs/promises';
 import { resolve } from 'node:path';
@@ -15,6 +16,7 @@ import { CodedError } from '../../../core/model/errors.ts';
 import { blobOf } from '../../../core/model/spec/artifact.ts';
 import { sendContents } from '../../artifacts/cli/send.ts';
 import { TreeUpgrade } from '../cli/upgrade-tree.ts';
+import { upgradeLimits } from '../core/limits.ts';
 
 interface UpgradeFlags {
   readonly file: string;
@@ -27,7 +29,7 @@ export function register(program: Command, shell: Shell): void {
     .description(
       'Rolls out a version of tendril to all nodes below the orchestrator, and to its replicas last. ' +
         'Instances keep running. A node rolls back to its old version if the new one does not ' +
-        `report back within ${limits.upgradeTrialMs / 60_000} minutes, and the upgrade stops ` +
+        `report back within ${upgradeLimits.upgradeTrialMs / 60_000} minutes, and the upgrade stops ` +
         'there. Run it again to continue.',
     )
     .requiredOption('-f, --file <package>', 'the .tgz file that `npm run package` builds')
@@ -50,8 +52,8 @@ export function register(program: Command, shell: Shell): void {
 
 function parallelOption(text: string): number {
   const count = wholeNumber(text);
-  if (count >= 1 && count <= limits.parallelUpgrades) return count;
-  throw new InvalidArgumentError(`Expected a number from 1 to ${limits.parallelUpgrades}.`);
+  if (count >= 1 && count <= upgradeLimits.parallelUpgrades) return count;
+  throw new InvalidArgumentError(`Expected a number from 1 to ${upgradeLimits.parallelUpgrades}.`);
 }
 
 async function readPackageFile(path: string): Promise<Buffer> {

@@ -1,11 +1,11 @@
 import { isEqual } from '../../../../core/base/equal.ts';
-import { limits } from '../../../../core/base/limits/limits.ts';
 import { namespaceOf } from '../../../../core/base/namespaces.ts';
 import { NO_USE } from '../../../../core/capacity/quota-use.ts';
 import { contentsRules } from '../../../../core/kinds/config/rules.ts';
 import type { ResourceRules } from '../../../../core/kinds/kind.ts';
 import { checkGrowth } from '../../../../core/quotas/check-growth.ts';
 import { bytesOf } from '../../../../core/quotas/namespace-use.ts';
+import { artifactLimits } from '../limits.ts';
 import type { ArtifactSpec } from './schema.ts';
 
 /** Unlike configs and secrets, artifacts cannot be delivered to nodes as a whole. */
@@ -15,7 +15,7 @@ export const artifactRules: ResourceRules<ForServices> = {
   ...contentsRules<ForServices>({
     kind: 'Artifact',
     singular: 'artifact',
-    max: limits.artifacts,
+    max: artifactLimits.artifacts,
     hasSameContents: isEqual,
   }),
   quota: (state, artifact) =>

@@ -6,6 +6,7 @@
  * Instances have links to these files, so all users may read and execute them, and none may write
  * them. Only tendril can enter the folder, however.
  */
+
 import { createHash } from 'node:crypto';
 import { createReadStream, existsSync } from 'node:fs';
 import {
@@ -24,13 +25,13 @@ import { pipeline } from 'node:stream/promises';
 import { KeyedQueue } from '../../../../async/keyed-queue.ts';
 import { SerialQueue } from '../../../../async/serial-queue.ts';
 import { freeBytesOf } from '../../../../core/base/free-space.ts';
-import { limits } from '../../../../core/base/limits/limits.ts';
 import { CodedError } from '../../../../core/model/errors.ts';
 import { type FolderFile, subfoldersOf } from '../../../../core/model/spec/artifact.ts';
 import { linkOrCopy } from '../../../../io/link-or-copy.ts';
 import { syncFolder } from '../../../../io/replace-file.ts';
 import type { BlobDraft, BlobStore } from '../../../../ports/blob-store.ts';
 import type { StoredBlob } from '../../core/eviction.ts';
+import { artifactLimits } from '../../core/limits.ts';
 import { codedBlobError, isMissing } from './blob-errors.ts';
 
 const READ_BYTES = 256 * 1024;
@@ -107,7 +108,7 @@ export class FileBlobStore implements BlobStore {
     try {
       for (let at = from; ; ) {
         const { buffer, bytesRead } = await this.#reads.run(() => {
-          const share = Math.floor(limits.blobReadBytes / this.#readers);
+          const share = Math.floor(artifactLimits.blobReadBytes / this.#readers);
           const bytes = Math.max(READ_BYTES_MIN, Math.min(share, READ_BYTES));
           return file.read(Buffer.allocUnsafe(bytes), 0, bytes, at);
         });

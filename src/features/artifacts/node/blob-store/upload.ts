@@ -4,8 +4,8 @@ import { mkdir, rm, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { freeBytesOf } from '../../../../core/base/free-space.ts';
-import { limits } from '../../../../core/base/limits/limits.ts';
 import { CodedError } from '../../../../core/model/errors.ts';
+import { artifactLimits } from '../../core/limits.ts';
 import { codedBlobError } from './blob-errors.ts';
 
 const CHECKED_BYTES = 8 * 1024 * 1024;
@@ -37,7 +37,7 @@ async function* withinFreeSpace(
     uncheckedBytes += chunk.length;
     if (uncheckedBytes >= CHECKED_BYTES) {
       uncheckedBytes = 0;
-      if (freeBytesOf(await statfs(directory)) < limits.diskReserveBytes)
+      if (freeBytesOf(await statfs(directory)) < artifactLimits.diskReserveBytes)
         throw new CodedError('disk_full', 'not enough space for an object that a program uploaded');
     }
     yield chunk;

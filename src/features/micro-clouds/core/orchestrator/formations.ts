@@ -4,9 +4,10 @@
  *
  *  M1. A node is a member of at most one formation, and of at most one topology.
  */
+
 import { assert, must } from '../../../../core/base/assert.ts';
-import { limits } from '../../../../core/base/limits/limits.ts';
 import type { Formation } from '../formation.ts';
+import { formationLimits } from '../limits.ts';
 import type { PlannedCluster } from '../plan-topology.ts';
 import {
   type FormedCluster,
@@ -137,10 +138,10 @@ export class Formations {
   putOperation(operation: OperationRecord): void {
     if (this.#operations.get(operation.id)?.state !== operation.state) this.#index = null;
     this.#operations.set(operation.id, operation);
-    if (this.#operations.size <= limits.operations) return;
+    if (this.#operations.size <= formationLimits.operations) return;
     const last = new Set([...this.#goals.values()].map((goal) => goal.operation));
     for (const id of this.#operations.keys()) {
-      if (this.#operations.size <= limits.operations) return;
+      if (this.#operations.size <= formationLimits.operations) return;
       if (id !== operation.id && !last.has(id)) this.#operations.delete(id);
     }
   }

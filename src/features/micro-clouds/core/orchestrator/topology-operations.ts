@@ -1,9 +1,10 @@
 /** Begins and ends the operations on topologies, and records their steps (ADR 0025). */
+
 import { must } from '../../../../core/base/assert.ts';
-import { limits } from '../../../../core/base/limits/limits.ts';
 import type { Changes } from '../../../../core/orchestrator/state/changes.ts';
 import type { ResourceRecord } from '../../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../../core/orchestrator/state/state.ts';
+import { formationLimits } from '../limits.ts';
 import type { TopologySpec } from '../topology.ts';
 import { isOpen, type OperationRecord, type TopologyGoal } from './formation-records.ts';
 
@@ -73,6 +74,6 @@ export function note(
   const operation = formations.operationOf(topology);
   if (!operation || !isOpen(operation)) return;
   const steps = [...operation.steps, { atMs, subject, message }];
-  if (steps.length > limits.operationSteps) steps.splice(1, 1);
+  if (steps.length > formationLimits.operationSteps) steps.splice(1, 1);
   formations.putOperation({ ...operation, steps });
 }

@@ -5,7 +5,6 @@
  */
 
 import { isPending } from '../../../../core/base/deadlines.ts';
-import { limits } from '../../../../core/base/limits/limits.ts';
 import type { Hello, Report } from '../../../../core/model/messages/messages.ts';
 import type { PeerReport } from '../../../../core/model/messages/peer-report.ts';
 import type { OrchestratorContext } from '../../../../core/orchestrator/context.ts';
@@ -14,6 +13,7 @@ import type { AppliedChanges } from '../../../../core/orchestrator/state/changes
 import type { Command } from '../../../../core/orchestrator/state/commands.ts';
 import { quotaLookup } from '../../../../core/quotas/namespace-use.ts';
 import type { FeatureInput } from '../../../orchestrator.ts';
+import { taskLimits } from '../limits.ts';
 import { planLeases, type TaskChild } from '../plan-leases.ts';
 import { attemptId } from '../records.ts';
 import { firstThatFit } from '../result-size.ts';
@@ -121,7 +121,7 @@ export class TaskController implements FeatureController {
       ...steps,
       ...this.#runsToPlace(known),
       ...planLeases(tasks, connected, steps, {
-        most: limits.taskLeases,
+        most: taskLimits.taskLeases,
         nowMs,
         quotas: quotaLookup(state),
       }),
@@ -132,7 +132,7 @@ export class TaskController implements FeatureController {
   #resultsToRecord(): TaskStep[] {
     const byChild = new Map<string, TaskReport[]>();
     const next = firstThatFit(this.#sessions.results.values(), ({ report }) => report);
-    for (const { child, report } of next.slice(0, limits.taskLeases)) {
+    for (const { child, report } of next.slice(0, taskLimits.taskLeases)) {
       const reports = byChild.get(child) ?? [];
       byChild.set(child, reports);
       reports.push(report);
@@ -156,7 +156,7 @@ export class TaskController implements FeatureController {
     const attempts = [...state.tasks.paused.values()]
       .filter(({ part }) => !isPending(part.pausedUntilMs ?? 0, nowMs, 2 * RETRY_PAUSE_MAX_MS))
       .map((one) => attemptId(one))
-      .slice(0, limits.taskLeases);
+      .slice(0, taskLimits.taskLeases);
     return attempts.length > 0 ? [{ do: 'resume', attempts }] : [];
   }
 

@@ -1,6 +1,5 @@
 /** Where tasks run that are bound to a place, and which parts cannot run here at all. */
 
-import { limits } from '../../../../core/base/limits/limits.ts';
 import { includeUnavailable } from '../../../../core/capacity/summaries.ts';
 import { reportedReason } from '../../../../core/model/messages/messages.ts';
 import {
@@ -12,6 +11,7 @@ import { summaryOf } from '../../../../core/orchestrator/children/node-labels.ts
 import type { OrchestratorContext } from '../../../../core/orchestrator/context.ts';
 import type { ViewContext } from '../../../../core/orchestrator/views/views.ts';
 import { quotaLookup, quotaOf } from '../../../../core/quotas/namespace-use.ts';
+import { taskLimits } from '../limits.ts';
 import { meetsDemand, type TaskChild } from '../plan-leases.ts';
 import { attemptId, OWN_NODES, type RunPlaces, type TaskRun } from '../records.ts';
 import type { PartView, RunView } from '../run-view.ts';
@@ -102,7 +102,7 @@ export function placesOfRun(
   const [nodes, clusters] = [namesOf('node'), namesOf('cluster')];
   if (work.rules.parallel === 'per-cluster')
     return { places: [...(nodes.length > 0 ? [OWN_NODES] : []), ...clusters] };
-  const places = [...nodes, ...clusters].slice(0, limits.taskParts);
+  const places = [...nodes, ...clusters].slice(0, taskLimits.taskParts);
   if (!quotaOf(state, quotaNamespaceOf(run) ?? '')) return { places, clusters };
   const sizes = able
     .filter(({ kind }) => kind === 'cluster')
@@ -130,10 +130,10 @@ export function partsToGiveUp(
       // The remaining parts have the same demand. Only the parent's parts may differ, by their age.
       else if (context.state.upstream === null) break;
       checked += 1;
-      if (checked >= limits.taskLeases) break;
+      if (checked >= taskLimits.taskLeases) break;
     }
   }
-  return steps.slice(0, limits.taskLeases);
+  return steps.slice(0, taskLimits.taskLeases);
 }
 
 function causeToGiveUp(

@@ -23,6 +23,7 @@ import {
   missingContents,
   withContents,
 } from '../../../../services/reconcile/core/contents.ts';
+import { taskLimits } from '../limits.ts';
 import { type DeclaredTask, workOf } from '../task.ts';
 import type { TaskWork } from '../task-messages.ts';
 import type { NewRun } from '../task-queue.ts';
@@ -35,10 +36,10 @@ export const submitRuns: RequestHandler<'submitRuns'> = (state, { runs, works },
   const added = runs.filter(({ id }) => !tasks.runs.has(id));
   const name = runs.length === 1 ? (runs[0]?.id ?? '') : `${runs.length} runs`;
   if (added.length === 0) return ok({ effect: 'unchanged', name });
-  if (tasks.open + added.length > limits.taskRuns)
+  if (tasks.open + added.length > taskLimits.taskRuns)
     return refuseRequest(
       'limit_reached',
-      `${limits.taskRuns} unfinished runs; there are already ${tasks.open}`,
+      `${taskLimits.taskRuns} unfinished runs; there are already ${tasks.open}`,
     );
   const prepared: NewRun[] = [];
   let parts = tasks.waiting.size;
@@ -49,8 +50,8 @@ export const submitRuns: RequestHandler<'submitRuns'> = (state, { runs, works },
     const { parallel } = run.value.work.rules;
     parts += typeof parallel === 'number' ? parallel : 1;
   }
-  if (parts > limits.taskRuns)
-    return refuseRequest('limit_reached', `${limits.taskRuns} queued run parts`);
+  if (parts > taskLimits.taskRuns)
+    return refuseRequest('limit_reached', `${taskLimits.taskRuns} queued run parts`);
   for (const run of prepared) tasks.add(run, atMs, changes.tasks);
   noteTasks(prepared, changes);
   return ok({ effect: 'created', name });
@@ -104,7 +105,8 @@ function startDeclared(
   const request = { id: state.tasks.newRunId(task), name: task };
   const refusal = findQueueRefusal(state, { type: 'submitRuns', runs: [request], works: [] });
   const run = refusal ? refused(refusal) : prepareRun(state, request, []);
-  if (run.ok && state.tasks.open < limits.taskRuns) state.tasks.add(run.value, atMs, changes.tasks);
+  if (run.ok && state.tasks.open < taskLimits.taskRuns)
+    state.tasks.add(run.value, atMs, changes.tasks);
   else
     changes.event(`task/${task}`, `not started: ${run.ok ? 'limit' : run.error.what}`, 'warning');
   changes.changedResources.add(`Task/${task}`);

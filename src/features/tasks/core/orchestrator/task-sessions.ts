@@ -2,6 +2,7 @@
  * Handles the task messages between this orchestrator and its children. After a hello, a child is
  * sent all of its orders again, so a message lost with a session does no harm.
  */
+
 import { scopeOfAttempt } from '../../../../core/access/scopes.ts';
 import { limits } from '../../../../core/base/limits/limits.ts';
 import type { PeerReport } from '../../../../core/model/messages/peer-report.ts';
@@ -9,6 +10,7 @@ import { withClusterValues } from '../../../../core/model/spec/templates.ts';
 import { withoutChanges } from '../../../../core/orchestrator/children/desired.ts';
 import type { OrchestratorContext } from '../../../../core/orchestrator/context.ts';
 import { type OrdersForChild, TaskChanges } from '../changes.ts';
+import { taskLimits } from '../limits.ts';
 import { attemptId, type PartOfRun } from '../records.ts';
 import { countsReport } from '../steps.ts';
 import { filesOf } from '../store-outputs.ts';
@@ -150,7 +152,7 @@ export class TaskSessions {
     const works = new Set<WorkRecord>();
     let count = 0;
     let length = 0;
-    for (const { run } of start.slice(0, limits.taskLeases)) {
+    for (const { run } of start.slice(0, taskLimits.taskLeases)) {
       const work = this.#context.state.tasks.workOf(run);
       if (run.env) length += JSON.stringify(run.env).length;
       if (!works.has(work)) length += JSON.stringify(work).length;

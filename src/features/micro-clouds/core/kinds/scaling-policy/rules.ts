@@ -1,10 +1,10 @@
 /** What applying and deleting a ScalingPolicy does to the state. The leader follows the load. */
 
 import { isEqual } from '../../../../../core/base/equal.ts';
-import { limits } from '../../../../../core/base/limits/limits.ts';
 import { ok, refused } from '../../../../../core/base/result.ts';
 import type { ResourceRules } from '../../../../../core/kinds/kind.ts';
 import type { OrchestratorState } from '../../../../../core/orchestrator/state/state.ts';
+import { formationLimits } from '../../limits.ts';
 import { checkNodeQuota } from '../../node-quota.ts';
 import { clustersOf, type TopologySpec } from '../../topology.ts';
 import type { ScalingPolicySpec } from './schema.ts';
@@ -23,8 +23,8 @@ export const scalingPolicyRules: ResourceRules<ScalingPolicySpec> = {
       const details = [{ field: 'spec.cluster', message: problem }];
       return refused({ code: 'invalid_manifest', what: '', details });
     }
-    if (!present && state.resourcesOf(KIND).length >= limits.scalingPolicies) {
-      const what = `${limits.scalingPolicies} scaling policies in one orchestrator`;
+    if (!present && state.resourcesOf(KIND).length >= formationLimits.scalingPolicies) {
+      const what = `${formationLimits.scalingPolicies} scaling policies in one orchestrator`;
       return refused({ code: 'limit_reached', what, details: [] });
     }
     const createdAtMs = present?.createdAtMs ?? atMs;

@@ -1,4 +1,5 @@
 /** A ScalingPolicy: a formed cluster gets more nodes of the pool, or fewer, as its load demands. */
+
 import * as z from 'zod/mini';
 import { DURATION_PATTERN, parseDurationMs } from '../../../../../core/base/duration.ts';
 import { boundedString } from '../../../../../core/base/length-checks.ts';
@@ -8,6 +9,7 @@ import { metadataSchema } from '../../../../../core/model/names.ts';
 import { parseSelector } from '../../../../../core/model/selector.ts';
 import { percentSchema, quantity } from '../../../../../core/model/spec/fields.ts';
 import { API_VERSION } from '../../../../../core/model/spec/service.ts';
+import { formationLimits } from '../../limits.ts';
 import { OPERATION_STATES } from '../../operation.ts';
 
 /** The resources whose load drives scaling. */
@@ -17,7 +19,7 @@ const clusterSchema = boundedString(200).check(
   z.regex(/^[^/]+\/[^/]+\/[^/]+$/, 'expected TOPOLOGY/REGION/CLUSTER, for example milan/north/m1'),
 );
 
-const countSchema = z.int().check(z.minimum(1), z.maximum(limits.formationMembers));
+const countSchema = z.int().check(z.minimum(1), z.maximum(formationLimits.formationMembers));
 
 /** A shorter window would react to every load spike. */
 const windowSchema = quantity(
@@ -25,7 +27,7 @@ const windowSchema = quantity(
   DURATION_PATTERN,
   'a duration such as 5m, at least 10s',
   10_000,
-  limits.scalingWindowMs,
+  formationLimits.scalingWindowMs,
 );
 
 function thresholdSchema(cpu: number, memory: number, windowMs: number) {

@@ -1,7 +1,6 @@
 /** What applying and deleting a Topology does to the state. The leader then forms its clusters. */
 
 import { isEqual } from '../../../../../core/base/equal.ts';
-import { limits } from '../../../../../core/base/limits/limits.ts';
 import { shortName } from '../../../../../core/base/namespaces.ts';
 import { ok, refused } from '../../../../../core/base/result.ts';
 import type { Declaration, ResourceRules } from '../../../../../core/kinds/kind.ts';
@@ -9,6 +8,7 @@ import { DEFAULT_QUEUE } from '../../../../../core/model/operation-limits.ts';
 import type { RequestHandler } from '../../../../../core/orchestrator/requests/request-handler.ts';
 import type { RequestAnswer } from '../../../../../core/orchestrator/state/changes.ts';
 import type { OrchestratorState } from '../../../../../core/orchestrator/state/state.ts';
+import { formationLimits } from '../../limits.ts';
 import { checkNodeQuota } from '../../node-quota.ts';
 import { isOpen } from '../../orchestrator/formation-records.ts';
 import {
@@ -116,11 +116,11 @@ function findRefusal(
     const details = [{ field: 'spec.queue', message }];
     return refused({ code: 'invalid_manifest', what: message, details });
   }
-  return present || state.resourcesOf(KIND).length < limits.topologies
+  return present || state.resourcesOf(KIND).length < formationLimits.topologies
     ? null
     : refused({
         code: 'limit_reached',
-        what: `${limits.topologies} topologies in one orchestrator`,
+        what: `${formationLimits.topologies} topologies in one orchestrator`,
         details: [],
       });
 }

@@ -1,10 +1,11 @@
 /** Applies and deletes queues. Without a `kind: Queue`, tasks run first in, first out. */
-import { limits } from '../../../../../core/base/limits/limits.ts';
+
 import type { ResourceRules } from '../../../../../core/kinds/kind.ts';
 import { KindRecords } from '../../../../../core/kinds/records.ts';
+import { taskLimits } from '../../limits.ts';
 import type { QueueSpec } from './schema.ts';
 
-const records = new KindRecords('Queue', limits.queues);
+const records = new KindRecords('Queue', taskLimits.queues);
 
 export const queueRules: ResourceRules<QueueSpec> = {
   apply(state, declaration, atMs, changes) {

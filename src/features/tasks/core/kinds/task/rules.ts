@@ -1,5 +1,5 @@
 /** What applying and deleting a Task do to the state. Neither changes its runs. */
-import { limits } from '../../../../../core/base/limits/limits.ts';
+
 import { namespaceOf } from '../../../../../core/base/namespaces.ts';
 import { refused } from '../../../../../core/base/result.ts';
 import type { ResourceRules } from '../../../../../core/kinds/kind.ts';
@@ -10,10 +10,11 @@ import {
   explainMissing,
   missingContents,
 } from '../../../../../services/reconcile/core/contents.ts';
+import { taskLimits } from '../../limits.ts';
 import type { DeclaredTask } from '../../task.ts';
 
 const KIND = 'Task';
-const records = new KindRecords(KIND, limits.tasks);
+const records = new KindRecords(KIND, taskLimits.tasks);
 
 export const taskRules: ResourceRules<DeclaredTask> = {
   apply(state, declaration, atMs, changes) {
