@@ -52,6 +52,7 @@ import { errorBody, knownError, statusOf } from './errors.ts';
 import { addRateLimits } from './rate-limits.ts';
 import { hasUnreadBody, limitBody, parseJson, refuseUnread } from './request-body.ts';
 import { applyRoutes } from './routes/apply.ts';
+import { auditRoutes } from './routes/audit.ts';
 import { childRoutes } from './routes/children.ts';
 import { clusterApiRoutes } from './routes/cluster-api.ts';
 import { instanceRoutes } from './routes/instances.ts';
@@ -196,6 +197,7 @@ function addRoutes(routes: Api, context: RouteContext): void {
   volumeRoutes(routes);
   watchRoutes(routes, context);
   decisionRoutes(routes);
+  auditRoutes(routes, context);
   if (context.replicas) {
     replicaRoutes(routes, context.replicas);
     directoryRoutes(routes, context.replicas);

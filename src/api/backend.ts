@@ -13,6 +13,7 @@ import type { ObjectView } from '../core/model/object.ts';
 import type { RateLimit } from '../core/model/quota.ts';
 import type { ClientRequest, RequestOutcome, RequestRefusal } from '../core/model/requests.ts';
 import type { ServiceDirectory, ServiceUsersView } from '../core/model/spec/self-organising.ts';
+import type { AuditFilter, AuditRecord, AuditVerdict, Sender } from '../core/model/views/audit.ts';
 import type { ChainVerdict, DecisionRecord } from '../core/model/views/decisions.ts';
 import type { LongList } from '../core/model/views/long-list.ts';
 import type { ReadingSubject, ReadingsView } from '../core/model/views/readings-view.ts';
@@ -30,12 +31,6 @@ import type {
   ViewChange,
   VolumeView,
 } from '../core/model/views/views.ts';
-import type {
-  AuditFilter,
-  AuditRecord,
-  AuditVerdict,
-  Sender,
-} from '../features/audit/core/schema.ts';
 import type { OperationView } from '../features/micro-clouds/core/operation.ts';
 import type { PoolNode } from '../features/micro-clouds/core/pool.ts';
 import type { RunSelection, RunView } from '../features/tasks/core/run-view.ts';

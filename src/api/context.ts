@@ -30,9 +30,9 @@ import type { OidcClient } from '../core/model/oidc.ts';
 import type { ClientRequest, RequestOutcome } from '../core/model/requests.ts';
 import type { BlobReference, BlobSender, FolderFile } from '../core/model/spec/artifact.ts';
 import { validate } from '../core/model/validation.ts';
+import type { Sender } from '../core/model/views/audit.ts';
 import type { GroupView, ReplicaPeer } from '../core/model/views/replicas.ts';
 import type { BlobAccess } from '../features/artifacts/api/blob-access.ts';
-import type { Sender } from '../features/audit/core/schema.ts';
 import type { DebugOrder } from '../features/debug/core/schema.ts';
 import type {
   Formation,

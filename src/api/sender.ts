@@ -3,7 +3,7 @@ import type { FastifyRequest } from 'fastify';
 import { parseJson } from '../core/base/parse-json.ts';
 import { tolerant } from '../core/model/compatibility.ts';
 import { parseToken } from '../core/model/token.ts';
-import { type Sender, senderSchema } from '../features/audit/core/schema.ts';
+import { type Sender, senderSchema } from '../core/model/views/audit.ts';
 import { bearerToken } from './access/authentication.ts';
 import type { ApiComponents } from './context.ts';
 

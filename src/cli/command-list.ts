@@ -98,6 +98,12 @@ export const COMMANDS: readonly CommandEntry[] = [
     load: () => import('../services/scheduling/cli/decisions.ts'),
   },
   {
+    name: 'audit',
+    group: 'Inspect:',
+    summary: 'show who changed what, and verify it',
+    load: () => import('./commands/audit.ts'),
+  },
+  {
     name: 'history',
     group: 'Inspect:',
     summary: 'list recent versions of a service',

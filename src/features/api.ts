@@ -1,7 +1,6 @@
 /** The API routes of features. */
 import type { Api, RouteContext } from '../api/context.ts';
 import { addArtifactRoutes } from './artifacts/api/index.ts';
-import { auditRoutes } from './audit/api/routes.ts';
 import { addDebugRoutes } from './debug/api/index.ts';
 import { addMicroCloudRoutes } from './micro-clouds/api/index.ts';
 import { runRoutes } from './tasks/api/routes.ts';
@@ -9,7 +8,6 @@ import { addUpgradeRoutes } from './upgrades/api/index.ts';
 
 export const FEATURE_ROUTES: readonly ((routes: Api, context: RouteContext) => void)[] = [
   addArtifactRoutes,
-  auditRoutes,
   addDebugRoutes,
   addMicroCloudRoutes,
   runRoutes,

@@ -1,7 +1,6 @@
 /** The commands of features. Their code loads only when a command is called. */
 import type { CommandEntry } from '../cli/command-list.ts';
 import { ARTIFACT_COMMANDS } from './artifacts/cli/commands.ts';
-import { AUDIT_COMMANDS } from './audit/cli/commands.ts';
 import { DEBUG_COMMANDS } from './debug/cli/commands.ts';
 import { MICRO_CLOUD_COMMANDS } from './micro-clouds/cli/commands.ts';
 import { TASK_COMMANDS } from './tasks/cli/commands.ts';
@@ -10,6 +9,5 @@ export const FEATURE_COMMANDS: readonly CommandEntry[] = [
   ...TASK_COMMANDS,
   ...ARTIFACT_COMMANDS,
   ...DEBUG_COMMANDS,
-  ...AUDIT_COMMANDS,
   ...MICRO_CLOUD_COMMANDS,
 ];

@@ -2,17 +2,14 @@
 
 import type { ObjectRequest } from './artifacts/core/requests.ts';
 import { OBJECT_REQUESTS } from './artifacts/core/requests.ts';
-import type { AuditRequest } from './audit/core/requests.ts';
-import { AUDIT_REQUESTS } from './audit/core/requests.ts';
 import type { MicroCloudRequest } from './micro-clouds/core/orchestrator/requests.ts';
 import { MICRO_CLOUD_REQUESTS } from './micro-clouds/core/orchestrator/requests.ts';
 import type { TaskRequest } from './tasks/core/orchestrator/requests.ts';
 import { TASK_REQUESTS } from './tasks/core/orchestrator/requests.ts';
 
-export type FeatureRequest = AuditRequest | MicroCloudRequest | ObjectRequest | TaskRequest;
+export type FeatureRequest = MicroCloudRequest | ObjectRequest | TaskRequest;
 
 export const FEATURE_REQUESTS = {
-  ...AUDIT_REQUESTS,
   ...MICRO_CLOUD_REQUESTS,
   ...OBJECT_REQUESTS,
   ...TASK_REQUESTS,

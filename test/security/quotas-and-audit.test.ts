@@ -3,7 +3,7 @@ import { readdirSync, statSync } from 'node:fs';
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import type { AuditRecord } from '../../src/features/audit/core/schema.ts';
+import type { AuditRecord } from '../../src/core/model/views/audit.ts';
 import type { AttackInit } from '../hostile/attacker.ts';
 import { buildProgram, runProgram } from '../rig/child-program.ts';
 import { type Deployment, startDeployment } from '../rig/deployment.ts';

@@ -1,14 +1,18 @@
 /** The requests that change the state of an orchestrator, in the form of its state machine. */
+
 import type { FeatureRequest } from '../../features/requests.ts';
 import type { ErrorCode, ErrorDetail } from './errors.ts';
 import type { LabelChanges } from './labels.ts';
 import type { ChildKind } from './messages/membership.ts';
 import type { Position, ServiceSpec } from './spec/service.ts';
 import type { TokenRole } from './token.ts';
+import type { RecordedAction } from './views/audit.ts';
 import type { ReplicaAnnouncement, ReplicaRole } from './views/replicas.ts';
 
 export type ClientRequest =
   | FeatureRequest
+  /** Only adds a record to the audit trail, for an action outside the log such as `exec`. */
+  | ({ readonly type: 'recordAction' } & RecordedAction)
   /** Creates or updates the service. Does nothing if the service is unchanged. */
   | {
       readonly type: 'applyService';

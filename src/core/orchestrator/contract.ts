@@ -1,6 +1,5 @@
 /** The inputs, effects and settings of an orchestrator. */
 
-import type { Sender } from '../../features/audit/core/schema.ts';
 import type { Formation } from '../../features/micro-clouds/core/formation.ts';
 import type { FeatureEffect, FeatureInput } from '../../features/orchestrator.ts';
 import type { NextStart } from '../../features/tasks/core/orchestrator/task-schedules.ts';
@@ -12,6 +11,7 @@ import type { PolicyAnswer, PolicyQuestion } from '../model/policy-module.ts';
 import type { ClientRequest } from '../model/requests.ts';
 import type { PortFailure } from '../model/spec/publish.ts';
 import type { PlacementPolicyName, Position } from '../model/spec/service.ts';
+import type { Sender } from '../model/views/audit.ts';
 import type { LeadershipMode, ReplicaRecord } from '../model/views/replicas.ts';
 import type { EventView } from '../model/views/views.ts';
 import type { Verdict } from '../swim/contract.ts';

@@ -13,6 +13,7 @@ import { CodedError } from '../../core/model/errors.ts';
 import type { NodeUsageView } from '../../core/model/messages/node-use.ts';
 import type { ClientRequest, RequestOutcome, RequestRefusal } from '../../core/model/requests.ts';
 import type { ServiceDirectory, ServiceUsersView } from '../../core/model/spec/self-organising.ts';
+import type { AuditFilter, Sender } from '../../core/model/views/audit.ts';
 import type { ChainVerdict, DecisionRecord } from '../../core/model/views/decisions.ts';
 import type { LongList } from '../../core/model/views/long-list.ts';
 import type { ReadingSubject, ReadingsView } from '../../core/model/views/readings-view.ts';
@@ -32,7 +33,6 @@ import type {
 } from '../../core/model/views/views.ts';
 import { listedNames } from '../../core/orchestrator/views/listed-names.ts';
 import { childView, instanceView } from '../../core/orchestrator/views/views.ts';
-import type { AuditFilter, Sender } from '../../features/audit/core/schema.ts';
 import type { OperationView } from '../../features/micro-clouds/core/operation.ts';
 import { operationView } from '../../features/micro-clouds/core/orchestrator/operation-view.ts';
 import type { PoolNode } from '../../features/micro-clouds/core/pool.ts';

@@ -3,10 +3,10 @@
  * the clients and the parent that wait for them.
  */
 
-import { type AuditFacts, senderOfJoin } from '../../../features/audit/core/apply-audited.ts';
-import type { Sender } from '../../../features/audit/core/schema.ts';
 import { must } from '../../base/assert.ts';
 import { isEqual } from '../../base/equal.ts';
+import type { Sender } from '../../model/views/audit.ts';
+import { type AuditFacts, senderOfJoin } from '../audit/apply-audited.ts';
 import type { OrchestratorContext } from '../context.ts';
 import type { OrchestratorInput } from '../contract.ts';
 import type { ParentSession } from '../parent/parent-session.ts';

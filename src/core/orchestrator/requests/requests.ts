@@ -9,6 +9,7 @@ import { splitLevel } from '../../base/ids.ts';
 import { refused } from '../../base/result.ts';
 import { findNamespace } from '../../kinds/namespace/rules.ts';
 import type { ClientRequest, RequestRefusal } from '../../model/requests.ts';
+import { AUDIT_REQUESTS } from '../audit/requests.ts';
 import type { Changes, RequestAnswer } from '../state/changes.ts';
 import type { OrchestratorState } from '../state/state.ts';
 import type { RequestDefinition, RequestDefinitions } from './definition.ts';
@@ -17,6 +18,7 @@ import { refuseRequest } from './request-handler.ts';
 import { RESOURCE_REQUESTS } from './resources.ts';
 
 const DEFINITIONS: RequestDefinitions<ClientRequest> = {
+  ...AUDIT_REQUESTS,
   ...MEMBERSHIP_REQUESTS,
   ...RESOURCE_REQUESTS,
   ...SERVICE_REQUESTS,

@@ -4,7 +4,6 @@
  * holds is skipped.
  */
 
-import { applyAudited } from '../../../features/audit/core/apply-audited.ts';
 import { type FeatureCommand, ORCHESTRATOR_FEATURES } from '../../../features/orchestrator.ts';
 import { passOrderOn } from '../../../services/live-migration/core/live-move-requests.ts';
 import { applyDecision } from '../../../services/reconcile/core/apply-decision.ts';
@@ -23,6 +22,7 @@ import type { SentAssignment } from '../../model/messages/messages.ts';
 import type { ClientRequest } from '../../model/requests.ts';
 import { clampReplicas, replicasOf } from '../../model/spec/replica-count.ts';
 import { changeOf, isSameProgram } from '../../model/spec/spec-change.ts';
+import { applyAudited } from '../audit/apply-audited.ts';
 import { applyCleanupStep } from '../children/cleanup.ts';
 import type { CommandHandler, CommandHandlers } from '../feature.ts';
 import { applyRequest } from '../requests/requests.ts';

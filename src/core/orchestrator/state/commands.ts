@@ -3,7 +3,6 @@
  * the parent. Each entry contains the time of its proposal, because `apply` reads no clock.
  */
 
-import type { AuditFacts } from '../../../features/audit/core/apply-audited.ts';
 import type { FeatureCommand } from '../../../features/orchestrator.ts';
 import type { BeginTask, TaskStep } from '../../../features/tasks/core/steps.ts';
 import type { TaskWork } from '../../../features/tasks/core/task-messages.ts';
@@ -23,6 +22,7 @@ import type {
   PlacementFacts,
 } from '../../model/views/decisions.ts';
 import type { ReplicaRecord } from '../../model/views/replicas.ts';
+import type { AuditFacts } from '../audit/apply-audited.ts';
 import type { CleanupStep } from '../children/cleanup.ts';
 import type { Addition, MigrationTarget, StopReason } from './records.ts';
 

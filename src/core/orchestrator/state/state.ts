@@ -15,7 +15,6 @@
  */
 
 import { ObjectTable } from '../../../features/artifacts/core/object-table.ts';
-import { AuditTrail } from '../../../features/audit/core/audit-trail.ts';
 import {
   assertFormations,
   Formations,
@@ -33,6 +32,7 @@ import type { PublishedPort } from '../../model/spec/publish.ts';
 import type { ServiceSpec } from '../../model/spec/service.ts';
 import { readSpec, writeSpec } from '../../model/spec/stored-spec.ts';
 import type { ReplicaRecord } from '../../model/views/replicas.ts';
+import { AuditTrail } from '../audit/audit-trail.ts';
 import type { Hash } from './hash-chain.ts';
 import {
   assignedVersion,

@@ -1,7 +1,6 @@
 /** The replicated state of an orchestrator as JSON, in snapshots. */
 
 import type { StoredObjects } from '../../../features/artifacts/core/object-table.ts';
-import type { StoredAudit } from '../../../features/audit/core/audit-trail.ts';
 import type { StoredFormations } from '../../../features/micro-clouds/core/orchestrator/formations.ts';
 import type { StoredTasks } from '../../../features/tasks/core/task-queue.ts';
 import type { StoredChain } from '../../../services/scheduling/core/decision-chain.ts';
@@ -12,6 +11,7 @@ import type { TokenRecord } from '../../model/messages/membership.ts';
 import type { NodeContents } from '../../model/messages/node-contents.ts';
 import type { PublishedPort } from '../../model/spec/publish.ts';
 import type { ReplicaRecord } from '../../model/views/replicas.ts';
+import type { StoredAudit } from '../audit/audit-trail.ts';
 import type {
   ChildState,
   InstanceRecord,

@@ -6,7 +6,7 @@
 
 import * as z from 'zod/mini';
 import { limits } from '../../../core/base/limits/limits.ts';
-import type { RecordedAction } from '../../audit/core/schema.ts';
+import type { RecordedAction } from '../../../core/model/views/audit.ts';
 
 /** The only paths at which a user may upgrade a connection. */
 export const DEBUG_PATH = /^\/v1\/(?:clusters\/[^/]+\/api\/)*debug\//;

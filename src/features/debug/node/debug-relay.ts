@@ -10,6 +10,7 @@ import { join } from '../../../adapters/streams/join.ts';
 import type { StreamRequest } from '../../../adapters/streams/tunnel.ts';
 import { isAllowed, type Principal, type Scope } from '../../../core/access/principal.ts';
 import { CodedError } from '../../../core/model/errors.ts';
+import type { Sender } from '../../../core/model/views/audit.ts';
 import { listCheckedAccess, refuseEntry } from '../../../core/orchestrator/access/host-requests.ts';
 import type { Orchestrator } from '../../../core/orchestrator/orchestrator.ts';
 import type { OrchestratorDriver } from '../../../drivers/orchestrator/orchestrator-driver.ts';
@@ -25,7 +26,6 @@ import {
 import { DebugSocket, SOCKET_OPTIONS } from '../../../formats/debug-socket.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Relay } from '../../../services/connections/node/relay.ts';
-import type { Sender } from '../../audit/core/schema.ts';
 import { type DebugTarget, targetOfParent, targetOfUser } from '../core/debug-targets.ts';
 import { auditedAs, DEBUG_HEADER, type DebugOrder, describeAction } from '../core/schema.ts';
 

@@ -7,8 +7,8 @@
 import { CodedError } from '../../../core/model/errors.ts';
 import type { ClientRequest, RequestOutcome } from '../../../core/model/requests.ts';
 import { ownerInCluster } from '../../../core/model/spec/volume.ts';
+import type { Sender } from '../../../core/model/views/audit.ts';
 import type { OrchestratorDriver } from '../../../drivers/orchestrator/orchestrator-driver.ts';
-import type { Sender } from '../../../features/audit/core/schema.ts';
 import type { CallNode } from '../../../io/node-client.ts';
 import { DELETE_VOLUME } from '../core/node-calls.ts';
 import { whyKept } from '../core/volume-requests.ts';

@@ -1,7 +1,7 @@
 /** The subjects of audit records, such as `service/web.shop`. */
 
-import { scopeOfEvent, scopeOfObject } from '../../../core/access/scopes.ts';
-import { shortId, shortKey, shortName } from '../../../core/base/namespaces.ts';
+import { shortId, shortKey, shortName } from '../base/namespaces.ts';
+import { scopeOfEvent, scopeOfObject } from './scopes.ts';
 
 /** Undefined if the subject belongs to the whole orchestrator. */
 export function namespaceOfSubject(subject: string): string | undefined {

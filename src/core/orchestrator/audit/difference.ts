@@ -3,8 +3,8 @@
  * variables, arguments, files and configs, so a record says that these have changed, but not how
  * (AU3).
  */
-import { limits } from '../../../core/base/limits/limits.ts';
-import { type AuditRecord, type FieldChange, HIDDEN_VALUE } from './schema.ts';
+import { limits } from '../../base/limits/limits.ts';
+import { type AuditRecord, type FieldChange, HIDDEN_VALUE } from '../../model/views/audit.ts';
 
 /** The values in these fields are hidden, at any depth. */
 const HIDDEN_FIELD =

@@ -1,12 +1,12 @@
 /** Adds the records for a request to the audit trail while its log entry is applied. */
 
-import type { ClientRequest } from '../../../core/model/requests.ts';
-import { definitionOf } from '../../../core/orchestrator/requests/requests.ts';
-import type { RequestAnswer } from '../../../core/orchestrator/state/changes.ts';
-import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import type { ClientRequest } from '../../model/requests.ts';
+import type { Sender } from '../../model/views/audit.ts';
+import { definitionOf } from '../requests/requests.ts';
+import type { RequestAnswer } from '../state/changes.ts';
+import type { OrchestratorState } from '../state/state.ts';
 import type { AuditTip } from './audit-trail.ts';
 import { differenceOf, shortened } from './difference.ts';
-import type { Sender } from './schema.ts';
 
 /** The data in a log entry that is meant for the audit trail. */
 export interface AuditFacts {

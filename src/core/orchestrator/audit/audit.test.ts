@@ -1,14 +1,14 @@
 import { describe, expect, it } from 'vitest';
-import { must } from '../../../core/base/assert.ts';
-import { limits } from '../../../core/base/limits/limits.ts';
-import type { ClientRequest } from '../../../core/model/requests.ts';
-import { apply } from '../../../core/orchestrator/state/apply.ts';
-import { decodeCommand } from '../../../core/orchestrator/state/commands.ts';
-import { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
-import { INIT, TestOrchestrator, web } from '../../../core/orchestrator/testing/site.ts';
+import { must } from '../../base/assert.ts';
+import { limits } from '../../base/limits/limits.ts';
+import type { ClientRequest } from '../../model/requests.ts';
+import type { AuditFilter } from '../../model/views/audit.ts';
+import { apply } from '../state/apply.ts';
+import { decodeCommand } from '../state/commands.ts';
+import { OrchestratorState } from '../state/state.ts';
+import { INIT, TestOrchestrator, web } from '../testing/site.ts';
 import { AuditTrail } from './audit-trail.ts';
 import { differenceOf } from './difference.ts';
-import type { AuditFilter } from './schema.ts';
 
 const scale = (replicas: number): ClientRequest => ({
   type: 'scaleService',

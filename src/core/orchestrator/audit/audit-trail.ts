@@ -9,19 +9,20 @@
  *       records, so other users cannot displace a chain that has at most an equal share.
  *  AU3. No record contains a secret (difference.ts).
  */
-import { must } from '../../../core/base/assert.ts';
-import { minBy } from '../../../core/base/collections/min-by.ts';
-import { limits } from '../../../core/base/limits/limits.ts';
-import type { ChainLink } from '../../../core/model/views/decisions.ts';
+
+import { namespaceOfSubject, relativeSubject } from '../../access/audit-subjects.ts';
+import { must } from '../../base/assert.ts';
+import { minBy } from '../../base/collections/min-by.ts';
+import { limits } from '../../base/limits/limits.ts';
+import type { AuditFilter, AuditRecord, AuditVerdict } from '../../model/views/audit.ts';
+import type { ChainLink } from '../../model/views/decisions.ts';
 import {
   type ChainEnds,
   findChainProblem,
   type Hash,
   HashChain,
   type SealedRecord,
-} from '../../../core/orchestrator/state/hash-chain.ts';
-import type { AuditFilter, AuditRecord, AuditVerdict } from './schema.ts';
-import { namespaceOfSubject, relativeSubject } from './subjects.ts';
+} from '../state/hash-chain.ts';
 
 export type AuditContent = Omit<AuditRecord, 'number' | 'before' | 'hash'>;
 

@@ -1,10 +1,10 @@
 /** The audit trail, and the check of its hashes. */
 import * as z from 'zod/mini';
-import type { Api, RouteContext } from '../../../api/context.ts';
-import { integerText, list } from '../../../api/schemas.ts';
-import { boundedString } from '../../../core/base/length-checks.ts';
-import { limits } from '../../../core/base/limits/limits.ts';
-import { auditRecordSchema, auditVerdictSchema } from '../core/schema.ts';
+import { boundedString } from '../../core/base/length-checks.ts';
+import { limits } from '../../core/base/limits/limits.ts';
+import { auditRecordSchema, auditVerdictSchema } from '../../core/model/views/audit.ts';
+import type { Api, RouteContext } from '../context.ts';
+import { integerText, list } from '../schemas.ts';
 
 const tags = ['audit'];
 const config = { permission: 'audit.read' } as const;

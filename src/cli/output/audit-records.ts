@@ -1,11 +1,16 @@
 /** Formats audit records: a line for each, and below it the sender and the difference. */
 
-import { formatTime } from '../../../cli/output/age.ts';
-import { type CellContext, type Column, gridOf } from '../../../cli/output/columns.ts';
-import { formatTable } from '../../../cli/output/table.ts';
-import { printable } from '../../../cli/shell.ts';
-import { formatBytes } from '../../../core/base/quantity.ts';
-import type { AuditRecord, AuditVerdict, FieldChange, Sender } from '../core/schema.ts';
+import { formatBytes } from '../../core/base/quantity.ts';
+import type {
+  AuditRecord,
+  AuditVerdict,
+  FieldChange,
+  Sender,
+} from '../../core/model/views/audit.ts';
+import { printable } from '../shell.ts';
+import { formatTime } from './age.ts';
+import { type CellContext, type Column, gridOf } from './columns.ts';
+import { formatTable } from './table.ts';
 
 export function formatAuditRecords(
   records: readonly AuditRecord[],

@@ -1,15 +1,15 @@
 /** `tendril audit list | verify` */
 import type { Command } from 'commander';
-import { list } from '../../../api/schemas.ts';
-import { accept } from '../../../cli/api/accept.ts';
-import { cellContext } from '../../../cli/commands/get.ts';
-import { withClient } from '../../../cli/connect.ts';
-import { Exit } from '../../../cli/exit-codes.ts';
-import { addExamples, addOutputOption, durationOption, wholeNumber } from '../../../cli/options.ts';
-import type { Shell } from '../../../cli/shell.ts';
-import { limits } from '../../../core/base/limits/limits.ts';
-import { auditRecordSchema, auditVerdictSchema } from '../core/schema.ts';
-import { formatAuditRecords, formatAuditVerdict } from './format-records.ts';
+import { list } from '../../api/schemas.ts';
+import { limits } from '../../core/base/limits/limits.ts';
+import { auditRecordSchema, auditVerdictSchema } from '../../core/model/views/audit.ts';
+import { accept } from '../api/accept.ts';
+import { withClient } from '../connect.ts';
+import { Exit } from '../exit-codes.ts';
+import { addExamples, addOutputOption, durationOption, wholeNumber } from '../options.ts';
+import { formatAuditRecords, formatAuditVerdict } from '../output/audit-records.ts';
+import type { Shell } from '../shell.ts';
+import { cellContext } from './get.ts';
 
 interface AuditFlags {
   readonly output: 'text' | 'json';
