@@ -15,17 +15,6 @@ export interface AuditFacts {
   readonly tip?: AuditTip | undefined;
 }
 
-/**
- * Programs send thousands of these requests, which must not displace the other records of their
- * user.
- */
-const FREQUENT: readonly ClientRequest['type'][] = [
-  'submitRuns',
-  'cancelRun',
-  'setObjects',
-  'deleteObjects',
-];
-
 /** A machine that joins has no user. All machines with one token share a chain. */
 export function senderOfJoin(request: ClientRequest): Sender | undefined {
   if (request.type !== 'registerChild' && request.type !== 'registerReplica') return undefined;
@@ -41,11 +30,12 @@ export function applyAudited(
   run: () => RequestAnswer,
 ): RequestAnswer {
   if (tip) state.audit.witness(tip, state.firstEpoch);
-  const actions = [definitionOf(request).audit(request)].flat();
+  const definition = definitionOf(request);
+  const actions = [definition.audit(request)].flat();
   const before = actions.map(({ read }) => read?.(state));
   const answer = run();
   if (!answer.ok) return answer;
-  const chain = FREQUENT.includes(request.type) ? `${sender.name}, runs and objects` : sender.name;
+  const chain = definition.isFrequent ? `${sender.name}, runs and objects` : sender.name;
   for (const [index, { action, details, read, subject }] of actions.entries()) {
     const effect = answer.value.effects?.[index] ?? answer.value.effect;
     if (effect === 'unchanged') continue;

@@ -15,6 +15,11 @@ export interface RequestDefinition<Request> {
   needs(request: Request): readonly RequiredPermission[];
   /** What the audit trail records (ADR 0043). */
   audit(request: Request): AuditedAction | readonly AuditedAction[];
+  /**
+   * Programs send thousands of these requests. Their records get a separate chain, so that they
+   * cannot displace the user's other records.
+   */
+  readonly isFrequent?: true;
   /** Returns a refusal if a quota would be exceeded. Null if the request never raises usage. */
   readonly quota: ((state: OrchestratorState, request: Request) => RequestRefusal | null) | null;
   /** The namespaces in which the request creates something. They have to exist (NS3). */

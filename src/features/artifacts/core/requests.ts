@@ -16,6 +16,7 @@ export type ObjectRequest =
 export const OBJECT_REQUESTS: RequestDefinitions<ObjectRequest> = {
   setObjects: {
     since: 1,
+    isFrequent: true,
     needs: ({ objects }) => objects.map(({ key }) => ['objects.write', scopeOfObject(key)]),
     audit: ({ objects }) => ({
       subject: `object/${objects[0]?.key}`,
@@ -31,6 +32,7 @@ export const OBJECT_REQUESTS: RequestDefinitions<ObjectRequest> = {
   },
   deleteObjects: {
     since: 1,
+    isFrequent: true,
     needs: ({ pattern }) => [['objects.write', scopeOfObject(pattern)]],
     audit: ({ pattern }) => ({ action: 'delete', subject: `object/${pattern}` }),
     quota: null,

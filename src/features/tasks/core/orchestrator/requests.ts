@@ -40,6 +40,7 @@ export const TASK_REQUESTS: RequestDefinitions<TaskRequest> = {
   },
   cancelRun: {
     since: 1,
+    isFrequent: true,
     needs: ({ id }) => [['tasks.write', scopeOfRun(id)]],
     audit: ({ id }) => ({ action: 'cancel', subject: `run/${id}` }),
     quota: null,
