@@ -90,7 +90,7 @@ describe('replicas of a log in etcd', () => {
     expect(follower.seen.leaderships).toEqual([{ ...leader.seen.leaderships[0], leads: false }]);
     follower.log.propose(4, bytes('not mine to say'));
     await follower.seen.until(({ drops }) => drops.size === 1);
-    expect(follower.seen.drops.get(4)).toContain('node-a leads');
+    expect(follower.seen.drops.get(4)).toContain('node-a is the leader');
     expect(follower.seen.fates.get(4)).toBe('never');
   });
 

@@ -74,7 +74,7 @@ test('a disk of 100 GB takes almost no space, and Linux can write to its end', a
 test.each([
   ['a backing file', ['-b', '/etc/passwd', '-F', 'raw', 'image'], /refers to another file/],
   ['a data file', ['-o', 'data_file=data', 'image', '1M'], /refers to another file/],
-  ['a size of 1 PiB', ['image', '1P'], /more than 2 TiB/],
+  ['a size of 1 PiB', ['image', '1P'], /larger than 2 TiB/],
 ])('VM3: refuses an image with %s', async (_, words, message) => {
   const disk = qemuImg('create', '-f', 'qcow2', ...words);
   await expect(node.start('guest-1', { runtime: 'vm', disk })).rejects.toThrow(message);
