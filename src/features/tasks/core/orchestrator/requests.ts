@@ -28,6 +28,7 @@ export type TaskRequest =
 export const TASK_REQUESTS: RequestDefinitions<TaskRequest> = {
   submitRuns: {
     since: ({ works }) => Math.max(1, ...works.map(({ program }) => sinceOfSpec(program))),
+    isFrequent: true,
     needs: ({ runs }) => runs.map(({ id }) => ['tasks.write', scopeOfRun(id)]),
     audit: ({ runs }) => ({
       action: 'run',
