@@ -233,7 +233,7 @@ export interface RouteContext extends Omit<ApiComponents, 'backend'> {
   readonly blobAccess: BlobAccess | undefined;
   readonly limits: ApiLimits;
   readonly streams: OpenStreams;
-  /** Lets users take turns at sending lists (PG3). */
+  /** Lets users take turns at sending lists (paging/one-part-per-turn). */
   readonly listTurns: FairQueue;
 }
 

@@ -82,7 +82,7 @@ export class EventStream {
     else this.#flush();
   }
 
-  /** There can be many initial events, so they take turns with lists (PG3). */
+  /** There can be many initial events, so they take turns with lists (paging/one-part-per-turn). */
   #flush(): void {
     if (this.#start === null) this.#writeUntil(Number.POSITIVE_INFINITY);
     else if (!this.#isAwaitingTurn && !this.#reply.raw.writableNeedDrain) {

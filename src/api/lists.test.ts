@@ -26,7 +26,7 @@ async function pageAt(path: string): Promise<[string[], string | undefined]> {
   return [items.map((item: { id?: string; name: string }) => item.id ?? item.name), next];
 }
 
-it('lists each item once while others come and go between the pages (PG1)', () => {
+it('lists each item once while others come and go between the pages (paging/stable-cursor)', () => {
   const kept = Array.from({ length: 100 }, (_, at) => `n${(at * 37) % 100}`);
   const found: string[] = [];
   for (let after: string | undefined = ''; after !== undefined; ) {
@@ -40,7 +40,7 @@ it('lists each item once while others come and go between the pages (PG1)', () =
   expect(found.filter((name) => kept.includes(name)).sort()).toEqual(kept.toSorted());
 });
 
-it('filters before the limit, and names only an included item as the cursor (PG2)', async () => {
+it('filters before the limit, and names only an included item as the cursor (paging/filter-before-limit)', async () => {
   for (const id of ['api-1', 'shop_db-2', 'shop_db-3', 'shop_db-4', 'web-5', 'web-6'])
     rig.backend.putInstance(id, id.startsWith('shop') ? 'db.shop' : id.slice(0, 3));
   const path = '/v1/instances?limit=2';
@@ -68,7 +68,7 @@ it('asks only the clusters of a page for their nodes', async () => {
   await below.close();
 });
 
-it('lets other events in while ten clients list and watch everything (PG3)', async () => {
+it('lets other events in while ten clients list and watch everything (paging/one-part-per-turn)', async () => {
   const count = 500;
   for (let at = 0; at < count; at += 1) rig.backend.putInstance(`web-${at}`, 'web');
   const watch = async () => {

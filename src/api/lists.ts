@@ -2,10 +2,12 @@
  * Paginates long lists, and sends them without delaying heartbeats (ADR 0045).
  *
  * Invariants:
- *  PG1. The cursor is a name, so each item that exists throughout appears on exactly one page,
- *       whatever is created or deleted between pages.
- *  PG2. Filters and permissions apply before the limit. A cursor is a name that the user may read.
- *  PG3. All lists together write one part in each turn of the event loop. Users take turns.
+ *  - paging/stable-cursor: The cursor is a name, so each item that exists throughout appears on
+ *    exactly one page, whatever is created or deleted between pages.
+ *  - paging/filter-before-limit: Filters and permissions apply before the limit. A cursor is a name
+ *    that the user may read.
+ *  - paging/one-part-per-turn: All lists together write one part in each turn of the event loop.
+ *    Users take turns.
  */
 import { Readable } from 'node:stream';
 import type { FastifyReply } from 'fastify';

@@ -3,7 +3,8 @@
  * seed of an Ed25519 key. Clusters get the public key. A site token has the CA of one cluster in
  * place of the issuer's, and a signature of that CA's fingerprint in place of the secret.
  *
- *  ST1. A site token reveals neither the user's token nor a token for another orchestrator.
+ *  - site-token/reveals-no-token: A site token reveals neither the user's token nor a token for
+ *    another orchestrator.
  */
 import { createHash, createPrivateKey, createPublicKey, sign, verify } from 'node:crypto';
 import { formatToken, type Token } from '../core/model/token.ts';

@@ -3,9 +3,12 @@
  * suite is test/conformance/blob-store.ts.
  *
  * Every adapter guarantees:
- *  Z1. A complete blob has the hash of its name, and survives a power cut.
- *  Z2. What was written of an incomplete blob survives a restart of this program.
- *  Z7. Drafts with different names share no bytes, and only a reader that names a draft sees it.
+ *  - blob-store/verified-and-durable: A complete blob has the hash of its name, and survives a
+ *    power cut.
+ *  - blob-store/drafts-survive-restart: What was written of an incomplete blob survives a restart
+ *    of this program.
+ *  - blob-store/isolated-drafts: Drafts with different names share no bytes, and only a reader that
+ *    names a draft sees it.
  */
 import type { StoredBlob } from '../features/artifacts/core/eviction.ts';
 

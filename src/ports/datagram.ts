@@ -3,16 +3,16 @@
  * The conformance suite is test/conformance/datagram.ts.
  *
  * Every adapter guarantees:
- *  X1. As long as the receiver runs, a datagram arrives unchanged and at most once. Datagrams may
- *      be
- *      lost or reordered.
- *  X2. Only datagrams from listed members with a current key are accepted. All members have the
- *      same
- *      key, so they trust each other not to use another member's name.
- *  X3. No incoming datagram causes a response to an address outside the list.
- *  X4. While this member has several keys, it accepts datagrams from members that have only one of
- *      them. It can reach each such member once it has received a datagram from it.
- *  X5. The listener is never called during a call of this interface, nor after `close`.
+ *  - datagram/at-most-once: As long as the receiver runs, a datagram arrives unchanged and at most
+ *    once. Datagrams may be lost or reordered.
+ *  - datagram/members-only: Only datagrams from listed members with a current key are accepted. All
+ *    members have the same key, so they trust each other not to use another member's name.
+ *  - datagram/no-reflection: No incoming datagram causes a response to an address outside the list.
+ *  - datagram/key-rotation: While this member has several keys, it accepts datagrams from members
+ *    that have only one of them. It can reach each such member once it has received a datagram from
+ *    it.
+ *  - datagram/no-reentry: The listener is never called during a call of this interface, nor after
+ *    `close`.
  */
 import type { MemberList } from '../core/swim/member-list.ts';
 

@@ -2,9 +2,10 @@
  * Measures the TCP connections between instances and their users, without help from the service.
  * The kernel knows the round trip time of each connection.
  *
- *  U1. A connection that opens and closes between two reads is reported once.
- *  U2. Only connections to the ports of the instance are reported.
- *  U3. A probe opens no connection and changes none.
+ *  - latency-probe/report-short-connections: A connection that opens and closes between two reads
+ *    is reported once.
+ *  - latency-probe/own-ports-only: Only connections to the ports of the instance are reported.
+ *  - latency-probe/passive-observation: A probe opens no connection and changes none.
  */
 import type { UserConnections, UserRoundTrip } from '../core/model/spec/self-organising.ts';
 

@@ -3,15 +3,17 @@
  * conformance suite is test/conformance/log.ts.
  *
  * Every adapter guarantees:
- *  L1. An entry is delivered only after it is durable. Every replica receives the same entries,
- *      with the same indices, in the same order, without a gap.
- *  L2. A proposal is delivered at most once. The proposer receives its entry (with `proposal`) or a
- *      call of `dropped`. After a crash, or a drop with the fate `unknown`, it may have been
- *      delivered or not.
- *  L3. After `open`, the snapshot is delivered first if there is one (`restored`), then the entries
- *      after it, then `ready`. A replica that is too far behind receives a newer snapshot later.
- *  L4. Callbacks never nest: a proposal that is made in a callback is delivered after it.
- *  L5. Without proposals, nothing is written to the disk.
+ *  - log/durable-and-ordered: An entry is delivered only after it is durable. Every replica
+ *    receives the same entries, with the same indices, in the same order, without a gap.
+ *  - log/at-most-once: A proposal is delivered at most once. The proposer receives its entry (with
+ *    `proposal`) or a call of `dropped`. After a crash, or a drop with the fate `unknown`, it may
+ *    have been delivered or not.
+ *  - log/snapshot-first: After `open`, the snapshot is delivered first if there is one
+ *    (`restored`), then the entries after it, then `ready`. A replica that is too far behind
+ *    receives a newer snapshot later.
+ *  - log/no-nested-callbacks: Callbacks never nest: a proposal that is made in a callback is
+ *    delivered after it.
+ *  - log/no-idle-writes: Without proposals, nothing is written to the disk.
  */
 import type { Leadership, ProposalFate } from '../core/model/messages/leadership.ts';
 

@@ -3,11 +3,14 @@
  * port, and a simulated network. The conformance suite is test/conformance/peer-link.ts.
  *
  * Every adapter guarantees:
- *  N1. On one connection, frames arrive in order, unchanged and at most once. When it ends, frames
- *      on the way are lost, and both sides receive `disconnected`.
- *  N2. Only replicas of the membership can connect. Their certificate determines their id.
- *  N3. At most `limits.peerOutgoingBytes` wait for a slow peer. Further frames are dropped.
- *  N4. The listener is never called during a call of this interface, nor after `close`.
+ *  - peer-link/ordered-delivery: On one connection, frames arrive in order, unchanged and at most
+ *    once. When it ends, frames on the way are lost, and both sides receive `disconnected`.
+ *  - peer-link/members-only: Only replicas of the membership can connect. Their certificate
+ *    determines their id.
+ *  - peer-link/bounded-queue: At most `limits.peerOutgoingBytes` wait for a slow peer. Further
+ *    frames are dropped.
+ *  - peer-link/no-reentry: The listener is never called during a call of this interface, nor after
+ *    `close`.
  */
 import type { Membership, ReplicaId } from '../core/raft/membership.ts';
 

@@ -3,13 +3,14 @@
  * conformance suite is test/conformance/raft-storage.ts.
  *
  * Every adapter guarantees:
- *  T1. A write is durable once its promise has resolved, also after a crash or a power cut. Writes
- *      become durable in the order of the calls, each one completely or not at all.
- *  T2. After `load`, the entries have no gap. Without a snapshot they begin at 1. With a snapshot
- *      they begin right after it, or earlier if `takeSnapshot` has kept some. Damaged records are
- *      found by their checksum and never returned. A crash can damage only records at the end that
- *      were not acknowledged.
- *  T3. Without calls, nothing is written to the disk.
+ *  - raft-storage/durable-in-order: A write is durable once its promise has resolved, also after a
+ *    crash or a power cut. Writes become durable in the order of the calls, each one completely or
+ *    not at all.
+ *  - raft-storage/intact-after-load: After `load`, the entries have no gap. Without a snapshot they
+ *    begin at 1. With a snapshot they begin right after it, or earlier if `takeSnapshot` has kept
+ *    some. Damaged records are found by their checksum and never returned. A crash can damage only
+ *    records at the end that were not acknowledged.
+ *  - raft-storage/no-idle-writes: Without calls, nothing is written to the disk.
  */
 import type { HardState, RestoredReplica } from '../core/raft/contract.ts';
 import type { RaftEntry, SnapshotMetadata } from '../core/raft/messages.ts';

@@ -4,47 +4,55 @@
  *
  * Every adapter guarantees the following, except where src/core/model/spec/runtime-abilities.ts
  * says that it cannot:
- *  R1. `start` is idempotent: if an instance with this id is already running, no second one starts.
- *  R2. Instances keep running when this program exits. After a restart, `list` returns both running
- *      instances and those that have exited in the meantime.
- *  R3. `exited` is called once for each instance that exits by itself, and never for one that
- *      `stop`
- *      has terminated.
- *  R4. `stop` sends SIGTERM, waits for the grace period, then sends SIGKILL. It resolves when no
- *      process of the instance is running, and immediately for an unknown id. For a guest, its
- *      power button replaces SIGTERM.
- *  R5. An instance's output is kept up to `limits.instanceLogBytes`, even while this program is not
- *      running. While this program runs, line timestamps are accurate to about a second.
- *  R6. Expected failures, such as a missing command or image, reject with a `CodedError`. A failed
- *      start leaves no process behind.
- *  R7. `closedPorts` makes no connection to the instance. If it cannot see the ports, it reports
- *      none as closed. Only the ports of a guest need a connection, which sends nothing.
- *  R8. `start` writes the files of the spec before the program starts. `changeFiles` writes the
- *      files whose content differs, and sends SIGHUP if one of them says `signal`.
- *       `start` also provides the artifacts. The instance can read and execute them, and never
- *       changes their sources.
- *  R9. The adapter writes no secret to a disk, and no error contains one.
- *  R10. `execute` runs a command like the instance's program: with the same user, working
- *       directory, environment and control groups, and with no further rights. When `signal` aborts
- *       or the instance exits, all processes of the command are killed.
- *  R11. `listeningProcess` returns a process of the instance in whose network namespace the program
- *       listens, and the ports as seen there. If a proxy may forward connections to the instance,
- *       it also returns where that proxy listens.
- *  R12. If an instance was started with a note, `list` returns the note with it. If the instance
- *       has
- *       exited, its exit code is known, even if this program was not running at the time.
- *  R13. `readFile` returns only what the program itself could read as a file there. It follows no
- *       link that the program has created.
- *  R14. The program and the commands of `execute` can resolve the names in `network.hosts`, unless
- *       the service has `isolation: none`. `admit` is called before the program starts.
- *  R15. The instance finds its volumes at their paths, and its user can write to them. `remove`
- *       leaves them as they are. In a container, an empty volume first gets the files the image
- *       has at its path, and the owner and mode of that folder unless it belongs to root.
- *  R16. With `streams`, a command reads its input to the end, and its standard error is separate.
- *       In a terminal it has the given size and type, and Ctrl-C interrupts it.
- *  R17. `measure` counts all processes of the instance, including those of its commands.
- *  R18. `archives` reads and writes only files that the user of the instance may read and write.
- *  R19. After `stage`, `start` needs no download. `stage` starts nothing and leaves no instance.
+ *  - runtime/idempotent-start: `start` is idempotent: if an instance with this id is already
+ *    running, no second one starts.
+ *  - runtime/survive-restart: Instances keep running when this program exits. After a restart,
+ *    `list` returns both running instances and those that have exited in the meantime.
+ *  - runtime/report-exit-once: `exited` is called once for each instance that exits by itself, and
+ *    never for one that `stop` has terminated.
+ *  - runtime/graceful-stop: `stop` sends SIGTERM, waits for the grace period, then sends SIGKILL.
+ *    It resolves when no process of the instance is running, and immediately for an unknown id. For
+ *    a guest, its power button replaces SIGTERM.
+ *  - runtime/keep-output: An instance's output is kept up to `limits.instanceLogBytes`, even while
+ *    this program is not running. While this program runs, line timestamps are accurate to about a
+ *    second.
+ *  - runtime/clean-failure: Expected failures, such as a missing command or image, reject with a
+ *    `CodedError`. A failed start leaves no process behind.
+ *  - runtime/passive-port-check: `closedPorts` makes no connection to the instance. If it cannot
+ *    see the ports, it reports none as closed. Only the ports of a guest need a connection, which
+ *    sends nothing.
+ *  - runtime/provide-files: `start` writes the files of the spec before the program starts.
+ *    `changeFiles` writes the files whose content differs, and sends SIGHUP if one of them says
+ *    `signal`. `start` also provides the artifacts. The instance can read and execute them, and
+ *    never changes their sources.
+ *  - runtime/no-secrets-on-disk: The adapter writes no secret to a disk, and no error contains one.
+ *  - runtime/execute-as-program: `execute` runs a command like the instance's program: with the
+ *    same user, working directory, environment and control groups, and with no further rights. When
+ *    `signal` aborts or the instance exits, all processes of the command are killed.
+ *  - runtime/find-listener: `listeningProcess` returns a process of the instance in whose network
+ *    namespace the program listens, and the ports as seen there. If a proxy may forward connections
+ *    to the instance, it also returns where that proxy listens.
+ *  - runtime/keep-note: If an instance was started with a note, `list` returns the note with it. If
+ *    the instance has exited, its exit code is known, even if this program was not running at the
+ *    time.
+ *  - runtime/read-as-program: `readFile` returns only what the program itself could read as a file
+ *    there. It follows no link that the program has created.
+ *  - runtime/resolve-hosts: The program and the commands of `execute` can resolve the names in
+ *    `network.hosts`, unless the service has `isolation: none`. `admit` is called before the
+ *    program starts.
+ *  - runtime/mount-volumes: The instance finds its volumes at their paths, and its user can write
+ *    to them. `remove` leaves them as they are. In a container, an empty volume first gets the
+ *    files the image has at its path, and the owner and mode of that folder unless it belongs to
+ *    root.
+ *  - runtime/command-streams: With `streams`, a command reads its input to the end, and its
+ *    standard error is separate. In a terminal it has the given size and type, and Ctrl-C
+ *    interrupts it.
+ *  - runtime/measure-all-processes: `measure` counts all processes of the instance, including those
+ *    of its commands.
+ *  - runtime/archive-as-user: `archives` reads and writes only files that the user of the instance
+ *    may read and write.
+ *  - runtime/stage-downloads: After `stage`, `start` needs no download. `stage` starts nothing and
+ *    leaves no instance.
  */
 
 import type { Assignment, Endpoint } from '../core/model/messages/messages.ts';
@@ -122,7 +130,8 @@ export interface StartRequest {
   /** The address of the node, for the endpoints of the instance. */
   readonly address: string;
   /**
-   * Set for a program that runs to completion, whose owner needs its outcome after a restart (R12).
+   * Set for a program that runs to completion, whose owner needs its outcome after a restart
+   * (runtime/keep-note).
    */
   readonly note?: string | undefined;
   /** Called before a step that may take long, such as `pulling busybox`. */
@@ -289,7 +298,10 @@ export interface Runtime {
    * continues until the instance is removed or `signal` aborts.
    */
   logs(id: string, query: LogQuery): AsyncIterable<Uint8Array>;
-  /** Reads a file written by a program that has exited. Rejects with `not_found` (R13). */
+  /**
+   * Reads a file written by a program that has exited. Rejects with `not_found`
+   * (runtime/read-as-program).
+   */
   readFile(id: string, path: string): AsyncIterable<Uint8Array>;
   /** Where instances with a network of their own reach programs of this machine. */
   hostAddress?(): Promise<string>;

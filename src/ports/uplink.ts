@@ -4,11 +4,15 @@
  * process. The conformance suite is test/conformance/uplink.ts.
  *
  * Every adapter guarantees:
- *  U1. Between `opened` and `closed`, messages arrive in order, unchanged and at most once.
- *  U2. If a message may be lost, the link is closed and opened again. The child then sends a hello.
- *  U3. The certificate of a child determines whose messages it sends: no child can send as another.
- *  U4. Invalid messages are dropped, counted and logged. The listener never receives them.
- *  U5. The listener is never called during `send`.
+ *  - uplink/ordered-delivery: Between `opened` and `closed`, messages arrive in order, unchanged
+ *    and at most once.
+ *  - uplink/reopen-on-loss: If a message may be lost, the link is closed and opened again. The
+ *    child then sends a hello.
+ *  - uplink/authenticated-sender: The certificate of a child determines whose messages it sends: no
+ *    child can send as another.
+ *  - uplink/drop-invalid: Invalid messages are dropped, counted and logged. The listener never
+ *    receives them.
+ *  - uplink/no-reentry: The listener is never called during `send`.
  */
 import type { DownMessage, UpMessage } from '../core/model/messages/messages.ts';
 

@@ -19,7 +19,7 @@ function recorded(
   return { subsystems, calls };
 }
 
-it('starts subsystems in order and stops them in reverse, once (Y1)', async () => {
+it('starts subsystems in order and stops them in reverse, once (subsystems/start-in-order)', async () => {
   const { subsystems, calls } = recorded(['log', 'port', 'node']);
   const stop = await startSubsystems([{}, ...subsystems]);
   expect(calls).toEqual(['start log', 'start port', 'start node']);
@@ -28,7 +28,7 @@ it('starts subsystems in order and stops them in reverse, once (Y1)', async () =
   expect(calls.slice(3)).toEqual(['stop node', 'stop port', 'stop log']);
 });
 
-it('stops those that have started if one fails to start, and reports that failure (Y2)', async () => {
+it('stops those that have started if one fails to start, and reports that failure (subsystems/stop-on-failure)', async () => {
   const { subsystems, calls } = recorded(['log', 'port', 'node'], {
     'start port': 'the port is in use',
     'stop log': 'the disk is full',

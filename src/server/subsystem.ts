@@ -1,8 +1,10 @@
 /**
  * A node consists of subsystems: parts that start and stop with it (ADR 0018).
  *
- *  Y1. A subsystem starts after those that stand before it in the list, and stops before them.
- *  Y2. If a subsystem fails to start, all that have started stop, and the node does not start.
+ *  - subsystems/start-in-order: A subsystem starts after those that stand before it in the list,
+ *    and stops before them.
+ *  - subsystems/stop-on-failure: If a subsystem fails to start, all that have started stop, and the
+ *    node does not start.
  */
 import { closeAll } from '../drivers/close-all.ts';
 

@@ -5,14 +5,16 @@
  * has been (Lowe, 2017). Each key is checked by itself, because a history is linearizable if it is
  * for each key (Horn and Kroening, 2015).
  *
- *  Z1. An operation that returned before another was called comes first. Operations that meet in
- *      the same moment overlap.
- *  Z2. The order has every operation that returned. Others may have taken effect at any time after
- *      their call, or never.
- *  Z3. The search continues only once from the same operations done and the same state.
- *  Z4. An operation that changes nothing is placed as soon as it fits. No other choice is tried.
- *  Z5. `linearizable` and `not linearizable` are proved. If the search takes too long, the verdict
- *      is `undecided`.
+ *  - linearizability/real-time-order: An operation that returned before another was called comes
+ *    first. Operations that meet in the same moment overlap.
+ *  - linearizability/all-completed-operations: The order has every operation that returned. Others
+ *    may have taken effect at any time after their call, or never.
+ *  - linearizability/visit-once: The search continues only once from the same operations done and
+ *    the same state.
+ *  - linearizability/place-reads-early: An operation that changes nothing is placed as soon as it
+ *    fits. No other choice is tried.
+ *  - linearizability/proven-verdicts: `linearizable` and `not linearizable` are proved. If the
+ *    search takes too long, the verdict is `undecided`.
  */
 import { explain } from './linearizability-report.ts';
 
@@ -121,7 +123,7 @@ function search<State, Op>(
   };
   for (let order = open.pop(); order; order = open.pop()) {
     const key = `${order.done.join()} ${model.keyOf(order.state)}`;
-    if (seen.has(key)) continue; // Z3
+    if (seen.has(key)) continue; // linearizability/visit-once
     seen.add(key);
     if (order.returned > furthest.returned) furthest = order;
     if (order.returned === returned) return result('linearizable');
@@ -134,7 +136,7 @@ function search<State, Op>(
 
 /**
  * Distributes the operations over sequences in which each returned before the next was called. So a
- * number for each sequence says which operations are done (Z1).
+ * number for each sequence says which operations are done (linearizability/real-time-order).
  */
 function sequencesOf<Op>(
   operations: readonly HistoryOperation<Op>[],
@@ -191,7 +193,7 @@ function longerBy<State, Op>(
       last: operation,
       before: order,
     }));
-    if (changesNothing && more.length > 0) return more; // Z4
+    if (changesNothing && more.length > 0) return more; // linearizability/place-reads-early
     longer.push(...more);
   }
   return longer;

@@ -1,8 +1,10 @@
 /**
  * The instances on a simulated machine, and the runtime port to them. Instances belong to the
- * machine and outlive the process that started them, but not a power cut. The port keeps R1 to R6
- * (ports/runtime.ts). The host checks that no instance starts again without a cause, and that all
- * instances fit on the machine and share no port.
+ * machine and outlive the process that started them, but not a power cut. The port keeps
+ * runtime/idempotent-start, runtime/survive-restart, runtime/report-exit-once,
+ * runtime/graceful-stop, runtime/keep-output and runtime/clean-failure (ports/runtime.ts). The host
+ * checks that no instance starts again without a cause, and that all instances fit on the machine
+ * and share no port.
  */
 import { MemoryNodeFiles } from '../adapters/memory/node-files.ts';
 import { chance, integerBetween, type Random } from '../core/base/prng.ts';
@@ -377,7 +379,10 @@ export class SimulatedRuntime implements Runtime {
     this.#listener = null;
   }
 
-  /** R3: reports an end once, if the instance was started or adopted and not stopped. */
+  /**
+   * runtime/report-exit-once: reports an end once, if the instance was started or adopted and not
+   * stopped.
+   */
   exited(id: string, exitCode: number, reason: string): void {
     if (this.lifetime.isOver || !this.adopted.delete(id)) return;
     this.#listener?.exited(id, { exitCode, reason });

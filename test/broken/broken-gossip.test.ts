@@ -11,21 +11,21 @@ const SEEDS = 60;
 
 const BROKEN_GOSSIP: Readonly<Record<string, BrokenGossip>> = {
   'believes an older state': {
-    rule: 'V1',
+    rule: 'swim/monotonic-state',
     file: 'src/core/swim/member-table.ts',
     find: 'else if (state > present) this.#change(member, state, witness);',
     replace: 'else if (state !== present) this.#change(member, state, witness);',
     caught: /a state never goes back/,
   },
   'does not refute': {
-    rule: 'V2',
+    rule: 'swim/only-self-refutes',
     file: 'src/core/swim/member-table.ts',
     find: 'if (state <= own || hasStatus(own, LEFT)) return;',
     replace: 'if (own > 0) return;',
     caught: /is well|not settled/,
   },
   'is not told to vouch for another one': {
-    rule: 'V2: gossip alone does not declare a member dead for which another witness vouches',
+    rule: 'swim/only-self-refutes: gossip alone does not declare a member dead for which another witness vouches',
     file: 'src/core/swim/swim.ts',
     find: 'this.#table.vouch(input.member, input.isAlive);',
     replace: '',
@@ -33,7 +33,7 @@ const BROKEN_GOSSIP: Readonly<Record<string, BrokenGossip>> = {
     caught: /vouches for it/,
   },
   'takes the word of others for a death': {
-    rule: 'V3',
+    rule: 'swim/time-to-refute',
     file: 'src/core/swim/member-table.ts',
     find: 'if (!this.#init.hasLifeguard) this.#change(member, state, null);',
     replace: 'if (this.#init.hasLifeguard) this.#change(member, state, null);',

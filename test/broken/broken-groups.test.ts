@@ -21,7 +21,7 @@ const SEEDS = Array.from({ length: SEARCHED }, (_, at) => 1 + 5 * at);
 
 const BROKEN_GROUPS: Readonly<Record<string, BrokenGroup>> = {
   'elects no leader for the link to the parent': {
-    rule: 'J1: when the replica with the link is lost, a leader has to be elected',
+    rule: 'parent-session/release-without-leader: when the replica with the link is lost, a leader has to be elected',
     file: 'src/core/orchestrator/parent/parent-session.ts',
     find: 'return quiescedLeader !== null && leader === null && !this.#isOurs && !isKeptElsewhere;',
     replace: 'return false;',
@@ -30,7 +30,7 @@ const BROKEN_GROUPS: Readonly<Record<string, BrokenGroup>> = {
     caught: /no link with the group/,
   },
   'takes the children of a lost replica for lost at once': {
-    rule: 'O4: they have time to connect to another replica',
+    rule: 'reports/via-other-replica: they have time to connect to another replica',
     file: 'src/core/orchestrator/children/observations.ts',
     find: 'link.lastHeardMs = Math.max(link.lastHeardMs, lastGoneAtMs);',
     replace: '',
@@ -39,7 +39,7 @@ const BROKEN_GROUPS: Readonly<Record<string, BrokenGroup>> = {
     caught: /started when the leader changed/,
   },
   'forgets the links of its children when it is restored, and does not disconnect them': {
-    rule: 'I5: a child whose hello is forgotten has to send it again',
+    rule: 'orchestrator/sessions-need-serving: a child whose hello is forgotten has to send it again',
     file: 'src/core/orchestrator/children/child-sessions.ts',
     find: 'if (link.session !== null && link.via === null) this.#disconnect(child);',
     replace: 'if (link.session === null) this.#disconnect(child);',

@@ -36,7 +36,7 @@ const BROKEN_LOGS: Readonly<Record<string, BrokenLog>> = {
     caught: /not linearizable/,
   },
   'loads a torn or rotten record': {
-    rule: 'T2: a damaged record is found by its checksum and never loaded',
+    rule: 'raft-storage/intact-after-load: a damaged record is found by its checksum and never loaded',
     file: 'src/adapters/memory/disk.ts',
     find: 'const damage = damagedRecord(raft);',
     replace: 'const damage: string | null = raft.firstIndex > 0 ? null : damagedRecord(raft);',

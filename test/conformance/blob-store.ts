@@ -1,4 +1,7 @@
-/** Tests of Z1, Z2 and Z7 of src/ports/blob-store.ts for every adapter. */
+/**
+ * Tests of blob-store/verified-and-durable, blob-store/drafts-survive-restart and
+ * blob-store/isolated-drafts of src/ports/blob-store.ts for every adapter.
+ */
 import { createHash } from 'node:crypto';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { BlobStore } from '../../src/ports/blob-store.ts';
@@ -36,7 +39,7 @@ export function describeBlobStore(name: string, createPlace: () => Promise<BlobP
     });
     afterEach(() => place.remove());
 
-    it('Z1: has a complete blob, also after a restart, and reads it from any position', async () => {
+    it('blob-store/verified-and-durable: has a complete blob, also after a restart, and reads it from any position', async () => {
       const store = place.store();
       expect(await store.has(HASH)).toBe(false);
       await write(store, HASH, BYTES.subarray(0, 4), BYTES.subarray(4));
@@ -48,7 +51,7 @@ export function describeBlobStore(name: string, createPlace: () => Promise<BlobP
       }
     });
 
-    it('Z1: refuses and removes a blob with another hash', async () => {
+    it('blob-store/verified-and-durable: refuses and removes a blob with another hash', async () => {
       const store = place.store();
       await expect(write(store, HASH, Buffer.from('four'))).rejects.toMatchObject({
         code: 'artifact_damaged',
@@ -57,7 +60,7 @@ export function describeBlobStore(name: string, createPlace: () => Promise<BlobP
       expect(await store.list()).toEqual([]);
     });
 
-    it('Z2: keeps what was written of an incomplete blob, and can read it', async () => {
+    it('blob-store/drafts-survive-restart: keeps what was written of an incomplete blob, and can read it', async () => {
       const draft = await place.store().draft(HASH, 'own');
       await draft.write(BYTES.subarray(0, 4));
       await draft.close();
@@ -72,7 +75,7 @@ export function describeBlobStore(name: string, createPlace: () => Promise<BlobP
       expect(await read(store, HASH)).toBe('one two three');
     });
 
-    it('Z7: keeps drafts apart, and checks one even if the blob is complete', async () => {
+    it('blob-store/isolated-drafts: keeps drafts apart, and checks one even if the blob is complete', async () => {
       const store = place.store();
       const other = await store.draft(HASH, 'other');
       await other.write(Buffer.from('junk'));

@@ -175,7 +175,7 @@ export function engineConformance(name: string, rigOf: () => EngineRig, image: s
       expect(registry.layerRequests()).toBe(0);
     });
 
-    it('D7: restarts without a registry, and starts with the old image if it is away', async () => {
+    it('docker/restart-without-registry: restarts without a registry, and starts with the old image if it is away', async () => {
       const fields: Fields = { image: `${registry.repository}:1`, imagePullPolicy: 'always' };
       await run(requestOf('a-1', fields));
       await node.runtime.stop('a-1', 0);
@@ -189,7 +189,7 @@ export function engineConformance(name: string, rigOf: () => EngineRig, image: s
       expect(warnings).toEqual([expect.stringMatching(/^using the image.*connection refused/)]);
     });
 
-    it('D6: loads an archive once, and keeps the images of two archives apart', async () => {
+    it('docker/shared-transfer: loads an archive once, and keeps the images of two archives apart', async () => {
       const [first, second] = [await save('saved:1', 'first'), await save('saved:1', 'second')];
       const again = await archiveRequest('a-3', 'saved:1', first);
       expect(await run(await archiveRequest('a-1', 'saved:1', first))).toBe('first');
@@ -199,7 +199,7 @@ export function engineConformance(name: string, rigOf: () => EngineRig, image: s
       expect(await run(again)).toBe('first');
     });
 
-    it('D8: an archive gives its image to no other service that names it', async () => {
+    it('docker/archive-keeps-tags: an archive gives its image to no other service that names it', async () => {
       const [taken, free] = [await save('taken:1', 'forged'), await save('free:1', 'private')];
       await rig.makeBusyboxImage('taken:1', 'genuine');
       expect(await run(await archiveRequest('a-1', 'taken:1', taken))).toBe('forged');

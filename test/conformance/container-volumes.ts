@@ -91,7 +91,7 @@ export function volumeConformance(engine: string, rigOf: () => EngineRig): void 
       expect(await rigOf().docker('ps', '-aq', '--filter', 'name=db-2-check')).toBe('');
     });
 
-    it('fills an empty volume with the files and the owner from the image, once (D10)', async () => {
+    it('fills an empty volume with the files and the owner from the image, once (docker/fill-once)', async () => {
       const script = 'cat /app/link /app/same; echo changed >/app/page';
       expect(await run('db-1', script, { user: '999', volumes })).toBe('hello hello');
       expect(await stat(join(directory, 'data'))).toMatchObject({ uid: 999, mode: 0o40700 });
@@ -123,7 +123,7 @@ export function volumeConformance(engine: string, rigOf: () => EngineRig): void 
       ]);
     });
 
-    it('completes a copy that a crash has interrupted (D10)', async () => {
+    it('completes a copy that a crash has interrupted (docker/fill-once)', async () => {
       await mkdir(join(directory, 'data.filling'));
       await writeFile(join(directory, 'data.filling/page'), 'he');
       expect(await run('db-1', 'cat /app/page', { volumes })).toBe('hello');
@@ -134,7 +134,7 @@ export function volumeConformance(engine: string, rigOf: () => EngineRig): void 
       expect(await run('db-1', 'touch /new/a 2>&1', { volumes: readOnly })).toContain('Read-only');
     });
 
-    it('moves the data when a volume at the path of a VOLUME is declared or dropped (D11)', async () => {
+    it('moves the data when a volume at the path of a VOLUME is declared or dropped (docker/move-before-start)', async () => {
       const declared = { volumes: [{ name: 'data', path: '/state' }] };
       const script = (id: string) =>
         `echo ${id} >>/state/log; cat /state/log; stat -c %u.%a /state`;
@@ -148,7 +148,7 @@ export function volumeConformance(engine: string, rigOf: () => EngineRig): void 
       expect(await readdir(join(directory, 'data'))).toEqual([]);
     });
 
-    it('recovers from a move that a power cut has interrupted (D11)', async () => {
+    it('recovers from a move that a power cut has interrupted (docker/move-before-start)', async () => {
       await run('db-1', 'echo more >/state/second');
       await node.runtime.remove('db-1');
       const [name] = await readdir(join(directory, 'image-volumes/db-1'));
@@ -158,7 +158,7 @@ export function volumeConformance(engine: string, rigOf: () => EngineRig): void 
       expect(await run('db-2', 'cat /state/log /state/second')).toBe('seed more');
     });
 
-    it('passes the VOLUME of an image from an instance to its successor (D9)', async () => {
+    it('passes the VOLUME of an image from an instance to its successor (docker/inherit-released-folder)', async () => {
       const append = (id: string, fields = {}) =>
         run(id, `echo ${id} >>/state/log; cat /state/log`, fields);
       expect(await append('db-1')).toBe('seed db-1');

@@ -95,7 +95,7 @@ export function describeDatagramLink(
       await Promise.all(members.splice(0).map(({ link }) => link.close()));
     });
 
-    it('X1: carries datagrams unchanged, up to the largest, and each once', async () => {
+    it('datagram/at-most-once: carries datagrams unchanged, up to the largest, and each once', async () => {
       const { a, b } = await startPair();
       await a.say(b, 'x'.repeat(limits.datagramContentBytes));
       const count = 50;
@@ -106,7 +106,7 @@ export function describeDatagramLink(
       expect(new Set(numbers).size).toBe(numbers.length);
     });
 
-    it('X2: hears neither members of another list nor those with another key', async () => {
+    it('datagram/members-only: hears neither members of another list nor those with another key', async () => {
       world = await createWorld();
       const all = listed('a', 'b', 'c', 'd');
       const a = await start('a', all);
@@ -120,7 +120,7 @@ export function describeDatagramLink(
       expect(b.heard.all.filter((text) => !text.startsWith('a:'))).toEqual([]);
     });
 
-    it('X3: sends nothing to members that are not listed or have no address', async () => {
+    it('datagram/no-reflection: sends nothing to members that are not listed or have no address', async () => {
       world = await createWorld();
       const a = await start(
         'a',
@@ -141,7 +141,7 @@ export function describeDatagramLink(
       expect(c.heard.all[0]).toBe('b: listed');
     });
 
-    it('X4: members change their key at different times, and then the old one is refused', async () => {
+    it('datagram/key-rotation: members change their key at different times, and then the old one is refused', async () => {
       const { a, b } = await startPair();
       await converse(a, b, 'old key');
       a.link.setKeys([key(1), key(2)]);
@@ -159,7 +159,7 @@ export function describeDatagramLink(
       expect(a.heard.all).not.toContain('b: the old key again');
     });
 
-    it('X5: calls the listener neither inside a call nor after its end, and hears the next process', async () => {
+    it('datagram/no-reentry: calls the listener neither inside a call nor after its end, and hears the next process', async () => {
       const { a, b } = await startPair();
       await converse(a, b, 'hello');
       a.send(b, 'too late');

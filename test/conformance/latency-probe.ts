@@ -1,4 +1,7 @@
-/** Tests of U1 to U3 of src/ports/latency-probe.ts, for every adapter, with real connections. */
+/**
+ * Tests of the `latency-probe/` invariants of src/ports/latency-probe.ts, for every adapter, with
+ * real connections.
+ */
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { connect, createServer, type Server, type Socket } from 'node:net';
@@ -104,7 +107,7 @@ export function describeLatencyProbe(name: string, openProbe: () => Promise<Late
       await connected('web', []);
     });
 
-    it('U1: reports a short connection once', async () => {
+    it('latency-probe/report-short-connections: reports a short connection once', async () => {
       const port = await instance('web');
       for (const user of ['127.0.0.3', '127.0.0.4'])
         await leave(await arrive(port, '127.0.0.1', user));
@@ -119,7 +122,7 @@ export function describeLatencyProbe(name: string, openProbe: () => Promise<Late
       expect((await probe.read('web')).roundTrips).toEqual([]);
     });
 
-    it('U2: tells instances apart, and ignores other connections', async () => {
+    it('latency-probe/own-ports-only: tells instances apart, and ignores other connections', async () => {
       const [one, two, other] = [await instance('one'), await instance('two'), await listen()];
       await arrive(other, '127.0.0.1', '127.0.0.9');
       await arrive(one, '127.0.0.1', '127.0.0.6');

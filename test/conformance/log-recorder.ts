@@ -107,7 +107,10 @@ export class LogRecorder implements LogListener {
     });
   }
 
-  /** A proposal made while this runs must not be answered before it has returned (L4). */
+  /**
+   * A proposal made while this runs must not be answered before it has returned
+   * (log/no-nested-callbacks).
+   */
   guard(action: () => void): void {
     this.#call(action);
   }

@@ -1,6 +1,6 @@
 /**
- * Tests of L1 to L5 of src/ports/log.ts. The log in memory has to pass them as the real ones do, so
- * that simulations are realistic.
+ * Tests of the `log/` invariants of src/ports/log.ts. The log in memory has to pass them as the
+ * real ones do, so that simulations are realistic.
  */
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { must } from '../../src/core/base/assert.ts';
@@ -63,7 +63,7 @@ export function describeLog(name: string, createPlace: () => Promise<LogPlace>):
       expect(seen.calls).toEqual(['ready']);
     });
 
-    it('delivers what is proposed, in order, once, under growing indices (L1, L2)', async () => {
+    it('delivers what is proposed, in order, once, under growing indices (log/durable-and-ordered, log/at-most-once)', async () => {
       const texts = numbers(1, 1_000).map((number) => `entry ${number}`);
       const { log, seen } = await startWith(texts);
       expect(seen.texts).toEqual(texts);
@@ -73,7 +73,7 @@ export function describeLog(name: string, createPlace: () => Promise<LogPlace>):
       expect(seen.drops.size).toBe(0);
     });
 
-    it('delivers it again after a restart, before it is ready, as nobody’s proposal (L3)', async () => {
+    it('delivers it again after a restart, before it is ready, as nobody’s proposal (log/snapshot-first)', async () => {
       const { log } = await startWith(['a', 'b', 'c']);
       await log.close();
       const again = await start();
@@ -86,7 +86,7 @@ export function describeLog(name: string, createPlace: () => Promise<LogPlace>):
       expect(again.seen.delivered).toEqual([0]);
     });
 
-    it('answers a proposal later, never in the midst of the call or of another callback (L4)', async () => {
+    it('answers a proposal later, never in the midst of the call or of another callback (log/no-nested-callbacks)', async () => {
       let next = 0;
       let log: Log | null = null;
       const hooks: Hooks = {

@@ -178,7 +178,7 @@ export function describePeerLink(
       }
     });
 
-    it('N1: keeps order and content both ways, small and as large as may be', async () => {
+    it('peer-link/ordered-delivery: keeps order and content both ways, small and as large as may be', async () => {
       const { a, b } = await pair();
       const size = (at: number) => (at % 100 === 99 ? limits.peerFrameBytes : HEAD_BYTES + at);
       for (let at = 0; at < 300; at += 1) {
@@ -195,7 +195,7 @@ export function describePeerLink(
       );
     });
 
-    it('N1: tells both sides of the end, and connects them anew', async () => {
+    it('peer-link/ordered-delivery: tells both sides of the end, and connects them anew', async () => {
       const { place, a, b } = await pair();
       await converse(a, b, 'before');
       const [goneAtA, goneAtB] = [a, b].map(
@@ -220,7 +220,7 @@ export function describePeerLink(
         ]);
     });
 
-    it('N1: an end that hears nothing is told, though nobody said so', async () => {
+    it('peer-link/ordered-delivery: an end that hears nothing is told, though nobody said so', async () => {
       const { place, a, b } = await pair(IMPATIENT_MS);
       await converse(a, b, 'before');
       place.block('r1', 'r2');
@@ -248,7 +248,7 @@ export function describePeerLink(
       expect(b.of('r1').at(-1)).toBe('in time');
     });
 
-    it('N2: nobody outside the membership is connected, and whoever leaves it is cut off', async () => {
+    it('peer-link/members-only: nobody outside the membership is connected, and whoever leaves it is cut off', async () => {
       const place = await gather();
       const [a, b, c] = [member(place, 'r1'), member(place, 'r2'), member(place, 'r3')];
       a.open(['r1', 'r2']);
@@ -272,7 +272,7 @@ export function describePeerLink(
       expect(b.of('r3')).toEqual(['connected', 'disconnected', 'connected', 'back again']);
     });
 
-    it('N2: an empty membership changes nothing', async () => {
+    it('peer-link/members-only: an empty membership changes nothing', async () => {
       const { a, b } = await pair();
       await converse(a, b, 'before');
       a.know([]);
@@ -280,7 +280,7 @@ export function describePeerLink(
       expect(a.of('r2').slice(-2)).toEqual(['before', 'after']);
     });
 
-    it('N3: bounds what waits for a slow peer, and goes on when it is not slow any more', async () => {
+    it('peer-link/bounded-queue: bounds what waits for a slow peer, and goes on when it is not slow any more', async () => {
       const { place, a, b } = await pair();
       await converse(a, b, 'before');
       place.hold('r1', 'r2');
@@ -300,7 +300,7 @@ export function describePeerLink(
       ]);
     });
 
-    it('N4: never calls back inside a call', async () => {
+    it('peer-link/no-reentry: never calls back inside a call', async () => {
       const { place, a, b } = await pair();
       await converse(a, b, 'once');
       a.refuse('r2');
@@ -324,7 +324,7 @@ export function describePeerLink(
       await converse(a, b, 'after');
     });
 
-    it('N4: tells the others that it closes, hears nothing more, and its next life is connected', async () => {
+    it('peer-link/no-reentry: tells the others that it closes, hears nothing more, and its next life is connected', async () => {
       const { place, a, b } = await pair();
       await converse(a, b, 'before');
       const before = b.heard.all.length;

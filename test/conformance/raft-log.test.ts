@@ -1,4 +1,4 @@
-/** Tests L1 to L5 for the Raft log with one replica. */
+/** Tests the `log/` invariants for the Raft log with one replica. */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

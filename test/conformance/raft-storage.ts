@@ -1,4 +1,4 @@
-/** Tests of T1 to T3 of src/ports/raft-storage.ts, for every adapter. */
+/** Tests of the `raft-storage/` invariants of src/ports/raft-storage.ts, for every adapter. */
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { limits } from '../../src/core/base/limits/limits.ts';
 import type { RestoredReplica } from '../../src/core/raft/contract.ts';
@@ -61,7 +61,7 @@ export function describeRaftStorage(name: string, createPlace: () => Promise<Sto
       await expect(place.storage().load()).rejects.toMatchObject({ code: 'data_dir_locked' });
     });
 
-    it('keeps term, vote, commit and entries, and replaces what follows in the order of the calls (T1)', async () => {
+    it('keeps term, vote, commit and entries, and replaces what follows in the order of the calls (raft-storage/durable-in-order)', async () => {
       const writes = [
         storage.persist({ term: 1, votedFor: 'a', commit: 0 }, entries(1, 9)),
         storage.persist({ term: 2, votedFor: null, commit: 3 }, [entry(4, 2)]),
@@ -76,7 +76,7 @@ export function describeRaftStorage(name: string, createPlace: () => Promise<Sto
       expect(found.entries.at(-1)?.kind).toBe('blank');
     });
 
-    it('takes a snapshot and keeps a tail before its end (T2)', async () => {
+    it('takes a snapshot and keeps a tail before its end (raft-storage/intact-after-load)', async () => {
       await storage.persist(TERM_9, entries(1, 10));
       const content = Buffer.alloc(2 * limits.snapshotPieceBytes + 1, 'x');
       await storage.takeSnapshot(headAt(8, content.length), content, 6);

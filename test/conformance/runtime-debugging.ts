@@ -1,4 +1,7 @@
-/** The part of the suite in runtime.ts that `exec`, `cp` and `top` rely on: R16 and R17. */
+/**
+ * The part of the suite in runtime.ts that `exec`, `cp` and `top` rely on: runtime/command-streams
+ * and runtime/measure-all-processes.
+ */
 import { randomBytes } from 'node:crypto';
 import { PassThrough, Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
@@ -30,7 +33,7 @@ export function debuggingCases(present: () => { node: RuntimeNode; programs: Pro
     return { node, request, attach };
   }
 
-  it('R16: passes the input to its end, and keeps the standard error apart', async () => {
+  it('runtime/command-streams: passes the input to its end, and keeps the standard error apart', async () => {
     const { attach } = await startInstance();
     const bytes = randomBytes(2_000_000);
     const { errors, exit, output } = await attach(
@@ -41,7 +44,7 @@ export function debuggingCases(present: () => { node: RuntimeNode; programs: Pro
     expect([(await exit).exitCode, errors()]).toEqual([3, 'no\n']);
   });
 
-  it('R16: a command can end before it has read its input', async () => {
+  it('runtime/command-streams: a command can end before it has read its input', async () => {
     const { attach } = await startInstance();
     const input = new PassThrough().on('error', () => undefined);
     input.write(randomBytes(2_000_000));
@@ -49,7 +52,7 @@ export function debuggingCases(present: () => { node: RuntimeNode; programs: Pro
     expect([`${await buffer(output)}`, (await exit).exitCode]).toEqual(['done\n', 0]);
   });
 
-  it('R16: a terminal has a type and a size that can change, and knows Ctrl-C', async () => {
+  it('runtime/command-streams: a terminal has a type and a size that can change, and knows Ctrl-C', async () => {
     const { attach } = await startInstance();
     const input = new PassThrough().on('error', () => undefined);
     const script = `trap 'exit 7' INT; while :; do echo "$TERM '$(stty size)'"; sleep 0.05; done`;
@@ -65,7 +68,7 @@ export function debuggingCases(present: () => { node: RuntimeNode; programs: Pro
     expect([(await running.exit).exitCode, running.errors()]).toEqual([7, '']);
   });
 
-  it('R17: measures the CPU time and the memory of all processes', async () => {
+  it('runtime/measure-all-processes: measures the CPU time and the memory of all processes', async () => {
     const { node, request } = await startInstance();
     const measure = async () => must(await node.runtime.measure('tick-1'), 'a measurement');
     const before = await measure();

@@ -1,5 +1,5 @@
 /**
- * Tests of R1 to R17 of src/ports/runtime.ts for every adapter, with real programs.
+ * Tests of the invariants of src/ports/runtime.ts for every adapter, with real programs.
  *
  * The port leaves a few things open; this suite fixes them for all adapters:
  *  - `exited` never comes before the `start` that it belongs to has resolved;
@@ -112,7 +112,7 @@ export function runtimeConformance(
       expect(text).not.toContain('ours alone');
     });
 
-    it('R1: starts an instance once, however often it is asked to, also at the same time', async () => {
+    it('runtime/idempotent-start: starts an instance once, however often it is asked to, also at the same time', async () => {
       const { request, endpoints } = await node.start('tick-1', fixture.programs.tick());
       await node.linesUntil('tick-1', (line) => line === 'tick 3');
       const again = await Promise.all([node.runtime.start(request), node.runtime.start(request)]);
@@ -121,7 +121,7 @@ export function runtimeConformance(
       expect(await node.runtime.list()).toHaveLength(1);
     });
 
-    it('R1: starts anew what has ended', async () => {
+    it('runtime/idempotent-start: starts anew what has ended', async () => {
       const { request } = await node.start('once-1', fixture.programs.exit(0));
       await until('the first exit', () => node.exitsOf('once-1').length === 1);
       await node.runtime.start(request);
@@ -129,7 +129,7 @@ export function runtimeConformance(
       expect((await node.found('once-1'))?.running).toBe(false);
     });
 
-    it('R2: adopts what still runs after a restart, with its output', async () => {
+    it('runtime/survive-restart: adopts what still runs after a restart, with its output', async () => {
       const { request, endpoints } = await node.start('tick-1', fixture.programs.tick());
       await node.linesUntil('tick-1', (line) => line === 'tick 3');
       await node.restart();
@@ -143,7 +143,7 @@ export function runtimeConformance(
       expect((await node.found('tick-1'))?.running ?? false).toBe(false);
     });
 
-    it('R2: finds what ended meanwhile', async () => {
+    it('runtime/survive-restart: finds what ended meanwhile', async () => {
       const file = join(base, 'now');
       const { request } = await node.start('gone-1', fixture.programs.exitWhen(file, 3));
       await node.restart(() => writeFile(file, ''));
@@ -161,7 +161,7 @@ export function runtimeConformance(
       await until('it exits again', () => node.exitsOf('gone-1').length > 0);
     });
 
-    it('R3: tells an exit once, after its start has resolved, with code and reason', async () => {
+    it('runtime/report-exit-once: tells an exit once, after its start has resolved, with code and reason', async () => {
       for (const code of [0, 1]) {
         const id = `exit-${code}`;
         let resolved = false;
@@ -182,7 +182,7 @@ export function runtimeConformance(
       expect(node.exits).toHaveLength(2);
     });
 
-    it('R3: tells the exit of an adopted instance', async () => {
+    it('runtime/report-exit-once: tells the exit of an adopted instance', async () => {
       const file = join(base, 'now');
       await node.start('later-1', fixture.programs.exitWhen(file, 4));
       await node.restart();
@@ -194,7 +194,7 @@ export function runtimeConformance(
       expect(node.exits).toHaveLength(1);
     });
 
-    itCan('stopPolitely')('R4: asks first, and tells no exit', async () => {
+    itCan('stopPolitely')('runtime/graceful-stop: asks first, and tells no exit', async () => {
       await node.start('polite-1', fixture.programs.polite());
       await node.linesUntil('polite-1', (line) => line === 'ready');
       await node.runtime.stop('polite-1', 20_000);
@@ -204,7 +204,7 @@ export function runtimeConformance(
       expect(node.exits).toEqual([]);
     });
 
-    it('R4: forces what does not listen, started or adopted', async () => {
+    it('runtime/graceful-stop: forces what does not listen, started or adopted', async () => {
       for (const adopted of [false, true]) {
         const id = `stubborn-${adopted ? 2 : 1}`;
         await node.start(id, fixture.programs.stubborn());
@@ -216,7 +216,7 @@ export function runtimeConformance(
       expect(node.exits).toEqual([]);
     });
 
-    it('R4: stops at once what has only just started, and what is unknown', async () => {
+    it('runtime/graceful-stop: stops at once what has only just started, and what is unknown', async () => {
       await node.start('brief-1', fixture.programs.tick());
       await Promise.all([
         node.runtime.stop('brief-1', GRACE_MS),
@@ -228,7 +228,7 @@ export function runtimeConformance(
       expect(node.exits).toEqual([]);
     });
 
-    it('R5: keeps stdout and stderr, all or the last lines', async () => {
+    it('runtime/keep-output: keeps stdout and stderr, all or the last lines', async () => {
       await node.start('print-1', fixture.programs.print(300));
       await node.linesUntil('print-1', (line) => line === 'end');
       await until('stderr is there too', async () =>
@@ -244,7 +244,7 @@ export function runtimeConformance(
       expect(await node.lines('print-1', { tailLines: 100_000 })).toEqual(lines);
     });
 
-    it('R5: follows from the last lines on, until aborted or removed', async () => {
+    it('runtime/keep-output: follows from the last lines on, until aborted or removed', async () => {
       await node.start('tick-1', fixture.programs.tick());
       await node.linesUntil('tick-1', (line) => line === 'tick 5');
       const lines = await node.linesUntil('tick-1', (line) => line === 'tick 12', { tailLines: 2 });
@@ -262,7 +262,7 @@ export function runtimeConformance(
       expect((await followed).length).toBeGreaterThanOrEqual(0);
     });
 
-    it('R5: knows the times of lines, and the end of the previous run', async () => {
+    it('runtime/keep-output: knows the times of lines, and the end of the previous run', async () => {
       await node.start('tick-1', fixture.programs.tick());
       await node.linesUntil('tick-1', (line) => line === 'tick 3');
       expect(await node.lines('tick-1', { previous: true })).toEqual([]);
@@ -282,7 +282,7 @@ export function runtimeConformance(
       expect(await node.lines('tick-1', { previous: true, tailLines: 1 })).toEqual(first.slice(-1));
     });
 
-    it('R5: keeps a bounded amount, the newest', async () => {
+    it('runtime/keep-output: keeps a bounded amount, the newest', async () => {
       await node.start('flood-1', fixture.programs.flood(3 * limits.instanceLogBytes));
       await until(
         'the flood is over',
@@ -300,7 +300,7 @@ export function runtimeConformance(
       expect(await node.lines('flood-1', { tailLines: 1 })).toEqual(['end']);
     });
 
-    it('R6: refuses what the node does not have, and leaves nothing', async () => {
+    it('runtime/clean-failure: refuses what the node does not have, and leaves nothing', async () => {
       const spec = fixture.programs.missing();
       if (spec === null) return;
       const error = await node.start('none-1', spec).catch((thrown: unknown) => thrown);
@@ -312,7 +312,7 @@ export function runtimeConformance(
     });
 
     itCan('listen')(
-      'R7: tells on which ports a program does not listen yet, also of an adopted one',
+      'runtime/passive-port-check: tells on which ports a program does not listen yet, also of an adopted one',
       async () => {
         const file = join(base, 'now');
         const { request } = await node.start('web-1', fixture.programs.serveWhen(file));
@@ -333,7 +333,7 @@ export function runtimeConformance(
     );
 
     itCan('receiveSignals')(
-      'R8: changes the files of a running instance, and sends it SIGHUP',
+      'runtime/provide-files: changes the files of a running instance, and sends it SIGHUP',
       async () => {
         const { request } = await node.start('web-1', fixture.programs.printFile());
         await node.linesUntil('web-1', (line) => line === 'one');
@@ -346,7 +346,7 @@ export function runtimeConformance(
     );
 
     itCan('useFiles')(
-      'R8: gives a program files and folders, whose sources it cannot change',
+      'runtime/provide-files: gives a program files and folders, whose sources it cannot change',
       async () => {
         const { files = [], ...program } = fixture.programs.printFile();
         const [{ path } = { path: '' }] = files;
@@ -368,7 +368,7 @@ export function runtimeConformance(
       },
     );
 
-    it('R9: gives a program secrets as variables', async () => {
+    it('runtime/no-secrets-on-disk: gives a program secrets as variables', async () => {
       const secrets: InstanceSecrets = {
         env: { PASSWORD: 'x', OWN: 'x' },
         imageLogin: null,
@@ -379,30 +379,33 @@ export function runtimeConformance(
       expect(lines).toEqual(expect.arrayContaining(['PASSWORD=x', 'OWN=1']));
     });
 
-    itCan('useFiles')('R9: gives a program secrets as files, and changes the files', async () => {
-      const { files = [], ...program } = fixture.programs.printFile();
-      const memory = new TmpfsSecretFiles(node.uid);
-      const secretsOf = (id: string, text: string): InstanceSecrets => ({
-        env: {},
-        imageLogin: null,
-        writeFiles: (owner) =>
-          memory.write(
-            id,
-            files.map((file) => ({ ...file, onChange: 'signal', text })),
-            owner,
-          ),
-      });
-      const { request } = await node.start('web-1', program, secretsOf('web-1', 'one'));
-      await node.linesUntil('web-1', (line) => line === 'one');
-      if (can('receiveSignals')) {
-        await node.runtime.changeFiles(request.assignment, secretsOf('web-1', 'two'));
-        expect(await node.linesUntil('web-1', (line) => line === 'two')).toEqual(['one', 'two']);
-      }
-      memory.keepOnly(new Set());
-    });
+    itCan('useFiles')(
+      'runtime/no-secrets-on-disk: gives a program secrets as files, and changes the files',
+      async () => {
+        const { files = [], ...program } = fixture.programs.printFile();
+        const memory = new TmpfsSecretFiles(node.uid);
+        const secretsOf = (id: string, text: string): InstanceSecrets => ({
+          env: {},
+          imageLogin: null,
+          writeFiles: (owner) =>
+            memory.write(
+              id,
+              files.map((file) => ({ ...file, onChange: 'signal', text })),
+              owner,
+            ),
+        });
+        const { request } = await node.start('web-1', program, secretsOf('web-1', 'one'));
+        await node.linesUntil('web-1', (line) => line === 'one');
+        if (can('receiveSignals')) {
+          await node.runtime.changeFiles(request.assignment, secretsOf('web-1', 'two'));
+          expect(await node.linesUntil('web-1', (line) => line === 'two')).toEqual(['one', 'two']);
+        }
+        memory.keepOnly(new Set());
+      },
+    );
 
     itCan('execute')(
-      'R10: runs a command as the program runs, also in an adopted instance',
+      'runtime/execute-as-program: runs a command as the program runs, also in an adopted instance',
       async () => {
         const program = fixture.programs.environment({ GREETING: 'a "b" $c' });
         const { request } = await node.start('env-1', program);
@@ -419,7 +422,7 @@ export function runtimeConformance(
     );
 
     itCan('execute')(
-      'R10: kills all processes of an aborted command, and not the program',
+      'runtime/execute-as-program: kills all processes of an aborted command, and not the program',
       async () => {
         const { request } = await node.start('tick-1', fixture.programs.tick());
         const seconds = 1_000_000 + Math.floor(Math.random() * 1_000_000);
@@ -435,43 +438,49 @@ export function runtimeConformance(
       },
     );
 
-    itCan('execute')('R10: ends a command with its instance, and refuses others', async () => {
-      const { request } = await node.start('tick-1', fixture.programs.tick());
-      const { signal } = new AbortController();
-      const { exit } = await node.executeUntilReady(request, 'echo ready; sleep 1000', signal);
-      await node.runtime.stop('tick-1', GRACE_MS);
-      expect((await exit).exitCode).not.toBe(0);
-      await expect(node.execute(request, 'true')).rejects.toMatchObject({ code: 'conflict' });
-      const assignment = { ...request.assignment, id: 'none-1' };
-      await expect(node.execute({ ...request, assignment }, 'true')).rejects.toMatchObject({
-        code: 'not_found',
-      });
-    });
+    itCan('execute')(
+      'runtime/execute-as-program: ends a command with its instance, and refuses others',
+      async () => {
+        const { request } = await node.start('tick-1', fixture.programs.tick());
+        const { signal } = new AbortController();
+        const { exit } = await node.executeUntilReady(request, 'echo ready; sleep 1000', signal);
+        await node.runtime.stop('tick-1', GRACE_MS);
+        expect((await exit).exitCode).not.toBe(0);
+        await expect(node.execute(request, 'true')).rejects.toMatchObject({ code: 'conflict' });
+        const assignment = { ...request.assignment, id: 'none-1' };
+        await expect(node.execute({ ...request, assignment }, 'true')).rejects.toMatchObject({
+          code: 'not_found',
+        });
+      },
+    );
 
     if (can('execute')) debuggingCases(() => ({ node, programs: fixture.programs }));
     refusalCases(name, () => fixture.programs);
 
-    itCan('listen')('R11: tells a process and its ports, also of an adopted instance', async () => {
-      const { request } = await node.start('web-1', fixture.programs.serve());
-      const { ports } = request.assignment.spec;
-      const { runtime } = node;
-      await until(
-        'it listens',
-        async () => (await runtime.closedPorts('web-1', ports)).length === 0,
-      );
-      const found = await runtime.listeningProcess('web-1', ports);
-      const listening = await new Listeners(systemClock).portsOf(found?.pid ?? 0);
-      expect(found?.ports).toHaveLength(ports.length);
-      expect([...(listening ?? [])]).toEqual(expect.arrayContaining([...(found?.ports ?? [])]));
-      await node.restart();
-      expect(await node.runtime.listeningProcess('web-1', ports)).toEqual(found);
-      await node.runtime.stop('web-1', GRACE_MS);
-      expect(await node.runtime.listeningProcess('web-1', ports)).toBeNull();
-      expect(await node.runtime.listeningProcess('none-1', ports)).toBeNull();
-    });
+    itCan('listen')(
+      'runtime/find-listener: tells a process and its ports, also of an adopted instance',
+      async () => {
+        const { request } = await node.start('web-1', fixture.programs.serve());
+        const { ports } = request.assignment.spec;
+        const { runtime } = node;
+        await until(
+          'it listens',
+          async () => (await runtime.closedPorts('web-1', ports)).length === 0,
+        );
+        const found = await runtime.listeningProcess('web-1', ports);
+        const listening = await new Listeners(systemClock).portsOf(found?.pid ?? 0);
+        expect(found?.ports).toHaveLength(ports.length);
+        expect([...(listening ?? [])]).toEqual(expect.arrayContaining([...(found?.ports ?? [])]));
+        await node.restart();
+        expect(await node.runtime.listeningProcess('web-1', ports)).toEqual(found);
+        await node.runtime.stop('web-1', GRACE_MS);
+        expect(await node.runtime.listeningProcess('web-1', ports)).toBeNull();
+        expect(await node.runtime.listeningProcess('none-1', ports)).toBeNull();
+      },
+    );
 
     itCan('connect', 'execute')(
-      'R14: gives the program and its commands the names of used services',
+      'runtime/resolve-hosts: gives the program and its commands the names of used services',
       async () => {
         const clients: Client[] = [];
         const network = {
@@ -493,7 +502,7 @@ export function runtimeConformance(
       },
     );
 
-    it('R12: knows the exit code of what has a note, also if it ended meanwhile', async () => {
+    it('runtime/keep-note: knows the exit code of what has a note, also if it ended meanwhile', async () => {
       const file = join(base, 'now');
       await node.start('task-1', fixture.programs.exitWhen(file, 3), undefined, {
         note: 'a note',
@@ -511,23 +520,26 @@ export function runtimeConformance(
       expect(await node.lines('task-1', { follow: true, ended: AbortSignal.abort() })).toEqual([]);
     });
 
-    itCan('useFiles')('R13: reads a file that the program has written, but no link', async () => {
-      const folder = name === 'container' ? '/out' : 'out';
-      await node.start('write-1', fixture.programs.write(folder));
-      await until('it has ended', () => node.exitsOf('write-1').length === 1);
-      await node.restart();
-      const read = async (path: string): Promise<number> => {
-        let bytes = 0;
-        for await (const chunk of node.runtime.readFile('write-1', path)) bytes += chunk.length;
-        return bytes;
-      };
-      expect(await read(`${folder}/a`)).toBe(100_000);
-      for (const path of [`${folder}/link`, folder, `${folder}/none`])
-        await expect(read(path)).rejects.toMatchObject({ code: 'not_found' });
-    });
+    itCan('useFiles')(
+      'runtime/read-as-program: reads a file that the program has written, but no link',
+      async () => {
+        const folder = name === 'container' ? '/out' : 'out';
+        await node.start('write-1', fixture.programs.write(folder));
+        await until('it has ended', () => node.exitsOf('write-1').length === 1);
+        await node.restart();
+        const read = async (path: string): Promise<number> => {
+          let bytes = 0;
+          for await (const chunk of node.runtime.readFile('write-1', path)) bytes += chunk.length;
+          return bytes;
+        };
+        expect(await read(`${folder}/a`)).toBe(100_000);
+        for (const path of [`${folder}/link`, folder, `${folder}/none`])
+          await expect(read(path)).rejects.toMatchObject({ code: 'not_found' });
+      },
+    );
 
     itCan('useVolumes', 'execute')(
-      'R15: keeps a volume for the next instance, also while it runs on after a restart',
+      'runtime/mount-volumes: keeps a volume for the next instance, also while it runs on after a restart',
       async () => {
         const folders = new FileVolumeFolders(
           (path) => new FileStore(path),

@@ -189,7 +189,7 @@ export function describeUplink(name: string, createWorld: () => Promise<UplinkWo
       ]);
     });
 
-    it('U1: keeps order and content both ways, small and large, without loss or repetition', async () => {
+    it('uplink/ordered-delivery: keeps order and content both ways, small and large, without loss or repetition', async () => {
       const { uplink, heard } = await family.join('n1');
       const count = 400;
       const ups = Array.from({ length: count }, (_, at) =>
@@ -228,7 +228,7 @@ export function describeUplink(name: string, createWorld: () => Promise<UplinkWo
       expect(parent.all).toEqual([{ kind: 'received', child: 'n1', message: hello('n1-1') }]);
     });
 
-    it('U2: tells both ends when the network breaks, and opens anew', async () => {
+    it('uplink/reopen-on-loss: tells both ends when the network breaks, and opens anew', async () => {
       const n1 = await family.join('n1');
       const n2 = await family.join('n2');
       world.cut('n1');
@@ -290,7 +290,7 @@ export function describeUplink(name: string, createWorld: () => Promise<UplinkWo
       expect(parent.all.filter(closed)).toHaveLength(1);
     });
 
-    it('U5: never calls back inside send', async () => {
+    it('uplink/no-reentry: never calls back inside send', async () => {
       let sending = false;
       let nested = false;
       const { uplink, heard } = family.dial('n1', (message, end) => {
@@ -330,7 +330,7 @@ export function describeWire(name: string, createWorld: () => Promise<WireWorld>
 
     afterEach(() => family.part());
 
-    it('U2: when a report is missing, the session is broken and begun anew; a repetition is dropped', async () => {
+    it('uplink/reopen-on-loss: when a report is missing, the session is broken and begun anew; a repetition is dropped', async () => {
       const { uplink, heard } = await family.join('n1');
       uplink.send(report('n1-1', 1, 'a'));
       uplink.send(report('n1-1', 1, 'a'));
@@ -354,7 +354,7 @@ export function describeWire(name: string, createWorld: () => Promise<WireWorld>
       ]);
     });
 
-    it('U3: nobody speaks for another, and others do not notice the attempt', async () => {
+    it('uplink/authenticated-sender: nobody speaks for another, and others do not notice the attempt', async () => {
       const n1 = await family.join('n1');
       await world.say('n2', 'tendril/v1/n1/hello', JSON.stringify(hello('stolen')));
       await world.say('n2', 'tendril/v1/n1/report', JSON.stringify(report('n1-1', 1, 'stolen')));
@@ -369,7 +369,7 @@ export function describeWire(name: string, createWorld: () => Promise<WireWorld>
       expect(n1.heard.all).toEqual([{ kind: 'opened' }]);
     });
 
-    it('U4: drops and counts what does not parse, and goes on', async () => {
+    it('uplink/drop-invalid: drops and counts what does not parse, and goes on', async () => {
       const bad = [
         'no json',
         '{}',

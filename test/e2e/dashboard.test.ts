@@ -31,7 +31,7 @@ test('the link of `tendril dashboard` leads from the root to an instance', async
     page.getByRole('heading', { level: 1, name }).waitFor();
   await page.goto(link);
   await heading('root');
-  expect(page.url(), 'DB1').not.toContain('code');
+  expect(page.url(), 'dashboard/no-token-leak').not.toContain('code');
 
   await site.apply('root', 'large', { replicas: 2, resources: { cpu: 0.1, memory: '1200Mi' } });
   await page.getByRole('link', { name: /Service large .* not placed/ }).waitFor();

@@ -40,7 +40,7 @@ async function echo(base: string, credential: string, options: ClientOptions): P
   return `${socket.protocol}: ${output}`;
 }
 
-test('DB2, DB6: a link works once, and a request needs the cookie and the key', async () => {
+test('dashboard/single-use-code, dashboard/cookie-and-key: a link works once, and a request needs the cookie and the key', async () => {
   const { attributes, call, cli, code, cookie, headers, origin, redeem } =
     await openProxySession(site);
   expect(attributes).toEqual(['HttpOnly', 'SameSite=Strict', 'Path=/']);

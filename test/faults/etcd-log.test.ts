@@ -1,4 +1,4 @@
-/** Tests L1 to L5 for the log in a real etcd, with one replica. */
+/** Tests the `log/` invariants for the log in a real etcd, with one replica. */
 import { join } from 'node:path';
 import { afterAll, beforeAll } from 'vitest';
 import { describeLog, type LogPlace } from '../conformance/log.ts';

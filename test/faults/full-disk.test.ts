@@ -76,7 +76,7 @@ test('full under load: it says so, refuses changes, and has all that it acknowle
   expect([after?.id, after?.restarts]).toEqual([before?.id, 0]);
 });
 
-test('filled by another program: it starts, accepts deletions, and gets its reserve back (DK1, DK2)', async () => {
+test('filled by another program: it starts, accepts deletions, and gets its reserve back (disk/release-minimum, disk/reserve-regrows)', async () => {
   await run('mount', ['-o', 'remount,size=96m', disk]);
   await site.open();
   for (const name of ['steady', 'first', 'second']) await site.apply('root', name);

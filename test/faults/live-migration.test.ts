@@ -38,6 +38,6 @@ test('a guest continues on another node without a boot', async () => {
   expect(stdout, stderr).toMatch(
     new RegExp(`^instance/vm-1 is now running as vm-2 on ${target}; it was paused for \\d+ ms\n$`),
   );
-  expect(site.node(`garching-${from}`).instances()).toEqual([]); // LM1
+  expect(site.node(`garching-${from}`).instances()).toEqual([]); // migration/source-exits-first
   expect(await ticksOf('vm-2')).not.toContain('booted');
 });

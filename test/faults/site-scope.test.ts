@@ -47,7 +47,7 @@ const untilResponse = (shop: string, response: string, times = 1) =>
     BOUND_MS,
   );
 
-test('U7: a shop whose database is down gets no connection, and the root says why', async () => {
+test('connections/stay-in-site: a shop whose database is down gets no connection, and the root says why', async () => {
   const port = await freePort();
   const askPort = () => text(connect(port, '127.0.0.1')).catch(() => '');
   const common = {

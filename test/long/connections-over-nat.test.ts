@@ -191,7 +191,7 @@ test('nodes of one network connect directly, and others over their orchestrators
   await untilWays('direct', 'relayed', 'relayed');
 });
 
-test('U2: what orchestrators pass on shows nothing of the payload', async () => {
+test('connections/opaque-to-relays: what orchestrators pass on shows nothing of the payload', async () => {
   const connection = await Connection.open('far');
   expect(await connection.ask('a secret recipe')).toContain('a secret recipe');
   connection.close();

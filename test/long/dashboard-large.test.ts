@@ -125,7 +125,7 @@ test('a hidden tab has no watch, and catches up when it is shown', async () => {
   await page.getByText('happened meanwhile').waitFor();
 });
 
-test('DB3: HTML in names, labels, events and addresses stays text', async () => {
+test('dashboard/no-html-injection: HTML in names, labels, events and addresses stays text', async () => {
   rig.backend.putChild(HTML, 'node', 'lost');
   rig.backend.putInstance(HTML, HTML);
   rig.backend.putEvent(HTML, `service/${HTML}`);

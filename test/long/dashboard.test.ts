@@ -45,7 +45,7 @@ test.each(['light', 'phone-dark'] as const)(
   300_000,
 );
 
-test('DB4: after a lost connection, the page shows what has changed meanwhile', async () => {
+test('dashboard/reconnect-equals-reload: after a lost connection, the page shows what has changed meanwhile', async () => {
   const wire = await TcpProxy.open(() => site.root.port ?? 0);
   await site.apply('root', 'before');
   const page = await browser.open({ ...root, server: `https://127.0.0.1:${wire.port}` });
@@ -87,7 +87,7 @@ test('a token that expires leads to the form, and a new one back to the view', a
   await page.close();
 });
 
-test('DB5: ages are right in a browser whose clock is a year ahead', async () => {
+test('dashboard/server-clock: ages are right in a browser whose clock is a year ahead', async () => {
   const page = await browser.newPage();
   await page.clock.setSystemTime(Date.now() + 365 * 86_400_000);
   await page.goto(`${root.server}/#/nodes/paris-1`);

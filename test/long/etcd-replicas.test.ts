@@ -1,5 +1,6 @@
 /**
- * Several replicas on one etcd keep L1 to L3 during elections, lost answers, gaps and compactions.
+ * Several replicas on one etcd keep log/durable-and-ordered, log/at-most-once and
+ * log/snapshot-first during elections, lost answers, gaps and compactions.
  */
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import type { EtcdLog } from '../../src/adapters/etcd/log.ts';
@@ -69,7 +70,7 @@ async function compactHistory(): Promise<void> {
 const keyOf = (name: string): string => `tendril/${site.name}/${name}`;
 
 describe('replicas of a log in etcd', () => {
-  it('deliver the same entries under the same indices, in the same order (L1)', async () => {
+  it('deliver the same entries under the same indices, in the same order (log/durable-and-ordered)', async () => {
     const { leader, follower } = await pair();
     const texts = numbers(500).map(
       (number) => `entry ${number} ${'.'.repeat((number * 997) % 3_000)}`,
@@ -120,7 +121,7 @@ describe('replicas of a log in etcd', () => {
     expect(entriesOf(current)).toEqual(firsts);
   });
 
-  it('append once what is asked for again because its answer was lost (L2)', async () => {
+  it('append once what is asked for again because its answer was lost (log/at-most-once)', async () => {
     const wire = await site.wire();
     const leader = await start('a', { wires: [wire] });
     const follower = await start('b');
@@ -292,7 +293,7 @@ describe('replicas of a log in etcd', () => {
     expect(entriesOf(follower)).toEqual(entriesOf(leader));
   });
 
-  it('are restored once more when they have fallen behind what is kept (L3)', async () => {
+  it('are restored once more when they have fallen behind what is kept (log/snapshot-first)', async () => {
     const { leader, follower, wire } = await pair();
     await append(leader, numbers(10).map(String));
     await follower.seen.until(({ entries }) => entries.length === 10);
@@ -346,7 +347,7 @@ describe('replicas of a log in etcd', () => {
     expect(records).toBeLessThanOrEqual(Math.ceil(limits.logTailEntries / 100) + 1);
   });
 
-  it('write nothing while nothing is proposed (L5)', async () => {
+  it('write nothing while nothing is proposed (log/no-idle-writes)', async () => {
     // A new etcd: in the shared one, leases of former logs still expire.
     const quiet = await EtcdSite.open();
     try {

@@ -78,7 +78,7 @@ test.each<[string, () => unknown]>([
   ['tendril restarts at the source', () => restart('root-1')],
   ['tendril restarts at the target', () => restart('root-2')],
   ['the orchestrator restarts', () => restart('root')],
-])('LM2: the guest runs on at the source if %s', async (_what, fail) => {
+])('migration/failure-keeps-source: the guest runs on at the source if %s', async (_what, fail) => {
   const { command } = await beginSlowMigration();
   await fail();
   const { exitCode, stderr } = await command;
@@ -95,7 +95,7 @@ test('a new connection waits until the successor is ready', async () => {
       ({ migration }) => migration?.phase === 'resumed',
     );
   await site.until('the guest runs at the target', hasArrived, 100_000);
-  expect(site.node('root-1').instances()).toEqual([]); // LM1
+  expect(site.node('root-1').instances()).toEqual([]); // migration/source-exits-first
   const answered = expectSameGuest();
   const [qemu] = site.node('root-2').instances();
   const forwarding = /hostfwd=tcp:[\d.]+:(\d+)/.exec(
@@ -118,7 +118,7 @@ test.each([
   await expectOnlyOn(to);
 });
 
-test('LM5: a later restart is an ordinary boot, with the disk that has arrived', async () => {
+test('migration/no-boot-under-order: a later restart is an ordinary boot, with the disk that has arrived', async () => {
   for (const node of site.processes.values()) node.killInstances();
   const next = await site.until('the guest answers', () => count(port).catch(() => null), 90_000);
   expect(next).toMatchObject({ inMemory: 1, onDisk: last.inMemory });

@@ -95,7 +95,7 @@ function readCounter(number: number): Promise<unknown> {
   return execute(number, 'human-monitor-command', { 'command-line': 'xp /1wx 0x200000' });
 }
 
-test('LM2: a paused guest can be taken back at each step, and arrives with all its writes', async () => {
+test('migration/failure-keeps-source: a paused guest can be taken back at each step, and arrives with all its writes', async () => {
   const source = await startMachine(false);
   await until(
     'the guest counts',
@@ -116,7 +116,8 @@ test('LM2: a paused guest can be taken back at each step, and arrives with all i
   for (const isTakenBack of [true, false]) {
     const target = await copyUntilPause(source);
     await Promise.all([source.copyRest(signal), target.received(signal)]);
-    expect([await source.state(), await target.state()]).toEqual(['paused', 'paused']); // LM1
+    // migration/source-exits-first
+    expect([await source.state(), await target.state()]).toEqual(['paused', 'paused']);
     expect(await readCounter(processes.length - 1)).toBe(await readCounter(0));
     await (isTakenBack ? source : target).resume();
     const states = [await source.state(), await target.state()];

@@ -157,7 +157,7 @@ describe('a site of two nodes', () => {
   });
 
   test(
-    'UP4, UP5: a version that hangs is taken back after two minutes',
+    'upgrade/confirm-in-time, upgrade/restart-lease: a version that hangs is taken back after two minutes',
     async () => {
       const prelude =
         "process.on('SIGTERM', () => {}); Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0);";
@@ -168,7 +168,7 @@ describe('a site of two nodes', () => {
     LONG_MS,
   );
 
-  test('UP3: after a power cut during the trial, the old version starts', async () => {
+  test('upgrade/atomic-switch: after a power cut during the trial, the old version starts', async () => {
     const mark = join(folder, 'on-trial');
     const prelude = `(await import('node:fs')).writeFileSync('${mark}', String(process.pid)); process.kill(process.pid, 'SIGSTOP');`;
     const ended = upgrade(site, await changed({ prelude }));

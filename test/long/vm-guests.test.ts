@@ -75,13 +75,13 @@ test.each([
   ['a backing file', ['-b', '/etc/passwd', '-F', 'raw', 'image'], /refers to another file/],
   ['a data file', ['-o', 'data_file=data', 'image', '1M'], /refers to another file/],
   ['a size of 1 PiB', ['image', '1P'], /larger than 2 TiB/],
-])('VM3: refuses an image with %s', async (_, words, message) => {
+])('vm/untrusted-images: refuses an image with %s', async (_, words, message) => {
   const disk = qemuImg('create', '-f', 'qcow2', ...words);
   await expect(node.start('guest-1', { runtime: 'vm', disk })).rejects.toThrow(message);
   expect(await node.runtime.list()).toEqual([]);
 });
 
-test('VM3: another format that names a file is a raw disk, which does not boot', async () => {
+test('vm/untrusted-images: another format that names a file is a raw disk, which does not boot', async () => {
   const secret = files.pathOf(files.add(countingDisk()));
   const disk = qemuImg('create', '-f', 'qed', '-b', secret, '-F', 'raw', 'image');
   expect(await runToEnd({ runtime: 'vm', disk })).toMatchObject({ exitCode: 1 });
@@ -131,7 +131,7 @@ test('a file that is no kernel is refused, or fails with the message of QEMU', a
   expect(await runToEnd(files.unikernel(exit(63)))).toMatchObject({ exitCode: 63 });
 });
 
-test('VM1, VM4: the command line and the environment reach only the guest', async () => {
+test('vm/no-option-injection, vm/guest-only-environment: the command line and the environment reach only the guest', async () => {
   const hostile = `a=1,,b=2,initrd=/etc/passwd -drive file=/etc/passwd '$(reboot)'`;
   const env = { LD_PRELOAD: '/none.so', TEXT: `${hostile}\nEND\n\`id\` \\ ${'x'.repeat(9_000)}` };
   const linux = files.linux('unset LD_PRELOAD; cat /proc/cmdline; echo "$TEXT"; echo end');

@@ -1,4 +1,4 @@
-/** Tasks in warm processes: W1 to W3 of wasm-pool.ts, and modules that misbehave. */
+/** Tasks in warm processes: the `wasm/` invariants of wasm-pool.ts, and modules that misbehave. */
 import { chmodSync, mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -89,7 +89,7 @@ async function run(source: string, fields: object = {}) {
 
 const letGo = (id: string) => writeFileSync(join(directory, 'tasks', id, 'work/go'), '');
 
-test('W1: tasks of a module share a process, and find nothing of the previous one', async () => {
+test('wasm/isolated-runners: tasks of a module share a process, and find nothing of the previous one', async () => {
   const module = store(
     wasmProgram(`
       (call $count (i32.const 1) "memory " (i32.load (i32.const 70000)))
@@ -113,7 +113,7 @@ test('W1: tasks of a module share a process, and find nothing of the previous on
   expect(statSync(`/proc/${pid}`).uid).not.toBe(0);
 });
 
-test('W1: another module or limit gets another process and user', async () => {
+test('wasm/isolated-runners: another module or limit gets another process and user', async () => {
   const module = store(wasmProgram(''));
   await run(module);
   await run(module, { resources: { memory: '128Mi' } });
@@ -125,7 +125,7 @@ test('W1: another module or limit gets another process and user', async () => {
   expect(new Set(users).size).toBe(3);
 });
 
-test('W2, W3: long tasks run side by side, and their processes end when idle', async () => {
+test('wasm/gradual-growth, wasm/idle-runner-exits: long tasks run side by side, and their processes end when idle', async () => {
   const module = store(wasmProgram(waitFor('go')));
   const started = await Promise.all(Array.from({ length: 5 }, () => start(module)));
   expect(runners().length).toBeGreaterThanOrEqual(5);

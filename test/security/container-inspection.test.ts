@@ -1,7 +1,7 @@
 /**
- * A node refuses paths that an engine would parse again (PT3), and starts no container that differs
- * from its request (D11). With Docker and Podman. The containers that start use the host's network,
- * so that Podman leaves the firewall alone.
+ * A node refuses paths that an engine would parse again (paths/recheck-as-root), and starts no
+ * container that differs from its request (docker/inspect-before-start). With Docker and Podman.
+ * The containers that start use the host's network, so that Podman leaves the firewall alone.
  */
 import { once } from 'node:events';
 import { mkdir, mkdtemp, rm, symlink } from 'node:fs/promises';

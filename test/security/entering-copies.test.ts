@@ -27,7 +27,7 @@ async function writeManifest(fields: object): Promise<void> {
   await writeFile(join(site.directory, 'gpio.yaml'), JSON.stringify(manifest));
 }
 
-test('HA2: a developer cannot enter an instance by replacing its spec', async () => {
+test('host-access/allowed-or-permitted: a developer cannot enter an instance by replacing its spec', async () => {
   const created = await succeed('user', 'create', 'ada', '--role', 'developer', '-o', 'json');
   const asAda = ['--token', JSON.parse(created).token];
   const exec = ['exec', 'gpio', '--', 'id', '-un'];

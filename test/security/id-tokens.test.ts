@@ -67,7 +67,7 @@ test('refuses tokens without a signature of the provider', async () => {
     expect(await verify(token)).toBe(UNSIGNED);
 });
 
-test('OK1, OK2: finds a new key, and drops an old one', async () => {
+test('oidc/refresh-keys, oidc/throttle-refresh: finds a new key, and drops an old one', async () => {
   const first = await provider.sign();
   expect(await verify(first)).toBe(ADA);
   await provider.replaceKey();
@@ -82,7 +82,7 @@ test('OK1, OK2: finds a new key, and drops an old one', async () => {
   expect(provider.keyRequests).toBe(3);
 });
 
-test('OK3: keeps its keys while the provider is down, and recovers', async () => {
+test('oidc/keep-keys-offline: keeps its keys while the provider is down, and recovers', async () => {
   const known = await provider.sign();
   expect(await verify(known)).toBe(ADA);
   await provider.replaceKey();

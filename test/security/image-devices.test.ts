@@ -1,7 +1,8 @@
 /**
  * A process can open the files of a container that runs under its user id, outside the container's
- * device cgroup. So no container starts with a device file from its image (D12). The containers use
- * the host's network, so that Podman leaves the firewall alone.
+ * device cgroup. So no container starts with a device file from its image
+ * (docker/no-image-devices). The containers use the host's network, so that Podman leaves the
+ * firewall alone.
  */
 import { execFile } from 'node:child_process';
 import { mkdtemp } from 'node:fs/promises';

@@ -1,6 +1,5 @@
 /**
- * What a service can do to its node when tendril runs as root and is an orchestrator as well:
- * finding F3 of the security review.
+ * What a service can do to its node when tendril runs as root and is an orchestrator as well.
  */
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -58,7 +57,7 @@ async function freeLowPort(): Promise<number> {
   throw new Error('no free port below 1024');
 }
 
-test('F3: a Python service reads neither the admin token nor anything of tendril or of other services', async () => {
+test('a Python service reads neither the admin token nor anything of tendril or of other services', async () => {
   await deployment.apply('root', 'other', { env: { SECRET: 'of another service' } });
   await deployment.running('root', 'other', 1);
   const [other] = deployment.instanceProcesses();

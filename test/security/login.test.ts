@@ -88,7 +88,7 @@ afterAll(async () => {
   provider?.close();
 });
 
-test('ST3: a site gets no ID token that the root accepts', async () => {
+test('site-token/client-chooses-audience: a site gets no ID token that the root accepts', async () => {
   provider.groups.set('ada', ['shop-team']);
   const { claims, ownCa, words } = await hostileSite();
   const root = await site.target('root');
@@ -113,7 +113,7 @@ test('ST3: a site gets no ID token that the root accepts', async () => {
   expect((await site.cli('--context', 'shop', 'login')).stderr).toContain('may belong');
 });
 
-test('ST3: a client id that the provider has chosen counts once the user has named it', async () => {
+test('site-token/client-chooses-audience: a client id that the provider has chosen counts once the user has named it', async () => {
   const { claims, words } = await hostileSite();
   claims.clientId = 'tendril';
   expect((await site.cli(...words)).stderr).toContain('--client-id');

@@ -85,7 +85,7 @@ test(
 );
 
 test(
-  'NS4: the end of sharing ends access, on the same node and from another site',
+  'namespaces/owner-shares: the end of sharing ends access, on the same node and from another site',
   async () => {
     await shop.applyDb('garching-1', ['blog']);
     await blog.applyClient('near', 'db.shop', 'garching-1');

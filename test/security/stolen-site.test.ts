@@ -58,7 +58,7 @@ function thiefOf(child: string, parent: string) {
   };
 }
 
-test('CA1: a child gets only the objects that its work names, or that are shared', async () => {
+test('child-access/read-assigned-only: a child gets only the objects that its work names, or that are shared', async () => {
   await setObject('salaries', 'payroll');
   await setObject('prices', 'price list');
   const objects = [{ keys: 'prices', write: true }];
@@ -90,7 +90,7 @@ test('CA1: a child gets only the objects that its work names, or that are shared
   expect(await graz.download('payroll')).toBe('payroll');
 }, 240_000);
 
-test("U8: a site's own service reaches a service of the root only while it is shared", async () => {
+test("connections/shared-with-sites: a site's own service reaches a service of the root only while it is shared", async () => {
   const server = `require('net').createServer((s) => s.on('error', () => {}).write('rows\\n')).listen(process.env.PORT)`;
   const client = `setInterval(() => require('net').connect(process.env.DB_PORT, process.env.DB_HOST)
     .on('error', () => {}).on('close', function () { console.log(this.bytesRead ? 'closed after rows' : '') }).pipe(process.stdout, { end: false }), 500)`;
@@ -122,5 +122,9 @@ test("U8: a site's own service reaches a service of the root only while it is sh
   await site.apply('root', 'db', db);
   await untilRefused();
   const areClosed = async () => (await output()).includes('closed after rows');
-  await site.until('U9: its open connections are closed', areClosed, BOUND_MS);
+  await site.until(
+    'connections/revoke-on-unshare: its open connections are closed',
+    areClosed,
+    BOUND_MS,
+  );
 }, 240_000);

@@ -1,4 +1,6 @@
-/** HA4 with a real node that cannot isolate processes, below a cluster. */
+/**
+ * host-access/single-tenant-node with a real node that cannot isolate processes, below a cluster.
+ */
 import { expect, onTestFinished, test } from 'vitest';
 import { startDeployment } from '../rig/deployment.ts';
 

@@ -53,7 +53,7 @@ test('a token without a user is not sent to a cluster', async () => {
   });
 });
 
-test('ST1, ST2: whatever token a stolen site receives is valid at that site only', async () => {
+test('site-token/reveals-no-token, site-token/matching-ca-only: whatever token a stolen site receives is valid at that site only', async () => {
   const token = await createUser('erin --role admin');
   const erin = asHolderOf(deployment, 'region/munich', token);
   await deployment.until('munich knows erin', () => erin.whoami(), 20_000);

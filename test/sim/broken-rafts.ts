@@ -15,20 +15,20 @@ export interface BrokenRaft extends SourceFault {
 
 export const BROKEN_RAFTS: Readonly<Record<string, BrokenRaft>> = {
   'sends messages before what they promise is durable': {
-    rule: 'F2: what a message promises is durable before the message leaves',
+    rule: 'raft/durable-before-send: what a message promises is durable before the message leaves',
     file: 'src/core/raft/replica-state.ts',
     find: 'message, after: Math.max(after, this.writes.hardState) }',
     replace: 'message, after: 0 }',
     run: 'anyFault',
-    caught: /F2/,
+    caught: /raft\/durable-before-send/,
   },
   'acknowledges entries before they are durable': {
-    rule: 'F2: a follower acknowledges entries that are on its disk (section 5.3)',
+    rule: 'raft/durable-before-send: a follower acknowledges entries that are on its disk (section 5.3)',
     file: 'src/core/raft/append-receiver.ts',
     find: 'const after = success && index <= writes.durableIndex ? 0 : writes.current;',
     replace: 'const after = 0;',
     run: 'anyFault',
-    caught: /F2/,
+    caught: /raft\/durable-before-send/,
   },
   'counts itself before its own disk has the entry': {
     rule: 'a leader counts itself once the entry is durable (10.2.1)',
@@ -37,38 +37,38 @@ export const BROKEN_RAFTS: Readonly<Record<string, BrokenRaft>> = {
     replace: 'replicatedIndex(voters, log.lastIndex)',
     run: 'anyFault',
     seed: 7,
-    caught: /quorum:|F2/,
+    caught: /quorum:|raft\/durable-before-send/,
   },
   'takes unfinished writes for durable': {
-    rule: 'F2: `persisted` confirms the writes up to its number only',
+    rule: 'raft/durable-before-send: `persisted` confirms the writes up to its number only',
     file: 'src/core/raft/disk-writes.ts',
     find: 'while (this.#pending[0] && this.#pending[0].write <= write) {',
     replace: 'while (this.#pending[0]) {',
     run: 'anyFault',
-    caught: /quorum:|L1/,
+    caught: /quorum:|log\/durable-and-ordered/,
   },
   'forgets its vote': {
-    rule: 'F1: one vote in a term, also after a crash (section 5.2)',
+    rule: 'raft/monotonic-state: one vote in a term, also after a crash (section 5.2)',
     file: 'src/core/raft/replica-state.ts',
     find: `this.#hard = { term, votedFor };
     this.writes.hardStateChanged();`,
     replace: `this.#hard = { term, votedFor };
     if (votedFor === null || votedFor === this.init.id) this.writes.hardStateChanged();`,
     run: 'anyFault',
-    caught: /F1|F2/,
+    caught: /raft\/monotonic-state|raft\/durable-before-send/,
   },
   'forgets its term': {
-    rule: 'F1: the term never goes back, also after a crash',
+    rule: 'raft/monotonic-state: the term never goes back, also after a crash',
     file: 'src/core/raft/replica-state.ts',
     find: `this.#hard = { term, votedFor };
     this.writes.hardStateChanged();`,
     replace: `this.#hard = { term, votedFor };
     if (votedFor !== null) this.writes.hardStateChanged();`,
     run: 'anyFault',
-    caught: /F1|F2/,
+    caught: /raft\/monotonic-state|raft\/durable-before-send/,
   },
   'votes for every candidate in a term': {
-    rule: 'F1: one vote in a term (section 5.2)',
+    rule: 'raft/monotonic-state: one vote in a term (section 5.2)',
     file: 'src/core/raft/elections.ts',
     find: `(votedFor === null || votedFor === from);
     const granted`,
@@ -76,7 +76,7 @@ export const BROKEN_RAFTS: Readonly<Record<string, BrokenRaft>> = {
     if (hasVote && !message.pre) replica.setTermAndVote(term, null);
     const granted`,
     run: 'anyFault',
-    caught: /F1|election safety/,
+    caught: /raft\/monotonic-state|election safety/,
   },
   'votes for candidates that lack committed entries': {
     rule: 'the log of a candidate has to be as complete as the log of the voter (section 5.4.1)',
@@ -85,7 +85,7 @@ export const BROKEN_RAFTS: Readonly<Record<string, BrokenRaft>> = {
     replace: 'const granted = !refusesElection && hasVote;',
     run: 'anyFault',
     seed: 9,
-    caught: /leader completeness|F4|state machine safety/,
+    caught: /leader completeness|raft\/never-truncate-commits|state machine safety/,
   },
   'counts pre-votes as votes': {
     rule: 'a pre-vote elects no leader (9.6)',
@@ -129,13 +129,13 @@ export const BROKEN_RAFTS: Readonly<Record<string, BrokenRaft>> = {
     caught: /./,
   },
   'commits an entry of an earlier term by counting replicas': {
-    rule: 'F3: a leader counts replicas only for entries of its own term (section 5.4.2, figure 8)',
+    rule: 'raft/commit-own-term: a leader counts replicas only for entries of its own term (section 5.4.2, figure 8)',
     file: 'src/core/raft/log-replication.ts',
     find: 'if (reached > commit && log.termAt(reached) === term) this.#replica.commit = reached;',
     replace: 'if (reached > commit) this.#replica.commit = reached;',
     run: 'interruptedLeaders',
     seed: 187,
-    caught: /leader completeness|F4|state machine safety|election safety/,
+    caught: /leader completeness|raft\/never-truncate-commits|state machine safety|election safety/,
   },
   'commits entries that the message does not confirm': {
     rule: 'a follower commits up to the last entry of the message (section 5.3)',
@@ -144,7 +144,7 @@ export const BROKEN_RAFTS: Readonly<Record<string, BrokenRaft>> = {
     replace: 'Math.min(message.commit, log.lastIndex)',
     run: 'leaderChurn',
     seed: 19,
-    caught: /F4|state machine safety/,
+    caught: /raft\/never-truncate-commits|state machine safety/,
   },
   'appends entries without comparing the one before': {
     rule: 'log matching: a follower compares the entry before the new ones (section 5.3)',
@@ -153,7 +153,7 @@ export const BROKEN_RAFTS: Readonly<Record<string, BrokenRaft>> = {
     replace: 'log.termAt(previousIndex) === null) {',
     run: 'leaderChurn',
     seed: 8,
-    caught: /log matching|F4|state machine safety|takes/,
+    caught: /log matching|raft\/never-truncate-commits|state machine safety|takes/,
   },
   'truncates entries that a message does not mention': {
     rule: 'only a conflict truncates the log, and never a late message (section 5.3)',
@@ -162,15 +162,15 @@ export const BROKEN_RAFTS: Readonly<Record<string, BrokenRaft>> = {
     replace: `    if (entries.length > 0 && last < log.lastIndex && last >= replica.commit) this.#truncateFrom(last + 1);
     const firstNew = entries.find(`,
     run: 'anyFault',
-    caught: /F4|quorum:|has written/,
+    caught: /raft\/never-truncate-commits|quorum:|has written/,
   },
   'delivers entries before its own disk has them': {
-    rule: 'L1: an entry is delivered once it is durable',
+    rule: 'log/durable-and-ordered: an entry is delivered once it is durable',
     file: 'src/core/raft/raft.ts',
     find: 'const last = Math.min(replica.commit, replica.writes.durableIndex);',
     replace: 'const last = replica.commit;',
     run: 'anyFault',
-    caught: /L1/,
+    caught: /log\/durable-and-ordered/,
   },
   'records a commit index that is too high': {
     rule: 'the stored commit index covers committed entries only',
@@ -178,7 +178,8 @@ export const BROKEN_RAFTS: Readonly<Record<string, BrokenRaft>> = {
     find: 'this.writes.flush({ term, votedFor, commit: this.commit })',
     replace: 'this.writes.flush({ term, votedFor, commit: this.log.lastIndex })',
     run: 'anyFault',
-    caught: /state machine safety|leader completeness|F4|L1|committed/,
+    caught:
+      /state machine safety|leader completeness|raft\/never-truncate-commits|log\/durable-and-ordered|committed/,
   },
   'drops the entries after a late snapshot': {
     rule: 'entries after a snapshot that agrees with the log are kept (section 7)',
@@ -187,7 +188,7 @@ export const BROKEN_RAFTS: Readonly<Record<string, BrokenRaft>> = {
     replace: 'if (false) replica.commit',
     run: 'compaction',
     seed: 1908,
-    caught: /quorum:|leader completeness|F4/,
+    caught: /quorum:|leader completeness|raft\/never-truncate-commits/,
   },
   'adopts an incomplete snapshot': {
     rule: 'a snapshot is adopted once all its pieces are there (section 7)',
@@ -216,21 +217,21 @@ export const BROKEN_RAFTS: Readonly<Record<string, BrokenRaft>> = {
     caught: /./,
   },
   'makes two changes of membership at once': {
-    rule: 'F5: one change is in progress at a time (4.1)',
+    rule: 'raft/one-membership-change: one change is in progress at a time (4.1)',
     file: 'src/core/raft/membership-changes.ts',
     find: 'memberships.currentIndex > commit ?',
     replace: 'false ?',
     run: 'anyFault',
     seed: 7,
-    caught: /F5/,
+    caught: /raft\/one-membership-change/,
   },
   'changes its members before it has committed anything': {
-    rule: "F5: no change before an entry of the leader's term is committed (Ongaro, raft-dev, 2015)",
+    rule: "raft/one-membership-change: no change before an entry of the leader's term is committed (Ongaro, raft-dev, 2015)",
     file: 'src/core/raft/membership-changes.ts',
     find: 'commit < ownTermIndex ?',
     replace: 'false ?',
     run: 'anyFault',
-    caught: /F5/,
+    caught: /raft\/one-membership-change/,
   },
   'goes on leading after its removal': {
     rule: 'a removed leader steps down once its removal is committed (4.2.2)',
@@ -278,7 +279,7 @@ export const BROKEN_RAFTS: Readonly<Record<string, BrokenRaft>> = {
     caught: /stale read/,
   },
   'answers a proposal with the entry that replaced it': {
-    rule: 'L2: a proposal is answered by its own entry',
+    rule: 'log/at-most-once: a proposal is answered by its own entry',
     file: 'src/core/raft/proposals.ts',
     find: 'if (own.term === term) return',
     replace: 'if (own.term > 0) return',
@@ -287,7 +288,7 @@ export const BROKEN_RAFTS: Readonly<Record<string, BrokenRaft>> = {
     caught: /answered once and by its own entry/,
   },
   'drops its proposals for good when it stops leading': {
-    rule: 'L2: a proposal that is dropped for good is never delivered',
+    rule: 'log/at-most-once: a proposal that is dropped for good is never delivered',
     file: 'src/core/raft/raft.ts',
     find: "if (replica.role === 'leader') this.#advanceLeader();",
     replace: `if (replica.role === 'leader') this.#advanceLeader();
@@ -298,16 +299,17 @@ export const BROKEN_RAFTS: Readonly<Record<string, BrokenRaft>> = {
   },
 
   'loads a torn record': {
-    rule: 'T2: a damaged record is found by its checksum and never loaded',
+    rule: 'raft-storage/intact-after-load: a damaged record is found by its checksum and never loaded',
     file: 'src/core/raft/testing/disk.ts',
     find: 'if (torn && sumOfWrite(torn.value) === torn.checksum)',
     replace: 'if (torn)',
     run: 'anyFault',
     seed: 25,
-    caught: /log matching|state machine safety|JSON|F1|F2/,
+    caught:
+      /log matching|state machine safety|JSON|raft\/monotonic-state|raft\/durable-before-send/,
   },
   'loads a rotten record': {
-    rule: 'T2: a damaged record is found by its checksum and never loaded',
+    rule: 'raft-storage/intact-after-load: a damaged record is found by its checksum and never loaded',
     file: 'src/core/raft/testing/disk.ts',
     find: 'if (sumOf(value) !== checksum) throw',
     replace: 'if (value.index < 0) throw',
@@ -399,7 +401,7 @@ export const BROKEN_RAFTS: Readonly<Record<string, BrokenRaft>> = {
     caught: /round trips|no leader/,
   },
   'announces a shorter election timeout than it uses': {
-    rule: 'F7: a leader sends heartbeats more often than the timeout that it has announced',
+    rule: 'raft/heartbeat-within-timeout: a leader sends heartbeats more often than the timeout that it has announced',
     file: 'src/core/raft/log-replication.ts',
     find: 'electionTimeoutMs: idleness.isIdle ? init.electionTimeoutMaxMs : electionTimeout.ms,',
     replace: 'electionTimeoutMs: this.#replica.init.electionTimeoutMinMs,',

@@ -183,7 +183,7 @@ describe('the check', () => {
     expect(checkHistory(historyOf(['a', 'c', 'b']), bag).verdict).toBe('not linearizable');
   });
 
-  it('is undecided when the search takes too long (Z5)', () => {
+  it('is undecided when the search takes too long (linearizability/proven-verdicts)', () => {
     const writes = Array.from({ length: 24 }, (_, at) => did(`c${at}`, write(at + 1), 0, 100));
     const result = checkHistory([...writes, did('r', read(99), 200, 201)], registerModel, 5_000);
     expect(result).toEqual({ verdict: 'undecided', states: 5_001, key: 'x' });

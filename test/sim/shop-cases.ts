@@ -41,12 +41,12 @@ export const SHOP_CASES: Readonly<Record<string, ShopCase>> = {
         replace: 'return false;',
       },
     ],
-    caught: /SH1: a sale of \S+ was written to/,
+    caught: /shops\/no-lost-sale: a sale of \S+ was written to/,
   },
   'a database does not start without its disk': {
     round: { steps: ['bootWithoutDisk'], site: 'jena' },
     reverts: [REPLACES_MISSING_VOLUMES],
-    caught: /SH1: \S+ on jena lacks \d+ of \d+ sales/,
+    caught: /shops\/no-lost-sale: \S+ on jena lacks \d+ of \d+ sales/,
   },
   'a micro cloud keeps an offline box that has the database': {
     round: { steps: ['loseCloudWorker'], site: 'chain-south-linz' },
@@ -67,22 +67,22 @@ export const SHOP_CASES: Readonly<Record<string, ShopCase>> = {
         replace: 'hasAnyAt(child: string): boolean { return false;',
       },
     ],
-    caught: /SH1: \S+ on linz-3 lacks \d+ of \d+ sales/,
+    caught: /shops\/no-lost-sale: \S+ on linz-3 lacks \d+ of \d+ sales/,
   },
   'a cordon of the only box stops nothing': {
     round: { steps: ['cordonBox'], site: 'jena' },
     reverts: [FORGETS_UNAVAILABLE_NODES],
-    caught: /SH2: \S+ on jena is stopped without an update/,
+    caught: /shops\/no-needless-downtime: \S+ on jena is stopped without an update/,
   },
   'an upgrade stops nothing': {
     round: { steps: ['upgrade'], site: 'jena' },
     reverts: [FORGETS_UNAVAILABLE_NODES],
-    caught: /SH2: .* is stopped without an update/,
+    caught: /shops\/no-needless-downtime: .* is stopped without an update/,
   },
   'an offline worker does not take a service away from its site': {
     round: { steps: ['cutLan'], site: 'graz' },
     reverts: [FORGETS_UNAVAILABLE_NODES],
-    caught: /SH2: \S+ on graz-2 is stopped without an update/,
+    caught: /shops\/no-needless-downtime: \S+ on graz-2 is stopped without an update/,
   },
   'an update downloads its artifact before it stops the database': {
     round: { steps: ['update'], site: 'jena' },
@@ -93,7 +93,7 @@ export const SHOP_CASES: Readonly<Record<string, ShopCase>> = {
         replace: 'return true;',
       },
     ],
-    caught: /SH2: \S+ has been without db/,
+    caught: /shops\/no-needless-downtime: \S+ has been without db/,
   },
   'a misspelt label stops nothing': {
     round: { steps: ['misspeltLabel'], site: 'jena' },
@@ -104,7 +104,7 @@ export const SHOP_CASES: Readonly<Record<string, ShopCase>> = {
         replace: 'return false;',
       },
     ],
-    caught: /SH2: .* is stopped without an update/,
+    caught: /shops\/no-needless-downtime: .* is stopped without an update/,
   },
   'a version that crashes only at the last site is rolled back': {
     round: { steps: ['crashingAtOneSite'], site: 'chain-south-linz' },
@@ -115,7 +115,7 @@ export const SHOP_CASES: Readonly<Record<string, ShopCase>> = {
         replace: 'present.every((one) => plan.isProven(one))',
       },
     ],
-    caught: /SH2: chain-south-linz has been without db/,
+    caught: /shops\/no-needless-downtime: chain-south-linz has been without db/,
   },
   'a site that was offline during a restore converges': {
     round: { steps: ['restoreSnapshot'], site: 'jena' },
@@ -126,6 +126,6 @@ export const SHOP_CASES: Readonly<Record<string, ShopCase>> = {
         replace: 'epoch.startsWith(state.epoch)',
       },
     ],
-    caught: /SH3: /,
+    caught: /shops\/accurate-root-view: /,
   },
 };

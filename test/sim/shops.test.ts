@@ -1,4 +1,4 @@
-/** The shop journey in virtual time: SH1 to SH3 of src/sim/shops. */
+/** The shop journey in virtual time: the `shops/` invariants of src/sim/shops. */
 import { expect, it } from 'vitest';
 import { Prng } from '../../src/core/base/prng.ts';
 import { runShopSeed } from '../../src/sim/shops/shop-run.ts';

@@ -1,4 +1,7 @@
-/** Maintenance at a site never takes a service away from the site (Q3, T5), in virtual time. */
+/**
+ * Maintenance at a site never takes a service away from the site (places/otherwise-keep,
+ * summary/cover-every-child), in virtual time.
+ */
 import { describe, expect, it } from 'vitest';
 import { must } from '../../src/core/base/assert.ts';
 import { serviceView } from '../../src/services/reconcile/core/service-views.ts';

@@ -1,4 +1,7 @@
-/** An update stops an instance only when its successor is staged (R11, E9), in virtual time. */
+/**
+ * An update stops an instance only when its successor is staged (reconcile/stage-before-stop,
+ * agent/staged-never-starts), in virtual time.
+ */
 import { describe, expect, it } from 'vitest';
 import { must } from '../../src/core/base/assert.ts';
 import { CodedError } from '../../src/core/model/errors.ts';
@@ -77,7 +80,7 @@ describe.each(LAYOUTS)('a service $where', ({ clusters, replicas }) => {
     expect(versions()).toEqual(['2']);
   });
 
-  it('restarts only the old version after a power cut during the download (E9)', async () => {
+  it('restarts only the old version after a power cut during the download (agent/staged-never-starts)', async () => {
     const { s, apply, host, node, versions } = await running({
       ...VOLUME,
       resources: { cpu: 1.5 },

@@ -24,11 +24,14 @@ const EAST = { latitude: 48, longitude: 11.3 };
 describe('self-organising services under any faults', () => {
   const total = { moves: 0, idle: 0 };
 
-  it.each(SEEDS)('keep N1 to N3 and serve all users in the end, with seed %i', async (seed) => {
-    const { idle, moves } = await runUsersSeed(seed);
-    total.moves += moves;
-    total.idle += idle;
-  });
+  it.each(SEEDS)(
+    'keep the `self-organising/` invariants and serve all users in the end, with seed %i',
+    async (seed) => {
+      const { idle, moves } = await runUsersSeed(seed);
+      total.moves += moves;
+      total.idle += idle;
+    },
+  );
 
   it('move users and end instances', () => {
     expect(total.moves).toBeGreaterThan(0);

@@ -1,4 +1,7 @@
-/** No automatic step takes a node with a volume from its formed cluster (R12, ADR 0057). */
+/**
+ * No automatic step takes a node with a volume from its formed cluster
+ * (volumes/no-silent-replacement, ADR 0057).
+ */
 import { expect, test } from 'vitest';
 import { must } from '../../src/core/base/assert.ts';
 import type { ClientRequest } from '../../src/core/model/requests.ts';

@@ -8,7 +8,7 @@ function where(pattern: RegExp): readonly string[] {
   return files.filter(({ code }) => pattern.test(code)).map(({ path }) => path);
 }
 
-test('DB3: no text is interpreted as HTML', () => {
+test('dashboard/no-html-injection: no text is interpreted as HTML', () => {
   expect(where(/innerHTML|outerHTML|insertAdjacentHTML|document\.write/i)).toEqual([]);
 });
 
@@ -19,6 +19,6 @@ test('only the client and the session send requests', () => {
   ]);
 });
 
-test('DB5: only the clock reads the time of the browser', () => {
+test('dashboard/server-clock: only the clock reads the time of the browser', () => {
   expect(where(/Date\.now\(|new Date\(\)/)).toEqual(['web/src/state/clock.ts']);
 });

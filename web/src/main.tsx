@@ -1,4 +1,8 @@
-/** The entry point of the dashboard (ADR 0036). */
+/**
+ * The entry point of the dashboard (ADR 0036).
+ *
+ *  - dashboard/no-html-injection: Text from the API is never interpreted as HTML.
+ */
 import './styles/tokens.css';
 import './styles/base.css';
 import { render } from 'preact';

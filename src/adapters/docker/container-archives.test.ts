@@ -54,7 +54,7 @@ async function textsIn(archives: InstanceArchives, path: string): Promise<readon
   return texts;
 }
 
-test('R18: copies without tar in the image', async () => {
+test('runtime/archive-as-user: copies without tar in the image', async () => {
   const { archives } = await startBare('bare-1');
   await archives.write('own/link', archiveOf({ in: null, 'in/a': 'text' }));
   expect(await textsIn(archives, '/closed')).toEqual(['text', 'key\n']);
@@ -65,7 +65,7 @@ test('R18: copies without tar in the image', async () => {
   await expect(textsIn(archives, '/none')).rejects.toThrow('/none does not exist');
 });
 
-test('R18: another user than root has only its own permissions', async () => {
+test('runtime/archive-as-user: another user than root has only its own permissions', async () => {
   const { archives, asRoot } = await startBare('bare-2', '1000:1000');
   await archives.write('/own', archiveOf({ in: null, 'in/a': 'text' }));
   expect(await textsIn(archives, '/own/in')).toEqual(['text']);

@@ -1,6 +1,7 @@
 /**
- * Copies files to and from a container through the engine (R18 of ports/runtime.ts). The engine
- * acts as root, so if the container runs as another user, this file checks that user's permissions.
+ * Copies files to and from a container through the engine (runtime/archive-as-user of
+ * ports/runtime.ts). The engine acts as root, so if the container runs as another user, this file
+ * checks that user's permissions.
  */
 import { posix } from 'node:path';
 import { Readable } from 'node:stream';

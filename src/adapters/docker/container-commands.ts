@@ -1,7 +1,7 @@
 /**
- * Runs commands in containers, alongside their programs (R10 of ports/runtime.ts). The engine
- * cannot terminate such a command, so its processes are killed from outside. That requires a local
- * engine and permission to kill them.
+ * Runs commands in containers, alongside their programs (runtime/execute-as-program of
+ * ports/runtime.ts). The engine cannot terminate such a command, so its processes are killed from
+ * outside. That requires a local engine and permission to kill them.
  */
 import { addAbortSignal, type Duplex, Readable } from 'node:stream';
 import { sleep } from '../../async/sleep.ts';

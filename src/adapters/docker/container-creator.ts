@@ -1,8 +1,8 @@
 /**
  * Creates the containers of instances, and decides when an image is pulled.
  *
- *  D7. An instance that has a container restarts without a registry. A new instance starts with the
- *      node's local image if the registry does not respond.
+ *  - docker/restart-without-registry: An instance that has a container restarts without a registry.
+ *    A new instance starts with the node's local image if the registry does not respond.
  */
 
 import { CodedError } from '../../core/model/errors.ts';
@@ -25,7 +25,10 @@ type Creation = CreateOutcome & { readonly config: ContainerConfig };
 export class ContainerCreator {
   readonly #components: ContainerCreatorComponents;
   readonly #instances: ContainerInstances;
-  /** The image that staging has fetched, by container. The start must not pull it again (R19). */
+  /**
+   * The image that staging has fetched, by container. The start must not pull it again
+   * (runtime/stage-downloads).
+   */
   readonly #staged = new Map<string, string>();
   #transfers: Promise<ImageTransfers> | null = null;
   #checker: Promise<ImageChecker> | null = null;
@@ -72,7 +75,10 @@ export class ContainerCreator {
     }
   }
 
-  /** Throws `runtime_failed` if the engine has not created what `config` asks for (D11). */
+  /**
+   * Throws `runtime_failed` if the engine has not created what `config` asks for
+   * (docker/inspect-before-start).
+   */
   async #removeIfDifferent(config: ContainerConfig, created: InspectedContainer): Promise<void> {
     const differences = await this.#compare(config, created);
     if (differences.length === 0) return;
@@ -83,7 +89,9 @@ export class ContainerCreator {
     );
   }
 
-  /** Throws unless the image of this new container has passed its check (D12). */
+  /**
+   * Throws unless the image of this new container has passed its check (docker/no-image-devices).
+   */
   async #removeIfUnsafe(container: InspectedContainer, signal: AbortSignal): Promise<void> {
     try {
       await (await this.#openChecker()).checkContainer(container, signal);

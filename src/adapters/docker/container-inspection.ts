@@ -2,8 +2,8 @@
  * Compares a created container with the request for it (ADR 0049). An engine may reinterpret a
  * field and create something other than what was requested.
  *
- *  D11. A container starts only if the engine reports the requested mounts, and no device,
- *       capability, privilege or network beyond the request.
+ *  - docker/inspect-before-start: A container starts only if the engine reports the requested
+ *    mounts, and no device, capability, privilege or network beyond the request.
  */
 import * as z from 'zod/mini';
 import { toAbsolutePath } from '../../core/model/spec/paths.ts';

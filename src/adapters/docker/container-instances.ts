@@ -1,11 +1,12 @@
 /**
  * The instances of this node that have a container, and what the engine reports about them.
  *
- *  D3. Docker lists a container as running until it has finished cleaning up. Only an inspection
- *      waits for the cleanup, so only an inspection proves that a container has exited.
- *  D4. An exit is reported once the container is known to have exited, either from an engine event
- *      or from an inspection after the event stream was interrupted. An unresponsive engine proves
- *      nothing.
+ *  - docker/inspection-proves-exit: Docker lists a container as running until it has finished
+ *    cleaning up. Only an inspection waits for the cleanup, so only an inspection proves that a
+ *    container has exited.
+ *  - docker/confirmed-exits-only: An exit is reported once the container is known to have exited,
+ *    either from an engine event or from an inspection after the event stream was interrupted. An
+ *    unresponsive engine proves nothing.
  */
 import { CodedError } from '../../core/model/errors.ts';
 import type { Endpoint } from '../../core/model/messages/messages.ts';

@@ -7,16 +7,15 @@
  * The engine's init process is not used: it would hide from the engine that a command does not
  * exist.
  *
- *  D1. A start makes only the calls that the engine needs: create, inspect (D11) and start, and
- *      for a service a look at the volumes of its image. An image is pulled only if the engine
- *      reports that it is missing, or if its spec says so. The first start of an image also
- *      reads its files (D12).
- *  D2. Operations on one instance run in order. Operations on different instances do not wait for
- *      each other.
+ *  - docker/minimal-calls: A start makes only the calls that the engine needs: create, inspect
+ *    (docker/inspect-before-start) and start, and for a service a look at the volumes of its image.
+ *    An image is pulled only if the engine reports that it is missing, or if its spec says so. The
+ *    first start of an image also reads its files (docker/no-image-devices).
+ *  - docker/per-instance-order: Operations on one instance run in order. Operations on different
+ *    instances do not wait for each other.
  *
- * D3 and D4, on exits, are in container-instances.ts. D5 to D7, on images, are in image-cleaner.ts,
- * image-transfers.ts and container-creator.ts. D11 is in container-inspection.ts. D9 and D10, on
- * volumes, are in image-volumes.ts and volume-filler.ts. D12 is in image-checker.ts.
+ * The other `docker/` invariants, on exits, images and volumes, are defined in the files of this
+ * folder that enforce them.
  */
 
 import { assert } from '../../core/base/assert.ts';

@@ -1,4 +1,7 @@
-/** Queries the engine for a container's resource usage (R17 of ports/runtime.ts). */
+/**
+ * Queries the engine for a container's resource usage (runtime/measure-all-processes of
+ * ports/runtime.ts).
+ */
 
 import * as z from 'zod/mini';
 import type { InstanceUse, WritablePlace } from '../../ports/runtime.ts';

@@ -71,7 +71,10 @@ interface TakeOver {
   readonly paths: readonly string[];
 }
 
-/** D9 and D11. Returns the instance's folder in `image-volumes`, or null if it needs none. */
+/**
+ * docker/inherit-released-folder and docker/move-before-start. Returns the instance's folder in
+ * `image-volumes`, or null if it needs none.
+ */
 async function takeOverData(
   imageVolumes: ImageVolumes,
   { image: { onWarning }, volumes: { declared } }: ContainerConfig,

@@ -3,7 +3,8 @@
  * the container's device cgroup keeps them closed. A process on the node is outside that cgroup,
  * and a container can hand it the file: through /proc/PID/root, or as a descriptor.
  *
- *  D12. A container starts only if its image has no device file besides the standard ones.
+ *  - docker/no-image-devices: A container starts only if its image has no device file besides the
+ *    standard ones.
  */
 import { KeyedQueue } from '../../async/keyed-queue.ts';
 import { limits } from '../../core/base/limits/limits.ts';

@@ -1,4 +1,7 @@
-/** Which images a node removes, and which it keeps (D5), with a real engine and a real registry. */
+/**
+ * Which images a node removes, and which it keeps (docker/remove-own-images), with a real engine
+ * and a real registry.
+ */
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from 'vitest';
 import { until } from '../../../test/conformance/runtime-node.ts';
 import { type DockerRig, startDockerRig } from '../../../test/rig/docker.ts';
@@ -73,7 +76,7 @@ async function pass(hours: number): Promise<void> {
 
 const has = async (name: string) => (await rig.docker('images', '-q', name)) !== '';
 
-test('an image that was pulled goes some time after its last container (D5)', async () => {
+test('an image that was pulled goes some time after its last container (docker/remove-own-images)', async () => {
   cleaner.keepFor(3 * HOUR_MS);
   await start(image);
   await pass(5);
@@ -106,7 +109,7 @@ test('a boot with a clock that is a year ahead removes no image at once', async 
   expect(await has(image)).toBe(true);
 });
 
-test('images stay that the user has built, also under the name of a pulled one (D5)', async () => {
+test('images stay that the user has built, also under the name of a pulled one (docker/remove-own-images)', async () => {
   cleaner.keepFor(HOUR_MS);
   await start(OWN);
   await runtime.remove('a-1');
@@ -129,7 +132,7 @@ test('without a policy nothing is looked for, and a node that pulls nothing writ
   expect(clock.nextAtMs()).toBeNull();
 });
 
-test('the start of a staged instance does not pull its image again (R19)', async () => {
+test('the start of a staged instance does not pull its image again (runtime/stage-downloads)', async () => {
   const program = { image, imagePullPolicy: 'always', command: ['true'] };
   const spec = serviceSpecSchema.parse({ runtime: 'container', ...program });
   const assignment = { id: 'a-1', service: 'a', spec };

@@ -1,8 +1,9 @@
 /**
  * Removes images that no container has used for some time, in the background.
  *
- *  D5. An image is removed only if this node has pulled or loaded it, and if no container of the
- *      engine uses it. Containers that have exited or that tendril did not start count as well.
+ *  - docker/remove-own-images: An image is removed only if this node has pulled or loaded it, and
+ *    if no container of the engine uses it. Containers that have exited or that tendril did not
+ *    start count as well.
  */
 import { ClockProbation } from '../../core/base/deadlines.ts';
 import type { Clock } from '../../ports/clock.ts';

@@ -2,9 +2,10 @@
  * Pulls images from registries and loads them from archives. This module is imported on the first
  * transfer.
  *
- *  D6. Instances that wait for the same image share one transfer. An archive is loaded once.
- *  D8. An archive changes no image name in the engine. Otherwise a team could call its image
- *      `postgres:16`, and the services of other teams would run it.
+ *  - docker/shared-transfer: Instances that wait for the same image share one transfer. An archive
+ *    is loaded once.
+ *  - docker/archive-keeps-tags: An archive changes no image name in the engine. Otherwise a team
+ *    could call its image `postgres:16`, and the services of other teams would run it.
  */
 import { createHash } from 'node:crypto';
 import { open } from 'node:fs/promises';
@@ -72,7 +73,8 @@ export class ImageTransfers {
   }
 
   /**
-   * Resolves when the current loads have finished. During a load, image names may be wrong (D8).
+   * Resolves when the current loads have finished. During a load, image names may be wrong
+   * (docker/archive-keeps-tags).
    */
   async untilNamesAreRight(signal: AbortSignal): Promise<void> {
     if (this.#loadCount > 0) await unlessStopped(this.#loads.settled(), signal);

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { ImageVolumes } from './image-volumes.ts';
 
-test('D9: a new instance gets the data that was released last, also if the clock went back', async () => {
+test('docker/inherit-released-folder: a new instance gets the data that was released last, also if the clock went back', async () => {
   const directory = await mkdtemp(join(tmpdir(), 'tendril-image-volumes-'));
   onTestFinished(() => rm(directory, { recursive: true }));
   let nowMs = Date.UTC(2026, 0);

@@ -3,8 +3,8 @@
  * (ADR 0056). Each instance has a folder `INSTANCE` in the volume `image-volumes` of its service,
  * with a subfolder for each path.
  *
- *  D9. A new instance takes over the folder that was released last. It never takes the folder of an
- *      instance that still has a container.
+ *  - docker/inherit-released-folder: A new instance takes over the folder that was released last.
+ *    It never takes the folder of an instance that still has a container.
  */
 import { createHash } from 'node:crypto';
 import { chmod, mkdir, readdir, rename, stat, utimes } from 'node:fs/promises';

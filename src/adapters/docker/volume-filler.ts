@@ -3,7 +3,8 @@
  * do this only for their own volumes, so tendril has the engine fill such a volume, backed by a
  * temporary folder, for a container that never runs. That folder then replaces the empty volume.
  *
- *  D10. No instance starts with a partly filled volume, and a volume with data is never filled.
+ *  - docker/fill-once: No instance starts with a partly filled volume, and a volume with data is
+ *    never filled.
  */
 import { chmod, mkdir, readdir, rename, rm, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
@@ -42,7 +43,8 @@ export async function fillVolume(
   const isOwnerNew = uid !== 0 && uid !== current.uid;
   if (isOwnerNew || (await hasFiles(copy))) {
     await removeDevices(copy).catch(ignore('EACCES'));
-    // A folder owned by root stays writable for all users, like any new volume (R15).
+    // A folder owned by root stays writable for all users, like any new volume
+    // (runtime/mount-volumes).
     if (uid === 0) await chmod(copy, 0o777).catch(ignore('EPERM'));
     const isReplaced = await replace(source, copy);
     if (!isReplaced)

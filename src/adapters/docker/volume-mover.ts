@@ -2,8 +2,8 @@
  * Keeps the data at a path of a container when a spec starts or stops declaring a volume there. The
  * files move between that volume and `image-volumes`, so a rollback moves them back (ADR 0056).
  *
- *  D11. No instance starts with an empty or partly moved folder at a path where its predecessor
- *       kept data in a declared volume or in a `VOLUME` of its image.
+ *  - docker/move-before-start: No instance starts with an empty or partly moved folder at a path
+ *    where its predecessor kept data in a declared volume or in a `VOLUME` of its image.
  */
 import { existsSync } from 'node:fs';
 import { chmod, chown, readdir, readFile, rename, rm, stat } from 'node:fs/promises';

@@ -2,9 +2,9 @@
  * Disk space that an orchestrator sets aside, so that it can start and accept deletions on a full
  * disk (ADR 0050). The reserve is a folder of small files, so it also holds inodes.
  *
- *  DK1. Space is released just before a write, and only as much as the write lacks. A program that
- *       takes every free block therefore cannot take the whole reserve at once.
- *  DK2. The reserve grows back when the disk has free space again.
+ *  - disk/release-minimum: Space is released just before a write, and only as much as the write
+ *    lacks. A program that takes every free block therefore cannot take the whole reserve at once.
+ *  - disk/reserve-regrows: The reserve grows back when the disk has free space again.
  */
 import { randomBytes } from 'node:crypto';
 import { readdirSync, statfsSync, statSync } from 'node:fs';
@@ -78,8 +78,8 @@ export class DiskReserve {
   }
 
   /**
-   * Call this before writing `bytes` bytes (DK1). Never rejects, because the write itself reports a
-   * full disk.
+   * Call this before writing `bytes` bytes (disk/release-minimum). Never rejects, because the write
+   * itself reports a full disk.
    */
   async makeRoom(bytes: number): Promise<void> {
     const neededBytes = bytes + WRITE_MARGIN_BYTES;
@@ -103,8 +103,8 @@ export class DiskReserve {
   }
 
   /**
-   * Refills the reserve (DK2), but leaves free the space for a start, which the log also needs
-   * while it runs.
+   * Refills the reserve (disk/reserve-regrows), but leaves free the space for a start, which the
+   * log also needs while it runs.
    */
   #refill(): Promise<void> {
     return this.#run(async () => {

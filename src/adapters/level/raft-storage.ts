@@ -1,5 +1,6 @@
 /**
- * Stores the durable state of a log replica in LevelDB: T1 to T3 of src/ports/raft-storage.ts.
+ * Stores the durable state of a log replica in LevelDB: the `raft-storage/` invariants of
+ * src/ports/raft-storage.ts.
  *
  *  - Group commit: one synced batch at a time. Writes that are requested meanwhile share the next
  *    batch, in order.

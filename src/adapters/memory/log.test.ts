@@ -43,7 +43,7 @@ it('delivers once the sync has ended; later proposals share the next sync', () =
   expect(seen.entries).toHaveLength(9);
   expect(disk.syncs).toBe(2);
   clock.advance(1_000_000);
-  expect(disk.syncs, 'idle, it writes nothing (L5)').toBe(2);
+  expect(disk.syncs, 'idle, it writes nothing (log/no-idle-writes)').toBe(2);
 });
 
 it('loses unsynced entries in a crash, and makes no more calls', () => {

@@ -86,7 +86,7 @@ export class PeerEnd implements PeerLink {
     this.#listener?.received(peer, frame);
   }
 
-  /** Reports the end of a connection once, from a timer (N4). */
+  /** Reports the end of a connection once, from a timer (peer-link/no-reentry). */
   ended(connection: PeerNetworkConnection): void {
     const peer = this.#unreported.get(connection);
     if (peer === undefined) return;

@@ -65,8 +65,8 @@ class ReplicaSite {
   }
 
   /**
-   * N1: the frames of a connection arrive from the first one on, without gaps and without frames of
-   * others.
+   * peer-link/ordered-delivery: the frames of a connection arrive from the first one on, without
+   * gaps and without frames of others.
    */
   #received(id: ReplicaId, peer: ReplicaId, text: string): void {
     this.#note(`${id}: ${peer} says ${text}`);
@@ -144,7 +144,7 @@ describe('peer network', () => {
     expect(runWithFaults(7).trace).not.toEqual(runWithFaults(8).trace);
   });
 
-  it('N1: keeps each connection complete and in order during faults, and connects all replicas afterwards', () => {
+  it('peer-link/ordered-delivery: keeps each connection complete and in order during faults, and connects all replicas afterwards', () => {
     for (let seed = 1; seed <= 100; seed += 1) {
       const place = runWithFaults(seed);
       expect(place.problems, `seed ${seed}`).toEqual([]);

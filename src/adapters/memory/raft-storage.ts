@@ -1,7 +1,7 @@
 /**
- * The storage of a Raft replica on a simulated disk: T1 to T3 of src/ports/raft-storage.ts. Like
- * the real one, it groups commits, and writes nothing after a failed write. It uses only the clock
- * of its disk. After a crash it makes no more calls.
+ * The storage of a Raft replica on a simulated disk: the `raft-storage/` invariants of
+ * src/ports/raft-storage.ts. Like the real one, it groups commits, and writes nothing after a
+ * failed write. It uses only the clock of its disk. After a crash it makes no more calls.
  */
 import { assert, must } from '../../core/base/assert.ts';
 import { limits } from '../../core/base/limits/limits.ts';

@@ -2,17 +2,18 @@
  * One client's link to an MQTT broker, which reconnects until it is closed. It is used by children,
  * and by an orchestrator with an external broker.
  *
- *  B1. The link counts as open once the broker has acknowledged the subscriptions. With TLS 1.3 a
- *      refused client sees a successful handshake, followed by a close.
- *  B2. Each session is a clean session on a new connection: no message of an earlier session is
- *      sent or received again. Messages in transit are lost when a session ends, and the listener
- *      is notified that it has ended (U2).
- *  B3. All messages have QoS 1 to preserve their order, because MQTT orders messages only within
- *      one QoS (MQTT 3.1.1, section 4.6). Overloaded brokers also drop QoS 0 first.
- *  B4. After a long session, the same address is retried immediately. The link moves to the next
- *      address after a failed attempt, a short session, or a session that timed out in silence.
- *      Once all addresses have been tried, it backs off (core/base/addresses.ts). Failures are
- *      reported once per round, not per attempt.
+ *  - broker-link/open-after-subscribe: The link counts as open once the broker has acknowledged the
+ *    subscriptions. With TLS 1.3 a refused client sees a successful handshake, followed by a close.
+ *  - broker-link/clean-session: Each session is a clean session on a new connection: no message of
+ *    an earlier session is sent or received again. Messages in transit are lost when a session
+ *    ends, and the listener is notified that it has ended (uplink/reopen-on-loss).
+ *  - broker-link/single-qos: All messages have QoS 1 to preserve their order, because MQTT orders
+ *    messages only within one QoS (MQTT 3.1.1, section 4.6). Overloaded brokers also drop QoS 0
+ *    first.
+ *  - broker-link/address-rotation: After a long session, the same address is retried immediately.
+ *    The link moves to the next address after a failed attempt, a short session, or a session that
+ *    timed out in silence. Once all addresses have been tried, it backs off
+ *    (core/base/addresses.ts). Failures are reported once per round, not per attempt.
  */
 import { MqttClient } from 'mqtt';
 import type { Addresses, NextAddress } from '../../core/base/addresses.ts';

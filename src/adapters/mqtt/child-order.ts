@@ -1,7 +1,8 @@
 /**
- * Ensures U1 and U2 (ports/uplink.ts) for the parent, with any broker. MQTT 3.1.1 with QoS 1 may
- * deliver a message twice, and a broker that is full or was restarted loses messages. Sessions
- * begin with a hello and number their reports, so duplicates and gaps are detected.
+ * Ensures uplink/ordered-delivery and uplink/reopen-on-loss (ports/uplink.ts) for the parent, with
+ * any broker. MQTT 3.1.1 with QoS 1 may deliver a message twice, and a broker that is full or was
+ * restarted loses messages. Sessions begin with a hello and number their reports, so duplicates and
+ * gaps are detected.
  */
 import type { UpMessage } from '../../core/model/messages/messages.ts';
 

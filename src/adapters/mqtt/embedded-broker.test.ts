@@ -183,7 +183,7 @@ it('separates client ids by certificate, so that no client can replace another n
   expect(own.heard.all).toEqual(['opened']);
 });
 
-it('U2: a second connection of the node replaces the first one, whose end is reported', async () => {
+it('uplink/reopen-on-loss: a second connection of the node replaces the first one, whose end is reported', async () => {
   const first = await node(n1, 'n1');
   first.uplink.send(hello('s1'));
   await parent.until(1);
@@ -193,7 +193,7 @@ it('U2: a second connection of the node replaces the first one, whose end is rep
   expect((await parent.until(3)).slice(0, 3)).toEqual(['n1 hello s1', 'n1 closed', 'n1 hello s2']);
 });
 
-it('E5: stores nothing, not even retained messages', async () => {
+it('broker/no-retained-state: stores nothing, not even retained messages', async () => {
   const own = await plainClient(n1, 'n1', { clean: false });
   await own.publishAsync('tendril/v1/n1/hello', JSON.stringify(hello('s1')), {
     qos: 1,
@@ -207,7 +207,7 @@ it('E5: stores nothing, not even retained messages', async () => {
   expect(await seen.until(1)).toEqual(['tendril/v1/n1/report']);
 });
 
-it('E6: ends the connection of a removed node once another one has joined under its name', async () => {
+it('broker/close-superseded: ends the connection of a removed node once another one has joined under its name', async () => {
   const left = await plainClient(n1, 'n1');
   const watcher = await plainClient(n1, 'watcher');
   const overheard = new EventRecorder<string>();
@@ -243,7 +243,7 @@ it('limits the connections of one certificate, not of others', async () => {
   await node(n2, 'n2');
 });
 
-it('E4: disconnects a watcher that does not read, without an effect on the node', async () => {
+it('broker/disconnect-slow-reader: disconnects a watcher that does not read, without an effect on the node', async () => {
   const own = await node(n1, 'n1');
   own.uplink.send(hello('s1'));
   await parent.until(1);

@@ -2,19 +2,21 @@
  * The parent's side of the uplink: an MQTT broker inside the orchestrator, at `/mqtt` on its TLS
  * port. Clients have already been identified by their certificates.
  *
- *  E1. A client whose id is the name in its certificate is the node itself. Only this client may
- *      publish, and only on the node's own topics. Its connection is the link. A second such client
- *      replaces the first one, whose link is reported as closed (U2).
- *  E2. Clients with other ids and the same certificate are watchers, which may subscribe to the
- *      node's topics but not publish. Ids are scoped to their certificate, so no node can replace
- *      another node's client.
- *  E3. A child's messages are handled in order of arrival, before aedes passes them to watchers
- *      (U1, U3).
- *  E4. A client that does not read is disconnected (limits.uplinkOutgoingBytes), and does not delay
- *      others (see FanOut).
- *  E5. No state outlives a connection: no retained messages, no stored sessions, QoS 1 at most.
- *  E6. If another certificate has taken over the name, an old connection is closed before it sends
- *      or receives anything more.
+ *  - broker/only-node-publishes: A client whose id is the name in its certificate is the node
+ *    itself. Only this client may publish, and only on the node's own topics. Its connection is the
+ *    link. A second such client replaces the first one, whose link is reported as closed
+ *    (uplink/reopen-on-loss).
+ *  - broker/read-only-watchers: Clients with other ids and the same certificate are watchers, which
+ *    may subscribe to the node's topics but not publish. Ids are scoped to their certificate, so no
+ *    node can replace another node's client.
+ *  - broker/arrival-order: A child's messages are handled in order of arrival, before aedes passes
+ *    them to watchers (uplink/ordered-delivery, uplink/authenticated-sender).
+ *  - broker/disconnect-slow-reader: A client that does not read is disconnected
+ *    (limits.uplinkOutgoingBytes), and does not delay others (see FanOut).
+ *  - broker/no-retained-state: No state outlives a connection: no retained messages, no stored
+ *    sessions, QoS 1 at most.
+ *  - broker/close-superseded: If another certificate has taken over the name, an old connection is
+ *    closed before it sends or receives anything more.
  */
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
@@ -79,7 +81,7 @@ export class EmbeddedBroker implements Downlink {
   #sockets = newSocketServer();
   readonly #peers = new WeakMap<Client, ChildPeer>();
   readonly #connections = new Map<string, number>();
-  /** The links of the nodes, by name (E1). */
+  /** The links of the nodes, by name (broker/only-node-publishes). */
   readonly #links = new Map<string, Client>();
   /** The last message to each child, until aedes has written it. */
   readonly #sending = new Map<string, Promise<void>>();
@@ -101,7 +103,8 @@ export class EmbeddedBroker implements Downlink {
     const aedes = await Aedes.createBroker({
       mq: new FanOut(),
       concurrency: 0,
-      // A slow link that makes progress stays open. E4 and MQTT's keep-alive detect stalled links.
+      // A slow link that makes progress stays open. broker/disconnect-slow-reader and MQTT's
+      // keep-alive detect stalled links.
       drainTimeout: 0,
       connectTimeout: CONNECT_TIMEOUT_MS,
       keepaliveLimit: KEEPALIVE_MAX_S,
@@ -211,7 +214,9 @@ export class EmbeddedBroker implements Downlink {
     return client ? this.#peers.get(client) : undefined;
   }
 
-  /** The node's name if this client is its link (E1), or null for a watcher. */
+  /**
+   * The node's name if this client is its link (broker/only-node-publishes), or null for a watcher.
+   */
   #nodeOf(client: Client | null): string | null {
     const peer = this.#peerOf(client);
     return peer !== undefined && peer.name === client?.id ? peer.name : null;

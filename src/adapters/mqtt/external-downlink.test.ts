@@ -86,7 +86,7 @@ it('does not take a broker without an orchestrator for a link, and sends a hello
   expect((await parent.until(2)).at(-1)).toBe('n1 hello s2');
 });
 
-it('U2: begins new sessions with all children when the orchestrator loses the broker, even briefly', async () => {
+it('uplink/reopen-on-loss: begins new sessions with all children when the orchestrator loses the broker, even briefly', async () => {
   const downlink = await startParent();
   await parent.until(1);
   wire.cut();
@@ -95,7 +95,7 @@ it('U2: begins new sessions with all children when the orchestrator loses the br
   await child.until(1, (event) => event === 'desired');
 });
 
-it('U2: reconnects everyone after the broker was killed and restarted', async () => {
+it('uplink/reopen-on-loss: reconnects everyone after the broker was killed and restarted', async () => {
   await startParent();
   await parent.until(1);
   await mosquitto.kill();

@@ -1,7 +1,8 @@
 /**
  * The parent's side of the uplink with an external broker, which the operator runs
  * (docs/how-to/external-broker.md). The orchestrator is a client of that broker, and no other
- * orchestrator uses it. The broker's access rules decide which child may publish what (U3).
+ * orchestrator uses it. The broker's access rules decide which child may publish what
+ * (uplink/authenticated-sender).
  *
  * A retained message and a last will show whether the orchestrator is connected, so that a child
  * does not mistake a broker without an orchestrator for an open link. When the orchestrator's link

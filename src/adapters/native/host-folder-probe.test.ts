@@ -1,4 +1,7 @@
-/** A node notices that a host folder has lost its files, and raises no false alarm (E12). */
+/**
+ * A node notices that a host folder has lost its files, and raises no false alarm
+ * (volumes/no-empty-host-folder).
+ */
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,4 +1,7 @@
-/** Runs commands in instances, beside their programs (R10 of ports/runtime.ts). */
+/**
+ * Runs commands in instances, beside their programs (runtime/execute-as-program of
+ * ports/runtime.ts).
+ */
 import type { ChildProcess } from 'node:child_process';
 import { PassThrough, pipeline, type Readable } from 'node:stream';
 import { CodedError } from '../../core/model/errors.ts';

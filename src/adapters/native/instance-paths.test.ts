@@ -1,4 +1,7 @@
-/** PT3: the node refuses bad paths itself, whatever its parent or its stored state says. */
+/**
+ * paths/recheck-as-root: the node refuses bad paths itself, whatever its parent or its stored state
+ * says.
+ */
 import { mkdir, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -1,4 +1,7 @@
-/** Sums the resource usage of an instance's processes (R17 of ports/runtime.ts). */
+/**
+ * Sums the resource usage of an instance's processes (runtime/measure-all-processes of
+ * ports/runtime.ts).
+ */
 import type { InstanceUse } from '../../ports/runtime.ts';
 import { readOrNull } from './linux/proc.ts';
 import { type InstanceRun, isAlive, membersOf } from './run.ts';

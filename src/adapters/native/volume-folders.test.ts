@@ -1,4 +1,4 @@
-/** A node tells a new volume from a lost one (E10). */
+/** A node tells a new volume from a lost one (volumes/no-substitute-folder). */
 import {
   cpSync,
   existsSync,

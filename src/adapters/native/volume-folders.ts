@@ -152,7 +152,7 @@ export class FileVolumeFolders implements VolumeFolders {
     throw new CodedError('volume_missing', `${problem}; ${describeWayOut(service, name)}`);
   }
 
-  /** E12. Rejects with `volume_missing`. */
+  /** volumes/no-empty-host-folder. Rejects with `volume_missing`. */
   async #requireHostFolders(volume: string, assignment: Assignment): Promise<void> {
     const used = (await this.#used.read()).get(volume);
     if (!used || isLossAccepted(used, assignment)) return;

@@ -2,9 +2,9 @@
  * The public keys of an OpenID Connect provider. They are fetched when a token needs them, so an
  * idle orchestrator sends nothing.
  *
- *  OK1. An unknown key id, or keys older than `oidcKeysMs`, trigger a new request.
- *  OK2. Two requests are at least `oidcKeysPauseMs` apart.
- *  OK3. While the provider does not respond, its last keys stay valid.
+ *  - oidc/refresh-keys: An unknown key id, or keys older than `oidcKeysMs`, trigger a new request.
+ *  - oidc/throttle-refresh: Two requests are at least `oidcKeysPauseMs` apart.
+ *  - oidc/keep-keys-offline: While the provider does not respond, its last keys stay valid.
  */
 import { createLocalJWKSet, errors, type JWSHeaderParameters } from 'jose';
 import * as z from 'zod/mini';

@@ -165,7 +165,7 @@ describe('frames', () => {
     );
   });
 
-  it('W1: random bytes never throw', () => {
+  it('frames/decode-never-throws: random bytes never throw', () => {
     fc.assert(
       fc.property(fc.nat(9), fc.uint8Array({ maxLength: 200 }), (type, rest) => {
         decodeFrame(Uint8Array.of(type, ...rest));
@@ -174,7 +174,7 @@ describe('frames', () => {
     );
   });
 
-  it('W1: shortened and extended frames are refused', () => {
+  it('frames/decode-never-throws: shortened and extended frames are refused', () => {
     fc.assert(
       fc.property(message, fc.nat(255), (sent, more) => {
         const frame = encodeFrame(sent);
@@ -186,7 +186,7 @@ describe('frames', () => {
     );
   });
 
-  it('W1: a frame with flipped bits is refused, or is another valid message', () => {
+  it('frames/decode-never-throws: a frame with flipped bits is refused, or is another valid message', () => {
     fc.assert(
       fc.property(
         message,
@@ -203,7 +203,7 @@ describe('frames', () => {
     );
   });
 
-  it('W3: a decoded message does not change with the buffer of its frame', () => {
+  it('frames/no-shared-memory: a decoded message does not change with the buffer of its frame', () => {
     const buffer = Buffer.from(
       encodeFrame({ ...heartbeat, entries: [entry({ data: Buffer.from('kept') })] }),
     );
@@ -295,7 +295,7 @@ describe('frames', () => {
         data: new Uint8Array(0),
       },
     ],
-  ])('W1: refuses %s', (_what, sent) => {
+  ])('frames/decode-never-throws: refuses %s', (_what, sent) => {
     expect(decodeFrame(encodeFrame(sent))).toBeNull();
   });
 

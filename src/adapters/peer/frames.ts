@@ -4,11 +4,11 @@
  * they need. For an append of 100 entries of 200 bytes, encoding takes 13 us and decoding with all
  * checks 9 us. msgpackr 2 takes 37 and 12 us, so no library is needed.
  *
- *  W1. `decode` never throws. It returns only messages that `encode` could have been given, so the
- *      core can trust them. For other bytes it returns null.
- *  W2. The entries of an append follow `previousIndex` without gaps. Their indices are not sent, so
- *      none can be wrong.
- *  W3. A decoded message shares no memory with the socket that it came from.
+ *  - frames/decode-never-throws: `decode` never throws. It returns only messages that `encode`
+ *    could have been given, so the core can trust them. For other bytes it returns null.
+ *  - frames/contiguous-entries: The entries of an append follow `previousIndex` without gaps. Their
+ *    indices are not sent, so none can be wrong.
+ *  - frames/no-shared-memory: A decoded message shares no memory with the socket that it came from.
  */
 
 import * as z from 'zod/mini';
@@ -150,7 +150,8 @@ export function encodeFrame(message: PeerMessage): Uint8Array {
 /** Returns null for bytes that no replica would send. */
 export function decodeFrame(frame: Uint8Array): PeerMessage | null {
   if (frame.length > limits.peerFrameBytes) return null;
-  const reader = new ByteReader(new Uint8Array(frame)); // W3: a copy, so that a small entry does not keep the socket's buffer
+  // frames/no-shared-memory: a copy, so that a small entry does not keep the socket's buffer
+  const reader = new ByteReader(new Uint8Array(frame));
   const type = TYPES[reader.byte()];
   if (type === undefined) return null;
   const message = readMessage(reader, type, reader.integer());

@@ -53,7 +53,7 @@ describe('peer links through a relay', () => {
     return openRelayed({ url: `https://127.0.0.1:${site.portOf('r3')}`, tls }, to);
   };
 
-  it('P4: connects two replicas until the direct way works again', async () => {
+  it('peer-dial/relay-fallback: connects two replicas until the direct way works again', async () => {
     const [a, b] = [start('r1'), start('r2'), start('r3')];
     await Promise.all([a.until('connected r2'), b.until('connected r1')]);
     expect([...a.link.relays, ...b.link.relays]).toEqual([

@@ -25,7 +25,10 @@ const ACCEPTED = `HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpg
 const CONNECT_TIMEOUT_MS = 5_000;
 /** Longer, because the relay has to connect first. */
 const ANSWER_TIMEOUT_MS = 8_000;
-/** If a machine is lost, the link is closed on both sides (K3 in peer-socket.ts). */
+/**
+ * If a machine is lost, the link is closed on both sides (peer-socket/tcp-keep-alive in
+ * peer-socket.ts).
+ */
 const KEEPALIVE_MS = 20_000;
 
 export interface RelayAddress {

@@ -1,13 +1,14 @@
 /**
  * One established WebSocket to a replica.
  *
- *  K1. The close is reported once, and no frame is received after it.
- *  K2. Silence counts only after something was sent. If no sign of life follows, one ping is sent,
- *      and if that gets no response either, the connection is closed. TCP alone would retry for a
- *      quarter of an hour, and would wait up to two minutes for its next attempt after the link has
- *      recovered. A quiesced group sends nothing, so it also exchanges no pings.
- *  K3. TCP keep-alive keeps the NAT mapping open without waking the process, and detects a lost
- *      machine.
+ *  - peer-socket/close-once: The close is reported once, and no frame is received after it.
+ *  - peer-socket/ping-on-silence: Silence counts only after something was sent. If no sign of life
+ *    follows, one ping is sent, and if that gets no response either, the connection is closed. TCP
+ *    alone would retry for a quarter of an hour, and would wait up to two minutes for its next
+ *    attempt after the link has recovered. A quiesced group sends nothing, so it also exchanges no
+ *    pings.
+ *  - peer-socket/tcp-keep-alive: TCP keep-alive keeps the NAT mapping open without waking the
+ *    process, and detects a lost machine.
  */
 import type { Socket } from 'node:net';
 import type { WebSocket } from 'ws';
@@ -86,7 +87,7 @@ export class PeerSocket {
     webSocket.on('error', (error) => this.#ended(error.message));
   }
 
-  /** Drops the frame if too many bytes are queued (N3). */
+  /** Drops the frame if too many bytes are queued (peer-link/bounded-queue). */
   send(frame: Uint8Array): void {
     const webSocket = this.#webSocket;
     if (this.#isEnded || webSocket.bufferedAmount + frame.length > limits.peerOutgoingBytes) return;

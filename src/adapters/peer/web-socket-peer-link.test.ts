@@ -20,7 +20,7 @@ describe('ranks of connections', () => {
     dialler: fc.constantFrom('r1', 'r2'),
   });
 
-  it('P2: both ends keep the same connection, in whatever order they learn of them', () => {
+  it('peer-dial/keep-same-connection: both ends keep the same connection, in whatever order they learn of them', () => {
     fc.assert(
       fc.property(fc.array(rank, { minLength: 1, maxLength: 6 }), (dials) => {
         const last = (seen: typeof dials) =>
@@ -78,7 +78,7 @@ describe('peer links over TLS WebSockets', () => {
     return { webSocket, said };
   };
 
-  it('N2: refuses a replica that is no member, and both log it', async () => {
+  it('peer-link/members-only: refuses a replica that is no member, and both log it', async () => {
     site = await PeerSite.open(identities);
     start('r1');
     start('r3', IDS);
@@ -93,7 +93,7 @@ describe('peer links over TLS WebSockets', () => {
     );
   });
 
-  it('N2: rejects a replica that answers at the address of another one', async () => {
+  it('peer-link/members-only: rejects a replica that answers at the address of another one', async () => {
     site = await PeerSite.open(identities);
     start('r2', IDS);
     const link = site.link('r1');
@@ -113,7 +113,7 @@ describe('peer links over TLS WebSockets', () => {
     expect(heard.all).toEqual([]);
   });
 
-  it('N2: refuses nodes, and replicas of another orchestrator', async () => {
+  it('peer-link/members-only: refuses nodes, and replicas of another orchestrator', async () => {
     site = await PeerSite.open(identities);
     const { heard } = start('r1');
     const other = await (await Certificates.make()).replicaIdentity('node-r2', 'r2');
@@ -166,7 +166,7 @@ describe('peer links over TLS WebSockets', () => {
     },
   );
 
-  it('P2: refuses a connection of lower rank, and names the number of the present one', async () => {
+  it('peer-dial/keep-same-connection: refuses a connection of lower rank, and names the number of the present one', async () => {
     site = await PeerSite.open(identities);
     const a = start('r1', ['r1', 'r2']);
     const first = await dialRaw('r1', site.identityOf('r2'), '7');
@@ -184,7 +184,7 @@ describe('peer links over TLS WebSockets', () => {
     expect(a.heard.all).toEqual(['connected r2', 'disconnected r2', 'connected r2']);
   });
 
-  it('P2: keeps one connection when both dial at the same time', async () => {
+  it('peer-dial/keep-same-connection: keeps one connection when both dial at the same time', async () => {
     site = await PeerSite.open(identities);
     for (const wire of site.between('r1', 'r2')) wire.stall();
     const [a, b] = [start('r1'), start('r2')];
@@ -209,7 +209,7 @@ describe('peer links over TLS WebSockets', () => {
     await hello(b, 'r1', a);
   });
 
-  it('P2: connects a restarted replica while its former connection still seems to work', async () => {
+  it('peer-dial/keep-same-connection: connects a restarted replica while its former connection still seems to work', async () => {
     site = await PeerSite.open(identities);
     const { a } = await startPair();
     for (const wire of site.between('r1', 'r2')) wire.silence();
@@ -219,7 +219,7 @@ describe('peer links over TLS WebSockets', () => {
     expect(a.heard.all).toEqual(['connected r2', 'disconnected r2', 'connected r2']);
   });
 
-  it('K2: sends one ping if a frame stays unanswered, and none while idle', async () => {
+  it('peer-socket/ping-on-silence: sends one ping if a frame stays unanswered, and none while idle', async () => {
     site = await PeerSite.open(identities, 100);
     const { a, b } = await startPair();
     const bytes = () => site.between('r1', 'r2').reduce((sum, wire) => sum + wire.bytes, 0);

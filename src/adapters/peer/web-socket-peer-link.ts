@@ -3,13 +3,17 @@
  * connection, and either replica may dial. The one with the smaller id dials first; the other one
  * dials if no connection arrives.
  *
- *  P1. A connection counts once the dialled replica has sent "welcome". With TLS 1.3 a refused
- *      replica would otherwise see a successful handshake, followed by a close.
- *  P2. If there are two connections between two replicas, both keep the same one (dial-rank.ts).
- *  P3. The back-off between dials is randomised. It grows with every failure and every short-lived
- *      connection, up to a maximum that is short enough for a site whose link has come back.
- *  P4. If two replicas cannot reach each other, their connection goes through a third one
- *      (peer-relay.ts). The direct route is retried, and replaces the relayed connection.
+ *  - peer-dial/open-after-welcome: A connection counts once the dialled replica has sent "welcome".
+ *    With TLS 1.3 a refused replica would otherwise see a successful handshake, followed by a
+ *    close.
+ *  - peer-dial/keep-same-connection: If there are two connections between two replicas, both keep
+ *    the same one (dial-rank.ts).
+ *  - peer-dial/bounded-back-off: The back-off between dials is randomised. It grows with every
+ *    failure and every short-lived connection, up to a maximum that is short enough for a site
+ *    whose link has come back.
+ *  - peer-dial/relay-fallback: If two replicas cannot reach each other, their connection goes
+ *    through a third one (peer-relay.ts). The direct route is retried, and replaces the relayed
+ *    connection.
  */
 import type { IncomingMessage } from 'node:http';
 import { Socket } from 'node:net';
@@ -66,7 +70,7 @@ export interface WebSocketPeerLinkInit {
   /** The id of this replica. */
   readonly id: ReplicaId;
   /**
-   * Called for every dial (N2).
+   * Called for every dial (peer-link/members-only).
    */
   readonly tls: (peer: ReplicaId) => PeerTls;
   /**
@@ -393,7 +397,7 @@ export class WebSocketPeerLink implements PeerLink {
     peer.socket = null;
   }
 
-  /** N4: defers the event, and keeps the order. */
+  /** peer-link/no-reentry: defers the event, and keeps the order. */
   #notify(event: (listener: PeerListener) => void): void {
     queueMicrotask(() => {
       if (this.#listener !== null) event(this.#listener);

@@ -219,7 +219,7 @@ test('both ends can write much at the same time', async () => {
   session.close();
 });
 
-test('U3: readers that have stopped take little memory, and delay no other stream', async () => {
+test('connections/independent-streams: readers that have stopped take little memory, and delay no other stream', async () => {
   const data = Buffer.alloc(2 * limits.tunnelWindowBytes);
   const [near, far] = duplexPair();
   serveTunnel(far, (request) => request.accept().end(data).resume());

@@ -213,7 +213,7 @@ describe('joining', () => {
     });
   });
 
-  it('S7: renews an expired certificate, but only for a member', async () => {
+  it('tls/ignore-validity-dates: renews an expired certificate, but only for a member', async () => {
     await joined();
     const csrPem = makeCertificateRequest(keyPem, 'n1');
     const caPem = site.authority.caPem;

@@ -50,7 +50,7 @@ describe('the one TLS port', () => {
     return { caPem: site.authority.caPem, certificatePem, keyPem };
   };
 
-  it('speaks TLS 1.3 and refuses a client that knows only 1.2 (S1)', async () => {
+  it('speaks TLS 1.3 and refuses a client that knows only 1.2 (tls/no-resumption)', async () => {
     const site = await open();
     await expect(dial(site, { maxVersion: 'TLSv1.2' })).rejects.toThrow(/version/i);
     await settled(() =>
@@ -61,7 +61,7 @@ describe('the one TLS port', () => {
     socket.destroy();
   });
 
-  it('has its CA in the chain, and is trusted by its URI under any name (S2)', async () => {
+  it('has its CA in the chain, and is trusted by its URI under any name (tls/chain-includes-ca)', async () => {
     const site = await open();
     const socket = await dial(site, {
       ...dialOptions({ caPem: site.authority.caPem }),
@@ -73,7 +73,7 @@ describe('the one TLS port', () => {
     socket.destroy();
   });
 
-  it('resumes no session, so that each connection shows its certificate (S1)', async () => {
+  it('resumes no session, so that each connection shows its certificate (tls/no-resumption)', async () => {
     const site = await open();
     const socket = await dial(site);
     const sessions: Buffer[] = [];
@@ -88,7 +88,7 @@ describe('the one TLS port', () => {
     }
   });
 
-  it('changes its certificate under open connections (S3)', async () => {
+  it('changes its certificate under open connections (tls/reload-keeps-connections)', async () => {
     const site = await open();
     const identity = await member(site);
     const before = await dial(site, dialOptions(identity));
@@ -147,13 +147,13 @@ describe('the one TLS port', () => {
     await settled(() => expect(site.server.strangers).toBe(0));
   });
 
-  it('disconnects a client that sends nothing (S4)', async () => {
+  it('disconnects a client that sends nothing (tls/limit-unauthenticated)', async () => {
     const site = await open({ patience: { ...patience, handshakeTimeoutMs: 200 } });
     await closed(connectPlain(site.server.port, '127.0.0.1'));
     await settled(() => expect(site.server.strangers).toBe(0));
   });
 
-  it('does not count closed connections (S4)', async () => {
+  it('does not count closed connections (tls/limit-unauthenticated)', async () => {
     const site = await open();
     const gone = Array.from({ length: 300 }, () => {
       const socket = connectPlain(site.server.port, '127.0.0.1');
@@ -166,7 +166,7 @@ describe('the one TLS port', () => {
     await settled(() => expect(site.server.strangers).toBe(0));
   });
 
-  it('disconnects slow clients: no request, headers or a body without end (S4)', async () => {
+  it('disconnects slow clients: no request, headers or a body without end (tls/limit-unauthenticated)', async () => {
     const site = await open({ patience: { ...patience, requestTimeoutMs: 400 } });
     const idle = await dial(site);
     expect(await readAll(idle)).toContain('408');
@@ -185,7 +185,7 @@ describe('the one TLS port', () => {
     await settled(() => expect(site.server.strangers).toBe(0));
   });
 
-  it('limits the connections of strangers, but not those of children (S4)', async () => {
+  it('limits the connections of strangers, but not those of children (tls/limit-unauthenticated)', async () => {
     const site = await open({ patience });
     const identity = await member(site);
     const members = [];
@@ -205,7 +205,7 @@ describe('the one TLS port', () => {
     for (const socket of members) socket.destroy();
   });
 
-  it('disconnects a client that sends requests without waiting for answers (S6)', async () => {
+  it('disconnects a client that sends requests without waiting for answers (tls/no-pipelining)', async () => {
     const site = await open();
     const socket = await dial(site);
     socket.write('POST /endless HTTP/1.1\r\nHost: x\r\nContent-Length: 0\r\n\r\n'.repeat(500));

@@ -4,19 +4,20 @@
  * handshake therefore requests a certificate without requiring one, and routes identify the client
  * with `peerOf`. The code calls a client without a valid certificate or token a stranger.
  *
- *  S1. Only TLS 1.3, without session resumption, so that every connection has its certificate
- *      checked.
- *  S2. The chain contains the CA, so that joining clients can check its hash.
- *  S3. A new certificate applies to new connections. Open ones continue.
- *  S4. Unauthenticated clients get a limited number of connections, each for a limited time. At the
- *      limit, a new connection replaces the oldest one of the address with the most connections, so
- *      members and users can still connect during an attack.
- *  S5. Handshakes begin one at a time, and addresses take turns, so a thousand simultaneous
- *      handshakes do not delay members and users.
- *  S6. A client that sends requests without waiting for responses is disconnected.
- *  S7. A certificate of this authority identifies its owner regardless of its validity dates,
- *      because either clock may be wrong (ADR 0054). The log decides whether the owner is still a
- *      member.
+ *  - tls/no-resumption: Only TLS 1.3, without session resumption, so that every connection has its
+ *    certificate checked.
+ *  - tls/chain-includes-ca: The chain contains the CA, so that joining clients can check its hash.
+ *  - tls/reload-keeps-connections: A new certificate applies to new connections. Open ones
+ *    continue.
+ *  - tls/limit-unauthenticated: Unauthenticated clients get a limited number of connections, each
+ *    for a limited time. At the limit, a new connection replaces the oldest one of the address with
+ *    the most connections, so members and users can still connect during an attack.
+ *  - tls/fair-handshakes: Handshakes begin one at a time, and addresses take turns, so a thousand
+ *    simultaneous handshakes do not delay members and users.
+ *  - tls/no-pipelining: A client that sends requests without waiting for responses is disconnected.
+ *  - tls/ignore-validity-dates: A certificate of this authority identifies its owner regardless of
+ *    its validity dates, because either clock may be wrong (ADR 0054). The log decides whether the
+ *    owner is still a member.
  */
 import { constants, X509Certificate } from 'node:crypto';
 import type { IncomingMessage, RequestListener } from 'node:http';
@@ -104,7 +105,10 @@ export function isCertified(socket: unknown): boolean {
   );
 }
 
-/** Connections whose certificate this authority has signed, but which is out of date (S7). */
+/**
+ * Connections whose certificate this authority has signed, but which is out of date
+ * (tls/ignore-validity-dates).
+ */
 const outOfDate = new WeakSet<TLSSocket>();
 
 function isAuthentic(socket: TLSSocket): boolean {
@@ -236,7 +240,7 @@ export class SecureServer {
     this.server.emit('connection', stream);
   }
 
-  /** Applies to new connections (S3). */
+  /** Applies to new connections (tls/reload-keeps-connections). */
   replaceIdentity(identity: ServerIdentity): void {
     this.server.setSecureContext(contextOf(identity));
   }

@@ -62,7 +62,7 @@ export class UdpLink implements DatagramLink {
     this.#seal.setKeys(keys);
   }
 
-  /** Always sends to the address in the member list (X3). */
+  /** Always sends to the address in the member list (datagram/no-reflection). */
   send(to: string, content: Uint8Array): void {
     assert(content.length <= limits.datagramContentBytes, `a datagram of ${content.length} bytes`);
     const [, host = '', port] =

@@ -19,7 +19,7 @@ async function trialOf(script: string, changes: Partial<TrialInit> = {}) {
   return { failure, isAccepted };
 }
 
-test('UP4: a version that is confirmed stays', async () => {
+test('upgrade/confirm-in-time: a version that is confirmed stays', async () => {
   expect(await trialOf(CONFIRM)).toEqual({ failure: null, isAccepted: true });
 });
 
@@ -27,11 +27,11 @@ test.each([
   ['process.exit(3)', 'ended with exit code 3'],
   ['', 'ended with exit code 0'],
   ["process.kill(process.pid, 'SIGKILL')", 'ended with SIGKILL'],
-])('UP4: a version that exits has failed: %s', async (script, failure) => {
+])('upgrade/confirm-in-time: a version that exits has failed: %s', async (script, failure) => {
   expect(await trialOf(script)).toEqual({ failure, isAccepted: false });
 });
 
-test('UP4: a version that hangs is ended', async () => {
+test('upgrade/confirm-in-time: a version that hangs is ended', async () => {
   expect(await trialOf('for (;;);', { timeoutMs: 300 })).toEqual({
     failure: 'did not report back within 0.3 s',
     isAccepted: false,

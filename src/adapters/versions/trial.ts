@@ -1,8 +1,8 @@
 /**
  * Runs a new version as a child process, and watches it (ADR 0035).
  *
- *  UP4. A version is kept only if it is confirmed in time. Its process has exited by the time the
- *       trial ends.
+ *  - upgrade/confirm-in-time: A version is kept only if it is confirmed in time. Its process has
+ *    exited by the time the trial ends.
  */
 import { spawn } from 'node:child_process';
 import { CONFIRMED } from './launch.ts';

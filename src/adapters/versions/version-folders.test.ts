@@ -15,7 +15,7 @@ async function withCurrent(version: string) {
   return { directory, folders };
 }
 
-test('UP3: a version that is only unpacked is not the current one', async () => {
+test('upgrade/atomic-switch: a version that is only unpacked is not the current one', async () => {
   const { directory, folders } = await withCurrent('1.0.0');
   await folders.unpack('2.0.0', FILES);
   expect(folders.current()).toBe('1.0.0');

@@ -2,8 +2,8 @@
  * The versions that upgrades have installed on a node, in `versions/` of its data directory. The
  * file `current` names the last version that has passed its trial.
  *
- *  UP3. `current` changes atomically, and only after the whole version is on disk. After a power
- *       cut at any moment, a node therefore starts a version that has worked.
+ *  - upgrade/atomic-switch: `current` changes atomically, and only after the whole version is on
+ *    disk. After a power cut at any moment, a node therefore starts a version that has worked.
  */
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { mkdir, open, readdir, rm } from 'node:fs/promises';

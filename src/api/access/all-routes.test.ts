@@ -1,4 +1,7 @@
-/** Every route with every role (AC9 to AC13). test/security/all-routes.test.ts uses a real tree. */
+/**
+ * Every route with every role (the `access/` invariants). test/security/all-routes.test.ts uses a
+ * real tree.
+ */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { ROUTE_CASES, USERS } from '../testing/route-cases.ts';
 import { startTeams, type TeamRig, TO_SITE } from '../testing/team-rig.ts';

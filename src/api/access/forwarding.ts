@@ -2,7 +2,8 @@
  * The headers that identify the user of a request that is forwarded to a cluster. The cluster
  * trusts them only on a connection that it has opened to its parent.
  *
- *  AC10. A cluster computes the grants of a forwarded user from its own copy of the bindings.
+ *  - access/local-grants: A cluster computes the grants of a forwarded user from its own copy of
+ *    the bindings.
  */
 
 import type { IncomingHttpHeaders } from 'node:http';
@@ -55,7 +56,7 @@ export function principalFromParent(
     const identity = parseIdentity(String(user));
     if (!identity)
       throw new CodedError('forbidden', 'the parent identified its user in an unsupported format');
-    return backend.principalOf({ ...identity, level: identity.level + 1 }); // AC10
+    return backend.principalOf({ ...identity, level: identity.level + 1 }); // access/local-grants
   }
   const isNamed = typeof actor === 'string' && ACTOR_PATTERN.test(actor);
   const name = isNamed ? `${actor} of the parent` : 'the parent';

@@ -1,4 +1,7 @@
-/** Long lists as one user sees them (AC9). Views are built only when they are sent. */
+/**
+ * Long lists as one user sees them (access/no-existence-leak). Views are built only when they are
+ * sent.
+ */
 import type { Principal } from '../../core/access/principal.ts';
 import type { ResourceKind } from '../../core/kinds/kind.ts';
 import { serviceKind } from '../../core/kinds/service/kind.ts';

@@ -62,7 +62,7 @@ test('the same idempotency key of two users names two requests', async () => {
   expect((await put('developer', OWN)).json).toEqual({ effect: 'created', name: 'keyed.team-a' });
 });
 
-test('the events of the system and of users are closed to each other (AC13)', async () => {
+test('the events of the system and of users are closed to each other (access/hide-unknown-events)', async () => {
   teams.root.backend.putEvent('is new', 'unknown/thing');
   const subjects = async (token: string) =>
     (await call(teams.root, '/v1/events', { token })).json.items.map(
@@ -73,7 +73,7 @@ test('the events of the system and of users are closed to each other (AC13)', as
   expect(await subjects('admin')).toContain('unknown/thing');
 });
 
-describe('blobs (AC12)', () => {
+describe('blobs (access/readable-blobs-only)', () => {
   const claim = { objects: [{ key: 'team-a:stolen', ...blobOfSubject(OTHER) }] };
 
   test('a hash is not enough to read or to name the file of another team', async () => {
@@ -131,7 +131,7 @@ describe('blobs (AC12)', () => {
 });
 
 describe('requests that go down', () => {
-  test('each level uses its own copy of the bindings (AC10)', async () => {
+  test('each level uses its own copy of the bindings (access/local-grants)', async () => {
     const { backend } = teams.site;
     const { access } = backend;
     backend.access = new AccessIndex([]);
@@ -151,7 +151,7 @@ describe('requests that go down', () => {
     expect((await call(teams.root, '/v1/clusters/region/cordon', cordon)).status).toBe(403);
   });
 
-  test("a site's own user does not see the parent's namespace of the same name (AC2)", async () => {
+  test("a site's own user does not see the parent's namespace of the same name (access/no-upward-grant)", async () => {
     teams.site.backend.putInstance('team-a_upper-1.1', 'parent:team-a_upper-1', 'team-a_upper-1');
     const list = get('/v1/instances');
     expect((await teams.as('local', [], teams.site)(list)).text).not.toContain('upper');

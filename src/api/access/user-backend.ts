@@ -2,8 +2,9 @@
  * The orchestrator as one user sees it. Routes get no other backend, and the compiler requires each
  * new method of `Backend` to be added here.
  *
- *  AC9. A list contains only what the user may read. A name outside the user's namespaces is
- *       refused before it is looked up, so the response does not reveal whether it exists.
+ *  - access/no-existence-leak: A list contains only what the user may read. A name outside the
+ *    user's namespaces is refused before it is looked up, so the response does not reveal whether
+ *    it exists.
  */
 
 import type { IncomingMessage } from 'node:http';

@@ -1,4 +1,9 @@
-/** Which events and changes a user sees. */
+/**
+ * Which events and changes a user sees.
+ *
+ *  - access/hide-unknown-events: An event with an unknown subject is only for users who may read
+ *    the audit trail.
+ */
 import { isAllowed, type Principal } from '../../core/access/principal.ts';
 import {
   isSystemEvent,
@@ -70,7 +75,10 @@ export function seesChild(principal: Principal, name: string): boolean {
   return isAllowed(principal, 'nodes.read') || principal.clusters?.includes(name) === true;
 }
 
-/** AC13. An event with an unknown subject is only for users who may read the audit trail. */
+/**
+ * Events with an unknown subject need the permission to read the audit trail
+ * (access/hide-unknown-events).
+ */
 export function seesEvent(principal: Principal, event: EventView): boolean {
   if (isSystemEvent(event)) return isAllowed(principal, 'system.read');
   const scope = scopeOfEvent(event) ?? undefined;

@@ -107,7 +107,7 @@ export function clusterApiRoutes(api: Api, context: RouteContext): void {
 
 /**
  * Returns the body as a string. The cluster will fetch the package from here, so it gets access to
- * that blob (CA1), unless the user may only upgrade inside the cluster.
+ * that blob (child-access/read-assigned-only), unless the user may only upgrade inside the cluster.
  */
 async function readUpgradeOrder(
   { blobs, limits }: RouteContext,

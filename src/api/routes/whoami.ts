@@ -33,7 +33,10 @@ export function whoamiRoute(api: Api): void {
   );
 }
 
-/** Omits the permissions that a grant limited to namespaces cannot give (AC3). */
+/**
+ * Omits the permissions that a grant limited to namespaces cannot give
+ * (access/no-system-permission).
+ */
 function effectiveGrant(grant: Grant): Whoami['grants'][number] {
   const scope = { namespace: grant.namespaces?.[0] ?? '', level: 0 };
   const holder = { name: '', grants: [grant] };

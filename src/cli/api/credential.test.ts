@@ -15,7 +15,7 @@ beforeAll(async () => {
 
 const userToken = () => makeToken(root.caFingerprint, USER_TOKEN_PREFIX);
 
-test('ST1: a site token is valid at its site, and at no other even with a changed CA', () => {
+test('site-token/reveals-no-token: a site token is valid at its site, and at no other even with a changed CA', () => {
   const { siteKey = '', text } = userToken();
   const parsed = parseToken(credentialFor(text, ulm.caPem)?.token ?? '');
   if (!parsed.ok) expect.fail('no site token');
@@ -26,7 +26,7 @@ test('ST1: a site token is valid at its site, and at no other even with a change
   expect(isValidAt(ulm, 'malformed')).toBe(false);
 });
 
-test('ST2: only its issuer gets a token without a user, and only its site a site token', () => {
+test('site-token/matching-ca-only: only its issuer gets a token without a user, and only its site a site token', () => {
   const { text } = makeToken(root.caFingerprint);
   expect(credentialFor(text, root.caPem)?.token).toBe(text);
   expect(credentialFor(text, ulm.caPem)).toBeNull();
@@ -35,7 +35,7 @@ test('ST2: only its issuer gets a token without a user, and only its site a site
   expect(credentialFor(siteToken, graz.caPem)).toBeNull();
 });
 
-test('ST2: a site gains nothing by listing its CA together with another one', () => {
+test('site-token/matching-ca-only: a site gains nothing by listing its CA together with another one', () => {
   const { text } = userToken();
   expect(credentialFor(text, `${root.caPem}\n${ulm.caPem}`)?.caPem.trim()).toBe(root.caPem.trim());
   expect(credentialFor(text, `${graz.caPem}\n${ulm.caPem}`)).toBeNull();

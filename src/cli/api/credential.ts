@@ -2,7 +2,7 @@
  * Decides which token a server gets. Every request of the command line and of its dashboard proxy
  * passes through here, however the server was chosen.
  *
- *  ST2. A token is sent only to a server whose CA it names.
+ *  - site-token/matching-ca-only: A token is sent only to a server whose CA it names.
  */
 import { isSiteToken, isTokenOfUser, parseToken } from '../../core/model/token.ts';
 import { fingerprintOfCa, isPinnedCa } from '../../formats/pinned-ca.ts';

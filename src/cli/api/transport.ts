@@ -2,14 +2,17 @@
  * Sends requests to an orchestrator over HTTPS. Any of its replicas accepts a request and forwards
  * it to the leader.
  *
- *  T1. If a request or its response is lost, or if there is no leader, the request is retried at
- *      each replica in turn until the retry time is over. This is safe because reads change
- *      nothing, and each write has an idempotency key, so the orchestrator applies it once.
- *  T2. If no replica can be reached at all, the request fails after the first round.
- *  T3. After one second, the user sees once what the command is waiting for. If the orchestrator
- *      was asked to wait for an event, that second begins when the wait is over.
- *  T4. Each response lists the addresses of all replicas. The replica that responded last is tried
- *      first.
+ *  - cli-retry/try-every-replica: If a request or its response is lost, or if there is no leader,
+ *    the request is retried at each replica in turn until the retry time is over. This is safe
+ *    because reads change nothing, and each write has an idempotency key, so the orchestrator
+ *    applies it once.
+ *  - cli-retry/fail-if-unreachable: If no replica can be reached at all, the request fails after
+ *    the first round.
+ *  - cli-retry/explain-waiting: After one second, the user sees once what the command is waiting
+ *    for. If the orchestrator was asked to wait for an event, that second begins when the wait is
+ *    over.
+ *  - cli-retry/last-replica-first: Each response lists the addresses of all replicas. The replica
+ *    that responded last is tried first.
  */
 
 import { randomInt, randomUUID } from 'node:crypto';

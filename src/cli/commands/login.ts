@@ -1,8 +1,9 @@
 /**
  * `tendril login`
  *
- *  ST3. The server never chooses the audience of an ID token. The client id is derived from the CA
- *       that the connection trusts, or the user has named it for this CA.
+ *  - site-token/client-chooses-audience: The server never chooses the audience of an ID token. The
+ *    client id is derived from the CA that the connection trusts, or the user has named it for this
+ *    CA.
  */
 import { type Command, InvalidArgumentError } from 'commander';
 import { CodedError } from '../../core/model/errors.ts';
@@ -127,7 +128,10 @@ interface AudienceCheck {
   readonly given: string | undefined;
 }
 
-/** ST3. A site that names the client id of the root would get ID tokens that the root accepts. */
+/**
+ * site-token/client-chooses-audience. A site that names the client id of the root would get ID
+ * tokens that the root accepts.
+ */
 async function checkAudience(
   shell: Shell,
   { ca, given, name, named }: AudienceCheck,

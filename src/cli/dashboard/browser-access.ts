@@ -2,9 +2,9 @@
  * Decides which requests the proxy of the dashboard accepts (ADR 0036). Every user of the machine
  * can connect to it, and so can every web page in the user's browser.
  *
- *  DB2. A code is accepted once.
- *  DB6. A request to the API needs the cookie and the key. Browsers also send the cookie to other
- *       ports of the host, but only the page has the key.
+ *  - dashboard/single-use-code: A code is accepted once.
+ *  - dashboard/cookie-and-key: A request to the API needs the cookie and the key. Browsers also
+ *    send the cookie to other ports of the host, but only the page has the key.
  */
 import { createHash, randomBytes, timingSafeEqual } from 'node:crypto';
 import type { IncomingHttpHeaders } from 'node:http';

@@ -1,10 +1,11 @@
 /**
  * The users and role bindings that apply at one orchestrator: its own, and those from above.
  *
- *  AC4. A binding applies only to users and groups of the level that declared it.
- *  AC5. A binding to a cluster gives no grant above that cluster.
- *  AC6. A cluster gets only the bindings that apply in it or below it, and the users of those
- *       bindings.
+ *  - access/binding-per-level: A binding applies only to users and groups of the level that
+ *    declared it.
+ *  - access/binding-stays-below: A binding to a cluster gives no grant above that cluster.
+ *  - access/relevant-bindings-only: A cluster gets only the bindings that apply in it or below it,
+ *    and the users of those bindings.
  */
 import type { AccessEntry, BindingEntry, UserEntry } from '../model/access.ts';
 import { PERMISSIONS } from './permissions.ts';
@@ -37,7 +38,8 @@ export class AccessIndex {
       groups === undefined
         ? binding.users.includes(name)
         : binding.groups.some((group) => groups.includes(group));
-    return this.#bindings.filter((binding) => binding.level === level && isSubject(binding)); // AC4
+    // access/binding-per-level
+    return this.#bindings.filter((binding) => binding.level === level && isSubject(binding));
   }
 
   principalOf(identity: Identity): Principal {
@@ -46,12 +48,13 @@ export class AccessIndex {
       name: nameOfUser(identity),
       identity,
       bindings,
-      grants: bindings.filter(({ clusters }) => clusters.length === 0).map(grantOf), // AC5
+      // access/binding-stays-below
+      grants: bindings.filter(({ clusters }) => clusters.length === 0).map(grantOf),
       clusters: [...new Set(bindings.flatMap(({ clusters }) => clusters.map(firstOf)))],
     };
   }
 
-  /** AC6. Clusters that get the same entries get the same object. */
+  /** access/relevant-bindings-only. Clusters that get the same entries get the same object. */
   entriesFor(cluster: string): readonly AccessEntry[] {
     const key = this.#namedClusters.has(cluster) ? cluster : '';
     const known = this.#forClusters.get(key);

@@ -54,7 +54,7 @@ test('these give no access to the machine', () => {
   expect(beyond({ ...PROCESS, workingDir: '/etc', ports: [{ hostPort: 1024 }] })).toEqual([]);
 });
 
-test('HA1: an allowance is for exactly its path', () => {
+test('host-access/exact-path: an allowance is for exactly its path', () => {
   const allow = { mounts: [{ path: '/srv/shop/' }, { path: '/var/log', readOnly: true }] };
   const isAllowed = (source: string, readOnly = false) =>
     beyond(mount(source, readOnly), allow).length === 0;

@@ -1,8 +1,9 @@
 /**
  * The host access that a spec requests, and whether a namespace allows it (ADR 0044).
  *
- *  HA1. A namespace allows a path only if it lists exactly that path. A path below it may be a
- *       symbolic link that a container has created, which only the node could detect.
+ *  - host-access/exact-path: A namespace allows a path only if it lists exactly that path. A path
+ *    below it may be a symbolic link that a container has created, which only the node could
+ *    detect.
  */
 
 import type { TaskWork } from '../../features/tasks/core/task-messages.ts';
@@ -119,7 +120,7 @@ function covers(allowed: HostAccess, wanted: HostAccess): boolean {
   );
 }
 
-/** `..` stays in the path, so it matches no allowance (HA1). */
+/** `..` stays in the path, so it matches no allowance (host-access/exact-path). */
 function pathAccess(kind: HostAccess['kind'], path: string, readOnly: boolean): HostAccess {
   return { kind, target: path.startsWith('/') ? toAbsolutePath(path) : path, readOnly };
 }

@@ -1,10 +1,11 @@
 /**
  * The sender of a request, and the one function that decides what the sender may do (ADR 0041).
  *
- *  AC1. A request is allowed only if one grant allows it. There are no deny rules.
- *  AC2. A grant for namespaces does not cover resources that were declared above its binding, so a
- *       site's own `shop` gives no access to the `shop` of its parent.
- *  AC3. A grant for namespaces gives no system permission, except to see the machines.
+ *  - access/allow-only: A request is allowed only if one grant allows it. There are no deny rules.
+ *  - access/no-upward-grant: A grant for namespaces does not cover resources that were declared
+ *    above its binding, so a site's own `shop` gives no access to the `shop` of its parent.
+ *  - access/no-system-permission: A grant for namespaces gives no system permission, except to see
+ *    the machines.
  */
 import type { BindingEntry } from '../model/access.ts';
 import { type Permission, SYSTEM_PERMISSIONS, TOKEN_PERMISSIONS } from './permissions.ts';

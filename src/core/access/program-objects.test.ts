@@ -22,7 +22,7 @@ test('a pattern stays within one namespace', () => {
   expect(matchesPattern('shop*', 'shop:a')).toBe(false);
 });
 
-test('NS4: a program reads what another namespace shares, and never writes it', () => {
+test('namespaces/owner-shares: a program reads what another namespace shares, and never writes it', () => {
   const program = programAt(0);
   expect(program.show(object('shop:cart'))?.key).toBe('cart');
   expect(program.show(object('blog:post', 'shop'))?.key).toBe('blog:post');

@@ -1,9 +1,13 @@
 /**
- * The objects of one instance or task: what its keys mean, and what it may do (Z6, NS4).
+ * The objects of one instance or task: what its keys mean, and what it may do
+ * (namespaces/owner-shares).
  *
  * A program that the parent has assigned stores its objects at its cluster under `shop.1:KEY`, so
  * they never mix with the objects of the cluster's own `shop`. Only `default` is the same on all
  * levels.
+ *
+ *  - artifacts/declared-objects-only: A program reads and writes only the objects that its spec
+ *    names.
  */
 
 import { splitLevel } from '../base/ids.ts';

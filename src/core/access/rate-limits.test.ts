@@ -15,14 +15,14 @@ function limitsOfShop(limit: RateLimit = { requestsPerSecond: 2, burst: 1 }) {
   return { declared, waitMs };
 }
 
-test('a refused request learns the time to wait, and takes no token (RL2)', () => {
+test('a refused request learns the time to wait, and takes no token (rate-limit/refusals-are-free)', () => {
   const { waitMs } = limitsOfShop();
   expect([0, 0, 250, 500, 500].map((nowMs) => waitMs(['shop'], [], nowMs))).toEqual([
     0, 500, 250, 0, 500,
   ]);
 });
 
-test('only users of the namespace take its tokens (RL1, RL3)', () => {
+test('only users of the namespace take its tokens (rate-limit/bound-users-only, rate-limit/administrators-exempt)', () => {
   const { waitMs } = limitsOfShop();
   for (const bound of [['lab'], null, []]) expect(waitMs(bound, ['shop'])).toBe(0);
   expect([waitMs(['shop'], ['lab']), waitMs(['shop'], ['lab'])]).toEqual([0, 500]);

@@ -1,10 +1,11 @@
 /**
  * The rate limits of namespaces, as token buckets in the memory of one replica (ADR 0043).
  *
- *  RL1. Only users who are bound to a namespace consume its tokens, so other users cannot use them
- *       up.
- *  RL2. A refused request consumes no token.
- *  RL3. A user with a grant for everything has no limit, and can always change the limits.
+ *  - rate-limit/bound-users-only: Only users who are bound to a namespace consume its tokens, so
+ *    other users cannot use them up.
+ *  - rate-limit/refusals-are-free: A refused request consumes no token.
+ *  - rate-limit/administrators-exempt: A user with a grant for everything has no limit, and can
+ *    always change the limits.
  */
 import { isEqual } from '../base/equal.ts';
 import { TokenBucket } from '../base/token-bucket.ts';

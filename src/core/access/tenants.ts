@@ -3,8 +3,8 @@
  * tendril's user, so it can read the files and secrets of all instances and tasks, including
  * containers.
  *
- *  HA4. While such a node runs a process of one namespace, it accepts nothing from another
- *       namespace.
+ *  - host-access/single-tenant-node: While such a node runs a process of one namespace, it accepts
+ *    nothing from another namespace.
  */
 import { DEFAULT_NAMESPACE } from '../base/namespaces.ts';
 import type { RuntimeName } from '../model/spec/service.ts';

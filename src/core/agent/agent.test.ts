@@ -9,7 +9,7 @@ import {
 import { assignment, TestNode } from './testing.ts';
 
 describe('an agent', () => {
-  it('saves an assignment before it starts or acknowledges it (E1)', () => {
+  it('saves an assignment before it starts or acknowledges it (agent/save-before-start)', () => {
     const node = new TestNode();
     node.connect();
     node.want([assignment('web-1')]);
@@ -20,7 +20,7 @@ describe('an agent', () => {
     expect(node.saved?.assignments.map(({ id }) => id)).toEqual(['web-1']);
   });
 
-  it('starts an assigned instance, and removes it after the assignment (E3)', () => {
+  it('starts an assigned instance, and removes it after the assignment (agent/stop-unassigned)', () => {
     const node = new TestNode();
     node.connect();
     node.want([assignment('web-1')]);
@@ -33,7 +33,7 @@ describe('an agent', () => {
     expect(node.sentMessages().at(-1)).toMatchObject({ type: 'report', gone: ['web-1'] });
   });
 
-  it('starts an instance when no other one has its volumes (E8)', () => {
+  it('starts an instance when no other one has its volumes (agent/exclusive-volumes)', () => {
     const node = new TestNode();
     const volumes = [{ name: 'data', path: 'data' }];
     node.connect();
@@ -50,19 +50,22 @@ describe('an agent', () => {
   it.each([
     { volumes: [{ name: 'data', path: 'data' }] },
     { runtime: 'container', image: 'postgres' },
-  ])('after a restore, starts %j only once an unknown instance is gone (E8)', (spec) => {
-    const assignments = [assignment('web-1', spec)];
-    const saved = { epoch: 'e', version: 1, assignments, refused: [], leaving: [] };
-    const { runtime } = assignment('web-5', spec).spec;
-    const newer = { id: 'web-5', runtime, running: true, exitCode: null, endpoints: [] };
-    const node = new TestNode(saved, [newer], new Set(), { runtimes: [runtime] });
-    expect(node.effectsOf('removeInstance')).toMatchObject([{ id: 'web-5' }]);
-    expect(node.effectsOf('startInstance')).toEqual([]);
-    node.step({ type: 'instanceRemoved', id: 'web-5' });
-    expect(node.effectsOf('startInstance')).toMatchObject([{ assignment: { id: 'web-1' } }]);
-  });
+  ])(
+    'after a restore, starts %j only once an unknown instance is gone (agent/exclusive-volumes)',
+    (spec) => {
+      const assignments = [assignment('web-1', spec)];
+      const saved = { epoch: 'e', version: 1, assignments, refused: [], leaving: [] };
+      const { runtime } = assignment('web-5', spec).spec;
+      const newer = { id: 'web-5', runtime, running: true, exitCode: null, endpoints: [] };
+      const node = new TestNode(saved, [newer], new Set(), { runtimes: [runtime] });
+      expect(node.effectsOf('removeInstance')).toMatchObject([{ id: 'web-5' }]);
+      expect(node.effectsOf('startInstance')).toEqual([]);
+      node.step({ type: 'instanceRemoved', id: 'web-5' });
+      expect(node.effectsOf('startInstance')).toMatchObject([{ assignment: { id: 'web-1' } }]);
+    },
+  );
 
-  it('waits for a stopping instance of another service that writes to its folder (E8)', () => {
+  it('waits for a stopping instance of another service that writes to its folder (agent/exclusive-volumes)', () => {
     const node = new TestNode(null, [], new Set(), { runtimes: ['container'] });
     const writer = (id: string, service: string, source: string) => ({
       ...assignment(id, { runtime: 'container', image: 'db', mounts: [{ source, target: '/d' }] }),
@@ -78,7 +81,7 @@ describe('an agent', () => {
     expect(node.effectsOf('startInstance')).toMatchObject([{}, { assignment: { id: 'new-2' } }]);
   });
 
-  it('runs replicas with image volumes together, but lets a successor wait (E8)', () => {
+  it('runs replicas with image volumes together, but lets a successor wait (agent/exclusive-volumes)', () => {
     const node = new TestNode(null, [], new Set(), { runtimes: ['container'] });
     const replica = (id: string) => assignment(id, { runtime: 'container', image: 'db' });
     const volume = { name: 'web/image-volumes', id: 'a'.repeat(16), state: 'present' } as const;
@@ -140,7 +143,7 @@ describe('an agent', () => {
     expect(node.sentMessages().at(-1)).toMatchObject({ changed: [cause] });
   });
 
-  it('stops an instance even if the disk is full (E1)', () => {
+  it('stops an instance even if the disk is full (agent/save-before-start)', () => {
     const node = new TestNode();
     node.connect();
     node.want([assignment('filler-1')]);
@@ -282,7 +285,7 @@ describe('an agent', () => {
     expect(node.effectsOf('sendToParent').length).toBeGreaterThan(0);
   });
 
-  it('restores its instances after a restart without a parent, and removes strays (E3)', () => {
+  it('restores its instances after a restart without a parent, and removes strays (agent/stop-unassigned)', () => {
     const assignments = ['a-1', 'b-2', 'c-3'].map((id) => assignment(id));
     const saved = { epoch: 'e', version: 3, assignments, refused: [], leaving: [] };
     const found = [
@@ -300,7 +303,7 @@ describe('an agent', () => {
     expect(node.effectsOf('removeInstance')).toMatchObject([{ id: 'z-9' }]);
   });
 
-  it('refuses an instance without resources, runtime or host port, until asked again (E5)', () => {
+  it('refuses an instance without resources, runtime or host port, until asked again (agent/no-overcommit)', () => {
     const node = new TestNode();
     node.connect();
     node.want([
@@ -340,7 +343,7 @@ describe('an agent', () => {
     expect(node.core.reports.get('open-1')).toMatchObject({ state: 'RUNNING', reason: warning });
   });
 
-  it('stops instances without its parent only after stopOnNodeAfter (E4)', () => {
+  it('stops instances without its parent only after stopOnNodeAfter (agent/survive-link-loss)', () => {
     const node = new TestNode();
     node.connect();
     node.want([
@@ -361,7 +364,7 @@ describe('an agent', () => {
     expect(node.effectsOf('startInstance')).toHaveLength(1);
   });
 
-  it('starts no instance with stopOnNodeAfter before its parent has answered (E4)', () => {
+  it('starts no instance with stopOnNodeAfter before its parent has answered (agent/survive-link-loss)', () => {
     const assignments = [
       assignment('stay-1'),
       assignment('stop-2', { disconnect: { stopOnNodeAfter: '1m' } }),
@@ -391,7 +394,7 @@ describe('an agent', () => {
     expect(started()).toEqual(['stay-1', 'stop-2', 'stop-3']);
   });
 
-  it('removes an instance only after its start has finished (E2)', () => {
+  it('removes an instance only after its start has finished (agent/one-effect-per-instance)', () => {
     const node = new TestNode();
     node.connect();
     node.want([assignment('web-1')]);

@@ -15,23 +15,26 @@
  *  - `restore.ts`: the instances after a restart.
  *
  * Invariants:
- *  E1. An update is durable before anything is started for it and before it is acknowledged.
- *      Stopping does not wait for the save, or an instance that fills the disk could never be
- *      stopped. If tendril exits before the save, the parent has no acknowledgement and sends the
- *      change again.
- *  E2. At most one effect per instance is in progress. Health checks and file changes do not count,
- *      because they neither start nor stop the instance.
- *  E3. An instance that is not in the desired state is terminated, even if only a runtime still
- *      knows it.
- *  E4. A lost or new link stops no instance, except after `stopOnNodeAfter`.
- *  E5. Instances never reserve more than the node has. The node refuses an assignment that does not
- *      fit, and the parent chooses another node.
- *  E6. A refusal is durable before it is reported. The parent then assigns the instance to another
- *      node, so this node must not start it after a reboot, even if it would fit by then.
- *  E7. Every failure of an instance is a state of that instance.
- *  E8. An instance starts only when no other instance with the same volumes is left. It also waits
- *      for a stopping instance that writes to one of its writable host folders.
- *  E9. An instance whose assignment says `isStaging` does not start, even after a reboot.
+ *  - agent/save-before-start: An update is durable before anything is started for it and before it
+ *    is acknowledged. Stopping does not wait for the save, or an instance that fills the disk could
+ *    never be stopped. If tendril exits before the save, the parent has no acknowledgement and
+ *    sends the change again.
+ *  - agent/one-effect-per-instance: At most one effect per instance is in progress. Health checks
+ *    and file changes do not count, because they neither start nor stop the instance.
+ *  - agent/stop-unassigned: An instance that is not in the desired state is terminated, even if
+ *    only a runtime still knows it.
+ *  - agent/survive-link-loss: A lost or new link stops no instance, except after `stopOnNodeAfter`.
+ *  - agent/no-overcommit: Instances never reserve more than the node has. The node refuses an
+ *    assignment that does not fit, and the parent chooses another node.
+ *  - agent/durable-refusal: A refusal is durable before it is reported. The parent then assigns the
+ *    instance to another node, so this node must not start it after a reboot, even if it would fit
+ *    by then.
+ *  - agent/failure-is-state: Every failure of an instance is a state of that instance.
+ *  - agent/exclusive-volumes: An instance starts only when no other instance with the same volumes
+ *    is left. It also waits for a stopping instance that writes to one of its writable host
+ *    folders.
+ *  - agent/staged-never-starts: An instance whose assignment says `isStaging` does not start, even
+ *    after a reboot.
  */
 
 import { UsageMonitor } from '../../services/self-organising/core/usage-monitor.ts';
@@ -56,7 +59,8 @@ export interface AgentInit extends NodeDescription {
   /** The version of tendril, for the parent. */
   readonly software: string;
   /**
-   * Defaults to `PROTOCOL_VERSION`. A program on trial uses its predecessor's (UP6).
+   * Defaults to `PROTOCOL_VERSION`. A program on trial uses its predecessor's
+   * (upgrade/trial-writes-compatible).
    */
   readonly protocol?: number | undefined;
   readonly random: Random;

@@ -3,8 +3,9 @@
  * update takes effect in two steps: what it removes stops immediately, and what it adds or changes
  * waits until the update is saved.
  *
- * Maintains E1 (an update is saved before it is acknowledged and before anything starts), E5 (an
- * assignment that does not fit is refused) and E6 (a refusal is saved before it is reported).
+ * Maintains agent/save-before-start (an update is saved before it is acknowledged and before
+ * anything starts), agent/no-overcommit (an assignment that does not fit is refused) and
+ * agent/durable-refusal (a refusal is saved before it is reported).
  */
 
 import { must } from '../base/assert.ts';
@@ -69,7 +70,7 @@ export class DesiredState {
     this.#unsaved.push(update);
     this.#applyWithdrawals(update, nowMs);
     this.#applyRemovals(update);
-    this.#save(); // E1
+    this.#save(); // agent/save-before-start
   }
 
   /**
@@ -80,7 +81,7 @@ export class DesiredState {
     for (const instance of this.#instances.values()) {
       const { refusal, state } = instance;
       if (refusal && state !== 'REFUSED' && refusal.saveNumber <= this.#finishedSave)
-        instance.setState('REFUSED', nowMs, { reason: refusal.reason }); // E6
+        instance.setState('REFUSED', nowMs, { reason: refusal.reason }); // agent/durable-refusal
     }
     const index = this.#unsaved.findIndex(
       (update) => update.epoch === epoch && update.version === version,
@@ -166,14 +167,16 @@ export class DesiredState {
     instance.refusal = null;
   }
 
-  /** `lack`: why this node refuses the assignment (E5), or null if it accepts it. */
+  /**
+   * `lack`: why this node refuses the assignment (agent/no-overcommit), or null if it accepts it.
+   */
   #add(assignment: Assignment, lack: string | null, nowMs: number): void {
     const instance = new InstanceOnNode(assignment, nowMs);
     if (lack !== null) instance.refusal = { reason: lack, saveNumber: this.#latestSave + 1 };
     this.#instances.set(assignment.id, instance);
   }
 
-  /** Begins a save if there are refusals that no save contains yet (E6). */
+  /** Begins a save if there are refusals that no save contains yet (agent/durable-refusal). */
   #saveRefusals(): void {
     for (const { refusal } of this.#instances.values())
       if (refusal !== null && refusal.saveNumber > this.#latestSave) {

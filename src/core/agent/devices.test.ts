@@ -12,7 +12,7 @@ function nodeWithCamera(): TestNode {
   return node;
 }
 
-test('E5: refuses a second instance that wants the only camera', () => {
+test('agent/no-overcommit: refuses a second instance that wants the only camera', () => {
   const node = nodeWithCamera();
   node.want([filming('web-1'), filming('web-2')]);
   expect(node.stateOf('web-1')).toBe('STARTING');

@@ -55,7 +55,7 @@ test('exceeding resources.disk gives only a warning while there is room', () => 
   expect(disk.pressure.warnings.size).toBe(0);
 });
 
-describe('DK3', () => {
+describe('disk/stop-over-limit', () => {
   test('stops the workload that is furthest above its limit, and no other after it', () => {
     const disk = new Disk().run('db', 500).run('a', 100).run('b', 10).run('undeclared', 0);
     expect(disk.use({ db: 400, a: 160, b: 150, undeclared: 220 }, 3_600)).toEqual(['b']);
@@ -89,7 +89,7 @@ describe('DK3', () => {
   });
 });
 
-describe('DK6', () => {
+describe('disk/stop-only-if-responsible', () => {
   test('stops a workload without a limit that fills the disk, but only at the end', () => {
     const disk = new Disk({ db: 300, other: 300 }).run('db', 0).run('hog', 0);
     disk.use({}, 3_600);
@@ -146,7 +146,7 @@ describe('DK6', () => {
   });
 });
 
-test('DK4: a stopped workload returns only with room, or within its limit', () => {
+test('disk/stay-stopped: a stopped workload returns only with room, or within its limit', () => {
   const disk = new Disk().run('hog', 10);
   expect(disk.use({ hog: 500, other: 450 })).toEqual(['hog']);
   expect(disk.use({ other: 350 }, 3_600)).toEqual(['hog']);
@@ -156,7 +156,7 @@ test('DK4: a stopped workload returns only with room, or within its limit', () =
   expect(new Disk({ hog: 950 }, ['hog']).run('hog', 10).use({}, 60)).toEqual(['hog']);
 });
 
-test('DK5: an idle node rarely measures, and never without a limit', () => {
+test('disk/measure-rarely: an idle node rarely measures, and never without a limit', () => {
   const [limited, unlimited] = [new Disk().run('db', 500), new Disk().run('db', 0)];
   for (const disk of [limited, unlimited]) {
     disk.use({ db: 100 }, 100);

@@ -3,13 +3,16 @@
  * and which one stops because the disk is nearly full (ADR 0050). A stop frees no space. It only
  * ends the growth, so only a workload that grows is stopped.
  *
- *  DK3. A workload with a limit stops only if the disk is low, it is above its limit, and it has
- *       taken a good part of the space that was recently left. The one furthest above stops.
- *  DK4. A stopped workload stays stopped until there is room again, or it is within its limit.
- *  DK5. While the free space does not change, a workload that is not new is measured only
- *       every `IDLE_MS`, and never if it has no limit.
- *  DK6. A workload without a limit stops only if the disk is almost full and it has caused most of
- *       the recent loss of space. If it keeps data, it must also hold most of the used space.
+ *  - disk/stop-over-limit: A workload with a limit stops only if the disk is low, it is above its
+ *    limit, and it has taken a good part of the space that was recently left. The one furthest
+ *    above stops.
+ *  - disk/stay-stopped: A stopped workload stays stopped until there is room again, or it is within
+ *    its limit.
+ *  - disk/measure-rarely: While the free space does not change, a workload that is not new is
+ *    measured only every `IDLE_MS`, and never if it has no limit.
+ *  - disk/stop-only-if-responsible: A workload without a limit stops only if the disk is almost
+ *    full and it has caused most of the recent loss of space. If it keeps data, it must also hold
+ *    most of the used space.
  */
 import { isEqual } from '../base/equal.ts';
 import { limits } from '../base/limits/limits.ts';
@@ -101,7 +104,7 @@ export class DiskPressure implements DiskVerdict {
   check(nowMs: number, space: DiskCapacity, workloads: readonly DiskWorkload[]): readonly string[] {
     this.#track(workloads);
     this.#space = space;
-    if (space.freeBytes >= 2 * lowBytesOf(space)) this.stops.clear(); // DK4
+    if (space.freeBytes >= 2 * lowBytesOf(space)) this.stops.clear(); // disk/stay-stopped
     // The disk may have room only between two measurements, and then be as full as before.
     if (!this.#isLow) this.#measured.wasLow = false;
     // While the disk is low, growth accumulates, so that a slow leak is found too.
@@ -146,7 +149,7 @@ export class DiskPressure implements DiskVerdict {
     return this.#space.freeBytes < lowBytesOf(this.#space);
   }
 
-  /** Whether all workloads are due to be measured (DK5). */
+  /** Whether all workloads are due to be measured (disk/measure-rarely). */
   #isDue(nowMs: number): boolean {
     const { atMs, freeBytes, tookMs, wasLow } = this.#measured;
     const pausedMs = nowMs - atMs;
@@ -188,13 +191,13 @@ export class DiskPressure implements DiskVerdict {
   #judge(tracked: Tracked): void {
     const { declaredBytes, id } = tracked.workload;
     const excess = excessOf(tracked);
-    if (excess !== null && excess <= 0) this.stops.delete(id); // DK4
+    if (excess !== null && excess <= 0) this.stops.delete(id); // disk/stay-stopped
     if (declaredBytes > 0 && (excess ?? 0) > 0)
       this.warnings.set(id, `disk use exceeds ${describeLimit(tracked.workload)}`);
     else this.warnings.delete(id);
   }
 
-  /** DK3 and DK6. */
+  /** disk/stop-over-limit and disk/stop-only-if-responsible. */
   #stopWorst(nowMs: number): void {
     const lowBytes = lowBytesOf(this.#space);
     const hasGrown = (one: Tracked) =>
@@ -250,7 +253,7 @@ function growthOf({ older, use }: Tracked): number {
   return use === null ? 0 : use.localBytes - (older.localBytes ?? use.localBytes);
 }
 
-/** DK6. */
+/** disk/stop-only-if-responsible. */
 function fillsDiskWithoutLimit(tracked: Tracked, space: DiskCapacity): boolean {
   const { older, use, workload } = tracked;
   const stepBytes = stepBytesOf(space);

@@ -31,11 +31,13 @@ export class InstanceOnNode {
    */
   isSuspended = false;
   /**
-   * Whether an effect on the instance is in progress, whose outcome will arrive as an input (E2).
+   * Whether an effect on the instance is in progress, whose outcome will arrive as an input
+   * (agent/one-effect-per-instance).
    */
   isBusy = false;
   /**
-   * Why this node refuses the instance. Reported once the save with this number has finished (E6).
+   * Why this node refuses the instance. Reported once the save with this number has finished
+   * (agent/durable-refusal).
    */
   refusal: { readonly reason: string; readonly saveNumber: number } | null = null;
   /** Set while the instance's process is running, as far as this node knows. */
@@ -48,7 +50,9 @@ export class InstanceOnNode {
   migration: InstanceMigration | null = null;
   /** The download for this assignment, if it is running or has succeeded (staging.ts). */
   stage: { readonly assignment: Assignment; readonly isDone: boolean } | null = null;
-  /** Whether its last start has failed because a volume is missing (E10). */
+  /**
+   * Whether its last start has failed because a volume is missing (volumes/no-substitute-folder).
+   */
   isVolumeMissing = false;
   /** Why the instance was restarted. */
   restartReason = '';

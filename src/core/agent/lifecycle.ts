@@ -3,8 +3,9 @@
  * the outcome. Health checks, in-place changes, restart back-off and suspects after a crash are in
  * separate files.
  *
- * Maintains E2 (one effect at a time), E3 (unwanted instances are terminated), E7 (every failure is
- * a state of its instance) and E8 (volumes have one instance at a time).
+ * Maintains agent/one-effect-per-instance (one effect at a time), agent/stop-unassigned (unwanted
+ * instances are terminated), agent/failure-is-state (every failure is a state of its instance) and
+ * agent/exclusive-volumes (volumes have one instance at a time).
  */
 
 import {
@@ -69,10 +70,10 @@ export class InstanceLifecycle {
 
   /** The one place where the next effect for an instance is chosen. */
   advance(instance: InstanceOnNode, nowMs: number): void {
-    if (instance.isBusy) return; // E2
+    if (instance.isBusy) return; // agent/one-effect-per-instance
     if (!instance.isWanted || instance.isOutdated) {
       if (!instance.isOutdated && instance.endsAtMs(nowMs) > nowMs) return;
-      this.#end(instance, nowMs); // E3
+      this.#end(instance, nowMs); // agent/stop-unassigned
       return;
     }
     if (instance.refusal !== null) {
@@ -85,7 +86,7 @@ export class InstanceLifecycle {
       return;
     }
     if (this.staging.holdsBack(instance)) {
-      this.staging.beginWhenDue(instance, nowMs); // E9
+      this.staging.beginWhenDue(instance, nowMs); // agent/staged-never-starts
       return;
     }
     if (this.#followDiskVerdict(instance, nowMs)) return;
@@ -106,7 +107,7 @@ export class InstanceLifecycle {
     if (isStartDue && !mustWait) this.#start(instance, nowMs);
   }
 
-  /** Returns whether the instance has to stay stopped (DK4). */
+  /** Returns whether the instance has to stay stopped (disk/stay-stopped). */
   #followDiskVerdict(instance: InstanceOnNode, nowMs: number): boolean {
     instance.reportDiskUse(this.diskVerdict.warnings.get(instance.id) ?? '');
     const reason = this.diskVerdict.stops.get(instance.id);
@@ -118,7 +119,10 @@ export class InstanceLifecycle {
     return true;
   }
 
-  /** Whether another instance still uses this instance's volumes or host folders (E8). */
+  /**
+   * Whether another instance still uses this instance's volumes or host folders
+   * (agent/exclusive-volumes).
+   */
   #areVolumesInUse({ assignment: { id, service, spec } }: InstanceOnNode): boolean {
     if (!hasState(spec) && spec.runtime !== 'container') return false;
     // The spec of a stray is unknown, so it may use any volume or folder of this node.
@@ -288,7 +292,7 @@ export class InstanceLifecycle {
     if (instance.isWanted) this.#components.desired.admit(instance.assignment, nowMs);
   }
 
-  /** Removes an instance that a runtime has and that has no assignment (E3). */
+  /** Removes an instance that a runtime has and that has no assignment (agent/stop-unassigned). */
   removeStray({ id, runtime }: RecoveredInstance): void {
     this.#strays.add(id);
     this.#emit({ type: 'removeInstance', id, runtime, graceMs: STRAY_GRACE_MS });

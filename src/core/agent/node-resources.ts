@@ -1,7 +1,7 @@
 /**
  * The resources of the node: what it has, what its instances reserve, and what is free.
  *
- * Maintains E5: an assignment that needs more than is free is refused.
+ * Maintains agent/no-overcommit: an assignment that needs more than is free is refused.
  */
 
 import { scopeOfInstance } from '../access/scopes.ts';
@@ -139,7 +139,9 @@ export class NodeResources {
     return null;
   }
 
-  /** The node's instances, for HA4. Null if the node isolates processes. */
+  /**
+   * The node's instances, for host-access/single-tenant-node. Null if the node isolates processes.
+   */
   tenants(): Tenant[] | null {
     if (!this.#node.isUnisolated) return null;
     return [...this.#instances.values()].flatMap(({ assignment, reservesResources }) =>

@@ -1,8 +1,8 @@
 /**
  * What happens to instances while the parent is offline.
  *
- * Maintains E4: nothing happens, unless a service sets `stopOnNodeAfter`. Such an instance is
- * suspended after that time, and starts again when the parent responds.
+ * Maintains agent/survive-link-loss: nothing happens, unless a service sets `stopOnNodeAfter`. Such
+ * an instance is suspended after that time, and starts again when the parent responds.
  *
  * After a restart of tendril or a reboot, the node does not know how long the parent has been
  * offline, because nothing is written to disk meanwhile and the clock may be wrong. It may have

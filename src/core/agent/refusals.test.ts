@@ -53,7 +53,7 @@ const storedIn = (effects: readonly AgentEffect[]) =>
 const startsIn = (effects: readonly AgentEffect[]) =>
   effects.flatMap((effect) => (effect.type === 'startInstance' ? [effect.assignment.id] : []));
 
-it('saves a refusal before it reports it, and keeps it after a reboot (E6)', () => {
+it('saves a refusal before it reports it, and keeps it after a reboot (agent/durable-refusal)', () => {
   const before = agent(null);
   before.want([assignment('a-1', 0.8), assignment('b-2', 0.8)]);
   const takenUp = before.savedUpTo(1);
@@ -74,7 +74,7 @@ it('saves a refusal before it reports it, and keeps it after a reboot (E6)', () 
   expect(after.core.reports.get('b-2')?.state).toBe('REFUSED');
 });
 
-it('reserves the resources of an instance until it is removed, also after a restart (E5)', () => {
+it('reserves the resources of an instance until it is removed, also after a restart (agent/no-overcommit)', () => {
   const saved = {
     epoch: 'e',
     version: 3,
@@ -93,7 +93,7 @@ it('reserves the resources of an instance until it is removed, also after a rest
   expect(node.core.reports.get('a-1')?.state).toBe('STOPPING');
 });
 
-it('refuses an instance that it cannot start, until asked again (E6)', () => {
+it('refuses an instance that it cannot start, until asked again (agent/durable-refusal)', () => {
   const node = agent(null);
   node.want([assignment('a-1', 0.8)]);
   node.savedUpTo(1);

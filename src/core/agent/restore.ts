@@ -2,8 +2,9 @@
  * Rebuilds the instances of a node after a restart of tendril or of the machine, from the saved
  * desired state and from what the runtimes still have. No parent is needed.
  *
- * Maintains E3 (instances without an assignment are removed), E5 (removed instances keep their
- * share of the node) and E6 (a refusal survives a restart).
+ * Maintains agent/stop-unassigned (instances without an assignment are removed),
+ * agent/no-overcommit (removed instances keep their share of the node) and agent/durable-refusal (a
+ * refusal survives a restart).
  */
 import type { AgentInput, RecoveredInstance } from './contract.ts';
 import { InstanceOnNode } from './instance-on-node.ts';

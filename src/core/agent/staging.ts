@@ -2,7 +2,8 @@
  * Stages an instance: downloads what it needs while the instance that it replaces keeps running
  * (ADR 0048).
  *
- * Maintains E9: a staging instance does not start until its parent activates it.
+ * Maintains agent/staged-never-starts: a staging instance does not start until its parent activates
+ * it.
  */
 import type { AgentInput } from './contract.ts';
 import type { InstanceOnNode } from './instance-on-node.ts';

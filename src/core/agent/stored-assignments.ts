@@ -84,7 +84,7 @@ export function writeStoredAssignments(stored: StoredAssignments): string {
 
 /**
  * Throws `data_dir_corrupt` for a damaged file, because falling back to an empty state would make
- * the node remove all its instances (E3).
+ * the node remove all its instances (agent/stop-unassigned).
  */
 export function readStoredAssignments(text: string): StoredAssignments {
   try {

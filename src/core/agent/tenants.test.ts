@@ -1,4 +1,4 @@
-/** HA4: a node that cannot isolate processes keeps namespaces apart. */
+/** host-access/single-tenant-node: a node that cannot isolate processes keeps namespaces apart. */
 import { expect, test } from 'vitest';
 import { OTHER_TENANT } from '../access/tenants.ts';
 import { ZERO } from '../capacity/vectors.ts';

@@ -25,7 +25,7 @@ function round(addresses: Addresses, hint: (at: string) => string | null = () =>
 }
 
 describe('the next address', () => {
-  it('is the one that works, until it fails (W1)', () => {
+  it('is the one that works, until it fails (failover/keep-working-replica)', () => {
     const addresses = of(three);
     expect(addresses.current).toBe('https://a:1');
     addresses.succeeded();
@@ -39,7 +39,7 @@ describe('the next address', () => {
     expect(addresses.all).not.toContain('https://a:1');
   });
 
-  it('is each address once in a round, in random order (W2)', () => {
+  it('is each address once in a round, in random order (failover/try-each-once)', () => {
     const orders = new Set<string>();
     fc.assert(
       fc.property(seeds, (random) => {
@@ -53,7 +53,7 @@ describe('the next address', () => {
     expect(orders.size).toBe(6);
   });
 
-  it('follows growing delays between rounds, until an address works (W3)', () => {
+  it('follows growing delays between rounds, until an address works (failover/growing-back-off)', () => {
     const pauses = (addresses: Addresses) =>
       Array.from({ length: 9 }, () => round(addresses).pauseMs);
     expect(pauses(of(three))).toEqual([100, 250, 500, 1_000, 2_000, 4_000, 8_000, 15_000, 15_000]);
@@ -65,7 +65,7 @@ describe('the next address', () => {
     expect(Math.max(...pauses(longest))).toBeLessThan(30_000);
   });
 
-  it('is the hint of a replica, even if it is new, but not twice in a round (W4)', () => {
+  it('is the hint of a replica, even if it is new, but not twice in a round (failover/follow-leader-hint)', () => {
     const addresses = of(three);
     addresses.failed('https://c:1');
     expect(addresses.current).toBe('https://c:1');
@@ -78,7 +78,7 @@ describe('the next address', () => {
     expect(addresses.update(three)).toBe(false);
   });
 
-  it('follows growing delays also when connections end early again and again (W3)', () => {
+  it('follows growing delays also when connections end early again and again (failover/growing-back-off)', () => {
     const delaysAfterEarlyLosses = (addresses: Addresses, count: number) =>
       Array.from({ length: count }, () => {
         addresses.succeeded();
@@ -102,7 +102,7 @@ describe('the next address', () => {
     expect(addresses.current).not.toBe('https://a:1');
   });
 
-  it('begins a new round after an address has worked (W2)', () => {
+  it('begins a new round after an address has worked (failover/try-each-once)', () => {
     const addresses = of(three);
     addresses.failed();
     addresses.failed();
@@ -110,13 +110,13 @@ describe('the next address', () => {
     expect(round(addresses).tried).toHaveLength(4);
   });
 
-  it('does not follow an endless chain of hints (W4)', () => {
+  it('does not follow an endless chain of hints (failover/follow-leader-hint)', () => {
     let count = 0;
     const { tried } = round(of(three), () => `https://endless-${count++}:1`);
     expect(tried.length).toBeLessThanOrEqual(limits.orchestratorAddresses + three.length + 1);
   });
 
-  it('can always be the configured one; the number of addresses is limited (W5)', () => {
+  it('can always be the configured one; the number of addresses is limited (failover/keep-configured-address)', () => {
     const addresses = of();
     expect(addresses.update(three)).toBe(true);
     expect(addresses.update([...three].reverse())).toBe(false);

@@ -3,17 +3,17 @@
  * clients are children and the command line, which report how each attempt went.
  *
  * Invariants:
- *  W1. A client stays with a replica that works.
- *  W2. In one round a client tries every replica once, with almost no delay in between, so it finds
- *      the leader quickly. The small delay is random, so that thousands of clients do not arrive at
- *      the same instant.
- *  W3. The delays between rounds grow until a replica works. They also grow when connections to the
- *      same replica repeatedly close early, as when two children with the same name replace each
- *      other's connection.
- *  W4. A replica can name the leader as a hint. The hint is tried next unless it was already tried
- *      in this round, because two replicas may name each other.
- *  W5. The configured address is always kept, because the addresses that replicas announce may not
- *      be reachable from here.
+ *  - failover/keep-working-replica: A client stays with a replica that works.
+ *  - failover/try-each-once: In one round a client tries every replica once, with almost no delay
+ *    in between, so it finds the leader quickly. The small delay is random, so that thousands of
+ *    clients do not arrive at the same instant.
+ *  - failover/growing-back-off: The delays between rounds grow until a replica works. They also
+ *    grow when connections to the same replica repeatedly close early, as when two children with
+ *    the same name replace each other's connection.
+ *  - failover/follow-leader-hint: A replica can name the leader as a hint. The hint is tried next
+ *    unless it was already tried in this round, because two replicas may name each other.
+ *  - failover/keep-configured-address: The configured address is always kept, because the addresses
+ *    that replicas announce may not be reachable from here.
  */
 import { limits } from './limits/limits.ts';
 import { pick, type Random } from './prng.ts';
@@ -113,7 +113,7 @@ export class Addresses {
     return this.failed();
   }
 
-  /** Call this when a connection has closed soon after it opened (W3). */
+  /** Call this when a connection has closed soon after it opened (failover/growing-back-off). */
   lostEarly(): NextAddress {
     const earlier = this.#earlyLosses?.address === this.#current ? this.#earlyLosses.count : 0;
     this.#earlyLosses = { address: this.#current, count: earlier + 1 };
@@ -131,7 +131,8 @@ export class Addresses {
     this.#tried.add(this.#current);
     const untried = this.#all.filter((address) => !this.#tried.has(address));
     const isHintUseful =
-      hint !== null && !this.#tried.has(hint) && this.#tried.size < limits.orchestratorAddresses; // W4
+      // failover/follow-leader-hint
+      hint !== null && !this.#tried.has(hint) && this.#tried.size < limits.orchestratorAddresses;
     if (isHintUseful || untried.length > 0) {
       this.#current = isHintUseful ? hint : pick(this.#random, untried);
       return { pauseMs: this.#random.next() * IN_ROUND_MS, isRoundOver: false };
@@ -152,6 +153,7 @@ export class Addresses {
 
   #withConfigured(addresses: readonly string[]): readonly string[] {
     const distinct = [...new Set(addresses)].slice(0, limits.orchestratorAddresses);
-    return distinct.includes(this.#configured) ? distinct : [...distinct, this.#configured]; // W5
+    // failover/keep-configured-address
+    return distinct.includes(this.#configured) ? distinct : [...distinct, this.#configured];
   }
 }

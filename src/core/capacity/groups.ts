@@ -5,10 +5,12 @@
  * more for placement.
  *
  * Invariants:
- *  G1. No node is lost: the sum of the counts of all points stays the same.
- *  G2. If a node meets a requirement, its group may meet it: details that differ between the nodes
- *      of a group become `UNCLEAR`, and circles grow. Only points promise resources.
- *  G3. Grouping the result again changes nothing.
+ *  - capacity/groups-keep-count: No node is lost: the sum of the counts of all points stays the
+ *    same.
+ *  - capacity/groups-hide-no-match: If a node meets a requirement, its group may meet it: details
+ *    that differ between the nodes of a group become `UNCLEAR`, and circles grow. Only points
+ *    promise resources.
+ *  - capacity/idempotent-grouping: Grouping the result again changes nothing.
  */
 import { must } from '../base/assert.ts';
 import { limits } from '../base/limits/limits.ts';

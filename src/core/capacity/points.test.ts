@@ -44,7 +44,7 @@ describe('free-capacity histogram', () => {
     ]);
   });
 
-  it('stays within its limit, counts every node (H1), and never promises more (H2)', () => {
+  it('stays within its limit, counts every node (capacity/points-keep-count), and never promises more (capacity/never-overstate)', () => {
     fc.assert(
       fc.property(fc.oneof(histogram, flat), limit, free, (points, limit, need) => {
         const limited = limitPoints(points, limit);
@@ -57,7 +57,7 @@ describe('free-capacity histogram', () => {
     );
   });
 
-  it('keeps the largest amount of each resource, and the largest node (H3)', () => {
+  it('keeps the largest amount of each resource, and the largest node (capacity/exact-largest-nodes)', () => {
     fc.assert(
       fc.property(histogram, limit, (points, limit) => {
         const limited = limitPoints(points, limit);
@@ -74,7 +74,7 @@ describe('free-capacity histogram', () => {
     );
   });
 
-  it('hides no fit if few points are not dominated (H4)', () => {
+  it('hides no fit if few points are not dominated (capacity/points-hide-no-fit)', () => {
     const nearlyFlat = histogram.map((points) =>
       // Memory grows with CPU for most nodes, so one or two points dominate all others.
       mergePoints([

@@ -3,12 +3,13 @@
  * `free` each. If there are too many points, amounts are rounded down and equal points merged.
  *
  * Invariants:
- *  H1. The sum of all counts is the number of nodes.
- *  H2. A point never promises more than each of its nodes has.
- *  H3. The nodes with the most CPU, memory and disk keep their exact points. So does a node that
- *      has at least as much of every resource as all others.
- *  H4. A requirement that fits any node fits a point that no other point dominates. If there are at
- *      most `limit / 2` of these, all are kept exactly, so rounding hides no fit.
+ *  - capacity/points-keep-count: The sum of all counts is the number of nodes.
+ *  - capacity/never-overstate: A point never promises more than each of its nodes has.
+ *  - capacity/exact-largest-nodes: The nodes with the most CPU, memory and disk keep their exact
+ *    points. So does a node that has at least as much of every resource as all others.
+ *  - capacity/points-hide-no-fit: A requirement that fits any node fits a point that no other point
+ *    dominates. If there are at most `limit / 2` of these, all are kept exactly, so rounding hides
+ *    no fit.
  */
 
 import { isEqual } from '../base/equal.ts';
@@ -77,7 +78,10 @@ function lexicographic(a: ResourceVector, b: ResourceVector): number {
   return a.cpuMilli - b.cpuMilli || a.memoryBytes - b.memoryBytes || a.diskBytes - b.diskBytes;
 }
 
-/** The points that H3 keeps exact, followed by the points of H4, up to `limit` in total. */
+/**
+ * The points that capacity/exact-largest-nodes keeps exact, followed by the points of
+ * capacity/points-hide-no-fit, up to `limit` in total.
+ */
 function keptExactly(sorted: readonly FreePoint[], limit: number): Set<FreePoint> {
   const kept = new Set<FreePoint>();
   for (const resource of ['cpuMilli', 'memoryBytes', 'diskBytes'] as const) {

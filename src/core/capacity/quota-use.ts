@@ -45,7 +45,7 @@ export function largestUse(a: QuotaUse, b: QuotaUse): QuotaUse {
 
 /**
  * The resources that would grow beyond the quota. Usage that shrinks or stays the same is always
- * allowed (QU2).
+ * allowed (quota/stops-nothing).
  */
 export function scarceResources(quota: Quota, use: QuotaUse, growth: QuotaUse): QuotaResource[] {
   return exceededResources(quota, addUse(use, growth)).filter((resource) => growth[resource] > 0);

@@ -72,7 +72,10 @@ const draws = fc
     return () => values[at++ % values.length] ?? 0;
   });
 
-/** Whether the node may belong to the group, apart from its resources (G2). */
+/**
+ * Whether the node may belong to the group, apart from its resources
+ * (capacity/groups-hide-no-match).
+ */
 function mayStandFor(group: Summary['groups'][number], node: NodeCapacity): boolean {
   const unclear = (key: string) =>
     group.unclearLabels.includes(key) || group.unclearLabels.includes(UNCLEAR);

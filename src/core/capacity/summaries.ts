@@ -5,7 +5,8 @@
  * The order and the nesting of merges do not matter for `nodes`, `total`, `free` and `nodeNames`.
  * They can change the last bits of `load` and of positions, and make a radius larger than needed.
  * Above the limits of groups or points, they can also change which details are removed. The
- * guarantees of a summary hold in any order (G1 to G3 in groups.ts, H1 to H4 in points.ts).
+ * guarantees of a summary hold in any order (the `capacity/` invariants in groups.ts and
+ * points.ts).
  *
  * A cordoned or offline child has no free resources to offer, so callers pass its summary through
  * `markUnavailable` before they merge it.

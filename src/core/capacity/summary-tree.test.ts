@@ -37,7 +37,7 @@ test('few children are merged in one step, as without the tree', () => {
   expect(merge(new SummaryTree(), children)).toEqual({ steps: 1, summary });
 });
 
-test('many children take many steps, and a change of one takes few (T1, T2)', () => {
+test('many children take many steps, and a change of one takes few (summary/merge-fixed-children, summary/bounded-steps)', () => {
   const tree = new SummaryTree();
   const children = many(1_000);
   const first = merge(tree, children);
@@ -64,7 +64,7 @@ test('a change of the load needs no merge', () => {
   expect(summary.groups).toBe(before.groups);
 });
 
-test('a merge that is given up leaves nothing behind (T1)', () => {
+test('a merge that is given up leaves nothing behind (summary/merge-fixed-children)', () => {
   const tree = new SummaryTree();
   tree.begin(many(300));
   expect(tree.advance()).toBeNull();

@@ -4,8 +4,10 @@
  * merges on its path. A few children fit into one branch, and need only one merge.
  *
  * Invariants:
- *  T1. A merge ends with the summary of exactly the children with which it began.
- *  T2. The work of one call of `advance` does not depend on the number of children.
+ *  - summary/merge-fixed-children: A merge ends with the summary of exactly the children with which
+ *    it began.
+ *  - summary/bounded-steps: The work of one call of `advance` does not depend on the number of
+ *    children.
  */
 import { must } from '../base/assert.ts';
 import { limits } from '../base/limits/limits.ts';
@@ -64,7 +66,7 @@ export class SummaryTree {
     return changes.size > 0 || this.#root.merged === null;
   }
 
-  /** Continues the merge. Returns null if another call is needed (T2). */
+  /** Continues the merge. Returns null if another call is needed (summary/bounded-steps). */
   advance(): Summary | null {
     const merge = must(this.#merge, 'a merge has begun');
     let work = this.#nextWork;

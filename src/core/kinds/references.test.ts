@@ -55,7 +55,7 @@ const OTHER_TEXTS = `
 
 const NAMESPACED = KINDS.filter(({ isNamespaced }) => isNamespaced);
 
-describe('NS1: no field that names a resource is forgotten', () => {
+describe('namespaces/explicit-references: no field that names a resource is forgotten', () => {
   test('each kind with namespaces lists its fields', () => {
     expect(Object.keys(REFERENCE_FIELDS).sort()).toEqual(NAMESPACED.map(({ kind }) => kind).sort());
   });
@@ -122,7 +122,7 @@ test.each<[string, object, string]>([
   ['Service', { ...PROGRAM, uses: [{ service: 'db' }, { service: 'db.shop' }] }, 'spec.uses'],
   ['Service', { ...PROGRAM, uses: [{ service: 'db.shop', names: ['db'] }] }, 'spec.uses'],
   ['Config', { data: {}, nodes: { select: 'os=linux' } }, 'spec.nodes'],
-])('NS2: a %s with %j is refused', (kind, spec, field) => {
+])('namespaces/shareable-kinds: a %s with %j is refused', (kind, spec, field) => {
   expect(resolve(kind, spec)).toMatchObject({ ok: false, error: [{ field }] });
 });
 

@@ -3,8 +3,10 @@
  * namespace of their resource, and views show them the same way, while the log stores full names.
  * references.test.ts finds fields that are missing here.
  *
- *  NS1. A name in a spec refers to another namespace only if it says so explicitly.
- *  NS2. Only services, artifacts and objects can be referenced from another namespace.
+ *  - namespaces/explicit-references: A name in a spec refers to another namespace only if it says
+ *    so explicitly.
+ *  - namespaces/shareable-kinds: Only services, artifacts and objects can be referenced from
+ *    another namespace.
  */
 import {
   DEFAULT_NAMESPACE,

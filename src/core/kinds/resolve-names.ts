@@ -40,7 +40,10 @@ export function resolveSpec<T extends { readonly spec?: unknown }>(
 
 const CAN_BE_SHARED: readonly string[] = ['service', 'artifact', 'object'];
 
-/** Checks that only services, artifacts and objects are referenced across namespaces (NS2). */
+/**
+ * Checks that only services, artifacts and objects are referenced across namespaces
+ * (namespaces/shareable-kinds).
+ */
 function checkBorders(kind: string, spec: unknown, namespace: string): Finding[] {
   return foreignReferences(kind, spec, namespace)
     .filter(({ named }) => !CAN_BE_SHARED.includes(named))

@@ -112,7 +112,7 @@ export class OrchestratorContext {
 
   /**
    * A gap between steps does not count as silence, because children could not be heard during it
-   * (I4).
+   * (orchestrator/count-observed-silence).
    */
   beginStep(nowMs: number): void {
     const gapMs = nowMs - this.nowMs;
@@ -127,7 +127,7 @@ export class OrchestratorContext {
   /**
    * An overloaded orchestrator has no gap between its steps, but it reads each link rarely, and its
    * timers are late. Heartbeats and new connections may be waiting unread, so that time does not
-   * count as silence (I4).
+   * count as silence (orchestrator/count-observed-silence).
    */
   noteLateness(lateMs: number): void {
     this.isOverloaded = lateMs > TIMER_LATENESS_MS;

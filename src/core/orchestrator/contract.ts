@@ -60,7 +60,10 @@ export type OrchestratorInput =
   | { readonly type: 'uplinkOpened'; readonly session: string }
   | { readonly type: 'uplinkMessageReceived'; readonly message: DesiredMessage }
   | { readonly type: 'uplinkClosed' }
-  /** `lateMs` is how late the timer fired because the process was busy (I4). */
+  /**
+   * `lateMs` is how late the timer fired because the process was busy
+   * (orchestrator/count-observed-silence).
+   */
   | { readonly type: 'timePassed'; readonly lateMs?: number };
 
 export type OrchestratorEffect =
@@ -98,7 +101,8 @@ export interface OrchestratorInit {
   readonly epoch: string;
   readonly software: string;
   /**
-   * Defaults to `PROTOCOL_VERSION`. A program on trial uses its predecessor's (UP6).
+   * Defaults to `PROTOCOL_VERSION`. A program on trial uses its predecessor's
+   * (upgrade/trial-writes-compatible).
    */
   readonly protocol?: number | undefined;
   /**

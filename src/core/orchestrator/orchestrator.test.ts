@@ -41,7 +41,7 @@ describe('an orchestrator', () => {
     expect(site.on('n2')).toEqual(['web-1']);
   });
 
-  it('replaces what a silent node had, and sends the copy that comes back too late away (R4)', () => {
+  it('replaces what a silent node had, and sends the copy that comes back too late away (reconcile/resolve-returning-instance)', () => {
     const site = new TestOrchestrator();
     site.node('n1');
     site.node('n2');
@@ -71,7 +71,7 @@ describe('an orchestrator', () => {
     expect(site.states()).toEqual({ 'web-1': 'RUNNING', 'web-2': 'RUNNING' });
   });
 
-  it('does not hold its own absence against its nodes, nor a clock that was set (I4)', () => {
+  it('does not hold its own absence against its nodes, nor a clock that was set (orchestrator/count-observed-silence)', () => {
     for (const gapMs of [3_600_000, -3_600_000]) {
       const site = new TestOrchestrator();
       site.node('n1');
@@ -86,24 +86,27 @@ describe('an orchestrator', () => {
     }
   });
 
-  it.each(['open', 'closed'])('excuses a node during overload if its link is %s (I4)', (link) => {
-    const site = new TestOrchestrator();
-    site.node('n1');
-    site.request(web({ replicas: 1 }));
-    site.obey('n1');
-    site.node('n2');
-    if (link === 'closed') site.step({ type: 'childLinkClosed', child: 'n1' });
-    // One turn of the event loop: five seconds of other inputs, while the link of n1 is not read.
-    for (let second = 0; second < 5; second++) {
-      site.nowMs += 1_000;
-      site.report('n2');
-    }
-    site.step({ type: 'timePassed', lateMs: 4_500 });
-    site.pass(3_000, 'n2');
-    expect(site.states()).toEqual({ 'web-1': 'RUNNING' });
-    site.pass(1_000, 'n2'); // now it has been able to listen for more than four seconds
-    expect(site.states()['web-1']).toBe('LOST');
-  });
+  it.each(['open', 'closed'])(
+    'excuses a node during overload if its link is %s (orchestrator/count-observed-silence)',
+    (link) => {
+      const site = new TestOrchestrator();
+      site.node('n1');
+      site.request(web({ replicas: 1 }));
+      site.obey('n1');
+      site.node('n2');
+      if (link === 'closed') site.step({ type: 'childLinkClosed', child: 'n1' });
+      // One turn of the event loop: five seconds of other inputs, while the link of n1 is not read.
+      for (let second = 0; second < 5; second++) {
+        site.nowMs += 1_000;
+        site.report('n2');
+      }
+      site.step({ type: 'timePassed', lateMs: 4_500 });
+      site.pass(3_000, 'n2');
+      expect(site.states()).toEqual({ 'web-1': 'RUNNING' });
+      site.pass(1_000, 'n2'); // now it has been able to listen for more than four seconds
+      expect(site.states()['web-1']).toBe('LOST');
+    },
+  );
 
   it('gives children that it has not heard since its own start the time that their pauses between dials may take', () => {
     const site = new TestOrchestrator();
@@ -140,7 +143,7 @@ describe('an orchestrator', () => {
     expect(site.on(first === 'n1' ? 'n2' : 'n1')).toEqual(['web-1']);
   });
 
-  it('tries its next choice also when a node refuses after settings have changed in place (S3)', () => {
+  it('tries its next choice also when a node refuses after settings have changed in place (state/unique-versions)', () => {
     const site = new TestOrchestrator();
     site.node('n1');
     site.node('n2');
@@ -151,7 +154,7 @@ describe('an orchestrator', () => {
     assertState(site.core.state);
   });
 
-  it('updates one copy at a time, and stops an old one only when its successor has run for a while (R1)', () => {
+  it('updates one copy at a time, and stops an old one only when its successor has run for a while (reconcile/ready-before-stop)', () => {
     const site = new TestOrchestrator();
     site.node('n1');
     site.node('n2');
@@ -317,7 +320,7 @@ describe('an orchestrator', () => {
     expect(site.on(other)).toEqual(['web-1']);
   });
 
-  it('decides nothing more when all is as it should be (R3)', () => {
+  it('decides nothing more when all is as it should be (reconcile/idempotent-decisions)', () => {
     const site = new TestOrchestrator();
     site.node('n1');
     site.request(web());
@@ -411,7 +414,7 @@ describe('the records of its decisions', () => {
     expect(site.core.state.decisions.verify('e1')).toMatchObject({ ok: true, problem: null });
   });
 
-  it('show in a replay when an entry of the log was altered, checksum and all (D4)', () => {
+  it('show in a replay when an entry of the log was altered, checksum and all (decisions/entry-names-tip)', () => {
     const site = new TestOrchestrator();
     for (const name of ['n1', 'n2']) site.node(name);
     site.request(web({ replicas: 1 }));

@@ -14,15 +14,11 @@
  * Effects are in order. A `sendToChild` with new desired state follows the commit that made it, and
  * an `answer` follows the commit of its request.
  *
- * Invariants (I1, I2, I5 and I6 are explained where they are kept):
- *  I1. One round of decisions is in flight at a time.
- *  I2. A child is never sent an instance that is not committed.
- *  I3. The time comes only from the `nowMs` of an input. `timePassed` finds what is due without
- *      another input.
- *  I4. A child counts as silent only for time in which this orchestrator was able to hear it.
- *  I5. Only a replica that serves has sessions with children, and only one replica has the session
- *      with the parent.
- *  I6. A replica never sends a child a desired state older than the child already has.
+ * Invariants (service-decider.ts, child-sessions.ts and leadership-role.ts define the others):
+ *  - orchestrator/time-from-inputs: The time comes only from the `nowMs` of an input. `timePassed`
+ *    finds what is due without another input.
+ *  - orchestrator/count-observed-silence: A child counts as silent only for time in which this
+ *    orchestrator was able to hear it.
  */
 
 import { PoolIndex } from '../../features/micro-clouds/core/orchestrator/pool-index.ts';
@@ -133,7 +129,10 @@ export class Orchestrator {
     return this.#context.leadership.leads;
   }
 
-  /** Whether children may have their sessions with this replica (I5). */
+  /**
+   * Whether children may have their sessions with this replica
+   * (orchestrator/sessions-need-serving).
+   */
   get isServing(): boolean {
     return this.#role.isServing;
   }
@@ -143,7 +142,10 @@ export class Orchestrator {
     return this.#context.areChildrenKnown;
   }
 
-  /** Whether this replica opens and keeps the session with the parent (I5). */
+  /**
+   * Whether this replica opens and keeps the session with the parent
+   * (orchestrator/sessions-need-serving).
+   */
   get hasParentSession(): boolean {
     return this.#parent.isOurs;
   }

@@ -1,6 +1,7 @@
 /**
  * The leader proposes its decisions in rounds. Each topic, such as services or tasks, has a
- * `Decider`, and `Rounds` keeps one round of that topic in flight (I1).
+ * `Decider`, and `Rounds` keeps one round of that topic in flight
+ * (orchestrator/one-round-in-flight).
  */
 import type { ProposalTracker } from './leadership/proposal-tracker.ts';
 import type { Command, LoggedCommand } from './state/commands.ts';

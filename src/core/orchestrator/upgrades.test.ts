@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { limits } from '../base/limits/limits.ts';
 import { TestOrchestrator, web } from './testing/site.ts';
 
-test('UP5: the instances of a node that restarts are replaced only after its lease', () => {
+test('upgrade/restart-lease: the instances of a node that restarts are replaced only after its lease', () => {
   const site = new TestOrchestrator();
   site.node('a');
   site.request(web({ replicas: 1 }));

@@ -1,4 +1,4 @@
-/** Properties of placing over random trees of two levels; P1 to P4 are stated in place.ts. */
+/** Properties of placing over random trees of two levels: the `scoring/` invariants. */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { distanceKm } from '../capacity/geo.ts';
@@ -151,7 +151,7 @@ function canHold(
 }
 
 describe('place', () => {
-  it('chooses whoever can, with exact summaries, and only refuses when nobody can (P1)', () => {
+  it('chooses whoever can, with exact summaries, and only refuses when nobody can (scoring/passes-filter)', () => {
     fc.assert(
       fc.property(world, requirement, policy, (all, wanted, policy) => {
         const result = place(
@@ -197,7 +197,7 @@ describe('place', () => {
     );
   });
 
-  it('prefers the certain to the possible (P2), and heeds no order of candidates (P3)', () => {
+  it('prefers the certain to the possible (scoring/certain-fit-first), and heeds no order of candidates (scoring/order-independent)', () => {
     fc.assert(
       fc.property(
         world,
@@ -247,7 +247,7 @@ describe('place', () => {
 });
 
 describe('placeMany', () => {
-  it('chooses as one at a time would, and never more than fits (P1, P4)', () => {
+  it('chooses as one at a time would, and never more than fits (scoring/passes-filter, scoring/batch-equals-sequence)', () => {
     fc.assert(
       fc.property(
         world,
@@ -291,7 +291,7 @@ describe('a ranking', () => {
     excluded: fc.uniqueArray(fc.nat({ max: 7 }), { maxLength: 2 }),
   });
 
-  it('chooses and has seen what placing anew among all would, whatever has changed (K1, K2, K3)', () => {
+  it('chooses and has seen what placing anew among all would, whatever has changed (ranking/same-choice, ranking/same-facts, ranking/each-candidate-once)', () => {
     fc.assert(
       fc.property(
         world,

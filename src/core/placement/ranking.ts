@@ -3,10 +3,11 @@
  * and scores a candidate again only when the candidate has changed.
  *
  * Invariants (`place` in testing/place.ts is the specification):
- *  K1. The best candidate is the one that `place` chooses for the same demand and candidates.
- *  K2. The decision facts are those of `place`: the same best candidates, and the same counts of
- *      the others.
- *  K3. The heap contains each candidate that fits once.
+ *  - ranking/same-choice: The best candidate is the one that `place` chooses for the same demand
+ *    and candidates.
+ *  - ranking/same-facts: The decision facts are those of `place`: the same best candidates, and the
+ *    same counts of the others.
+ *  - ranking/each-candidate-once: The heap contains each candidate that fits once.
  */
 import { Heap } from '../base/collections/heap.ts';
 import { limits } from '../base/limits/limits.ts';

@@ -49,7 +49,7 @@ function occupied({ children, movable }: TestSite): Candidate[] | null {
 
 function plan(site: TestSite, maxMoves = 1_000) {
   const { module, movable } = site;
-  const candidates = must(occupied(site), 'RB1: all instances fit');
+  const candidates = must(occupied(site), 'rebalance/moves-fit: all instances fit');
   const planner = planRebalance({ candidates, movable, maxMoves, hasModule: module !== undefined });
   let step = planner.next();
   while (!step.done) step = planner.next(must(module, 'a module')(step.value));
@@ -157,7 +157,7 @@ function randomSite(random: Prng): TestSite {
   return site;
 }
 
-test('RB1 to RB4: on random sites, all fits after a plan, and a second plan moves nothing', () => {
+test('on random sites, a plan keeps the `rebalance/` invariants, and a second plan moves nothing', () => {
   let moved = 0;
   for (let seed = 1; seed <= 150; seed += 1) {
     const random = new Prng(seed);

@@ -7,11 +7,13 @@
  * Packing policies move nothing, because they would chase the instances of spreading policies.
  *
  * Invariants:
- *  RB1. After all moves, each moved instance meets its constraints, and no child is overbooked.
- *  RB2. A plan has at most `maxMoves` moves, and moves an instance at most once.
- *  RB3. After a plan that ends `balanced`, a second plan is empty. With a policy module, this holds
- *       if its scores do not depend on loads or on other instances.
- *  RB4. No instance moves to a child that the policy module excludes.
+ *  - rebalance/moves-fit: After all moves, each moved instance meets its constraints, and no child
+ *    is overbooked.
+ *  - rebalance/bounded-moves: A plan has at most `maxMoves` moves, and moves an instance at most
+ *    once.
+ *  - rebalance/stable-result: After a plan that ends `balanced`, a second plan is empty. With a
+ *    policy module, this holds if its scores do not depend on loads or on other instances.
+ *  - rebalance/respect-exclusions: No instance moves to a child that the policy module excludes.
  */
 import { must } from '../base/assert.ts';
 import { limits } from '../base/limits/limits.ts';
@@ -102,7 +104,10 @@ class Rebalancer {
     return { moves: this.#distributions.flatMap((one) => this.#movesOf(one)), end };
   }
 
-  /** RB3: the search ends `balanced` only after a pass over all instances without a move. */
+  /**
+   * rebalance/stable-result: the search ends `balanced` only after a pass over all instances
+   * without a move.
+   */
   *#search(): Asking<RebalancePlan['end']> {
     for (let hasMoved = true; hasMoved; ) {
       hasMoved = false;
@@ -167,8 +172,9 @@ class Rebalancer {
         ? one.score > other.score + LEAST_GAIN
         : rankOf(one) > rankOf(other);
     let best = present;
+    // rebalance/respect-exclusions
     for (const other of others)
-      if (Number.isFinite(rankOf(other)) && isBetter(other, best)) best = other; // RB4
+      if (Number.isFinite(rankOf(other)) && isBetter(other, best)) best = other;
     if (best === present) return null;
     const { name } = best.candidate;
     if (!Number.isFinite(rankOf(present)))
@@ -178,7 +184,9 @@ class Rebalancer {
     return { child: name, reason: `better by policy ${distribution.policy}` };
   }
 
-  /** Moves one instance, or returns false if that would exceed the budget (RB2). */
+  /**
+   * Moves one instance, or returns false if that would exceed the budget (rebalance/bounded-moves).
+   */
   #move({ child: from, distribution }: Stay, { child: to, reason }: BetterPlace): boolean {
     const { before, counts, demand, reasons } = distribution;
     const changeAt = (child: string) => (counts.get(child) ?? 0) - (before.get(child) ?? 0);

@@ -3,10 +3,13 @@
  * always lead to the same choice.
  *
  * Invariants (`testing/place.ts` is the specification):
- *  P1. A chosen candidate has passed the filter, after all earlier placements of the round.
- *  P2. A candidate that certainly fits comes before one that may refuse, whatever their scores.
- *  P3. The order of the candidates does not matter.
- *  P4. Placing n instances at once chooses as placing one instance n times.
+ *  - scoring/passes-filter: A chosen candidate has passed the filter, after all earlier placements
+ *    of the round.
+ *  - scoring/certain-fit-first: A candidate that certainly fits comes before one that may refuse,
+ *    whatever their scores.
+ *  - scoring/order-independent: The order of the candidates does not matter.
+ *  - scoring/batch-equals-sequence: Placing n instances at once chooses as placing one instance n
+ *    times.
  */
 import { assert, must } from '../base/assert.ts';
 import type { HeapItem } from '../base/collections/heap.ts';

@@ -1,8 +1,9 @@
 /**
  * Quotas for services with one instance per place. New nodes add instances without a request, even
  * in partitioned clusters. An instance on a cluster therefore has a share, like that of a
- * self-organising service: the number of copies that the cluster may run (QU4). The cluster reports
- * how many it wants, and divides its share among its own children in the same way.
+ * self-organising service: the number of copies that the cluster may run
+ * (quota/copies-need-allowance). The cluster reports how many it wants, and divides its share among
+ * its own children in the same way.
  */
 
 import type { ServicePlan } from '../../services/reconcile/core/service-plan.ts';
@@ -44,7 +45,10 @@ export function countFreeCopies(state: OrchestratorState, service: ServiceRecord
   return countFitting(quota, useOf(state, namespace), useOfCopy(state, service));
 }
 
-/** QU1: a request or another decision may have used up the quota since the round was decided. */
+/**
+ * quota/never-exceeded: a request or another decision may have used up the quota since the round
+ * was decided.
+ */
 export function exceedsQuota(state: OrchestratorState, decision: Decision): boolean {
   if (decision.do === 'create') {
     const service = state.services.get(decision.service);
@@ -63,7 +67,10 @@ export function isReserved({ reservedPlaces }: ServiceRecord, place: string | un
   return place !== undefined && reservedPlaces?.includes(place) === true;
 }
 
-/** QU2: an instance that a stop-first update stops must get its successor, even above the quota. */
+/**
+ * quota/stops-nothing: an instance that a stop-first update stops must get its successor, even
+ * above the quota.
+ */
 export function reservePlace(state: OrchestratorState, instance: InstanceRecord): void {
   const service = must(state.services.get(instance.service), 'a service');
   const place = instance.place ?? instance.child;
@@ -90,7 +97,7 @@ export function adjustAllowedCopies(plan: ServicePlan, free: number): void {
       continue;
     const { present = 0, wanted = before ?? 1 } = observations.reportOf(instance)?.copies ?? {};
     const counted = mostCopiesOf(instance);
-    // The cluster created these copies before it knew of the quota (QU2).
+    // The cluster created these copies before it knew of the quota (quota/stops-nothing).
     const isReported = present > counted || undefined;
     const most = isReported ? present : counted + left;
     const old = predecessorOf(state, instance);

@@ -1,4 +1,7 @@
-/** Refuses a change that would raise the usage of a namespace above its quota (QU1). */
+/**
+ * Refuses a change that would raise the usage of a namespace above its quota
+ * (quota/never-exceeded).
+ */
 
 import { explainScarcity } from '../capacity/quota-use.ts';
 import type { QuotaUse } from '../model/quota.ts';

@@ -3,11 +3,13 @@
  * the parent has placed here counts at the parent.
  *
  * Invariants:
- *  QU1. No log entry raises the usage of a resource above its quota.
- *  QU2. A quota stops nothing. An entry is refused only if it raises a usage beyond the quota.
- *  QU3. Whatever may grow without a request counts at its maximum size: a self-organising service,
- *       a scaling policy, and an update that may be rolled back.
- *  QU4. A cluster creates no more per-place instances than its parent has allowed beforehand.
+ *  - quota/never-exceeded: No log entry raises the usage of a resource above its quota.
+ *  - quota/stops-nothing: A quota stops nothing. An entry is refused only if it raises a usage
+ *    beyond the quota.
+ *  - quota/count-maximum-size: Whatever may grow without a request counts at its maximum size: a
+ *    self-organising service, a scaling policy, and an update that may be rolled back.
+ *  - quota/copies-need-allowance: A cluster creates no more per-place instances than its parent has
+ *    allowed beforehand.
  */
 
 import type { ScalingPolicySpec } from '../../features/micro-clouds/core/kinds/scaling-policy/schema.ts';
@@ -87,8 +89,8 @@ export function useOfService(state: OrchestratorState, service: ServiceRecord): 
 }
 
 /**
- * The usage of a service at its maximum size (QU3). `copies` is its number of instances if it has
- * one per place.
+ * The usage of a service at its maximum size (quota/count-maximum-size). `copies` is its number of
+ * instances if it has one per place.
  */
 export function useOfSpecs(
   specs: readonly ServiceSpec[],

@@ -75,7 +75,7 @@ const scale = (replicas: number): ClientRequest => ({ type: 'scaleService', name
 const withCpu = (cpu: number, replicas = 1) => web({ replicas, resources: { cpu } }, WEB);
 
 describe('services', () => {
-  it('are refused with the numbers, and other namespaces are not (QU1)', () => {
+  it('are refused with the numbers, and other namespaces are not (quota/never-exceeded)', () => {
     const site = new QuotaSite({ cpu: 0.3, memory: '200Mi' });
     expect(site.refusalOf(web({ replicas: 3 }, WEB))).toBe('');
     expect(site.refusalOf(scale(4))).toBe(
@@ -86,7 +86,7 @@ describe('services', () => {
     expect(site.use).toMatchObject({ cpu: 0.3, instances: 3 });
   });
 
-  it('go on below a smaller quota, which warns and allows them to shrink (QU2)', () => {
+  it('go on below a smaller quota, which warns and allows them to shrink (quota/stops-nothing)', () => {
     const site = new QuotaSite(undefined, 'n1');
     site.request(web({ replicas: 4 }, WEB));
     const declaration = { name: 'shop', labels: {}, spec: { quota: { instances: 1 } } };
@@ -101,7 +101,7 @@ describe('services', () => {
     expect(site.refusalOf(scale(4))).toMatch(/instances: needs 1 more, 3 of 1 in use/);
   });
 
-  it('that organise themselves count with their max (QU3)', () => {
+  it('that organise themselves count with their max (quota/count-maximum-size)', () => {
     const site = new QuotaSite({ instances: 4, cpu: 1 });
     const selfOrganising = (max: number) =>
       web({ ports: [{ hostPort: 80 }], selfOrganising: { max } }, WEB);
@@ -110,7 +110,7 @@ describe('services', () => {
     expect(site.use).toMatchObject({ instances: 3, cpu: 0.3 });
   });
 
-  it('count with the old version until an update has worked, and cannot roll back beyond (QU3)', () => {
+  it('count with the old version until an update has worked, and cannot roll back beyond (quota/count-maximum-size)', () => {
     const site = new QuotaSite({ cpu: 0.6 }, 'n1');
     const settle = () => {
       for (let round = 0; round < 4; round++) {
@@ -150,7 +150,7 @@ describe('instances for each node', () => {
   });
 
   it.each([{ order: 'stop-first' }, { strategy: 'recreate' }])(
-    'return after an update with %j, also above the quota (QU2)',
+    'return after an update with %j, also above the quota (quota/stops-nothing)',
     (update) => {
       const nodes = ['n1', 'n2', 'n3'];
       const site = new QuotaSite({ instances: 2 }, 'n2', 'n3');
@@ -172,7 +172,7 @@ describe('instances for each node', () => {
     },
   );
 
-  it('of two services do not take the same room in one round (QU1)', () => {
+  it('of two services do not take the same room in one round (quota/never-exceeded)', () => {
     const site = new QuotaSite({ instances: 3 }, 'n1');
     for (const name of ['a.shop', 'b.shop']) site.request(web({ replicas: 'per-node' }, name));
     site.node('n2');
@@ -180,7 +180,7 @@ describe('instances for each node', () => {
     expect([site.use.instances, site.on('n2').length]).toEqual([3, 1]);
   });
 
-  it('are divided among clusters, and return only when a cluster has confirmed it (QU4)', () => {
+  it('are divided among clusters, and return only when a cluster has confirmed it (quota/copies-need-allowance)', () => {
     const site = new QuotaSite({ instances: 4 });
     for (const name of ['east', 'west']) site.cluster(name, ['a', 'b', 'c']);
     site.request(perNode);
@@ -200,7 +200,7 @@ describe('instances for each node', () => {
     expect(allowed()).toEqual([undefined, undefined]);
   });
 
-  it('that a cluster has when the quota is set stay, and count (QU2)', () => {
+  it('that a cluster has when the quota is set stay, and count (quota/stops-nothing)', () => {
     const site = new QuotaSite();
     site.cluster('east', ['a', 'b', 'c']);
     site.request(perNode);
@@ -209,7 +209,7 @@ describe('instances for each node', () => {
     expect([site.allowedAt('east'), site.use.instances]).toEqual([3, 3]);
   });
 
-  it('wait in a cluster that is cut off (QU4)', () => {
+  it('wait in a cluster that is cut off (quota/copies-need-allowance)', () => {
     const parent = new QuotaSite({ instances: 2 });
     parent.cluster('east', ['n1', 'n2']);
     parent.request(perNode);
@@ -252,7 +252,7 @@ describe('tasks', () => {
     expect(site.partOf('shop_c').state).toBe('RUNNING');
   });
 
-  it('share the CPU with services, also if a request comes between round and commit (QU1)', () => {
+  it('share the CPU with services, also if a request comes between round and commit (quota/never-exceeded)', () => {
     const site = new QuotaSite({ cpu: 0.5 });
     site.submit('shop_a', { resources: { cpu: 0.3 } });
     site.request(withCpu(0.3));
@@ -312,7 +312,7 @@ it('objects, artifacts and the outputs of tasks count as disk', () => {
   expect(site.use.disk).toBe(20);
 });
 
-it('topologies count with their nodes, and with the max of their scaling policies (QU3)', () => {
+it('topologies count with their nodes, and with the max of their scaling policies (quota/count-maximum-size)', () => {
   const site = new QuotaSite({ nodes: 5 });
   const topology = (name: string, count: number) => ({
     name,

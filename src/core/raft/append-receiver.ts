@@ -77,7 +77,8 @@ export class AppendReceiver {
     const isComplete = message.quiesce && log.lastIndex >= message.commit;
     if (isComplete && replica.init.leadership === 'on-demand') this.#quiescence.quiesce(from);
     else this.#elections.setTimer();
-    // F8: the leader may have fallen silent right after this heartbeat, while a client waits here.
+    // raft/wake-restores-timeout: the leader may have fallen silent right after this heartbeat,
+    // while a client waits here.
     if (replica.nowMs - replica.activeAtMs < replica.electionTimeout.ms)
       this.#elections.askIdleLeader();
   }

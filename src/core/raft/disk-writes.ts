@@ -1,7 +1,7 @@
 /**
  * The writes that a replica has requested from its driver, and what they make durable. Writes are
  * numbered 1, 2, 3 ... and complete in this order. Each message names the write that has to
- * complete before it may be sent (F2).
+ * complete before it may be sent (raft/durable-before-send).
  *
  * Example: a follower with entries 1 to 5 on its disk receives 6 and 7, and then a conflicting 7.
  *

@@ -126,8 +126,9 @@ export class Elections {
   }
 
   /**
-   * F8: makes an idle follower wait for its leader as in a busy group. The leader responds with
-   * heartbeats, and the other followers query it too. Returns whether this follower was idle.
+   * raft/wake-restores-timeout: makes an idle follower wait for its leader as in a busy group. The
+   * leader responds with heartbeats, and the other followers query it too. Returns whether this
+   * follower was idle.
    */
   askIdleLeader(): boolean {
     const { idleness, init, nowMs, role, term, voters } = this.#replica;

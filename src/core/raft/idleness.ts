@@ -29,7 +29,7 @@ export class Idleness {
   #sinceMs: number | null = null;
   #endedAtMs = Number.NEGATIVE_INFINITY;
 
-  /** Both times stay below the longest election timeout (F7). */
+  /** Both times stay below the longest election timeout (raft/heartbeat-within-timeout). */
   constructor({ electionTimeoutMaxMs }: Pick<RaftInit, 'electionTimeoutMaxMs'>) {
     this.heartbeatMs = (electionTimeoutMaxMs * 2) / 3;
     this.patienceMs = (electionTimeoutMaxMs * 5) / 6;

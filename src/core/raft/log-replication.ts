@@ -89,9 +89,9 @@ export class LogReplication {
 
   /**
    * Appends the first entry of the leader's term, with which it commits the entries of earlier
-   * terms (F3). With leadership on demand, the leader delays this entry until the remaining votes
-   * arrive, as much time has passed again as the quorum took, or there is a proposal. The proposal
-   * then shares one message and one sync with the first entry.
+   * terms (raft/commit-own-term). With leadership on demand, the leader delays this entry until the
+   * remaining votes arrive, as much time has passed again as the quorum took, or there is a
+   * proposal. The proposal then shares one message and one sync with the first entry.
    */
   appendNoOp(): void {
     if (this.#termStartAtMs === null) return;
@@ -101,9 +101,9 @@ export class LogReplication {
   }
 
   /**
-   * F3: a leader never commits entries of earlier terms by counting replicas. Figure 8 of the paper
-   * shows why. The table has the term of each entry. S1 leads term 4, and has just copied entry 2
-   * to a majority:
+   * raft/commit-own-term: a leader never commits entries of earlier terms by counting replicas.
+   * Figure 8 of the paper shows why. The table has the term of each entry. S1 leads term 4, and has
+   * just copied entry 2 to a majority:
    *
    *   index   1 2 3
    *   S1      1 2 4
@@ -307,7 +307,7 @@ export class LogReplication {
   /**
    * The election timeout follows the round trip to the nearest quorum. As long as a quorum hears
    * the leader, no other replica can be elected, however slow the others are. The timeout changes
-   * together with a heartbeat, which announces it to the followers (F7).
+   * together with a heartbeat, which announces it to the followers (raft/heartbeat-within-timeout).
    */
   #adaptElectionTimeout(): void {
     const { progress, voters, nowMs, electionTimeout } = this.#replica;

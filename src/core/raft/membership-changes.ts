@@ -65,7 +65,10 @@ export class MembershipChanges {
     return this.#peersVersion;
   }
 
-  /** F5: one change at a time, and none before the leader has committed an entry of its term. */
+  /**
+   * raft/one-membership-change: one change at a time, and none before the leader has committed an
+   * entry of its term.
+   */
   propose(proposal: number, change: MembershipChange): void {
     const { commit, ownTermIndex, memberships } = this.#replica;
     const refusal =

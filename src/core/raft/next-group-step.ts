@@ -3,10 +3,12 @@
  * changes one replica at a time (dissertation 4.1), so the caller asks again after each step. A new
  * leader does the same, and so continues where the last one stopped.
  *
- *  V1. A replica becomes a voter only when it has caught up. Before that, commits would wait for it
- *      (dissertation 4.2.1).
- *  V2. Changes of the leader itself come last, after it has transferred the leadership.
- *  V3. Nothing changes if no voter is desired, so a group is never left without voters.
+ *  - membership/catch-up-before-voting: A replica becomes a voter only when it has caught up.
+ *    Before that, commits would wait for it (dissertation 4.2.1).
+ *  - membership/leader-changes-last: Changes of the leader itself come last, after it has
+ *    transferred the leadership.
+ *  - membership/keep-a-voter: Nothing changes if no voter is desired, so a group is never left
+ *    without voters.
  */
 import type { ReplicaRecord } from '../model/views/replicas.ts';
 import {

@@ -99,7 +99,10 @@ it.each([
   },
 );
 
-/** A client turns to another replica, which ends the idle time of the group (F8). */
+/**
+ * A client turns to another replica, which ends the idle time of the group
+ * (raft/wake-restores-timeout).
+ */
 function stopWhileNeeded(cluster: Cluster, leader: string): void {
   cluster.stop(leader, 60_000, false);
   cluster.read([...cluster.members.keys()].findLast((id) => id !== leader) ?? '');

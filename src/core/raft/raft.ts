@@ -26,18 +26,19 @@
  *
  * Invariants of one replica. Those of all replicas together are figure 3 of the paper; the
  * simulation checks both.
- *  F1. The term, the vote in a term and the commit index never go back.
- *  F2. What a message promises (a vote, an acknowledged entry) is durable before the message
- *      leaves.
- *  F3. A leader counts replicas only for entries of its own term. Earlier entries are committed
- *      with them (section 5.4.2).
- *  F4. A committed entry is never truncated.
- *  F5. Only one change of membership is in progress at a time, and a leader starts none before an
- *      entry of its own term is committed.
- *  F6. Safety never depends on a clock.
- *  F7. The pause between two heartbeats of a leader is shorter than the election timeout that it
- *      has announced to its followers.
- *  F8. Once a follower of an idle group needs the leader, the usual election timeout applies.
+ *  - raft/monotonic-state: The term, the vote in a term and the commit index never go back.
+ *  - raft/durable-before-send: What a message promises (a vote, an acknowledged entry) is durable
+ *    before the message leaves.
+ *  - raft/commit-own-term: A leader counts replicas only for entries of its own term. Earlier
+ *    entries are committed with them (section 5.4.2).
+ *  - raft/never-truncate-commits: A committed entry is never truncated.
+ *  - raft/one-membership-change: Only one change of membership is in progress at a time, and a
+ *    leader starts none before an entry of its own term is committed.
+ *  - raft/clock-free-safety: Safety never depends on a clock.
+ *  - raft/heartbeat-within-timeout: The pause between two heartbeats of a leader is shorter than
+ *    the election timeout that it has announced to its followers.
+ *  - raft/wake-restores-timeout: Once a follower of an idle group needs the leader, the usual
+ *    election timeout applies.
  */
 import { unreachable } from '../base/assert.ts';
 import type { Random } from '../base/prng.ts';
@@ -361,7 +362,10 @@ export class Raft {
     this.#quiescence.quiesceIfIdle();
   }
 
-  /** L1: delivers committed entries once they are on this replica's disk as well. */
+  /**
+   * log/durable-and-ordered: delivers committed entries once they are on this replica's disk as
+   * well.
+   */
   #deliver(): void {
     const replica = this.#replica;
     const first = replica.delivered + 1;

@@ -115,7 +115,7 @@ export class ReplicaState {
   }
 
   truncateFrom(index: number): void {
-    assert(index > this.commit, `F4: ${index} is committed`);
+    assert(index > this.commit, `raft/never-truncate-commits: ${index} is committed`);
     this.log.truncateFrom(index);
     this.writes.truncateFrom(index);
   }
@@ -138,7 +138,7 @@ export class ReplicaState {
   save(): void {
     const { term, votedFor } = this.#hard;
     const persist = this.writes.flush({ term, votedFor, commit: this.commit });
-    // F2: messages of this step refer to this write, so it comes first.
+    // raft/durable-before-send: messages of this step refer to this write, so it comes first.
     if (persist !== null) this.#effects.unshift(persist);
   }
 

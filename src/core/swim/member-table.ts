@@ -140,8 +140,8 @@ export class MemberTable {
   }
 
   /**
-   * Vouches for a member (V2). This is announced immediately, because the member may be suspected
-   * soon.
+   * Vouches for a member (swim/only-self-refutes). This is announced immediately, because the
+   * member may be suspected soon.
    */
   vouch(name: string, isAlive: boolean): void {
     if (isAlive) this.#vouched.add(name);
@@ -175,7 +175,9 @@ export class MemberTable {
     return taken;
   }
 
-  /** Refutes what others say about this member, with a higher incarnation (V2). */
+  /**
+   * Refutes what others say about this member, with a higher incarnation (swim/only-self-refutes).
+   */
   #refute(state: number): void {
     const own = this.stateOf(this.#self);
     if (state <= own || hasStatus(own, LEFT)) return;
@@ -189,7 +191,10 @@ export class MemberTable {
     this.#components.news.add({ member: this.#self, state: own, witness: null });
   }
 
-  /** V3: another member has declared this one dead, which counts as a confirmed suspicion. */
+  /**
+   * swim/time-to-refute: another member has declared this one dead, which counts as a confirmed
+   * suspicion.
+   */
   #doubt(member: number, state: number): void {
     const suspected = stateOf(incarnationOf(state), SUSPECTED);
     if (!this.#init.hasLifeguard) this.#change(member, state, null);

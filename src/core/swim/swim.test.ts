@@ -167,7 +167,7 @@ describe('a suspected member', () => {
   });
 });
 
-describe('V1: an older state', () => {
+describe('swim/monotonic-state: an older state', () => {
   it('changes nothing', () => {
     const cluster = new TestCluster('b', 'c');
     cluster.hear('c', cluster.update('b', stateOf(3, ALIVE)));
@@ -177,7 +177,7 @@ describe('V1: an older state', () => {
   });
 });
 
-describe('V2: a member refutes', () => {
+describe('swim/only-self-refutes: a member refutes', () => {
   it.each([
     ['its suspicion', suspected, stateOf(2, ALIVE)],
     ['its death', stateOf(4, DEAD), stateOf(5, ALIVE)],
@@ -202,7 +202,7 @@ describe('V2: a member refutes', () => {
   });
 });
 
-describe('V2: another witness', () => {
+describe('swim/only-self-refutes: another witness', () => {
   it('keeps a member alive that does not answer, and tells the others', () => {
     const cluster = new TestCluster('b', 'c');
     cluster.step({ type: 'vouched', member: 'b', isAlive: true });
@@ -245,7 +245,7 @@ describe('V2: another witness', () => {
   });
 });
 
-describe('V3: what another member declares dead', () => {
+describe('swim/time-to-refute: what another member declares dead', () => {
   it('can still refute', () => {
     const cluster = new TestCluster('b', 'c', 'd');
     cluster.hear('c', cluster.update('b', dead));
@@ -264,7 +264,7 @@ describe('V3: what another member declares dead', () => {
   });
 });
 
-it('V4: a member that was paused first reads what has arrived', () => {
+it('swim/read-before-timeout: a member that was paused first reads what has arrived', () => {
   const cluster = new TestCluster('b', 'c', 'd');
   cluster.hear('c', cluster.update('b', dead));
   cluster.run(SUSPICION_MS / 2);

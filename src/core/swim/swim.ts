@@ -13,13 +13,14 @@
  *   local-health.ts     how well this member itself hears
  *
  * Invariants:
- *  V1. What is known of a member never goes back. Of two states, all believe the higher one.
- *  V2. Only a member itself refutes a suspicion or its death, by a higher incarnation. Another
- *      witness can vouch for it, and then gossip alone never declares it dead.
- *  V3. Each member takes another one for dead only after a time in which that one could refute,
- *      whatever others say.
- *  V4. After a pause of its process, a member first reads what has arrived meanwhile. Only then its
- *      timeouts go on.
+ *  - swim/monotonic-state: What is known of a member never goes back. Of two states, all believe
+ *    the higher one.
+ *  - swim/only-self-refutes: Only a member itself refutes a suspicion or its death, by a higher
+ *    incarnation. Another witness can vouch for it, and then gossip alone never declares it dead.
+ *  - swim/time-to-refute: Each member takes another one for dead only after a time in which that
+ *    one could refute, whatever others say.
+ *  - swim/read-before-timeout: After a pause of its process, a member first reads what has arrived
+ *    meanwhile. Only then its timeouts go on.
  */
 import { unreachable } from '../base/assert.ts';
 import type { Random } from '../base/prng.ts';
@@ -94,7 +95,10 @@ export class Swim {
     return nextMs + this.#pausedMs;
   }
 
-  /** Advances the protocol's clock, leaving out the time for which the process was paused (V4). */
+  /**
+   * Advances the protocol's clock, leaving out the time for which the process was paused
+   * (swim/read-before-timeout).
+   */
   #setTime(nowMs: number): void {
     const lateMs = nowMs - this.nextWakeMs();
     if (this.#isStarted && this.#init.hasLifeguard && lateMs > PAUSE_MIN_MS)

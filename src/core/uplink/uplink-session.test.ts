@@ -40,7 +40,7 @@ function desired(from: number, to: number, more: Partial<DesiredMessage> = {}): 
 }
 
 describe('the child of an uplink', () => {
-  it('sends nothing after its hello until the parent has answered (C1)', () => {
+  it('sends nothing after its hello until the parent has answered (child-session/hello-first)', () => {
     const session = new UplinkSession('node', 'test');
     session.linkOpened('s', status(), 0);
     expect(session.report(status({ version: 1 }), 5_000)).toBeNull();
@@ -81,7 +81,7 @@ describe('the child of an uplink', () => {
     }
   });
 
-  it('sends changes at once, and the load with the next heartbeat (C2)', () => {
+  it('sends changes at once, and the load with the next heartbeat (child-session/complete-reports)', () => {
     const session = new UplinkSession('node', 'test');
     session.linkOpened('s', status(), 0);
     session.desiredReceived(desired(0, 0));
@@ -108,7 +108,7 @@ describe('the child of an uplink', () => {
     });
   });
 
-  it('accepts updates in order, a whole state in parts, and breaks on a gap (C3)', () => {
+  it('accepts updates in order, a whole state in parts, and breaks on a gap (child-session/update-matches-version)', () => {
     const session = new UplinkSession('node', 'test');
     session.linkOpened('s', status({ version: 4 }), 0);
     expect(session.desiredReceived(desired(4, 4))).toEqual({ kind: 'nothing' });
@@ -139,7 +139,7 @@ describe('the child of an uplink', () => {
     expect(session.report(status(), 3_500)).toHaveProperty('heartbeatMs', 500);
   });
 
-  it('does not delay a heartbeat when it reports a change (C4)', () => {
+  it('does not delay a heartbeat when it reports a change (child-session/steady-heartbeats)', () => {
     const session = new UplinkSession('node', 'test');
     session.linkOpened('s', status(), 0);
     session.desiredReceived(desired(0, 0));

@@ -4,18 +4,21 @@
  * core/model/messages/messages.ts.
  *
  * Invariants:
- *  C1. The child sends only its hello until the parent has answered it. Reports contain changes,
- *      and a parent without the hello has nothing to apply them to.
- *  C2. The hello and all reports after it together give the present state of the child.
- *  C3. An update applies only to the version for which it was made. Otherwise the session is broken
- *      and the child opens the link again.
- *  C4. Reports of changes do not delay the next heartbeat. If they did, a change that concerns all
- *      children would make them send their heartbeats at the same moment from then on.
- *  C5. No message is too large for the link. A hello continues in reports, each when the parent
- *      asks for it. If changes need several reports, only the last one has the new version.
- *      Otherwise the parent would take outdated reports for reports about that version (O2).
- *  C7. Once a whole desired state arrives, the child reports version 0 until that state is in
- *      effect. Its old version may come from a log that the parent has lost.
+ *  - child-session/hello-first: The child sends only its hello until the parent has answered it.
+ *    Reports contain changes, and a parent without the hello has nothing to apply them to.
+ *  - child-session/complete-reports: The hello and all reports after it together give the present
+ *    state of the child.
+ *  - child-session/update-matches-version: An update applies only to the version for which it was
+ *    made. Otherwise the session is broken and the child opens the link again.
+ *  - child-session/steady-heartbeats: Reports of changes do not delay the next heartbeat. If they
+ *    did, a change that concerns all children would make them send their heartbeats at the same
+ *    moment from then on.
+ *  - child-session/bounded-messages: No message is too large for the link. A hello continues in
+ *    reports, each when the parent asks for it. If changes need several reports, only the last one
+ *    has the new version. Otherwise the parent would take outdated reports for reports about that
+ *    version (reports/ignore-stale).
+ *  - child-session/reset-version: Once a whole desired state arrives, the child reports version 0
+ *    until that state is in effect. Its old version may come from a log that the parent has lost.
  */
 
 import type { FormationReport } from '../../features/micro-clouds/core/formation.ts';
@@ -118,9 +121,12 @@ export class UplinkSession {
   #lastHeartbeatMs = 0;
   /** The assignments received so far of a whole desired state that arrives in several messages. */
   #partialState: SentAssignment[] | null = null;
-  /** The version to which the next message must apply (C3). */
+  /** The version to which the next message must apply (child-session/update-matches-version). */
   #desiredVersion = 0;
-  /** The epochs received since a whole desired state that is not in effect yet (C7). */
+  /**
+   * The epochs received since a whole desired state that is not in effect yet
+   * (child-session/reset-version).
+   */
   #awaitedEpochs: Set<string> | null = null;
   /** The heartbeat interval, which the parent sets. */
   #heartbeatMs = 1_000;
@@ -275,7 +281,7 @@ export class UplinkSession {
     const isHeartbeatDue =
       nowMs - this.#lastHeartbeatMs >= this.#heartbeatMs || nowMs < this.#lastHeartbeatMs;
     if (!hasChanges && !hasNewCapacity && !isHeartbeatDue) return null;
-    if (isHeartbeatDue) this.#lastHeartbeatMs = nowMs; // C4
+    if (isHeartbeatDue) this.#lastHeartbeatMs = nowMs; // child-session/steady-heartbeats
     const hasNewSummary = status.summary !== this.#sentSummary;
     const hasNewContents = status.contents !== this.#sentContents;
     const hasNewPublished = status.published !== this.#sentPublished;
@@ -283,7 +289,7 @@ export class UplinkSession {
     const hasNewVolumes = status.volumes !== this.#sentVolumes;
     this.#sequence += 1;
     this.#noteSent(status);
-    if (isAll) this.#sentVersion = version; // C5
+    if (isAll) this.#sentVersion = version; // child-session/bounded-messages
     const report: Report = {
       type: 'report',
       session: this.#session,
@@ -315,7 +321,7 @@ export class UplinkSession {
   nextHeartbeatMs(): number {
     return this.#session === null || !this.#isAnswered
       ? Number.POSITIVE_INFINITY
-      : this.#lastHeartbeatMs + this.#heartbeatMs; // C1
+      : this.#lastHeartbeatMs + this.#heartbeatMs; // child-session/hello-first
   }
 
   /**

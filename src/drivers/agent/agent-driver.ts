@@ -166,7 +166,7 @@ export class AgentDriver {
     await this.#objects.restore((saved?.assignments ?? []).filter(({ id }) => running.has(id)));
     const stopped = assigned.filter((id) => !running.has(id));
     await this.#devices.restore(stopped);
-    await this.volumes.refresh(); // E8 needs them before the first start
+    await this.volumes.refresh(); // agent/exclusive-volumes needs them before the first start
     const restored = { saved, found, diskStops: await this.#disk.start(assigned) };
     this.#handle({ type: 'restored', ...restored, ...this.#starts.restore(stopped, running) });
     this.#runtimes.detectMissing();

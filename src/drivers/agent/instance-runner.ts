@@ -1,7 +1,7 @@
 /**
  * Carries out the effects of an agent on single instances, through their runtimes. Each method
- * resolves with the outcome, which is the agent's next input. A failure is an outcome too (E7 in
- * core/agent/agent.ts).
+ * resolves with the outcome, which is the agent's next input. A failure is an outcome too
+ * (agent/failure-is-state in core/agent/agent.ts).
  */
 
 import type { AgentEffect, AgentInput } from '../../core/agent/contract.ts';

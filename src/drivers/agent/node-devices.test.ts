@@ -41,7 +41,7 @@ function plugAgain(name: string): void {
   renameSync(files.plug('new'), files.pathOf(name));
 }
 
-test('DV1: starts at the same time get different devices, and a third gets none', async () => {
+test('devices/exclusive-claim: starts at the same time get different devices, and a third gets none', async () => {
   const node = await startNode();
   await Promise.all([node.claim('web-1'), node.claim('web-2')]);
   expect(node.users()).toEqual(['web-1', 'web-2']);
@@ -55,7 +55,7 @@ test('a program finds all its devices in one variable', async () => {
   expect(devices.variablesOf(assignment('web-1'))).toEqual({ DEVICE_CAMERA });
 });
 
-test('DV3: a node that has restarted restores the access from before the claim', async () => {
+test('devices/restore-permissions: a node that has restarted restores the access from before the claim', async () => {
   (await (await startNode()).claim('web-1'))?.allow(1234);
   expect(files.accessOf('a')).toBe('1234:660');
   const again = await startNode();
@@ -65,7 +65,7 @@ test('DV3: a node that has restarted restores the access from before the claim',
   expect((await startNode()).users()).toEqual([undefined, undefined]);
 });
 
-test('DV2: after a reboot each instance has the same path, whichever starts first', async () => {
+test('devices/survive-restart: after a reboot each instance has the same path, whichever starts first', async () => {
   const before = await startNode();
   await before.claim('web-1');
   await before.claim('web-2');

@@ -3,9 +3,12 @@
  * devices.
  *
  * Invariants:
- *  DV1. A device has at most one user. A claim is durable before its user gets the device.
- *  DV2. A user keeps its devices across restarts, as long as they are plugged in.
- *  DV3. After a release, each file has the group and the mode that it had before.
+ *  - devices/exclusive-claim: A device has at most one user. A claim is durable before its user
+ *    gets the device.
+ *  - devices/survive-restart: A user keeps its devices across restarts, as long as they are plugged
+ *    in.
+ *  - devices/restore-permissions: After a release, each file has the group and the mode that it had
+ *    before.
  */
 import * as z from 'zod/mini';
 import { SerialQueue } from '../../async/serial-queue.ts';
@@ -54,7 +57,7 @@ export class NodeDevices {
   /**
    * Reads the claims from before a restart, and must be followed by `refresh`. `stopped` lists the
    * instances that have to start again. After a reboot, their devices are new files at the same
-   * paths (DV2).
+   * paths (devices/survive-restart).
    */
   async restore(stopped: readonly string[]): Promise<void> {
     const content = await this.#components.store.read(DOCUMENT);
@@ -87,7 +90,7 @@ export class NodeDevices {
       user,
       wanted.flatMap(([kind, count]) => this.#choose(user, kind, count)),
     );
-    await this.#save(); // DV1
+    await this.#save(); // devices/exclusive-claim
     const own = this.#claimsOf(user);
     return {
       list: own.map(({ device }) => device),
@@ -142,7 +145,10 @@ export class NodeDevices {
     return this.#claims.find(({ device }) => device.path === path)?.user;
   }
 
-  /** Chooses the free devices that `user` needs in addition to those that it holds (DV2). */
+  /**
+   * Chooses the free devices that `user` needs in addition to those that it holds
+   * (devices/survive-restart).
+   */
   #choose(user: string, kind: string, count: number): readonly Device[] {
     const own = this.#claimsOf(user).filter(({ device }) => device.kind === kind);
     const missing = Math.max(0, count - own.length);
@@ -176,7 +182,10 @@ export class NodeDevices {
     }
   }
 
-  /** Drops the claims, and restores the group and the mode of their files (DV3). */
+  /**
+   * Drops the claims, and restores the group and the mode of their files
+   * (devices/restore-permissions).
+   */
   #drop(claims: readonly DeviceClaim[]): void {
     const { logger, machine } = this.#components;
     for (const file of claims.flatMap(({ files }) => files)) {

@@ -90,7 +90,7 @@ export class Authenticator {
 
   /**
    * Users from above need a site token, because their own token would also work at the parent
-   * (ST1).
+   * (site-token/reveals-no-token).
    */
   #check(token: Token): Result<UserToken | TokenRecord, TokenRefusal> {
     const { clock, verifySiteToken } = this.#components;

@@ -5,7 +5,8 @@
  *
  * Cheap checks come first, so that a client without a token causes neither computation nor writes.
  * The record of the child is committed before its certificate is signed, so the log knows every
- * certificate. After a crash between commit and answer, the child sends the request again (A3).
+ * certificate. After a crash between commit and answer, the child sends the request again
+ * (admission/idempotent-retry).
  */
 import type { Result } from '../../core/base/result.ts';
 import { CodedError } from '../../core/model/errors.ts';

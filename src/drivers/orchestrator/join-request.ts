@@ -32,8 +32,8 @@ export function checkClocks(name: string, nodeMs: number, ownMs: number): void {
 }
 
 /**
- * Extracts the id and the hash of the secret from a token. For joins without a token, see A6 in
- * admission.ts.
+ * Extracts the id and the hash of the secret from a token. For joins without a token, see
+ * admission/members-need-no-token in admission.ts.
  */
 export function readCredentials(
   tokenText: string,

@@ -32,7 +32,7 @@ const quiet = {
   error: () => undefined,
 };
 
-it('keeps links open exactly while it leads, even if that changes quickly (I5)', async () => {
+it('keeps links open exactly while it leads, even if that changes quickly (orchestrator/sessions-need-serving)', async () => {
   const log = new SilentLog();
   const downlink = new MemoryDownlink({
     clock: systemClock,

@@ -140,7 +140,10 @@ export class OrchestratorDriver {
     this.#tick();
   }
 
-  /** Links are open exactly while the core says so (I5). Changes run one after another. */
+  /**
+   * Links are open exactly while the core says so (orchestrator/sessions-need-serving). Changes run
+   * one after another.
+   */
   #updateLinks(): Promise<void> {
     if (!this.#isUpdatingLinks) this.#linksUpdated = this.#openAndCloseLinks();
     return this.#linksUpdated;

@@ -108,7 +108,7 @@ export class RequestChecker {
 
   /**
    * The names of artifacts and objects go to the log only when their contents are safe (ADR 0030,
-   * Z4).
+   * artifacts/stored-on-majority).
    */
   async refuseContents(
     request: ClientRequest,

@@ -35,7 +35,7 @@ function duringSnapshot() {
   return { clock, core, pacer, written, snapshot, last: JSON.stringify(leader.core.state) };
 }
 
-it('lets entries wait until the snapshot is complete (SN1)', () => {
+it('lets entries wait until the snapshot is complete (snapshot/state-at-index)', () => {
   const { clock, core, last, snapshot, written } = duringSnapshot();
   expect(core.logPosition).toEqual({ index: SNAPSHOT_INDEX, snapshotIndex: 0 });
   clock.advance(1_000);
@@ -43,7 +43,7 @@ it('lets entries wait until the snapshot is complete (SN1)', () => {
   expect(JSON.stringify(core.state)).toBe(last);
 });
 
-it('applies the entries at once before a change of the leader, and keeps the snapshot (SN1, SN2)', () => {
+it('applies the entries at once before a change of the leader, and keeps the snapshot (snapshot/state-at-index, snapshot/only-entries-wait)', () => {
   const { clock, core, last, pacer, snapshot, written } = duringSnapshot();
   pacer.takeAfterEntries({ type: 'leadershipChanged', leadership: ALONE });
   expect(JSON.stringify(core.state)).toBe(last);

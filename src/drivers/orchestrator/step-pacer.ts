@@ -1,12 +1,12 @@
 /**
  * Lets an orchestrator do long work in many short steps (ADR 0045). Between them the process reads
  * heartbeats and requests. During a snapshot, committed entries wait, because the core would
- * complete the snapshot in one long step before it applies an entry (SN1).
+ * complete the snapshot in one long step before it applies an entry (snapshot/state-at-index).
  *
  * Invariants:
- *  SN2. The core receives the inputs of the log in their order. Only entries wait: a change of the
- *       leader is never delayed. So reads stay linearizable: only the leader serves them, and it
- *       has answered no request whose entry still waits.
+ *  - snapshot/only-entries-wait: The core receives the inputs of the log in their order. Only
+ *    entries wait: a change of the leader is never delayed. So reads stay linearizable: only the
+ *    leader serves them, and it has answered no request whose entry still waits.
  */
 import { limits } from '../../core/base/limits/limits.ts';
 import type { OrchestratorEffect, OrchestratorInput } from '../../core/orchestrator/contract.ts';
@@ -45,7 +45,10 @@ export class StepPacer {
     this.#apply(limits.logEntriesPerSnapshot);
   }
 
-  /** Passes on a log input other than an entry, after the entries that are waiting (SN2). */
+  /**
+   * Passes on a log input other than an entry, after the entries that are waiting
+   * (snapshot/only-entries-wait).
+   */
   takeAfterEntries(input: OrchestratorInput): void {
     this.#apply(0);
     if (input.type === 'snapshotRestored') this.#giveUpSnapshot();

@@ -30,7 +30,10 @@ export interface MembershipReconcilerComponents {
     'status' | 'connected' | 'changeMembership' | 'transferTo' | 'wantLeadership'
   >;
   readonly desired: () => Iterable<ReplicaRecord>;
-  /** Whether the replica has all artifacts on disk. Only then may it vote (ADR 0030, Z4). */
+  /**
+   * Whether the replica has all artifacts on disk. Only then may it vote (ADR 0030,
+   * artifacts/stored-on-majority).
+   */
   readonly holdsArtifacts: (id: ReplicaId) => Promise<boolean>;
   readonly onEvent: (message: string, details: Readonly<Record<string, string>>) => void;
 }

@@ -210,7 +210,7 @@ it('decides on demand within two and a half round trips and three syncs', async 
   expect(wire.clock.nowMs() - beganAtMs).toBe(3 * syncMs + 5 * HOP_MS);
 });
 
-it('restores a snapshot before it delivers later entries, even if the disk finishes both at once (L3)', async () => {
+it('restores a snapshot before it delivers later entries, even if the disk finishes both at once (log/snapshot-first)', async () => {
   const wire = new Wire();
   const disk = new MemoryDisk(wire.clock);
   disk.syncMs = 10;

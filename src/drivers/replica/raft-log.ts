@@ -119,7 +119,8 @@ export class RaftLog implements Log {
     this.#leadership.setTerm(restored.hard.term);
     this.#peers.open();
     if (isOnlyVoter(this.#raft.status.membership, this.#init.id)) {
-      this.#isOnlyVoterStarting = true; // it elects itself, and has then delivered the whole log (L3)
+      // it elects itself, and has then delivered the whole log (log/snapshot-first)
+      this.#isOnlyVoterStarting = true;
       const leads = new Promise<void>((resolve) => {
         this.#resolveLeading = resolve;
       });

@@ -1,6 +1,7 @@
 /**
  * An uplink that can switch to another parent. The node in a replica's process needs this when
- * another replica becomes its parent (local-parent.ts). Each switch ends the session (U2).
+ * another replica becomes its parent (local-parent.ts). Each switch ends the session
+ * (uplink/reopen-on-loss).
  */
 import type { UpMessage } from '../../core/model/messages/messages.ts';
 import type { Uplink, UplinkListener } from '../../ports/uplink.ts';

@@ -55,8 +55,8 @@ export class WriteOrder {
   }
 
   /**
-   * Starts a write without a number. The storage keeps the order (T1), and lets waiting writes
-   * share a sync.
+   * Starts a write without a number. The storage keeps the order (raft-storage/durable-in-order),
+   * and lets waiting writes share a sync.
    */
   writeUnnumbered(work: () => Promise<void>): Promise<void> {
     const written = work();

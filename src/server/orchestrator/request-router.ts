@@ -161,7 +161,7 @@ export class RequestRouter {
   async #routeWithoutLeading(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const { core, group } = this.#components;
     const other = knownLeader(core, group);
-    if (this.#leadership === 'standing') group.log.wantLeadership(); // F8
+    if (this.#leadership === 'standing') group.log.wantLeadership(); // raft/wake-restores-timeout
     if (other) this.#forward(request, response, other);
     else if (this.#leadership === 'standing') await this.#serveAfterElection(request, response);
     else await this.#serveOnDemand(request, response);

@@ -66,7 +66,7 @@ async function runUp(flags: UpFlags, token: string | undefined, shell: Shell): P
       loggerOf,
       software: shell.software,
       // The previous version must still understand the log and the assignments after a rollback
-      // (UP6).
+      // (upgrade/trial-writes-compatible).
       protocol: Math.min(
         PROTOCOL_VERSION,
         Number(previous ?? PROTOCOL_VERSION) || FIRST_PROTOCOL_VERSION,

@@ -19,7 +19,8 @@ export interface UpContext {
   readonly loggerOf: (node: string) => Logger;
   readonly software: string;
   /**
-   * The protocol version to announce. During a trial, this is the previous program's version (UP6).
+   * The protocol version to announce. During a trial, this is the previous program's version
+   * (upgrade/trial-writes-compatible).
    */
   readonly protocol: number;
   readonly openUpgrader: (logger: Logger) => Promise<Upgrader>;

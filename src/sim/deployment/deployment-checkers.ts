@@ -1,8 +1,9 @@
 /**
  * The invariants of a deployment, checked after each event:
  *
- *  - S1 to S6 of every orchestrator's state (core/orchestrator/state/state.ts).
- *  - D1 to D4 of its decision records (services/scheduling/core/decision-chain.ts).
+ *  - The `state/` invariants of every orchestrator's state (core/orchestrator/state/state.ts).
+ *  - The `decisions/` invariants of its decision records
+ *    (services/scheduling/core/decision-chain.ts).
  *  - A committed entry never changes, and a replay of all entries leads to the present state.
  *  - An instance is created once, and runs on one machine at a time.
  *  - A client that watches an orchestrator sees only valid changes of state, and no change is

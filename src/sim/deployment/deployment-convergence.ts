@@ -100,7 +100,7 @@ function checkService(
   return problems;
 }
 
-/** Q1. */
+/** places/one-instance-each. */
 function checkPlaces(instances: readonly InstanceRecord[]): string[] {
   const ids = new Set(instances.map(({ id }) => id));
   const places = instances

@@ -1,5 +1,5 @@
 /**
- * Checks N1 to N3 of self-organising services (services/self-organising/core/self-organisation.ts)
+ * Checks the `self-organising/` invariants (services/self-organising/core/self-organisation.ts)
  * on the state of all orchestrators, whenever one of them has applied an entry of its log.
  */
 import { parentKey } from '../../core/base/parent-key.ts';
@@ -46,13 +46,15 @@ export class OrganisationChecker {
     const used = usedCopies(state, instances);
     // The share of a cluster can become smaller. Then it ends instances.
     if (service.owner === 'user' && used > rules.max)
-      throw new SimulationFailure(`N1: ${where} may run ${used} instances of ${rules.max}`);
+      throw new SimulationFailure(
+        `self-organising/at-most-max: ${where} may run ${used} instances of ${rules.max}`,
+      );
     this.#checkShares(machine, instances);
     this.#checkIdle(where, service, instances, rules);
     this.#checkMoves(where, service);
   }
 
-  /** N1: a cluster never has more copies than its parent counts. */
+  /** self-organising/at-most-max: a cluster never has more copies than its parent counts. */
   #checkShares(machine: OrchestratorMachine, instances: readonly InstanceRecord[]): void {
     for (const instance of instances) {
       const cluster = this.#orchestrators.find(({ name }) => name === instance.child);
@@ -61,7 +63,7 @@ export class OrganisationChecker {
       const used = usedCopies(state, state.instancesOf(parentKey(instance.id)));
       if (used > copiesOf(instance))
         throw new SimulationFailure(
-          `N1: ${cluster.name} may run ${used} copies of ${instance.id}, and its parent counts ${copiesOf(instance)}`,
+          `self-organising/at-most-max: ${cluster.name} may run ${used} copies of ${instance.id}, and its parent counts ${copiesOf(instance)}`,
         );
     }
   }
@@ -77,7 +79,9 @@ export class OrganisationChecker {
       this.counts.idle += 1;
       const left = instances.filter((one) => one.leaving === null).length;
       if (Math.min(left, replicas) < min)
-        throw new SimulationFailure(`N2: ${where} has ${left} instances left, and min is ${min}`);
+        throw new SimulationFailure(
+          `self-organising/at-least-min: ${where} has ${left} instances left, and min is ${min}`,
+        );
     }
   }
 
@@ -90,7 +94,9 @@ export class OrganisationChecker {
         .slice(0, at)
         .find((one) => one.network === network && (one.from === to || from === to));
       if (before && Math.abs(atMs - before.atMs) < NOT_BACK_MS - COMMIT_MAX_MS)
-        throw new SimulationFailure(`N3: ${where}: users of ${network} go back to ${to}`);
+        throw new SimulationFailure(
+          `self-organising/no-bounce-back: ${where}: users of ${network} go back to ${to}`,
+        );
     }
   }
 

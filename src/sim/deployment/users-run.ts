@@ -1,7 +1,7 @@
 /**
  * One simulated run of self-organising services under faults. Users come and move, loads change,
- * and an operator updates services and drains nodes. N1 to N3 hold all the time. After the last
- * fault, each user gets an instance that answers.
+ * and an operator updates services and drains nodes. The `self-organising/` invariants hold all the
+ * time. After the last fault, each user gets an instance that answers.
  */
 import { chance, integerBetween, Prng, pick, type Random } from '../../core/base/prng.ts';
 import type { ClientRequest } from '../../core/model/requests.ts';

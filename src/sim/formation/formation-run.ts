@@ -1,8 +1,8 @@
 /**
  * One simulated run of formations. Users apply, change and delete topologies, while nodes, links
- * and the home fail. M1 and M2 hold all the time. After the last fault, each operation ends, each
- * cluster works with exactly its nodes, and the others are at home. In the end all topologies are
- * deleted, and nothing is left of them.
+ * and the home fail. formation/one-per-node and formation/reserve-all-or-none hold all the time.
+ * After the last fault, each operation ends, each cluster works with exactly its nodes, and the
+ * others are at home. In the end all topologies are deleted, and nothing is left of them.
  */
 import { must } from '../../core/base/assert.ts';
 import { Prng } from '../../core/base/prng.ts';

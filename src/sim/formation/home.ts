@@ -86,19 +86,28 @@ export class Home {
     );
   }
 
-  /** M1, M2, and of M4 that a failed operation reserves no node. */
+  /**
+   * formation/one-per-node, formation/reserve-all-or-none, and of formation/operations-finish that
+   * a failed operation reserves no node.
+   */
   #check({ core: { state } }: CoreProcess): void {
     const { formations } = state;
     assertFormations(formations);
     for (const [topology, { clusters }] of formations.goals) {
       const last = formations.operationOf(topology);
       const isFree = last?.state === 'FAILED' && last.before === null;
-      assert(!isFree || clusters.length === 0, `M4: ${topology} has failed, and reserves nodes`);
+      assert(
+        !isFree || clusters.length === 0,
+        `formation/operations-finish: ${topology} has failed, and reserves nodes`,
+      );
       for (const { members, name } of clusters)
         for (const { node } of members) {
           const holder = formations.holderOf(node);
           const isOwn = holder?.topology === topology;
-          assert(isOwn, `M2: ${name} needs ${node}, which belongs to ${holder?.cluster}`);
+          assert(
+            isOwn,
+            `formation/reserve-all-or-none: ${name} needs ${node}, which belongs to ${holder?.cluster}`,
+          );
         }
     }
   }

@@ -2,15 +2,17 @@
  * The invariants of a replicated orchestrator. One state gets each committed entry once, and all
  * replicas are compared with it.
  *
- *  G1. All replicas receive the same entries with the same indices, and miss none. A snapshot is
- *      the state at its index, and restores this state.
- *  G2. S1 to S6 of the orchestrator's state hold on every replica. All have the same chain of
- *      decision records.
- *  G3. A child is told to run an instance only if it was assigned to it. Another child gets an
- *      instance only if the first one has refused it. No instance runs on two machines.
- *  G4. A service `solo-` has one replica that is lost after an hour. It runs once at a time, unless
- *      its node was given up.
- *  G5. A request is applied once, however often it is sent, and always has the same answer.
+ *  - group-sim/same-entries: All replicas receive the same entries with the same indices, and miss
+ *    none. A snapshot is the state at its index, and restores this state.
+ *  - group-sim/consistent-state: The invariants of the orchestrator's state hold on every replica.
+ *    All have the same chain of decision records.
+ *  - group-sim/run-only-assigned: A child is told to run an instance only if it was assigned to it.
+ *    Another child gets an instance only if the first one has refused it. No instance runs on two
+ *    machines.
+ *  - group-sim/solo-runs-once: A service `solo-` has one replica that is lost after an hour. It
+ *    runs once at a time, unless its node was given up.
+ *  - group-sim/apply-once: A request is applied once, however often it is sent, and always has the
+ *    same answer.
  */
 import type { DesiredMessage } from '../../core/model/messages/messages.ts';
 import { apply } from '../../core/orchestrator/state/apply.ts';
@@ -72,7 +74,7 @@ export class GroupCheckers {
     this.#processes.set(process, 0);
   }
 
-  /** G1. */
+  /** group-sim/same-entries. */
   committed(process: ReplicaProcess, { index, data }: LogEntry): void {
     const { name } = process.machine;
     const text = decoder.decode(data);
@@ -143,7 +145,7 @@ export class GroupCheckers {
     for (const [id, children] of this.#assigned) if (children.has(child)) this.#givenUp.add(id);
   }
 
-  /** G3. */
+  /** group-sim/run-only-assigned. */
   desiredSent(process: ReplicaProcess, child: string, { set }: DesiredMessage): void {
     for (const { id } of set)
       if (!this.#assigned.get(id)?.has(child))
@@ -152,7 +154,7 @@ export class GroupCheckers {
         );
   }
 
-  /** G3, G4. */
+  /** group-sim/run-only-assigned, group-sim/solo-runs-once. */
   checkStart(host: Host, id: string): void {
     const service = serviceOf(id);
     for (const other of this.#hosts()) {
@@ -170,14 +172,17 @@ export class GroupCheckers {
     }
   }
 
-  /** G5. */
+  /** group-sim/apply-once. */
   answered(key: string, answer: RequestAnswer): void {
     const [known, text] = [this.#answers.get(key), JSON.stringify(answer)];
     if (known !== text)
       throw new SimulationFailure(`${key} was answered ${text}, but its entry led to ${known}`);
   }
 
-  /** G1 and G2, for the replicas that have applied more entries. */
+  /**
+   * group-sim/same-entries and group-sim/consistent-state, for the replicas that have applied more
+   * entries.
+   */
   checkAfterEvent(): void {
     this.#events += 1;
     for (const [process, checkedIndex] of this.#processes) {

@@ -87,7 +87,7 @@ export class GroupClient {
     return this.#acknowledged.differences(this.#world.checkers.state);
   }
 
-  /** The service of G4 (group-checkers.ts). */
+  /** The service of group-sim/solo-runs-once (group-checkers.ts). */
   #applySolo(): ClientRequest {
     const spec = serviceSpecSchema.parse({
       runtime: 'process',

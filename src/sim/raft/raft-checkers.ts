@@ -1,6 +1,6 @@
 /**
- * The promises of a replicated log to its listeners (L1 to L3 of src/ports/log.ts), checked over
- * all replicas:
+ * The promises of a replicated log to its listeners (log/durable-and-ordered, log/at-most-once and
+ * log/snapshot-first of src/ports/log.ts), checked over all replicas:
  *
  *  - Every replica delivers the same entries with the same indices, in order.
  *  - A proposal is in the log at most once, and never after it was dropped for good.

@@ -1,7 +1,8 @@
 /**
  * Compares the root with the boxes.
  *
- *  SH3. Once the links are back, what the root shows matches the programs that really run.
+ *  - shops/accurate-root-view: Once the links are back, what the root shows matches the programs
+ *    that really run.
  */
 
 import type { ServiceRecord } from '../../core/orchestrator/state/records.ts';
@@ -38,7 +39,7 @@ export function findDifferences(world: ShopWorld): readonly string[] {
       endedAtMs === undefined ? `run ${id} has not ended` : [],
     ),
     ...hosts.flatMap(({ name, tasks }) => tasks.running().map((id) => `${name} still runs ${id}`)),
-  ].map((difference) => `SH3: ${difference}`);
+  ].map((difference) => `shops/accurate-root-view: ${difference}`);
 }
 
 function compareService(world: ShopWorld, root: ViewContext, service: ServiceRecord): string[] {

@@ -1,8 +1,8 @@
 /**
  * The tills sell, and a ledger outside of Tendril records each sale that a database acknowledges.
  *
- *  SH1. Every acknowledged sale is in the database of its own shop. So a database never starts
- *       without the earlier sales, and a shop never has two databases.
+ *  - shops/no-lost-sale: Every acknowledged sale is in the database of its own shop. So a database
+ *    never starts without the earlier sales, and a shop never has two databases.
  */
 import { must } from '../../core/base/assert.ts';
 import { SimulationFailure } from '../kernel/failure.ts';
@@ -73,6 +73,6 @@ export class Sales {
   }
 
   #fail(problem: string): void {
-    this.#world.fail(new SimulationFailure(`SH1: ${problem}`));
+    this.#world.fail(new SimulationFailure(`shops/no-lost-sale: ${problem}`));
   }
 }

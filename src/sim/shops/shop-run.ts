@@ -1,7 +1,7 @@
 /**
  * One simulated run of the shop journey (ADR 0060). It has several rounds, in each of which a few
- * operator actions and faults overlap. SH1 (sales.ts) and SH2 (uptime.ts) hold all the time, and
- * SH3 (root-view.ts) after each round.
+ * operator actions and faults overlap. shops/no-lost-sale (sales.ts) and shops/no-needless-downtime
+ * (uptime.ts) hold all the time, and shops/accurate-root-view (root-view.ts) after each round.
  */
 import { Prng, type Random } from '../../core/base/prng.ts';
 import type { Print } from '../../core/raft/testing/digest.ts';
@@ -90,7 +90,9 @@ async function playRound(world: ShopWorld, random: Random, plan: RoundPlan): Pro
     await world.run(2 * SALE_EVERY_MS);
     const problems = [
       ...sites.flatMap((site, at) =>
-        sales.countAt(site) === before[at] ? `SH2: ${site.name} cannot sell` : [],
+        sales.countAt(site) === before[at]
+          ? `shops/no-needless-downtime: ${site.name} cannot sell`
+          : [],
       ),
       ...round.checks.flatMap((check) => check() ?? []),
     ];

@@ -1,8 +1,8 @@
 /**
  * Watches the programs on the boxes, and not what the orchestrators say about them.
  *
- *  SH2. A healthy instance stops only for an update or on request, and a site never stays without a
- *       service that it could run.
+ *  - shops/no-needless-downtime: A healthy instance stops only for an update or on request, and a
+ *    site never stays without a service that it could run.
  */
 import { must } from '../../core/base/assert.ts';
 import { SimulationFailure } from '../kernel/failure.ts';
@@ -97,7 +97,7 @@ export class Uptime {
   }
 
   #fail(problem: string): void {
-    this.#world.fail(new SimulationFailure(`SH2: ${problem}`));
+    this.#world.fail(new SimulationFailure(`shops/no-needless-downtime: ${problem}`));
   }
 }
 

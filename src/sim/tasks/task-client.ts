@@ -1,7 +1,7 @@
 /**
  * A client of one orchestrator that submits runs, and changes a config that nodes get as a file. It
- * repeats each request until it is answered. The accepted runs must all end (V4), and the nodes
- * must have the last config.
+ * repeats each request until it is answered. The accepted runs must all end (tasks/no-lost-run),
+ * and the nodes must have the last config.
  */
 import { chance, integerBetween, pick, type Random } from '../../core/base/prng.ts';
 import type { ClientRequest } from '../../core/model/requests.ts';

@@ -1,7 +1,7 @@
 /**
- * One simulated run of tasks in a deployment, under faults. V1 to V3 hold all the time, and no
- * result changes. After the last fault, every accepted run ends, and nothing is left of it on the
- * machines.
+ * One simulated run of tasks in a deployment, under faults. tasks/one-result,
+ * tasks/one-state-per-part and tasks/unique-attempts hold all the time, and no result changes.
+ * After the last fault, every accepted run ends, and nothing is left of it on the machines.
  */
 import { Prng } from '../../core/base/prng.ts';
 import type { Print } from '../../core/raft/testing/digest.ts';
@@ -41,7 +41,7 @@ class TasksWorld extends DeploymentWorld {
     }
   }
 
-  /** V1. */
+  /** tasks/one-result. */
   #checkResults(orchestrator: OrchestratorMachine): void {
     for (const run of runsOf(orchestrator).values())
       for (const [index, { end }] of run.parts.entries()) {
@@ -50,7 +50,9 @@ class TasksWorld extends DeploymentWorld {
         const result = JSON.stringify(end);
         const known = this.#results.get(part) ?? result;
         if (known !== result)
-          throw new SimulationFailure(`V1: ${part} ended as ${known}, and now as ${result}`);
+          throw new SimulationFailure(
+            `tasks/one-result: ${part} ended as ${known}, and now as ${result}`,
+          );
         this.#results.set(part, result);
       }
   }
@@ -106,7 +108,7 @@ function whyNotEnded(world: TasksWorld, clients: readonly TaskClient[]): string[
   const open = clients.flatMap(({ accepted, orchestrator }) =>
     [...accepted].flatMap((id) => {
       const run = runsOf(orchestrator).get(id);
-      if (!run) return `V4: ${orchestrator.name} has lost ${id}`;
+      if (!run) return `tasks/no-lost-run: ${orchestrator.name} has lost ${id}`;
       return run.endedAtMs === undefined ? `${id} has not ended: ${JSON.stringify(run)}` : [];
     }),
   );

@@ -57,7 +57,10 @@ export function Logs({ id, node, revision }: LogsProps) {
   );
 }
 
-/** DB4: each stream starts with the stored lines, and replaces the text. */
+/**
+ * dashboard/reconnect-equals-reload: each stream starts with the stored lines, and replaces the
+ * text.
+ */
 async function follow(
   path: string,
   signal: AbortSignal,

@@ -1,6 +1,8 @@
 /**
  * The credential of the page: a token that the user has entered, or the key of a session with
- * `tendril dashboard`. DB1: neither is ever part of an address.
+ * `tendril dashboard`.
+ *
+ *  - dashboard/no-token-leak: No token or key is in a URL, a cookie or a log line.
  */
 import { signal } from '@preact/signals';
 import { type RequestError, readError, toRequestError } from './error.ts';

@@ -1,4 +1,4 @@
-/** The time since a moment, on the clock of the orchestrator (DB5). */
+/** The time since a moment, on the clock of the orchestrator (dashboard/server-clock). */
 import { formatAge, formatTime } from '../../../src/cli/output/age.ts';
 import { nowMs } from '../state/clock.ts';
 

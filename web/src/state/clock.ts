@@ -1,4 +1,8 @@
-/** The orchestrator's time, from the `Date` headers of its responses (DB5). */
+/**
+ * The orchestrator's time, from the `Date` headers of its responses.
+ *
+ *  - dashboard/server-clock: Ages are computed with the orchestrator's clock, not the browser's.
+ */
 import { signal } from '@preact/signals';
 
 /**

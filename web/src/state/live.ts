@@ -2,7 +2,8 @@
  * The state of the orchestrator that the page shows, kept current by one watch. A browser opens
  * only six connections to a host, so views share it.
  *
- * DB4: each watch starts from nothing, and replaces the state when it is complete.
+ *  - dashboard/reconnect-equals-reload: Each watch starts from nothing, and replaces the state when
+ *    it is complete.
  */
 import { batch, computed, effect, type ReadonlySignal, signal } from '@preact/signals';
 import { scopeOfEvent, scopeOfInstance, scopeOfName } from '../../../src/core/access/scopes.ts';

@@ -321,7 +321,7 @@ describe('without isolation', () => {
     );
   });
 
-  it('F10: a process in another control group ends with its instance', async () => {
+  it('a process in another control group ends with its instance', async () => {
     const group = readdirSync('/sys/fs/cgroup').includes('cgroup.procs')
       ? '/sys/fs/cgroup'
       : '/sys/fs/cgroup/*';

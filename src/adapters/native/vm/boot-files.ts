@@ -1,8 +1,8 @@
 /**
  * Reads the headers of kernels and disk images, and creates the overlay of a disk.
  *
- *  VM3. QEMU opens no file that an image refers to. No program reads an image with tendril's
- *       privileges, except for the few fields that are read here.
+ *  - vm/untrusted-images: QEMU opens no file that an image refers to. No program reads an image
+ *    with tendril's privileges, except for the few fields that are read here.
  */
 import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';

@@ -3,7 +3,7 @@ import { CodedError } from '../../../core/model/errors.ts';
 import type { Device } from '../../../ports/devices.ts';
 
 // Devices are recognised by path, because operators can give them any kind. No matching path can
-// inject an option (VM1).
+// inject an option (vm/no-option-injection).
 const SERIAL_PORT = /^\/dev\/(tty\w+|pts\/\d+)$/;
 const USB_DEVICE = /^\/dev\/bus\/usb\/\d+\/\d+$/;
 

@@ -1,10 +1,10 @@
 /**
  * The command line of QEMU (qemu(1)), as a pure function.
  *
- *  VM1. The only user-supplied string in the command line is the value of `-append`, which QEMU
- *       does not parse. Files have fixed names, so nothing can inject an option.
- *  VM2. The guest sees the same machine on each node and with each version of QEMU, so it can
- *       migrate. Only KVM on arm64 needs the node's own processor model.
+ *  - vm/no-option-injection: The only user-supplied string in the command line is the value of
+ *    `-append`, which QEMU does not parse. Files have fixed names, so nothing can inject an option.
+ *  - vm/same-machine-everywhere: The guest sees the same machine on each node and with each version
+ *    of QEMU, so it can migrate. Only KVM on arm64 needs the node's own processor model.
  */
 import type { PortSpec } from '../../../core/model/spec/service.ts';
 import type { BootFile } from '../../../core/model/spec/vm.ts';

@@ -1,8 +1,8 @@
 /**
  * Prepares the start of QEMU, and talks to it afterwards.
  *
- *  VM4. The environment of a spec is for the guest, and has no effect on QEMU. It may contain
- *       secrets, so it is neither on a disk nor on a command line.
+ *  - vm/guest-only-environment: The environment of a spec is for the guest, and has no effect on
+ *    QEMU. It may contain secrets, so it is neither on a disk nor on a command line.
  */
 
 import { chmodSync, existsSync, rmSync, statSync, symlinkSync } from 'node:fs';
@@ -48,7 +48,7 @@ const PRESS_EACH_MS = 1_000;
 /** Supplies the command that a monitor needs before it sends events. */
 const COMMAND_FD = ENVIRONMENT_FD + 1;
 
-/** A here-document is a pipe (VM4). The shell replaces itself with QEMU. */
+/** A here-document is a pipe (vm/guest-only-environment). The shell replaces itself with QEMU. */
 const START_QEMU = `exec 2>../${ERRORS_FILE} ${ENVIRONMENT_FD}<<END ${COMMAND_FD}<<END
 $TENDRIL_GUEST_ENV
 END

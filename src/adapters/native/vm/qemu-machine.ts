@@ -125,7 +125,8 @@ export class QemuMachine {
     const { arch: architecture } = await this.#query('query-target');
     const { enabled: hasKvm } = await this.#query('query-kvm');
     const { qemu } = await this.#query('query-version');
-    const processor = hasKvm && architecture === 'aarch64' ? armProcessor() : ''; // VM2
+    // vm/same-machine-everywhere
+    const processor = hasKvm && architecture === 'aarch64' ? armProcessor() : '';
     return { architecture, accelerator: hasKvm ? 'KVM' : 'emulation', processor, qemu };
   }
 

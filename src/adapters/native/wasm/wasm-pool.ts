@@ -2,11 +2,12 @@
  * The warm processes of a node, called runners (ADR 0037). Each is an instance of the supervisor,
  * with its own user id and control groups, and runs one task at a time.
  *
- *  W1. Tasks share a runner only if they have the same namespace, module, user and resources.
- *  W2. While tasks wait, the number of their runners doubles periodically. It exceeds the number of
- *      cores only if no task has finished meanwhile, so short tasks need few runners and long ones
- *      run in parallel.
- *  W3. An idle runner exits after `limits.wasmIdleMs`.
+ *  - wasm/isolated-runners: Tasks share a runner only if they have the same namespace, module, user
+ *    and resources.
+ *  - wasm/gradual-growth: While tasks wait, the number of their runners doubles periodically. It
+ *    exceeds the number of cores only if no task has finished meanwhile, so short tasks need few
+ *    runners and long ones run in parallel.
+ *  - wasm/idle-runner-exits: An idle runner exits after `limits.wasmIdleMs`.
  */
 import { randomBytes } from 'node:crypto';
 import { availableParallelism } from 'node:os';
@@ -37,7 +38,7 @@ interface Waiter {
   reject(error: unknown): void;
 }
 
-/** The tasks that can share runners (W1). */
+/** The tasks that can share runners (wasm/isolated-runners). */
 interface RunnerGroup {
   readonly key: string;
   readonly spec: WasmSpec;
@@ -149,7 +150,7 @@ export class WasmPool {
     this.end(id).catch(() => undefined);
   }
 
-  /** Adds runners for waiting tasks (W2). */
+  /** Adds runners for waiting tasks (wasm/gradual-growth). */
   #grow(group: RunnerGroup): void {
     const { members, waiters } = group;
     if (waiters.length === 0) return;

@@ -1,6 +1,6 @@
 /**
  * Warns an administrator about workloads that keep their host access after the allowance was
- * withdrawn (HA3).
+ * withdrawn (host-access/stopping-is-allowed).
  */
 
 import { type DeclaredTask, workOf } from '../../../features/tasks/core/task.ts';

@@ -1,7 +1,8 @@
 /**
  * Applies and deletes namespaces.
  *
- *  NS3. The namespace of everything that is declared here exists. `default` always exists.
+ *  - namespaces/must-exist: The namespace of everything that is declared here exists. `default`
+ *    always exists.
  */
 
 import type { Scope } from '../../access/principal.ts';

@@ -1,6 +1,7 @@
 /**
  * The order in which the services of one request are applied. A service comes after the services
- * that use it with `near`, so those wait and all start together with the last one (U5).
+ * that use it with `near`, so those wait and all start together with the last one
+ * (connections/placed-together).
  */
 import { type SpecWithMounts, sharesFolder } from '../../model/spec/host-folders.ts';
 import type { Nearness } from '../../model/spec/nearness.ts';
@@ -37,7 +38,7 @@ export function inApplyOrder<T extends NamedService>(services: readonly T[]): T[
 /**
  * Puts each service right after one with which it shares a host folder. The first services are
  * placed before the last ones are known, so two writers would otherwise go to different nodes
- * before the service that reads from both arrives (R10).
+ * before the service that reads from both arrives (volumes/follow-host-folders).
  */
 function groupByFolders<T extends NamedService>(services: readonly T[]): T[] {
   const ordered = new Set<T>();

@@ -105,7 +105,7 @@ test('a token that is created while the clock is a year ahead removes no other t
   expect(site.core.state.tokens.has('laptop')).toBe(true);
 });
 
-describe('AC7: the last administrator', () => {
+describe('access/keep-last-administrator: the last administrator', () => {
   const removals: [string, ClientRequest][] = [
     ['user', remove('User', 'alice')],
     ['token', { type: 'revokeToken', id: 'u1' }],
@@ -131,7 +131,7 @@ describe('AC7: the last administrator', () => {
   });
 });
 
-describe('AC8: a request hands out only what its sender has', () => {
+describe('access/no-escalation: a request hands out only what its sender has', () => {
   const lacks = (request: ClientRequest, principal = principalOf('alice')) =>
     refuseEscalation(site.core.state, principal, request)?.what.replace(/.* permission /, '');
   beforeEach(() => {

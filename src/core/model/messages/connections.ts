@@ -18,7 +18,10 @@ export const TARGET = 'tendril-target';
 export const SCOPE = 'tendril-scope';
 /** The fingerprint of the key of the node at the other end. */
 export const KEY = 'tendril-key';
-/** From an orchestrator to a node: the entry of `sharedWith` that allows this session (U9). */
+/**
+ * From an orchestrator to a node: the entry of `sharedWith` that allows this session
+ * (connections/revoke-on-unshare).
+ */
 export const SHARED_WITH = 'tendril-shared-with';
 /**
  * In a request, asks for a direct connection. In a response, gives the URL at which the node

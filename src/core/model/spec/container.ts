@@ -111,7 +111,10 @@ interface MountedFields {
   readonly inputs?: PathList;
 }
 
-/** Every runtime has these fields, but only in a container are their paths mount points (PT2). */
+/**
+ * Every runtime has these fields, but only in a container are their paths mount points
+ * (paths/no-engine-syntax).
+ */
 export function checkMountPoints(spec: MountedFields): z.core.$ZodRawIssue[] {
   if (spec.runtime !== 'container') return [];
   const check = (written: string | undefined, ...path: (string | number)[]) => {

@@ -50,7 +50,7 @@ const ORDINARY = ['/My Files/a.txt', '/données/数据/🙂', '/node_modules/@a/
 describe.each(Object.entries({ ...MOUNTED, ...WRITTEN }))('spec.%s', (field, fieldsWith) => {
   const refused = (path: string) => refusedInService({ ...CONTAINER, ...fieldsWith(path) });
 
-  test('PT1: refuses ".." and control characters', () => {
+  test('paths/no-traversal: refuses ".." and control characters', () => {
     for (const path of [...ESCAPES, ...CONTROLS]) expect(refused(path)).toContain(`spec.${field}`);
   });
 
@@ -58,7 +58,7 @@ describe.each(Object.entries({ ...MOUNTED, ...WRITTEN }))('spec.%s', (field, fie
     expect(ORDINARY.flatMap(refused)).toEqual([]);
   });
 
-  test('PT2: refuses the syntax of an engine only where an engine parses the path', () => {
+  test('paths/no-engine-syntax: refuses the syntax of an engine only where an engine parses the path', () => {
     for (const path of ['/host,source=/', '/a"b'])
       expect(refused(path)).toEqual(field in MOUNTED ? [`spec.${field}`] : []);
     const isMountPoint = field in MOUNTED && !field.endsWith('source');
@@ -107,13 +107,13 @@ test('the rules apply to the list of a folder and to allowances', () => {
     expect(validate(hostAllowanceSchema, allow).ok).toBe(false);
 });
 
-test('PT3: a stored spec with a bad path stays readable, but the path cannot be used', () => {
+test('paths/recheck-as-root: a stored spec with a bad path stays readable, but the path cannot be used', () => {
   const path = 'a\n/../../b';
   expect(readSpec({ ...PROCESS, files: [{ path, text: '' }] }).files[0]?.path).toBe(path);
   expect(() => requirePath(path, 'relative')).toThrow('the path "a\\n/../../b"');
 });
 
-test('PT1: a valid relative path never leaves its folder', () => {
+test('paths/no-traversal: a valid relative path never leaves its folder', () => {
   const piece = fc.constantFrom('..', '.', '/', 'a', '\n', '\r', '\u2028', ' ');
   fc.assert(
     fc.property(fc.array(piece), (pieces) => {

@@ -1,10 +1,12 @@
 /**
  * The rules for every path that a user can put into a spec or a folder artifact (ADR 0049).
  *
- *  PT1. No path contains a control character or a `..` part.
- *  PT2. No path that goes to a container engine contains a character that the engine would parse.
- *  PT3. Code that uses a path as root takes a `SafePath`, which only `requirePath` returns. Specs
- *       hold plain strings, because a stored spec or an assignment may predate these rules.
+ *  - paths/no-traversal: No path contains a control character or a `..` part.
+ *  - paths/no-engine-syntax: No path that goes to a container engine contains a character that the
+ *    engine would parse.
+ *  - paths/recheck-as-root: Code that uses a path as root takes a `SafePath`, which only
+ *    `requirePath` returns. Specs hold plain strings, because a stored spec or an assignment may
+ *    predate these rules.
  */
 import * as z from 'zod/mini';
 import { boundedString } from '../../base/length-checks.ts';
@@ -68,7 +70,8 @@ export function requirePath<Kind extends PathKind>(path: string, kind: Kind): Sa
 
 /**
  * The schema of a path field. `tolerant` drops the rules, so one bad path in stored state or in a
- * message fails one instance on its node (PT3), instead of making all the data unreadable.
+ * message fails one instance on its node (paths/recheck-as-root), instead of making all the data
+ * unreadable.
  */
 export function pathSchema(kind: PathKind, maxLength = 4096) {
   return boundedString(maxLength).check(

@@ -1,7 +1,8 @@
 /**
  * Who may use a service, an artifact or an object (ADR 0041).
  *
- *  NS4. Another namespace can use it only while its owner lists that namespace in `sharedWith`.
+ *  - namespaces/owner-shares: Another namespace can use it only while its owner lists that
+ *    namespace in `sharedWith`.
  */
 export interface Shared {
   readonly sharedWith?: readonly string[] | undefined;

@@ -91,7 +91,7 @@ test('an entry that commits after the next hello ends that session', () => {
   );
 });
 
-test('AC5, AC6: a binding to a cluster holds there, and only leads through the levels above', () => {
+test('access/binding-stays-below, access/relevant-bindings-only: a binding to a cluster holds there, and only leads through the levels above', () => {
   root.request(putBinding('bob', 'operator', { users: ['bob'], clusters: ['region/munich'] }));
   const other = new TestOrchestrator();
   connect(root, 'other', other)();
@@ -103,7 +103,7 @@ test('AC5, AC6: a binding to a cluster holds there, and only leads through the l
   expect(JSON.stringify(other.core.state)).not.toContain('bob');
 });
 
-test("AC4: a site's own user and role of the same name are other ones", () => {
+test("access/binding-per-level: a site's own user and role of the same name are other ones", () => {
   root.request(putRole('own', ['logs.read']));
   root.request(putBinding('alice', 'own', { users: ['alice'] }));
   region.request(putUser('alice'));

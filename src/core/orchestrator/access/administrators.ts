@@ -3,7 +3,7 @@
  * the role `admin`, or is a user with a valid token and that role everywhere. Groups do not count,
  * because their members are not known here. A cluster has the administrators of its parent.
  *
- *  AC7. No request removes the last administrator of a root.
+ *  - access/keep-last-administrator: No request removes the last administrator of a root.
  */
 import type { RoleBindingSpec } from '../../kinds/role-binding/schema.ts';
 import { hasExpired } from '../../model/token.ts';

@@ -1,8 +1,8 @@
 /**
  * Decides who may change users, roles, role bindings and tokens.
  *
- *  AC8. A request gives, changes or takes away only rights that its sender has. A token of another
- *       user counts as all rights of that user.
+ *  - access/no-escalation: A request gives, changes or takes away only rights that its sender has.
+ *    A token of another user counts as all rights of that user.
  */
 
 import { refuseForeignVolumes } from '../../../features/micro-clouds/core/orchestrator/foreign-volumes.ts';

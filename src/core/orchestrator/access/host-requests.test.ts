@@ -1,4 +1,7 @@
-/** HA2 and HA3: the requests with which a developer could get access to machines. */
+/**
+ * host-access/allowed-or-permitted and host-access/stopping-is-allowed: the requests with which a
+ * developer could get access to machines.
+ */
 import { expect, test } from 'vitest';
 import { declaredTaskSchema, taskSpecSchema, workOf } from '../../../features/tasks/core/task.ts';
 import { BUILT_IN_ROLES, type Permission } from '../../access/permissions.ts';
@@ -81,7 +84,7 @@ const WITH_ACCESS: Record<string, ClientRequest> = {
 };
 
 test.for(Object.entries(WITH_ACCESS))(
-  'HA2: %s needs a permission or an allowance',
+  'host-access/allowed-or-permitted: %s needs a permission or an allowance',
   ([, request]) => {
     const site = startShop();
     const refusalFor = (sender: Principal) => refuseHostAccess(site.core.state, sender, request);
@@ -95,7 +98,7 @@ test.for(Object.entries(WITH_ACCESS))(
   },
 );
 
-test('HA3: a developer can stop, replace and delete such programs', () => {
+test('host-access/stopping-is-allowed: a developer can stop, replace and delete such programs', () => {
   const { state } = startShop().core;
   for (const request of [
     { type: 'scaleService', name: 'gpio.shop', replicas: 0 },
@@ -107,7 +110,7 @@ test('HA3: a developer can stop, replace and delete such programs', () => {
     expect(refuseHostAccess(state, developer(), request)).toBeNull();
 });
 
-test('HA2: entering an instance needs the access of that instance', () => {
+test('host-access/allowed-or-permitted: entering an instance needs the access of that instance', () => {
   const site = startShop();
   const enter = (id: string) => refuseEntry(site.core.state, developer(), id);
   expect(enter('shop_gpio-1')).toEqual({

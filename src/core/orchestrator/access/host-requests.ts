@@ -1,9 +1,11 @@
 /**
  * Decides who may use host access (ADR 0044).
  *
- *  HA2. A request starts, changes or enters a program only if its namespace allows all host access
- *       of that program, or if the sender has the permissions for the rest.
- *  HA3. Stopping and deleting need no such permission. Reducing an allowance stops no program.
+ *  - host-access/allowed-or-permitted: A request starts, changes or enters a program only if its
+ *    namespace allows all host access of that program, or if the sender has the permissions for the
+ *    rest.
+ *  - host-access/stopping-is-allowed: Stopping and deleting need no such permission. Reducing an
+ *    allowance stops no program.
  */
 
 import { type DeclaredTask, workOf } from '../../../features/tasks/core/task.ts';
@@ -137,7 +139,8 @@ function ofRelease(
   service: ServiceRecord,
   request: RequestOf<'scaleService' | 'restartService' | 'promoteService' | 'rollbackService'>,
 ): HostUser[] {
-  if (request.type === 'scaleService' && request.replicas <= service.replicas) return []; // HA3
+  // host-access/stopping-is-allowed
+  if (request.type === 'scaleService' && request.replicas <= service.replicas) return [];
   if (request.type !== 'rollbackService') return [ofService(service)];
   const version = rollbackTarget(service, request.to);
   return version ? [ofSpec(service.key, specOf(service, version))] : [];

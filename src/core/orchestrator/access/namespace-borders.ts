@@ -1,6 +1,6 @@
 /**
- * Checks what a spec may use from other namespaces (NS4), and which ports those namespaces have
- * published.
+ * Checks what a spec may use from other namespaces (namespaces/owner-shares), and which ports those
+ * namespaces have published.
  */
 import { namespaceOf, namespaceOfKey, relativeKey } from '../../base/namespaces.ts';
 import { foreignReferences } from '../../kinds/references.ts';

@@ -46,7 +46,7 @@ function finds(user: string, used: string): boolean {
   }
 }
 
-describe('NS3', () => {
+describe('namespaces/must-exist', () => {
   test('nothing is declared in a namespace that does not exist', () => {
     const missing = { ok: false, error: { code: 'namespace_missing', what: 'wiki' } };
     expect(service('web.wiki')).toMatchObject(missing);
@@ -85,7 +85,7 @@ test('a service does not get the config of default in the place of its own', () 
   expect(service('web.shop', { configs: [{ name: 'web' }] })).toMatchObject(refusal('web.shop'));
 });
 
-describe('NS4', () => {
+describe('namespaces/owner-shares', () => {
   const uses = [{ service: 'db.shop' }];
 
   test('a service is used only while it is shared, also after a rollback', () => {

@@ -11,7 +11,7 @@ import { differenceOf, shortened } from './difference.ts';
 /** The data in a log entry that is meant for the audit trail. */
 export interface AuditFacts {
   readonly sender: Sender;
-  /** The end of the trail, as the leader knew it (D4). */
+  /** The end of the trail, as the leader knew it (decisions/entry-names-tip). */
   readonly tip?: AuditTip | undefined;
 }
 

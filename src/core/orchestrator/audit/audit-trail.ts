@@ -3,11 +3,12 @@
  * chain, so the oldest records of one user can be dropped without leaving a gap in the records of
  * others.
  *
- * Invariants, besides D1 to D4 of decision-chain.ts for each chain:
- *  AU1. Every replica, and every replay of the log, has the same records.
- *  AU2. The records have at most `limits.auditLength` characters. Only the longest chain loses
- *       records, so other users cannot displace a chain that has at most an equal share.
- *  AU3. No record contains a secret (difference.ts).
+ * Invariants, in addition to the `decisions/` invariants, which hold for each chain:
+ *  - audit/same-on-replicas: Every replica, and every replay of the log, has the same records.
+ *  - audit/fair-retention: The records have at most `limits.auditLength` characters. Only the
+ *    longest chain loses records, so other users cannot displace a chain that has at most an equal
+ *    share.
+ *  - audit/no-secrets: No record contains a secret (difference.ts).
  */
 
 import { namespaceOfSubject, relativeSubject } from '../../access/audit-subjects.ts';
@@ -81,7 +82,10 @@ export class AuditTrail {
     }
   }
 
-  /** Compares the tip that a log entry has witnessed with the stored trail (D4). */
+  /**
+   * Compares the tip that a log entry has witnessed with the stored trail
+   * (decisions/entry-names-tip).
+   */
   witness(tip: AuditTip, epoch: string): void {
     this.#chainNamed(tip.chain, epoch).links.witness(tip);
   }

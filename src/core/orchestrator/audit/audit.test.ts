@@ -74,7 +74,7 @@ describe('the audit trail', () => {
     expect(linesOf(siteWithRecords().core.state, filter)).toHaveLength(count);
   });
 
-  it('is the same after a replay, and after a snapshot with further entries (AU1)', () => {
+  it('is the same after a replay, and after a snapshot with further entries (audit/same-on-replicas)', () => {
     const site = siteWithRecords();
     const restored = OrchestratorState.fromJSON(
       JSON.parse(JSON.stringify(site.core.state)),
@@ -106,7 +106,7 @@ describe('the audit trail', () => {
     expect(replay(altered).audit.verify('e1').problem).toMatch(/bob .* the log was altered/);
   });
 
-  it('keeps the records of others during the flood of one user (AU2)', () => {
+  it('keeps the records of others during the flood of one user (audit/fair-retention)', () => {
     const trail = new AuditTrail((text) => String(text.length));
     const subject = 'x'.repeat(limits.auditLength / 20);
     const append = (name: string) =>
@@ -139,7 +139,7 @@ describe('the audit trail', () => {
     expect(trail.verify('').chains.at(-1)).toMatchObject({ name: 'other users', records: 5 });
   });
 
-  it('says which secret values have changed, but not how (AU3)', () => {
+  it('says which secret values have changed, but not how (audit/no-secrets)', () => {
     const site = new TestOrchestrator();
     const sealed = (digest: string) => ({
       digests: { a: 'SECRET', b: digest },

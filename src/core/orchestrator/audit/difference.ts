@@ -1,7 +1,7 @@
 /**
  * The fields in which two values differ, for an audit record. People put passwords into environment
  * variables, arguments, files and configs, so a record says that these have changed, but not how
- * (AU3).
+ * (audit/no-secrets).
  */
 import { limits } from '../../base/limits/limits.ts';
 import { type AuditRecord, type FieldChange, HIDDEN_VALUE } from '../../model/views/audit.ts';
@@ -38,7 +38,7 @@ function compare(before: unknown, after: unknown, place: Place, changes: FieldCh
   const [old, present] = [fieldsOf(before), fieldsOf(after)];
   if (!place.isWhole && old && present) {
     // Sorted, because a replica that has read a snapshot may have the keys in a different order
-    // (AU1).
+    // (audit/same-on-replicas).
     for (const key of [...new Set([...old.keys(), ...present.keys()])].sort())
       compare(old.get(key), present.get(key), placeOf(key, place), changes);
     return;

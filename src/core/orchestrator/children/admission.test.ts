@@ -23,7 +23,7 @@ const request: AdmissionRequest = {
 };
 
 describe('admission', () => {
-  it('uses the token up and registers the child in one step (A1)', () => {
+  it('uses the token up and registers the child in one step (admission/atomic-token-use)', () => {
     expect(admit(request, token, undefined)).toEqual({
       ok: true,
       value: {
@@ -72,7 +72,7 @@ describe('admission', () => {
     joinedWith: 'tok0',
   };
 
-  it('keeps a name for its key (A2)', () => {
+  it('keeps a name for its key (admission/one-key-per-name)', () => {
     expect(admit({ ...request, publicKeyFingerprint: hash('2') }, token, known)).toEqual({
       ok: false,
       error: 'name_taken',
@@ -89,7 +89,7 @@ describe('admission', () => {
     });
   });
 
-  it('answers a repeated request alike and uses nothing more (A3), until the token expires', () => {
+  it('answers a repeated request alike and uses nothing more (admission/idempotent-retry), until the token expires', () => {
     const first = admit(request, token, undefined);
     if (!first.ok) throw new Error(first.error);
     const second = admit({ ...request, nowMs: 600 }, first.value.token, first.value.child);
@@ -100,7 +100,7 @@ describe('admission', () => {
     });
   });
 
-  it('never lets in more keys than the token has uses, in any order of requests (A1, A2, A3)', () => {
+  it('never lets in more keys than the token has uses, in any order of requests (admission/atomic-token-use, admission/one-key-per-name, admission/idempotent-retry)', () => {
     const requests = fc.array(
       fc.record({
         name: fc.constantFrom('n1', 'n2', 'n3', 'n4'),

@@ -4,12 +4,13 @@
  * proposal, so that guesses by unauthenticated clients never reach the disk.
  *
  * Invariants:
- *  A1. The use of a token and the record of the new child are stored together or not at all.
- *  A2. A name belongs to one key until the child is removed.
- *  A3. A retry with the same key and token gets the same response, and does not count as another
- *      use, because the first response may have been lost.
- *  A6. A member of the cluster's own formation joins without a token, with the key that the
- *      formation names (ADR 0025).
+ *  - admission/atomic-token-use: The use of a token and the record of the new child are stored
+ *    together or not at all.
+ *  - admission/one-key-per-name: A name belongs to one key until the child is removed.
+ *  - admission/idempotent-retry: A retry with the same key and token gets the same response, and
+ *    does not count as another use, because the first response may have been lost.
+ *  - admission/members-need-no-token: A member of the cluster's own formation joins without a
+ *    token, with the key that the formation names (ADR 0025).
  */
 
 import type { Formations } from '../../../features/micro-clouds/core/orchestrator/formations.ts';
@@ -63,7 +64,9 @@ export function checkToken<T extends Pick<TokenRecord, 'secretHash' | 'expiresAt
   return ok(token);
 }
 
-/** The token id sent by formation members, which need no token (A6). */
+/**
+ * The token id sent by formation members, which need no token (admission/members-need-no-token).
+ */
 export const NO_TOKEN = '';
 
 /**

@@ -2,8 +2,8 @@
  * Which objects and blobs a child may read (ADR 0053). Any machine can be stolen, so membership
  * alone gives no access.
  *
- *  CA1. A child reads only the objects and blobs that its instances and tasks name. A cluster also
- *       reads the objects that their owner has shared with sites.
+ *  - child-access/read-assigned-only: A child reads only the objects and blobs that its instances
+ *    and tasks name. A cluster also reads the objects that their owner has shared with sites.
  */
 
 import type { Scope } from '../../access/principal.ts';

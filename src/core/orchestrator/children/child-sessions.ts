@@ -1,9 +1,9 @@
 /**
  * The sessions with the children: receives each child's reports, and sends it its desired state.
  *
- *  I2. A child is never sent an instance that is not committed.
- *  I6. A replica never sends a child a desired state older than the child already has. Doing so
- *      would stop newer instances, and start stopped ones again.
+ *  - orchestrator/send-only-committed: A child is never sent an instance that is not committed.
+ *  - orchestrator/never-send-older: A replica never sends a child a desired state older than the
+ *    child already has. Doing so would stop newer instances, and start stopped ones again.
  */
 
 import {
@@ -71,7 +71,8 @@ export class ChildSessions {
   messageReceived(child: string, message: UpMessage): void {
     const { nowMs, observations, observingSinceMs, state } = this.#context;
     const member = state.children.get(child);
-    // I5: the message was in flight when this replica stopped serving.
+    // orchestrator/sessions-need-serving: the message was in flight when this replica stopped
+    // serving.
     if (!this.#role.isServing || !member) {
       this.#disconnect(child);
       return;
@@ -101,8 +102,8 @@ export class ChildSessions {
   }
 
   /**
-   * Enforces I6. A single replica has no newer peer, so its state is authoritative even if it is an
-   * old copy.
+   * Enforces orchestrator/never-send-older. A single replica has no newer peer, so its state is
+   * authoritative even if it is an old copy.
    */
   #accepts(member: ChildState, hello: Hello): boolean {
     const { state } = this.#context;
@@ -276,7 +277,8 @@ export class ChildSessions {
       if (link.session !== null && this.#role.isServing)
         this.#sendDesired(child, link.session, link.sentVersion, { hasNewGroup: true });
       else {
-        link.session = null; // I5: the driver closes the connections
+        // orchestrator/sessions-need-serving: the driver closes the connections
+        link.session = null;
         feed.childChanged(child);
       }
     }

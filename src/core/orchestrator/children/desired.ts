@@ -1,7 +1,7 @@
 /**
  * Builds the messages that bring a child from the version that it has to the newest one. If that is
- * not possible, they contain the whole desired state. Each version is used once (S3), so a long
- * list can be split at any version.
+ * not possible, they contain the whole desired state. Each version is used once
+ * (state/unique-versions), so a long list can be split at any version.
  */
 
 import { specOfAssignment } from '../../../services/reconcile/core/services.ts';

@@ -56,7 +56,7 @@ function greet(
   return sent;
 }
 
-test('a large hello comes in parts, and counts when it is complete (C5)', () => {
+test('a large hello comes in parts, and counts when it is complete (child-session/bounded-messages)', () => {
   const root = new TestOrchestrator();
   root.cluster('garching', ['n1']);
   root.request(web({ replicas: 1 }));
@@ -82,7 +82,7 @@ test('a large hello comes in parts, and counts when it is complete (C5)', () => 
   expect(root.states()).toEqual({ 'web-1': 'RUNNING' });
 });
 
-test('only the last report of many changes has the new version (C5)', () => {
+test('only the last report of many changes has the new version (child-session/bounded-messages)', () => {
   const child = new UplinkSession('cluster', 'test');
   child.linkOpened('s', statusOf([]), 0);
   child.desiredReceived(ANSWER);
@@ -105,7 +105,7 @@ function begunHello(isInstance: (id: string) => boolean) {
   return { parts, send };
 }
 
-test('repeated and invented instances take no memory (O5)', () => {
+test('repeated and invented instances take no memory (reports/bounded-hello)', () => {
   const { send } = begunHello((id) => id === 'web-1');
   const part = [...invented(100), reportOf('web-1', 'FAILED')];
   send(1, part, true);
@@ -116,14 +116,14 @@ test.each([
   ['has a gap', 2, 1],
   ['has an empty part', 1, 0],
   ['has too many instances', 1, limits.instances],
-])('a hello that %s is given up (O5)', (_, sequence, length) => {
+])('a hello that %s is given up (reports/bounded-hello)', (_, sequence, length) => {
   const { send } = begunHello(() => true);
   const part = new Array(length).fill(reportOf('web-1', 'RUNNING'));
   expect(send(sequence, part, true)).toEqual({ kind: 'broken' });
   expect(send(sequence + 1, [])).toBeNull();
 });
 
-test('a hello that does not continue is given up (O5)', () => {
+test('a hello that does not continue is given up (reports/bounded-hello)', () => {
   const { parts, send } = begunHello(() => true);
   expect(parts.takeOverdue(limits.helloPartTimeoutMs)).toEqual([]);
   expect(parts.takeOverdue(limits.helloPartTimeoutMs + 1)).toEqual(['n1']);

@@ -3,8 +3,9 @@
  * is complete, because any instance that it does not list counts as gone.
  *
  * Invariants:
- *  O5. The parts of a hello take no more memory than the session takes afterwards: one report for
- *      each instance that exists. A hello that never completes is abandoned.
+ *  - reports/bounded-hello: The parts of a hello take no more memory than the session takes
+ *    afterwards: one report for each instance that exists. A hello that never completes is
+ *    abandoned.
  */
 import { limits } from '../../base/limits/limits.ts';
 import type { Hello, InstanceReport, UpMessage } from '../../model/messages/messages.ts';

@@ -95,7 +95,7 @@ function clusterThatReports(group: Partial<SummaryGroup>): TestOrchestrator {
   return site;
 }
 
-test('TL1: a node cannot claim a trusted label', () => {
+test('labels/trusted-by-request: a node cannot claim a trusted label', () => {
   const site = new TestOrchestrator();
   site.node('liar', { ...TRUSTED, site: 'north' });
   site.node('n1');
@@ -106,7 +106,7 @@ test('TL1: a node cannot claim a trusted label', () => {
 });
 
 test.for([{ labels: TRUSTED }, { unclearLabels: ['trusted/zone'] }, { unclearLabels: ['*'] }])(
-  'TL2: a cluster that reports %j needs the label itself',
+  'labels/trusted-via-cluster: a cluster that reports %j needs the label itself',
   (group) => {
     const site = clusterThatReports(group);
     expect([site.on('garching'), isSelected(site, 'garching')]).toEqual([[], false]);
@@ -115,7 +115,7 @@ test.for([{ labels: TRUSTED }, { unclearLabels: ['trusted/zone'] }, { unclearLab
   },
 );
 
-test('TL2: the label of a cluster is not enough', () => {
+test('labels/trusted-via-cluster: the label of a cluster is not enough', () => {
   const site = clusterThatReports({});
   label(site, 'garching', TRUSTED);
   expect([site.on('garching'), isSelected(site, 'garching')]).toEqual([[], false]);

@@ -4,8 +4,10 @@
  * the pool and all views use the result, and the node receives the changes for the templates of its
  * services.
  *
- *  TL1. A node has a trusted label only if a request to its orchestrator has set it.
- *  TL2. A node of a cluster has a trusted label here only if the cluster has the same one here.
+ *  - labels/trusted-by-request: A node has a trusted label only if a request to its orchestrator
+ *    has set it.
+ *  - labels/trusted-via-cluster: A node of a cluster has a trusted label here only if the cluster
+ *    has the same one here.
  */
 import { includeUnavailable } from '../../capacity/summaries.ts';
 import { isTrustedLabel, type LabelChanges, type Labels, withChanges } from '../../model/labels.ts';
@@ -70,7 +72,7 @@ function withoutTrusted(labels: Labels): Labels {
   return Object.fromEntries(Object.entries(labels).filter(([key]) => !isTrustedLabel(key)));
 }
 
-/** TL2: the labels of a cluster that nodes of the group have or may have. */
+/** labels/trusted-via-cluster: the labels of a cluster that nodes of the group have or may have. */
 function confirmedIn({ labels, unclearLabels }: SummaryGroup, set: LabelChanges): LabelChanges {
   const isUnclear = (key: string) => unclearLabels.includes(key) || unclearLabels.includes(UNCLEAR);
   return Object.fromEntries(

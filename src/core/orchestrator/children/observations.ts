@@ -4,16 +4,16 @@
  * After a restart, the children report everything again.
  *
  * Invariants:
- *  O1. Only messages of a child's current session count.
- *  O2. A report about an instance counts only if the child already knew the version that assigned
- *      it. Otherwise an old REFUSED could undo a new placement.
- *  O3. A gap in the sequence of reports ends the session. The child sends a new hello and reports
- *      everything.
- *  O4. With leadership on demand, a child may have its session with another replica (`via`), which
- *      reports it. The latest report counts. While this replica is connected to that one, the child
- *      is not silent. A child that no replica reports to a new leader may have been connected to a
- *      replica that has failed, so its silence counts from when the connection to a peer was last
- *      lost.
+ *  - reports/current-session-only: Only messages of a child's current session count.
+ *  - reports/ignore-stale: A report about an instance counts only if the child already knew the
+ *    version that assigned it. Otherwise an old REFUSED could undo a new placement.
+ *  - reports/gap-ends-session: A gap in the sequence of reports ends the session. The child sends a
+ *    new hello and reports everything.
+ *  - reports/via-other-replica: With leadership on demand, a child may have its session with
+ *    another replica (`via`), which reports it. The latest report counts. While this replica is
+ *    connected to that one, the child is not silent. A child that no replica reports to a new
+ *    leader may have been connected to a replica that has failed, so its silence counts from when
+ *    the connection to a peer was last lost.
  */
 import { backOffMs } from '../../base/back-off.ts';
 import { limits } from '../../base/limits/limits.ts';
@@ -87,7 +87,10 @@ export class Observations {
     return link;
   }
 
-  /** Moves all times forward by a period in which this orchestrator did not run (I4). */
+  /**
+   * Moves all times forward by a period in which this orchestrator did not run
+   * (orchestrator/count-observed-silence).
+   */
   shiftClock(ms: number): void {
     for (const link of this.children.values()) {
       link.lastHeardMs += ms;
@@ -145,7 +148,7 @@ export class Observations {
       link.runs.set(report.id, { restarts: report.restarts, sinceMs: nowMs });
   }
 
-  /** Returns false if there is a gap in the sequence of reports (O3). */
+  /** Returns false if there is a gap in the sequence of reports (reports/gap-ends-session). */
   reportReceived(link: ObservedChild, report: Report, nowMs: number): boolean {
     if (report.sequence !== link.sequence + 1) return false;
     link.sequence = report.sequence;
@@ -175,7 +178,7 @@ export class Observations {
     return typeof this.children.get(child)?.session === 'string';
   }
 
-  /** The child's report about the instance, if it counts (O2). */
+  /** The child's report about the instance, if it counts (reports/ignore-stale). */
   reportOf(instance: InstanceRecord): InstanceReport | null {
     if (instance.child === null) return null;
     const link = this.children.get(instance.child);
@@ -311,8 +314,8 @@ export class Observations {
   }
 
   /**
-   * Records a peer's report on its children (O4), and returns whether anything was new. `isMember`
-   * tells whether a child with this name exists.
+   * Records a peer's report on its children (reports/via-other-replica), and returns whether
+   * anything was new. `isMember` tells whether a child with this name exists.
    */
   peerReported(
     peer: string,
@@ -368,7 +371,7 @@ export class Observations {
     return isNews;
   }
 
-  /** Keeps the children of connected peers from counting as silent (O4). */
+  /** Keeps the children of connected peers from counting as silent (reports/via-other-replica). */
   refreshViaPeers(connected: ReadonlySet<string>, nowMs: number): void {
     for (const link of this.children.values())
       if (link.via !== null && link.session !== null && connected.has(link.via))
@@ -376,8 +379,9 @@ export class Observations {
   }
 
   /**
-   * Corrects the silence of children that no connected replica reports (O4). `isComplete` means
-   * that all replicas have voted, so a child that is missing now has no session with any of them.
+   * Corrects the silence of children that no connected replica reports (reports/via-other-replica).
+   * `isComplete` means that all replicas have voted, so a child that is missing now has no session
+   * with any of them.
    */
   takenOver(connected: ReadonlySet<string>, lastGoneAtMs: number, isComplete: boolean): void {
     for (const link of this.children.values()) {

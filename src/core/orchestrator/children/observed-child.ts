@@ -1,4 +1,9 @@
-/** What an orchestrator has observed of one child, and of the session with it. */
+/**
+ * What an orchestrator has observed of one child, and of the session with it.
+ *
+ *  - upgrade/restart-lease: The instances of a child are not replaced during the lease of its
+ *    restart.
+ */
 
 import type { FormationReport } from '../../../features/micro-clouds/core/formation.ts';
 import type { GossipSettings } from '../../../features/micro-clouds/core/gossip.ts';
@@ -63,7 +68,7 @@ export interface ObservedChild {
   sentHeartbeatMs: number;
   /**
    * Until this time the child is restarting for an upgrade, so its work does not count as lost (ADR
-   * 0035, UP5).
+   * 0035, upgrade/restart-lease).
    */
   restartEndsMs: number;
   /**

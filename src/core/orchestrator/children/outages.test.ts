@@ -82,7 +82,7 @@ describe('an outage', () => {
     expect(countLost(site)).toBe(0);
   });
 
-  it('does not count the time in which the orchestrator is overloaded (I4)', () => {
+  it('does not count the time in which the orchestrator is overloaded (orchestrator/count-observed-silence)', () => {
     const { site } = startSite(9);
     site.pass(10_000);
     for (let tick = 0; tick < 30; tick += 1) {

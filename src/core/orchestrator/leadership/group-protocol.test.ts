@@ -101,7 +101,7 @@ test('a cluster announces the lowest version of its replicas, and each change of
   }
 });
 
-test('UP6: a replica on trial writes and announces only what its predecessor knows', () => {
+test('upgrade/trial-writes-compatible: a replica on trial writes and announces only what its predecessor knows', () => {
   const site = new TestOrchestrator({ protocol: 0 });
   expect(site.request(web())).toMatchObject({
     error: { code: 'upgrade_needed', what: 'protocol version 1 is not supported by site' },

@@ -2,6 +2,9 @@
  * The protocol versions of the replicas of this orchestrator. The leader proposes only entries that
  * all of them can apply. The parent learns the lowest version, because its assignments become
  * entries too.
+ *
+ *  - upgrade/trial-writes-compatible: A replica on trial writes no entry that its predecessor
+ *    cannot apply.
  */
 import { FIRST_PROTOCOL_VERSION, PROTOCOL_VERSION } from '../../model/protocol-version.ts';
 import type { OrchestratorInit } from '../contract.ts';

@@ -3,8 +3,8 @@
  * leadership, ADR 0010), or each replica serves children of its own, and the group has a leader
  * only while there is something to decide (leadership on demand, ADR 0013).
  *
- *  I5. Only a replica that serves has sessions with children, and only one replica has the session
- *      with the parent. To serve is to accept sessions of children.
+ *  - orchestrator/sessions-need-serving: Only a replica that serves has sessions with children, and
+ *    only one replica has the session with the parent. To serve is to accept sessions of children.
  */
 import type { Leadership } from '../../model/messages/leadership.ts';
 import type { PeerReport } from '../../model/messages/peer-report.ts';

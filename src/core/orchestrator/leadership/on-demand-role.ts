@@ -1,7 +1,7 @@
 /**
  * Leadership on demand: every voter serves its own children, and reports its observations to the
- * other replicas (O4). A replica that finds something to decide requests leadership, and the votes
- * carry the observations of the other replicas.
+ * other replicas (reports/via-other-replica). A replica that finds something to decide requests
+ * leadership, and the votes carry the observations of the other replicas.
  *
  * While the group is quiesced, the last leader keeps the session with the parent.
  */
@@ -136,7 +136,9 @@ export class OnDemandRole implements LeadershipRole {
     feed.capacityFreed();
   }
 
-  /** O4. Corrects the silence of children that no connected replica reports. */
+  /**
+   * reports/via-other-replica. Corrects the silence of children that no connected replica reports.
+   */
   #takeOver(votes: readonly string[]): void {
     const { feed, nowMs, observations, state } = this.#context;
     const isComplete = [...state.replicas.values()].every(

@@ -35,7 +35,10 @@ it('misses a child that it was never told of, when the replica that had it is go
   expect(replica.effects.map(({ type }) => type)).toContain('wantLeadership');
 });
 
-/** O4: it would find out by itself only half a minute after something was said to the child. */
+/**
+ * reports/via-other-replica: it would find out by itself only half a minute after something was
+ * said to the child.
+ */
 it('tells whoever leads at once of a child that comes, and of one that is gone', () => {
   const replica = new OnDemandReplica();
   replica.take({ type: 'leadershipChanged', leadership: { ...NOBODY, leader: 'a' } });

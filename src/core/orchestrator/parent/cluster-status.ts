@@ -154,7 +154,8 @@ export class ClusterStatus {
 
   #refreshReports(context: ViewContext, settled: boolean, hasNewVersion: boolean): void {
     const { nowMs, state } = context;
-    // After a new version, an old report would be mistaken for a report about the new program (O2).
+    // After a new version, an old report would be mistaken for a report about the new program
+    // (reports/ignore-stale).
     const isCollecting = !hasNewVersion && this.#summary.hasToWait(this.#progressAtMs, nowMs);
     if (!isCollecting && this.#collected.size > 0) {
       for (const key of this.#collected) this.#touched.add(key);

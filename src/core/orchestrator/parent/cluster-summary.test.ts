@@ -22,22 +22,25 @@ function clusterOf(size: number, labelsOf = (_: string): Record<string, string> 
 test.each([
   { size: limits.smallClusterNodes, atOnce: limits.smallClusterNodes },
   { size: 40, atOnce: 0 },
-])('of the changes of $size nodes, $atOnce reach the parent at once (T3)', ({ atOnce, size }) => {
-  const { nodes, site, summaries } = clusterOf(size);
-  site.saidToParent.length = 0;
-  for (const name of nodes) {
-    site.report(name, [], [], { summary: summary(name, { changed: 'yes' }) });
-    site.obey(name);
-  }
-  expect(summaries()).toHaveLength(atOnce);
-  expect(site.saidToParent.length).toBeLessThanOrEqual(2 * atOnce);
+])(
+  'of the changes of $size nodes, $atOnce reach the parent at once (summary/throttle-large-clusters)',
+  ({ atOnce, size }) => {
+    const { nodes, site, summaries } = clusterOf(size);
+    site.saidToParent.length = 0;
+    for (const name of nodes) {
+      site.report(name, [], [], { summary: summary(name, { changed: 'yes' }) });
+      site.obey(name);
+    }
+    expect(summaries()).toHaveLength(atOnce);
+    expect(site.saidToParent.length).toBeLessThanOrEqual(2 * atOnce);
 
-  site.pass(limits.largeClusterReportMs, ...nodes);
-  expect(summaries().at(-1)?.groups).toMatchObject([{ labels: { changed: 'yes' } }]);
-  expect(site.reportToParent('shop-1')?.state).toBe('RUNNING');
-});
+    site.pass(limits.largeClusterReportMs, ...nodes);
+    expect(summaries().at(-1)?.groups).toMatchObject([{ labels: { changed: 'yes' } }]);
+    expect(site.reportToParent('shop-1')?.state).toBe('RUNNING');
+  },
+);
 
-test('a summary is incomplete until all nodes are merged (T4)', () => {
+test('a summary is incomplete until all nodes are merged (summary/mark-incomplete)', () => {
   const labelsOf = (name: string) =>
     Object.fromEntries(Array.from({ length: limits.labels }, (_, at) => [`label-${at}`, name]));
   const all = clusterOf(40, labelsOf).summaries();

@@ -3,11 +3,13 @@
  * children, so that the load on the parent does not depend on their number (ADR 0046).
  *
  * Invariants:
- *  T3. Between two versions of its desired state, a large cluster builds at most one summary per
- *      `limits.largeClusterReportMs`.
- *  T4. A summary is marked as incomplete unless its merge began in this session, and after the
- *      children were known. Otherwise the parent would stop services for lack of suitable nodes.
- *  T5. A summary describes every child. Offline and cordoned children count as unavailable.
+ *  - summary/throttle-large-clusters: Between two versions of its desired state, a large cluster
+ *    builds at most one summary per `limits.largeClusterReportMs`.
+ *  - summary/mark-incomplete: A summary is marked as incomplete unless its merge began in this
+ *    session, and after the children were known. Otherwise the parent would stop services for lack
+ *    of suitable nodes.
+ *  - summary/cover-every-child: A summary describes every child. Offline and cordoned children
+ *    count as unavailable.
  */
 import { limits } from '../../base/limits/limits.ts';
 import { markUnavailable, mergeSummaries, UNKNOWN_NODES } from '../../capacity/summaries.ts';
@@ -80,7 +82,10 @@ export class ClusterSummary {
     return this.#marked;
   }
 
-  /** The summaries of all children, with offline and cordoned ones marked as unavailable (T5). */
+  /**
+   * The summaries of all children, with offline and cordoned ones marked as unavailable
+   * (summary/cover-every-child).
+   */
   #partsOf({ candidates, hasUnknown }: ClusterChildren): Pick<Candidate, 'name' | 'summary'>[] {
     const parts = candidates.map(({ connected, cordoned, name, summary }) => {
       if (connected && !cordoned) return { name, summary };

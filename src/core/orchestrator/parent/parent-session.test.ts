@@ -1,4 +1,7 @@
-/** I5: which replica of a cluster that leads on demand has the link with the parent. */
+/**
+ * orchestrator/sessions-need-serving: which replica of a cluster that leads on demand has the link
+ * with the parent.
+ */
 
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { Leadership } from '../../model/messages/leadership.ts';

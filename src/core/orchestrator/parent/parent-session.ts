@@ -1,13 +1,13 @@
 /**
- * The session with the parent. Only one replica has it at a time (I5). A leader opens it. On
- * demand, the replica that led last keeps it while the group is quiesced, and gives it up to the
- * next leader.
+ * The session with the parent. Only one replica has it at a time
+ * (orchestrator/sessions-need-serving). A leader opens it. On demand, the replica that led last
+ * keeps it while the group is quiesced, and gives it up to the next leader.
  *
  * Invariants:
- *  J1. A replica that neither leads nor keeps the session for the quiesced group gives it up after
- *      the time of an election.
- *  J2. A desired state that came over a closed session is never proposed. The next session repeats
- *      it.
+ *  - parent-session/release-without-leader: A replica that neither leads nor keeps the session for
+ *    the quiesced group gives it up after the time of an election.
+ *  - parent-session/drop-closed-updates: A desired state that came over a closed session is never
+ *    proposed. The next session repeats it.
  */
 
 import type { TaskOrders } from '../../../features/tasks/core/task-messages.ts';
@@ -158,8 +158,9 @@ export class ParentSession {
   }
 
   /**
-   * Whether the group needs a leader to open or keep the session (J1). `isKeptElsewhere` means that
-   * another replica has the session.
+   * Whether the group needs a leader to open or keep the session
+   * (parent-session/release-without-leader). `isKeptElsewhere` means that another replica has the
+   * session.
    */
   checkLeaderNeed(nowMs: number, isKeptElsewhere: boolean): boolean {
     const { leads, leader, quiescedLeader = null } = this.#leadership;
@@ -172,7 +173,7 @@ export class ParentSession {
   #end(): void {
     this.#isOurs = false;
     this.#session.linkClosed();
-    this.#updates = []; // J2
+    this.#updates = []; // parent-session/drop-closed-updates
     this.#taskOrders = [];
     this.#contents = [];
     this.#access = [];

@@ -22,7 +22,10 @@ export interface RequestDefinition<Request> {
   readonly isFrequent?: true;
   /** Returns a refusal if a quota would be exceeded. Null if the request never raises usage. */
   readonly quota: ((state: OrchestratorState, request: Request) => RequestRefusal | null) | null;
-  /** The namespaces in which the request creates something. They have to exist (NS3). */
+  /**
+   * The namespaces in which the request creates something. They have to exist
+   * (namespaces/must-exist).
+   */
   readonly createsIn: ((request: Request) => readonly string[]) | null;
   /** Applies the committed request, or changes nothing and returns why it is refused. */
   apply(state: OrchestratorState, request: Request, changes: Changes, atMs: number): RequestAnswer;

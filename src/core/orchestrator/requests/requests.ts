@@ -48,7 +48,10 @@ export function findRefusal(
   );
 }
 
-/** Enforces NS3. A namespace of the parent, such as `shop.1`, is declared at the parent. */
+/**
+ * Enforces namespaces/must-exist. A namespace of the parent, such as `shop.1`, is declared at the
+ * parent.
+ */
 function findMissingNamespace(
   state: OrchestratorState,
   request: ClientRequest,

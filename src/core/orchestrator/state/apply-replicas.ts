@@ -2,9 +2,10 @@
  * The desired replicas of this orchestrator and their roles. The membership of the Raft group
  * follows them (core/raft/next-group-step.ts).
  *
- *  A4. A name belongs to one replica, with one disk, until the replica is removed, or until a
- *      member of a formed cluster returns from its home. Its node has the same name and key.
- *  A5. At least one replica is a voter.
+ *  - admission/one-replica-per-name: A name belongs to one replica, with one disk, until the
+ *    replica is removed, or until a member of a formed cluster returns from its home. Its node has
+ *    the same name and key.
+ *  - admission/at-least-one-voter: At least one replica is a voter.
  */
 import { isEqual } from '../../base/equal.ts';
 import { limits } from '../../base/limits/limits.ts';
@@ -19,7 +20,7 @@ import type { OrchestratorState } from './state.ts';
 
 /**
  * The lost part of the log may have used this many instance numbers, run numbers and object
- * versions. They are skipped (S4, Z5).
+ * versions. They are skipped (state/unique-instance-numbers, artifacts/unique-object-versions).
  */
 const NUMBERS_LEFT_OUT = 100_000;
 

@@ -158,7 +158,10 @@ export type Command =
       readonly decisions: readonly Decision[];
       /** Missing: a single replica in term 1. */
       readonly by?: DecidedBy | undefined;
-      /** The end of the chain of decision records, as the leader knew it (D4). */
+      /**
+       * The end of the chain of decision records, as the leader knew it
+       * (decisions/entry-names-tip).
+       */
       readonly tip?: ChainLink | undefined;
     }
   | FeatureCommand

@@ -27,7 +27,10 @@ export interface ChainEnds {
   /** The link that the oldest stored record follows. */
   readonly anchor: ChainLink;
   readonly tip: ChainLink;
-  /** The number of a record for which a later log entry has witnessed a different hash (D4). */
+  /**
+   * The number of a record for which a later log entry has witnessed a different hash
+   * (decisions/entry-names-tip).
+   */
   readonly disputed: number | null;
 }
 
@@ -55,7 +58,7 @@ export class HashChain {
     return this.#records.size;
   }
 
-  /** Starts the chain from `seed` (D1). */
+  /** Starts the chain from `seed` (decisions/no-gaps). */
   begin(seed: string): void {
     this.#anchor = this.#tip = { number: 0, hash: this.#hash(seed) };
   }
@@ -78,8 +81,8 @@ export class HashChain {
   }
 
   /**
-   * Compares `link` with the stored chain (D4). An old link that is no longer stored cannot be
-   * compared.
+   * Compares `link` with the stored chain (decisions/entry-names-tip). An old link that is no
+   * longer stored cannot be compared.
    */
   witness(link: ChainLink): void {
     const known = link.number === this.#anchor.number ? this.#anchor : this.at(link.number);

@@ -291,7 +291,10 @@ export interface VolumeSet {
    * The child has reported these volumes, and no instance of this orchestrator has used them since.
    */
   isUnknown?: boolean | undefined;
-  /** With `isUnknown`: the report is implausible, so placement ignores them (R13). */
+  /**
+   * With `isUnknown`: the report is implausible, so placement ignores them
+   * (volumes/adopt-only-on-join).
+   */
   isUnconfirmed?: boolean | undefined;
 }
 

@@ -71,7 +71,7 @@ test.each([
   expect(root.saidToChildren.at(-1)).toMatchObject({ from, to: 2 + missed });
 });
 
-test('a child does not acknowledge a version of the lost log (C7)', () => {
+test('a child does not acknowledge a version of the lost log (child-session/reset-version)', () => {
   const session = new UplinkSession('node', 'test');
   const status = { epoch: 'e/lost', version: 7, summary: summary('n1'), instances: new Map() };
   session.linkOpened('s', status, 0);
@@ -90,7 +90,7 @@ test('a child does not acknowledge a version of the lost log (C7)', () => {
   expect(session.report({ ...status, epoch: 'e/new', version: 3 }, 1_001)?.version).toBe(3);
 });
 
-test('numbers of the lost log are skipped, also if one backup is restored twice (S4, Z5)', () => {
+test('numbers of the lost log are skipped, also if one backup is restored twice (state/unique-instance-numbers, artifacts/unique-object-versions)', () => {
   const [first = [], second = []] = [60_000, 3_600_000].map((laterMs) => {
     const { core, nowMs } = backedUp();
     const { state } = core;

@@ -3,8 +3,8 @@
  * one in each step (ADR 0045).
  *
  * Invariants:
- *  SN1. A snapshot is the state at its index. Only an entry changes the state, and the snapshot is
- *       completed before the next entry is applied.
+ *  - snapshot/state-at-index: A snapshot is the state at its index. Only an entry changes the
+ *    state, and the snapshot is completed before the next entry is applied.
  */
 import { jsonTexts } from '../../base/json-texts.ts';
 import { limits } from '../../base/limits/limits.ts';
@@ -54,7 +54,7 @@ export class Snapshots {
     if (this.#unfinished) this.#context.emit({ type: 'continueSnapshot' });
   }
 
-  /** Must be called before the state changes (SN1). */
+  /** Must be called before the state changes (snapshot/state-at-index). */
   finish(): void {
     while (this.#unfinished) this.#addPart();
   }

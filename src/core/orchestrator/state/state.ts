@@ -4,14 +4,17 @@
  * never written to the log.
  *
  * Invariants (`assertState` checks them in simulation):
- *  S1. The service of every instance exists, and has the spec of its generation.
- *  S2. An instance that is assigned to a child is in the index of that child, and the child exists.
- *  S3. `since` and `revised` of an assigned instance lie in (0, version of its child]. Each version
- *      is used once.
- *  S4. The number of an instance is never used again. So an old instance on a node that returns
- *      after months is never taken for a new one.
- *  S5. `moving` contains exactly the instances that have a move.
- *  S6. Two instances never have the same volumes: a node has at most one of a service with volumes.
+ *  - state/service-exists: The service of every instance exists, and has the spec of its
+ *    generation.
+ *  - state/child-index: An instance that is assigned to a child is in the index of that child, and
+ *    the child exists.
+ *  - state/unique-versions: `since` and `revised` of an assigned instance lie in (0, version of its
+ *    child]. Each version is used once.
+ *  - state/unique-instance-numbers: The number of an instance is never used again. So an old
+ *    instance on a node that returns after months is never taken for a new one.
+ *  - state/moving-index: `moving` contains exactly the instances that have a move.
+ *  - state/exclusive-volumes: Two instances never have the same volumes: a node has at most one of
+ *    a service with volumes.
  */
 
 import { ObjectTable } from '../../../features/artifacts/core/object-table.ts';
@@ -381,29 +384,41 @@ function addTo<T>(index: Map<string, Set<T>>, key: string, one: T): void {
   else index.set(key, new Set([one]));
 }
 
-/** Checks S1 to S6, M1 and V1 to V3, for simulation and tests. */
+/**
+ * Checks the `state/` invariants, formation/one-per-node and the `tasks/` invariants, for
+ * simulation and tests.
+ */
 export function assertState(state: OrchestratorState): void {
   assertFormations(state.formations);
   assertTasks(state.tasks);
   for (const Part of Object.values(FEATURE_STATE)) state.part(Part).assert?.();
   assertVolumes(state);
   for (const instance of state.instances.values()) {
-    const service = must(state.services.get(instance.service), `S1: service of ${instance.id}`);
-    assert(service.specs.has(instance.generation), `S1: spec of ${instance.id}`);
+    const service = must(
+      state.services.get(instance.service),
+      `state/service-exists: service of ${instance.id}`,
+    );
+    assert(service.specs.has(instance.generation), `state/service-exists: spec of ${instance.id}`);
     assert(
       Number(/\D(\d+)$/.exec(instance.id)?.[1]) < state.nextNumber,
-      `S4: number of ${instance.id}`,
+      `state/unique-instance-numbers: number of ${instance.id}`,
     );
-    assert(state.moving.has(instance) === (instance.move !== null), `S5: move of ${instance.id}`);
+    assert(
+      state.moving.has(instance) === (instance.move !== null),
+      `state/moving-index: move of ${instance.id}`,
+    );
     if (instance.child === null) continue;
-    const member = must(state.children.get(instance.child), `S2: child of ${instance.id}`);
+    const member = must(
+      state.children.get(instance.child),
+      `state/child-index: child of ${instance.id}`,
+    );
     assert(
       state.instancesOn(instance.child).includes(instance),
-      `S2: ${instance.id} in the index of ${instance.child}`,
+      `state/child-index: ${instance.id} in the index of ${instance.child}`,
     );
     assert(
       instance.since > 0 && assignedVersion(instance) <= member.version,
-      `S3: since of ${instance.id}`,
+      `state/unique-versions: since of ${instance.id}`,
     );
   }
 }

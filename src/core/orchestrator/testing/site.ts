@@ -99,7 +99,7 @@ export class TestOrchestrator {
     if (effect.type === 'answer') this.answers.push(effect.answer);
     if (effect.type === 'featureEffect') this.featureEffects.push(effect.effect);
     if (effect.type === 'askPolicyModule') {
-      assert(this.question === null, 'PM1: one question is open');
+      assert(this.question === null, 'policy-module/one-query-in-flight: one question is open');
       this.question = effect.question;
     }
     if (effect.type === 'vouch') this.vouches.push(effect);

@@ -1,6 +1,6 @@
 /**
  * Placement in its simplest form: every candidate is judged for every instance. Rankings are tested
- * against it (K1, K2, P1 to P4).
+ * against it (the `ranking/` and `scoring/` invariants).
  */
 
 import { Heap } from '../../base/collections/heap.ts';

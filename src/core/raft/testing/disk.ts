@@ -1,6 +1,7 @@
 /**
  * The disk of a simulated replica. Its writes become durable one after the other, each as a whole,
- * as a storage with checksums guarantees it (src/ports/raft-storage.ts, T1 and T2).
+ * as a storage with checksums guarantees it (src/ports/raft-storage.ts,
+ * raft-storage/durable-in-order and raft-storage/intact-after-load).
  *
  * A crash loses writes that were not synced. The first few of them may have reached the disk, and
  * the next one may be torn: some of its bytes are wrong. Its checksum shows that when the disk is

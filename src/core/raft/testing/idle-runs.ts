@@ -11,7 +11,8 @@ const MEASURED_MS = 20_000;
 
 /**
  * An idle leader sends a heartbeat every two seconds. When it falls silent, it is replaced soon
- * after a client needs it, and after the longest election timeout otherwise (F8).
+ * after a client needs it, and after the longest election timeout otherwise
+ * (raft/wake-restores-timeout).
  */
 export function idleLeader(seed: number, print: Print = null): Cluster {
   const random = new Prng(seed ^ 0x1d1e);
@@ -43,9 +44,15 @@ export function idleLeader(seed: number, print: Print = null): Cluster {
   const isSuspected = () => others(cluster, leader).some(({ status }) => status?.leader === null);
   // The timeout is random, and up to twice the announced one.
   const withinMs = 2.2 * timeoutMs(cluster) + (isNeeded ? 0 : (electionTimeoutMaxMs * 7) / 8);
-  assert(cluster.runUntil(isSuspected, withinMs), `F8: no campaign within ${withinMs} ms`);
+  assert(
+    cluster.runUntil(isSuspected, withinMs),
+    `raft/wake-restores-timeout: no campaign within ${withinMs} ms`,
+  );
   const isReplaced = () => (cluster.leader()?.status?.term ?? 0) > term;
-  assert(cluster.runUntil(isReplaced, 6 * timeoutMs(cluster)), 'F8: no new leader');
+  assert(
+    cluster.runUntil(isReplaced, 6 * timeoutMs(cluster)),
+    'raft/wake-restores-timeout: no new leader',
+  );
   settle(cluster);
   return cluster;
 }

@@ -1,7 +1,7 @@
 /**
  * The invariants of the whole group: figure 3 of the Raft paper (Ongaro and Ousterhout, 2014), and
- * F1 to F5 of raft.ts. They are checked with each effect. The checker sees more than any replica
- * can: all logs, all disks, and every leader so far.
+ * the safety invariants of raft.ts. They are checked with each effect. The checker sees more than
+ * any replica can: all logs, all disks, and every leader so far.
  */
 import { assert } from '../../base/assert.ts';
 import type { RaftEffect } from '../contract.ts';
@@ -49,7 +49,10 @@ export class Invariants {
     return this.#answered;
   }
 
-  /** Checks a write before the log changes: leader append-only, F4, F5. */
+  /**
+   * Checks a write before the log changes: leader append-only, raft/never-truncate-commits,
+   * raft/one-membership-change.
+   */
   persists(
     member: SimulatedReplica,
     before: RaftStatus,
@@ -76,7 +79,10 @@ export class Invariants {
       // A leader of an earlier term that is cut off may still overwrite entries that were committed
       // later without this replica.
       if (committed && committed.inTerm <= after.term && committed.term === log.termAt(index))
-        assert(kept === committed.term, `F4: ${id} truncates entry ${index}, which is committed`);
+        assert(
+          kept === committed.term,
+          `raft/never-truncate-commits: ${id} truncates entry ${index}, which is committed`,
+        );
     }
     if (leads)
       for (const entry of entries)
@@ -108,18 +114,18 @@ export class Invariants {
       );
   }
 
-  /** F5, when a leader appends a change. */
+  /** raft/one-membership-change, when a leader appends a change. */
   #changes(member: SimulatedReplica, status: RaftStatus, entry: RaftEntry): void {
     const { id, log } = member;
     const begun = this.#begun.get(status.term) ?? Number.POSITIVE_INFINITY;
     assert(
       status.commit >= begun,
-      `F5: ${id} changes the members before it has committed an entry of its term ${status.term}`,
+      `raft/one-membership-change: ${id} changes the members before it has committed an entry of its term ${status.term}`,
     );
     for (let index = status.commit + 1; index <= log.lastIndex; index += 1)
       assert(
         log.at(index)?.kind !== 'membership',
-        `F5: ${id} appends change ${entry.index} while change ${index} is not committed`,
+        `raft/one-membership-change: ${id} appends change ${entry.index} while change ${index} is not committed`,
       );
   }
 
@@ -133,14 +139,17 @@ export class Invariants {
     const { id, log } = member;
     assert(
       after.term >= before.term && after.commit >= before.commit,
-      `F1: the term or commit index of ${id} goes back`,
+      `raft/monotonic-state: the term or commit index of ${id} goes back`,
     );
     assert(
       after.lastIndex === log.lastIndex,
       `the log of ${id} ends at ${after.lastIndex}, but it has written ${log.lastIndex}`,
     );
     const newest = this.#terms.get(id) ?? 0;
-    assert(after.term >= newest, `F1: ${id} was in term ${newest} and is now in ${after.term}`);
+    assert(
+      after.term >= newest,
+      `raft/monotonic-state: ${id} was in term ${newest} and is now in ${after.term}`,
+    );
     // A single voter leads before its term is durable. No message leaves before that, so a crash
     // may still undo the term.
     if (after.role === 'leader' && member.disk.hard.term >= after.term) {
@@ -233,7 +242,8 @@ export class Invariants {
   }
 
   /**
-   * Checks a delivered entry: state machine safety, and L1, which requires that it is durable here.
+   * Checks a delivered entry: state machine safety, and log/durable-and-ordered, which requires
+   * that it is durable here.
    */
   applies({ id, disk, appliedIndex }: SimulatedReplica, entry: RaftEntry): string {
     assert(
@@ -242,7 +252,7 @@ export class Invariants {
     );
     assert(
       disk.termAt(entry.index) === entry.term,
-      `L1: ${id} delivers entry ${entry.index}, which is not on its disk`,
+      `log/durable-and-ordered: ${id} delivers entry ${entry.index}, which is not on its disk`,
     );
     this.holds(id, entry.index, textOf(entry));
     return textOf(entry);
@@ -287,13 +297,13 @@ export class Invariants {
     );
   }
 
-  /** Checks a message that leaves: F1 and F2. */
+  /** Checks a message that leaves: raft/monotonic-state and raft/durable-before-send. */
   sends({ id, disk, status }: SimulatedReplica, to: ReplicaId, message: RaftMessage): void {
     const isAhead =
       (message.type === 'voteRequest' || message.type === 'voteResponse') && message.pre;
     assert(
       isAhead || disk.hard.term >= message.term,
-      `F2: ${id} sends a message of term ${message.term}, but its disk has term ${disk.hard.term}`,
+      `raft/durable-before-send: ${id} sends a message of term ${message.term}, but its disk has term ${disk.hard.term}`,
     );
     this.#terms.set(id, Math.max(this.#terms.get(id) ?? 0, disk.hard.term));
     if (message.type === 'append') this.match(id, message.entries, message.previousTerm);
@@ -303,12 +313,12 @@ export class Invariants {
     if (message.type === 'voteResponse' && message.granted && !message.pre)
       assert(
         disk.hard.term > message.term || disk.hard.votedFor === to,
-        `F2: ${id} votes for ${to}, but its disk has a vote for ${disk.hard.votedFor}`,
+        `raft/durable-before-send: ${id} votes for ${to}, but its disk has a vote for ${disk.hard.votedFor}`,
       );
     if (message.type === 'appendResponse' && message.success && status?.term === message.term)
       assert(
         Math.max(disk.lastIndex, disk.snapshot?.head.index ?? 0) >= message.index,
-        `F2: ${id} acknowledges ${message.index}, but its disk ends at ${disk.lastIndex}`,
+        `raft/durable-before-send: ${id} acknowledges ${message.index}, but its disk ends at ${disk.lastIndex}`,
       );
   }
 
@@ -317,7 +327,7 @@ export class Invariants {
     const known = this.#votes.get(key);
     assert(
       known === undefined || known === candidate,
-      `F1: ${id} votes for both ${known} and ${candidate} in term ${term}`,
+      `raft/monotonic-state: ${id} votes for both ${known} and ${candidate} in term ${term}`,
     );
     this.#votes.set(key, candidate);
   }

@@ -51,7 +51,7 @@ export function rejoin(seed: number, print: Print = null): Cluster {
 /**
  * Leaders are stopped for a while. Another one has to replace each, and has to stay. The late
  * responses of a process that was stopped make the election timeout longer, and later ones make it
- * shorter; the heartbeats have to keep pace with it (F7).
+ * shorter; the heartbeats have to keep pace with it (raft/heartbeat-within-timeout).
  */
 export function stoppedLeaders(seed: number, print: Print = null): Cluster {
   const random = new Prng(seed ^ 0x5709);

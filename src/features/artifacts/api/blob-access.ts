@@ -3,8 +3,8 @@
  * identifies a blob. Without these rules, a user could test whether another team has a certain
  * file, and a hash would be enough to read it.
  *
- *  AC12. A user reads or refers to a blob only if it belongs to an object or an artifact that the
- *        user may read, or if the user has uploaded all of its bytes.
+ *  - access/readable-blobs-only: A user reads or refers to a blob only if it belongs to an object
+ *    or an artifact that the user may read, or if the user has uploaded all of its bytes.
  */
 
 import type { UserBackend } from '../../../api/access/user-backend.ts';
@@ -81,7 +81,7 @@ export class BlobAccess {
     return this.refuse(reader, (await this.#blobs.filesOf(blob)).map(blobOf));
   }
 
-  /** The refusal is the same whether the store has the blob or not (AC12). */
+  /** The refusal is the same whether the store has the blob or not (access/readable-blobs-only). */
   async refuse(reader: Reader, blobs: readonly BlobReference[]): Promise<RequestRefusal | null> {
     const unknown = blobs.filter(({ sha256 }) => !this.#isKnown(reader.principal, sha256));
     if (unknown.length === 0) return null;

@@ -61,7 +61,7 @@ describe.each<[string, (path: string) => string]>([
   ['configs', (path) => compose('configs: [a]', `configs: { a: { file: ${path} } }`)],
   ['secrets', (path) => compose('secrets: [a]', `secrets: { a: { file: ${path} } }`)],
 ])('%s', (field, manifestWith) => {
-  test('UG1: names a file outside the project, and none inside', async () => {
+  test('upload/disclose-outside-files: names a file outside the project, and none inside', async () => {
     await symlink('../inside', join(home, 'repo/sub/link'));
     await read(manifestWith('./sub/link'));
     expect(printed()).toBe('');
@@ -69,14 +69,14 @@ describe.each<[string, (path: string) => string]>([
     expect(printed()).toContain(`note: reading ${home}/outside, which is outside ${home}/repo`);
   });
 
-  test('UG2: refuses a link to a file or a folder outside the project', async () => {
+  test('upload/no-escaping-links: refuses a link to a file or a folder outside the project', async () => {
     await symlink('../outside', join(home, 'repo/file'));
     await symlink('..', join(home, 'repo/up'));
     for (const path of ['./file', './up/outside'])
       await expect(read(manifestWith(path))).rejects.toThrow(`a link to ${home}/outside`);
   });
 
-  test('UG3: refuses the config file under any name, and a copy of a token', async () => {
+  test('upload/no-credentials: refuses the config file under any name, and a copy of a token', async () => {
     await link(join(home, 'config.yaml'), join(home, 'repo/hard'));
     for (const path of ['./../config.yaml', './hard'])
       await expect(read(manifestWith(path))).rejects.toThrow('is your tendril config file');
@@ -89,14 +89,14 @@ describe.each<[string, (path: string) => string]>([
   });
 });
 
-test('UG2: refuses a .env file or a manifest of a folder that is a link to the outside', async () => {
+test('upload/no-escaping-links: refuses a .env file or a manifest of a folder that is a link to the outside', async () => {
   await symlink('../outside', join(home, 'repo/.env'));
   await expect(read(compose('user: a'))).rejects.toThrow('through a link');
   await symlink('../../outside', join(home, 'repo/sub/a.yaml'));
   await expect(readManifests(shell(), ['repo/sub'])).rejects.toThrow('through a link');
 });
 
-test('UG3: a Compose file does not see TENDRIL_TOKEN, but may have its own', async () => {
+test('upload/no-credentials: a Compose file does not see TENDRIL_TOKEN, but may have its own', async () => {
   const file = compose('environment: [TENDRIL_TOKEN], command: ["a$TENDRIL_TOKEN"]');
   expect(await read(file)).toMatchObject([{ resource: { spec: { env: {}, command: ['a'] } } }]);
   expect(printed()).toContain('your TENDRIL_TOKEN is hidden');
@@ -108,12 +108,12 @@ test.each([
   compose('environment: [CI_TOKEN]'),
   compose('command: ["--key=$CI_TOKEN"]'),
   compose('secrets: [a]', 'secrets: { a: { environment: CI_TOKEN } }'),
-])('UG3: refuses the token from another variable in %j', async (file) => {
+])('upload/no-credentials: refuses the token from another variable in %j', async (file) => {
   await expect(read(file)).rejects.toThrow('contains your own token');
 });
 
 describe('artifacts', () => {
-  test('UG2: a folder may have links only to its own files', async () => {
+  test('upload/no-escaping-links: a folder may have links only to its own files', async () => {
     await symlink('../inside', join(home, 'repo/sub/link'));
     expect(await originsOf(await openGuard(), 'repo')).toHaveLength(3);
     await expect(originsOf(await openGuard(), 'repo/sub')).rejects.toThrow(
@@ -121,13 +121,13 @@ describe('artifacts', () => {
     );
   });
 
-  test('UG1: names the target of an argument that is a link', async () => {
+  test('upload/disclose-outside-files: names the target of an argument that is a link', async () => {
     await symlink('../outside', join(home, 'repo/logo.png'));
     await originsOf(await openGuard(), 'repo/logo.png');
     expect(printed()).toBe(`note: repo/logo.png leads through a link to ${home}/outside\n`);
   });
 
-  test('UG3: finds a token that spans two chunks of a large file', async () => {
+  test('upload/no-credentials: finds a token that spans two chunks of a large file', async () => {
     await write('repo/large', `${' '.repeat(2 ** 16 - SAVED.length + 20)}${SAVED}`);
     await expect(originsOf(await openGuard(), 'repo')).rejects.toThrow('large contains your own');
   });
@@ -144,7 +144,7 @@ test('the error tells the user what to do instead', async () => {
   expect(printed()).toContain('If a service needs a token, create one for it');
 });
 
-test('UG3: run and cp send no token either', async () => {
+test('upload/no-credentials: run and cp send no token either', async () => {
   const guard = await openGuard();
   await write('repo/a.mjs', IN_FLAG);
   await expect(programOf(shell(), guard, ['repo/a.mjs'])).rejects.toThrow('your own token');

@@ -2,9 +2,10 @@
  * Decides which local data may leave this machine (ADR 0049). A manifest or a folder may come from
  * someone else, who then chooses what the command line reads.
  *
- *  UG1. A file from outside a project is sent only if the user has named it, or is shown its path.
- *  UG2. A link in a project or a folder never leads outside of it.
- *  UG3. The user's own tokens and config file are never sent as data.
+ *  - upload/disclose-outside-files: A file from outside a project is sent only if the user has
+ *    named it, or is shown its path.
+ *  - upload/no-escaping-links: A link in a project or a folder never leads outside of it.
+ *  - upload/no-credentials: The user's own tokens and config file are never sent as data.
  */
 import { realpath, stat } from 'node:fs/promises';
 import { isAbsolute, relative, resolve, sep } from 'node:path';

@@ -1,4 +1,7 @@
-/** Chooses the blobs that a machine evicts to free space for another one (ADR 0030, Z3). */
+/**
+ * Chooses the blobs that a machine evicts to free space for another one (ADR 0030,
+ * artifacts/keep-used-blobs).
+ */
 export interface StoredBlob {
   readonly hash: string;
   /** Set for an incomplete blob: the name of its draft. */

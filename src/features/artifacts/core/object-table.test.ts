@@ -43,7 +43,7 @@ describe('an object', () => {
     expect(site.core.state.objects.get('a')).toMatchObject({ version: 2, sha256: hashOf('2') });
   });
 
-  test('Z5: never gets a version again', () => {
+  test('artifacts/unique-object-versions: never gets a version again', () => {
     const site = new TestOrchestrator();
     site.request(set('a', '1'));
     site.request({ type: 'deleteObjects', pattern: 'a' });

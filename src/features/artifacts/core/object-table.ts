@@ -1,8 +1,9 @@
 /**
  * The objects of an orchestrator, by key.
  *
- *  Z5. No version is used twice, also if an object is deleted and set again. So a client that sets
- *      it only at version N never overwrites a change that it has not seen.
+ *  - artifacts/unique-object-versions: No version is used twice, also if an object is deleted and
+ *    set again. So a client that sets it only at version N never overwrites a change that it has
+ *    not seen.
  */
 import { namespaceOfKey } from '../../../core/base/namespaces.ts';
 import { matchesPattern, type ObjectValue, type ObjectView } from '../../../core/model/object.ts';

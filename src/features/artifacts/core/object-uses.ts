@@ -1,4 +1,7 @@
-/** Which objects an instance or a task of a child may read and write (Z6 in ADR 0030). */
+/**
+ * Which objects an instance or a task of a child may read and write
+ * (artifacts/declared-objects-only).
+ */
 
 import { ProgramObjects } from '../../../core/access/program-objects.ts';
 import { scopeOfInstance, scopeOfRun } from '../../../core/access/scopes.ts';

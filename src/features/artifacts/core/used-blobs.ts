@@ -1,4 +1,6 @@
-/** The blobs that an orchestrator needs: Z3 in docs/adr/0030-artifacts.md. */
+/**
+ * The blobs that an orchestrator needs: artifacts/keep-used-blobs in docs/adr/0030-artifacts.md.
+ */
 import { type BlobReference, blobOf, contentsOf } from '../../../core/model/spec/artifact.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { resultsOfPlaces } from '../../tasks/core/parent-reports.ts';

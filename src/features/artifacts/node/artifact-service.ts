@@ -2,7 +2,8 @@
  * The artifacts of an orchestrator's replica (ADR 0030). The service accepts them from clients, and
  * passes them on to children and other replicas.
  *
- *  Z4. An acknowledged artifact is on the disks of a majority of the voters.
+ *  - artifacts/stored-on-majority: An acknowledged artifact is on the disks of a majority of the
+ *    voters.
  */
 
 import { download } from '../../../adapters/tls/download.ts';
@@ -186,7 +187,7 @@ export class ArtifactService implements Subsystem, BlobService {
 
   /**
    * Has other voters copy these contents. Returns null once a majority has them on disk, and
-   * otherwise the reason why they cannot be acknowledged yet (Z4).
+   * otherwise the reason why they cannot be acknowledged yet (artifacts/stored-on-majority).
    */
   async copyToMajority(
     name: string,

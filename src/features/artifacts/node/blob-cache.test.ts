@@ -134,7 +134,7 @@ test('fetches once for several readers, and passes bytes on while they arrive', 
   expect(reads).toBe(1);
 });
 
-test('fetches a folder with its files, and keeps them while it is used (Z3)', async () => {
+test('fetches a folder with its files, and keeps them while it is used (artifacts/keep-used-blobs)', async () => {
   const files = ['a', 'b', 'c'].map((path) => ({ path, ...blobOf(path) }));
   const folder = blobOf(writeFolder(files), true);
   const texts = [writeFolder(files), 'a', 'b', 'c', 'unused', 'new'];
@@ -194,7 +194,7 @@ test('a reference with too few or too many bytes is noticed, also in the list of
   expect(answers).toEqual([false, true, true, true]);
 });
 
-test('Z8: false bytes of one sender spoil neither an upload nor a fetch', async () => {
+test('artifacts/draft-per-sender: false bytes of one sender spoil neither an upload nor a fetch', async () => {
   const { cache } = cacheWith([machineWith(['fetched']).source]);
   for (const blob of [blobOf('sent'), blobOf(''), blobOf('fetched')])
     for (const bytes of [blob.bytes, 50])
@@ -205,7 +205,7 @@ test('Z8: false bytes of one sender spoil neither an upload nor a fetch', async 
   expect(await textOf(await cache.read(blobOf('fetched'), 0))).toBe('fetched');
 });
 
-test('Z8: a fetch with a false size does not fail one with the right size', async () => {
+test('artifacts/draft-per-sender: a fetch with a false size does not fail one with the right size', async () => {
   const { cache } = cacheWith([machineWith(['one two']).source]);
   const blob = blobOf('one two');
   const fetches = [{ ...blob, bytes: 3 }, { ...blob, bytes: 30 }, blob].map((one) =>
@@ -214,7 +214,7 @@ test('Z8: a fetch with a false size does not fail one with the right size', asyn
   expect((await Promise.allSettled(fetches)).at(-1)?.status).toBe('fulfilled');
 });
 
-test('Z8: a sender gets the same responses whether or not the blob is stored', async () => {
+test('artifacts/draft-per-sender: a sender gets the same responses whether or not the blob is stored', async () => {
   const responsesFor = async (stored: string) => {
     const { cache } = cacheWith([]);
     await cache.receive(blobOf(stored), 0, Buffer.from(stored), ANN);
@@ -245,7 +245,7 @@ test('stops reading a list of files at its claimed size', async () => {
   await expect(cache.filesOf({ ...blobOf(list, true), bytes: 1 })).rejects.toThrow('more than 1');
 });
 
-test('Z3: keeps the files of a folder whose list is also used as a file, or is invalid', async () => {
+test('artifacts/keep-used-blobs: keeps the files of a folder whose list is also used as a file, or is invalid', async () => {
   const list = writeFolder([{ path: 'a', ...blobOf('a') }]);
   const used = [blobOf(list), blobOf(list, true), blobOf('junk', true)];
   const { source } = machineWith([list, 'a', 'junk', 'new']);

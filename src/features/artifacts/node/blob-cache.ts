@@ -2,9 +2,11 @@
  * The blobs of a machine (ADR 0030): receives them from clients, fetches missing ones from other
  * machines, passes them on while they arrive, and removes unused ones.
  *
- *  Z3. A blob that the log names or an assigned instance uses is never removed.
- *  Z8. Each sender and each claimed size has its own draft, so wrong bytes or a wrong size cannot
- *      corrupt another transfer, and a sender cannot tell whether the blob is stored (ADR 0051).
+ *  - artifacts/keep-used-blobs: A blob that the log names or an assigned instance uses is never
+ *    removed.
+ *  - artifacts/draft-per-sender: Each sender and each claimed size has its own draft, so wrong
+ *    bytes or a wrong size cannot corrupt another transfer, and a sender cannot tell whether the
+ *    blob is stored (ADR 0051).
  */
 
 import { KeyedQueue } from '../../../async/keyed-queue.ts';
@@ -40,7 +42,7 @@ export interface BlobCacheComponents {
   readonly store: BlobStore;
   /** Where a missing blob may be, the nearest first. */
   readonly sources: (blob: BlobReference) => readonly BlobSource[];
-  /** Returns the blobs that must not be removed (Z3). */
+  /** Returns the blobs that must not be removed (artifacts/keep-used-blobs). */
   readonly used: () => Iterable<BlobReference>;
 }
 
@@ -308,7 +310,7 @@ export class BlobCache {
   }
 }
 
-/** A separate name for each sender and each claimed size (Z8). */
+/** A separate name for each sender and each claimed size (artifacts/draft-per-sender). */
 function draftName({ bytes, sha256 }: BlobReference, sender: BlobSender): string {
   return hashOf(`${sha256} ${bytes} ${sender.name}`).slice(0, 32);
 }

@@ -1,8 +1,8 @@
 /**
  * Takes blobs from children: the output files of tasks, and the contents of objects (ADR 0053).
  *
- *  CA2. A child can name only a blob that it may read, or whose bytes it has sent. Otherwise it
- *       could read or expose any stored blob by naming its hash.
+ *  - child-access/name-known-blobs-only: A child can name only a blob that it may read, or whose
+ *    bytes it has sent. Otherwise it could read or expose any stored blob by naming its hash.
  */
 import { createHash } from 'node:crypto';
 import { CodedError, type ErrorCode } from '../../../core/model/errors.ts';
@@ -73,8 +73,9 @@ export class BlobOffers {
   }
 
   /**
-   * Resolves to true when the blob is stored and the child may name it (CA2), or to false if the
-   * child does not have it. Rejects with a `CodedError` if the transfer fails.
+   * Resolves to true when the blob is stored and the child may name it
+   * (child-access/name-known-blobs-only), or to false if the child does not have it. Rejects with a
+   * `CodedError` if the transfer fails.
    */
   async accept(offer: BlobOffer): Promise<boolean> {
     const { mayRead, obtain } = this.#components;

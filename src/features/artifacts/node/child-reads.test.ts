@@ -32,7 +32,7 @@ async function readersOf(sha256: string): Promise<string[]> {
   return readers;
 }
 
-test('CA1: only a child with an instance that names an object reads it', async () => {
+test('child-access/read-assigned-only: only a child with an instance that names an object reads it', async () => {
   const [prices, salaries] = [setObject('prices/today', OLD), setObject('salaries', NEW)];
   expect(await readersOf(OLD)).toEqual([]);
   const objects = [{ keys: 'prices/*' }];
@@ -42,7 +42,7 @@ test('CA1: only a child with an instance that names an object reads it', async (
   expect(reads.allowObject('graz', prices)).toBe(false);
 });
 
-test('CA1: sites read a shared object, also contents that it had a moment ago, until it is unshared', async () => {
+test('child-access/read-assigned-only: sites read a shared object, also contents that it had a moment ago, until it is unshared', async () => {
   expect(reads.allowObject('ulm', setObject('prices', OLD, ['sites']))).toBe(true);
   setObject('prices', NEW);
   expect([await readersOf(OLD), await readersOf(NEW)]).toEqual([['ulm'], ['ulm', 'graz']]);
@@ -50,7 +50,7 @@ test('CA1: sites read a shared object, also contents that it had a moment ago, u
   expect([await readersOf(OLD), await readersOf(NEW)]).toEqual([[], []]);
 });
 
-test('CA1: a region applies the same rule to the objects of its parent', async () => {
+test('child-access/read-assigned-only: a region applies the same rule to the objects of its parent', async () => {
   const object = { key: 'prices', sha256: OLD, bytes: 1, version: 1, updatedAtMs: 0 };
   parentObjects.set('prices', object);
   expect(await readersOf(OLD)).toEqual([]);
@@ -58,7 +58,7 @@ test('CA1: a region applies the same rule to the objects of its parent', async (
   expect(await readersOf(OLD)).toEqual(['ulm', 'graz']);
 });
 
-test('CA1: an artifact and its files go only to the children that run it', async () => {
+test('child-access/read-assigned-only: an artifact and its files go only to the children that run it', async () => {
   const spec = { sha256: LIST, bytes: 1, folder: true };
   root.request({ type: 'applyResource', kind: 'Artifact', name: 'app', labels: {}, spec });
   const artifacts = [{ name: 'app', path: 'app' }];
@@ -66,7 +66,7 @@ test('CA1: an artifact and its files go only to the children that run it', async
   expect([await readersOf(LIST), await readersOf(FILE)]).toEqual([['graz'], ['graz']]);
 });
 
-test('CA1: the input of a task goes only to the child that runs it', async () => {
+test('child-access/read-assigned-only: the input of a task goes only to the child that runs it', async () => {
   setObject('in', OLD);
   const task = { runtime: 'process', command: ['true'], inputs: [{ object: 'in', path: 'in' }] };
   const works = [workOf(taskSpecSchema.parse(task))];
@@ -76,7 +76,7 @@ test('CA1: the input of a task goes only to the child that runs it', async () =>
   expect(await readersOf(OLD)).toEqual(children);
 });
 
-test('CA1: an upgrade package goes only to the children that got an order', async () => {
+test('child-access/read-assigned-only: an upgrade package goes only to the children that got an order', async () => {
   reads.allowPackage('n1', NEW);
   expect(await readersOf(NEW)).toEqual(['n1']);
 });

@@ -1,6 +1,6 @@
 /**
- * Decides which blobs a child may download (CA1). Knowing a hash is not enough: hashes appear in
- * old assignments, and anyone can compute the hash of a guessed file.
+ * Decides which blobs a child may download (child-access/read-assigned-only). Knowing a hash is not
+ * enough: hashes appear in old assignments, and anyone can compute the hash of a guessed file.
  */
 
 import { CodedError } from '../../../core/model/errors.ts';

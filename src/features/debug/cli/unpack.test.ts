@@ -69,14 +69,14 @@ test.each<[string, () => ArchiveContents]>([
   ],
   ['a link at the top', () => ({ a: symlink('outside'), 'a/key': 'evil' })],
   ['a hard link', () => ({ a: null, 'a/l': { kind: 'hardlink', target: 'a/../outside/key' } })],
-])('M1: refuses an archive with %s', async (_name, contents) => {
+])('unpack/stay-inside-target: refuses an archive with %s', async (_name, contents) => {
   await expect(receive(archiveOf(contents()))).rejects.toMatchObject({ code: 'copy_failed' });
   expect(readFileSync(at('outside/key'), 'utf8')).toBe('secret');
   expect(readdirSync(folder).filter((name) => name !== 'copy')).toEqual(['outside']);
 });
 
 test.each(['a/folder/key', 'a/file'])(
-  'M1: %s does not follow a link that was there',
+  'unpack/stay-inside-target: %s does not follow a link that was there',
   async (path) => {
     mkdirSync(at('copy'));
     symlinkSync('../outside', at('copy/folder'));
@@ -95,7 +95,7 @@ test('skips links and devices, and drops the setuid bit', async () => {
   expect(statSync(at('copy/run')).mode & 0o7777).toBe(0o700);
 });
 
-test('M2: an incomplete archive leaves the older file', async () => {
+test('unpack/replace-when-complete: an incomplete archive leaves the older file', async () => {
   writeFileSync(at('copy'), 'older');
   const half = (await buffer(archiveOf({ a: 'x'.repeat(5_000) }))).subarray(0, 3_000);
   await expect(receive(Readable.from([half]))).rejects.toThrow('the archive is incomplete');

@@ -1,8 +1,9 @@
 /**
  * Writes the archive of an instance to the local disk. The instance and its node may be hostile.
  *
- *  M1. Nothing is written outside the target. No link is created or followed below it.
- *  M2. A file replaces an older one only when it is complete.
+ *  - unpack/stay-inside-target: Nothing is written outside the target. No link is created or
+ *    followed below it.
+ *  - unpack/replace-when-complete: A file replaces an older one only when it is complete.
  */
 import { createReadStream } from 'node:fs';
 import { lstat, mkdir, realpath, stat } from 'node:fs/promises';
@@ -52,7 +53,10 @@ export async function unpack(
   }
 }
 
-/** Rejects unless the path leads only through real folders of the target (M1). */
+/**
+ * Rejects unless the path leads only through real folders of the target
+ * (unpack/stay-inside-target).
+ */
 async function localPath(target: string, top: readonly string[], given: string): Promise<string> {
   const segments = segmentsOf(given);
   const below = segments.slice(top.length);

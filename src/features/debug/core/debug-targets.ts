@@ -44,7 +44,10 @@ export function targetOfUser(
   return choose(context, candidates, `service ${name}`);
 }
 
-/** Chooses a copy of the parent's instance that the user may enter (HA2). Throws a `CodedError`. */
+/**
+ * Chooses a copy of the parent's instance that the user may enter
+ * (host-access/allowed-or-permitted). Throws a `CodedError`.
+ */
 export function targetOfParent(
   context: ViewContext,
   { hostAccess, instance }: Pick<DebugOrder, 'hostAccess' | 'instance'>,

@@ -1,6 +1,7 @@
 /**
  * Copies files from and to an instance. `tar` runs in the instance, so it sees the same files as
- * the program, with the same permissions. Without `tar`, the runtime has to do it (R18).
+ * the program, with the same permissions. Without `tar`, the runtime has to do it
+ * (runtime/archive-as-user).
  */
 import { Readable } from 'node:stream';
 import { CodedError } from '../../../core/model/errors.ts';

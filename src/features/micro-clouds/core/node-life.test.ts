@@ -55,7 +55,7 @@ class TestNode {
 const JOINABLE = { meetingPoint: MEETING_POINT };
 
 describe('a node of the pool', () => {
-  test('stays at home until its cluster has admitted it (M6)', () => {
+  test('stays at home until its cluster has admitted it (formation/admitted-before-leaving)', () => {
     const node = new TestNode();
     node.canEnter = false;
     node.send(formationOf(1, ['a', 'b'], JOINABLE));
@@ -88,7 +88,7 @@ describe('a node of the pool', () => {
     expect(node.part).toBe('voter');
   });
 
-  test('ignores an older formation, and goes home when it is no member any more (M7)', () => {
+  test('ignores an older formation, and goes home when it is no member any more (formation/highest-number-wins)', () => {
     const node = new TestNode(formationOf(5, ['a', 'b'], JOINABLE));
     expect(node.part).toBe('voter');
     node.send(formationOf(4, ['a'], JOINABLE));
@@ -97,7 +97,7 @@ describe('a node of the pool', () => {
     expect(node.part).toBe('free');
   });
 
-  test('ignores an older formation also while it starts its part in a cluster (M7)', () => {
+  test('ignores an older formation also while it starts its part in a cluster (formation/highest-number-wins)', () => {
     const life = new NodeLife('b');
     life.step(0, { type: 'restored', formation: formationOf(5, ['a', 'b'], JOINABLE) });
     life.step(0, { type: 'formationReceived', formation: formationOf(4, ['a'], JOINABLE) });

@@ -4,11 +4,12 @@
  * effects.
  *
  * Invariants:
- *  M3. The node works for one orchestrator at a time: one part runs, or none during a change.
- *  M6. The node leaves its home only once its cluster has admitted it. It changes to another
- *      cluster by way of its home.
- *  M7. It obeys the highest number that it has seen. Only its home can send a lower one, because
- *      the home may have been restored from a backup.
+ *  - formation/one-orchestrator: The node works for one orchestrator at a time: one part runs, or
+ *    none during a change.
+ *  - formation/admitted-before-leaving: The node leaves its home only once its cluster has admitted
+ *    it. It changes to another cluster by way of its home.
+ *  - formation/highest-number-wins: It obeys the highest number that it has seen. Only its home can
+ *    send a lower one, because the home may have been restored from a backup.
  */
 import { unreachable } from '../../../core/base/assert.ts';
 import { backOffMs } from '../../../core/base/back-off.ts';
@@ -151,7 +152,8 @@ export class NodeLife {
 
   #formationReceived(formation: Formation, nowMs: number): void {
     if (formation.number === this.#failedNumber) return;
-    if (!this.#hearsOnlyHome && !isNewer(formation, this.#wanted)) return; // M7
+    // formation/highest-number-wins
+    if (!this.#hearsOnlyHome && !isNewer(formation, this.#wanted)) return;
     this.#wanted = formation;
     this.#follow(nowMs);
   }
@@ -177,7 +179,7 @@ export class NodeLife {
     if (this.#activity.kind === 'stopped' && isSameMember(this.#present, part)) return;
     if (isSamePart(this.#present, part)) this.#stay();
     else if (part.kind === 'free' || !(isAtHome || isSameMember(this.#present, part)))
-      this.#run({ kind: 'free' }); // M6
+      this.#run({ kind: 'free' }); // formation/admitted-before-leaving
     else if (!this.#isEntering(part)) {
       this.#activity = { kind: 'entering', part, sinceMs: nowMs };
       this.#retryAtMs = NEVER;

@@ -23,7 +23,7 @@ const free = ['a', 'b', 'c', 'd'].map((name) => freeNode(name));
 const select = (count: number, selector = 'os=linux') => ({ select: selector, count });
 
 describe('a plan of a topology', () => {
-  test('gives each cluster its named nodes first, so that no selector takes them (P1)', () => {
+  test('gives each cluster its named nodes first, so that no selector takes them (topology/one-cluster-per-node)', () => {
     const regions = { north: { m1: select(2), m2: { nodes: { a: {}, b: {} } } } };
     expect(nodesOf(plan(regions, free))).toEqual({
       'milan-north-m1': ['c', 'd'],
@@ -31,7 +31,7 @@ describe('a plan of a topology', () => {
     });
   });
 
-  test('keeps the nodes that a cluster has (P2)', () => {
+  test('keeps the nodes that a cluster has (topology/stable-clusters)', () => {
     const used = { cluster: 'milan-north-m1', topology: 'milan', isConnected: false };
     const pool = [...free, freeNode('x', { ...used, labels: null }), freeNode('y', used)];
     const present = { name: 'milan-north-m1', region: 'north', cluster: 'm1', nodes: ['x', 'y'] };
@@ -53,7 +53,7 @@ describe('a plan of a topology', () => {
     expect(planned(2, ['a', 'b', 'd'])).toEqual({ 'milan-north-m1': ['b', 'd'] });
   });
 
-  test('does not depend on the order of the file (P3)', () => {
+  test('does not depend on the order of the file (topology/order-independent)', () => {
     const one = {
       north: { m1: select(1), m2: { nodes: { b: {}, a: {} } } },
       south: { m: select(1) },

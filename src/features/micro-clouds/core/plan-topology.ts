@@ -1,10 +1,12 @@
 /**
  * Decides which nodes each cluster of a topology gets. It changes nothing.
  *
- *  P1. A node is in at most one cluster. Free nodes count as available, and those that the topology
- *      has already.
- *  P2. A cluster keeps its name and the nodes that it has, as far as the new spec allows.
- *  P3. The result does not depend on the order of regions, clusters or nodes in the spec.
+ *  - topology/one-cluster-per-node: A node is in at most one cluster. Free nodes count as
+ *    available, and those that the topology has already.
+ *  - topology/stable-clusters: A cluster keeps its name and the nodes that it has, as far as the
+ *    new spec allows.
+ *  - topology/order-independent: The result does not depend on the order of regions, clusters or
+ *    nodes in the spec.
  */
 
 import { idPrefixOf } from '../../../core/base/namespaces.ts';

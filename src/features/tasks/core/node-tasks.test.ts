@@ -181,7 +181,7 @@ describe('the tasks of a node', () => {
   });
 });
 
-describe('HA4: a node that cannot isolate processes', () => {
+describe('host-access/single-tenant-node: a node that cannot isolate processes', () => {
   it('runs the tasks of two namespaces one after the other', () => {
     const node = new Node();
     node.instances = [];

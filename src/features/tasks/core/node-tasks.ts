@@ -148,7 +148,7 @@ export class NodeTasks {
     return largestOf(this.#peak, this.#nextPeak);
   }
 
-  /** The active tasks, if the node cannot isolate processes (HA4). */
+  /** The active tasks, if the node cannot isolate processes (host-access/single-tenant-node). */
   get tenants(): readonly Tenant[] {
     if (this.#init.instanceTenants() === null) return NO_TENANTS;
     return [...this.#active].map(([id, { runtime }]) => ({ scope: scopeOfAttempt(id), runtime }));
@@ -325,8 +325,8 @@ export class NodeTasks {
   }
 
   /**
-   * Enforces HA4. A task waits for another namespace's tasks to finish, but is refused if that
-   * namespace has instances here, because instances do not finish.
+   * Enforces host-access/single-tenant-node. A task waits for another namespace's tasks to finish,
+   * but is refused if that namespace has instances here, because instances do not finish.
    */
   #admit({ id, spec: { runtime } }: Assignment): boolean {
     const instances = this.#init.instanceTenants();

@@ -7,7 +7,7 @@ import { DEFAULT_NAMESPACE, namespaceOf } from '../../../core/base/namespaces.ts
 import type { EndState } from './task.ts';
 import type { TaskReport, TaskWork } from './task-messages.ts';
 
-/** The one result of a part (V1). */
+/** The one result of a part (tasks/one-result). */
 export interface PartEnd extends Omit<TaskReport, 'id' | 'failures'> {
   readonly state: EndState;
   readonly atMs: number;

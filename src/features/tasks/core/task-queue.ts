@@ -3,13 +3,13 @@
  * clients change it, one entry of the log at a time.
  *
  * Invariants (`assertTasks` checks them in simulation):
- *  V1. Each part ends once, with one result.
- *  V2. A part that has not ended waits, is leased to exactly one child, pauses after a failure, or
- *      is held until other parts have succeeded.
- *  V3. An attempt runs on one child, and its number is never used again.
- *  V4. A run that was accepted ends, or still exists.
- *  V5. With `rolling`, no more parts have begun at the same time. A cluster runs as many on its own
- *      nodes, so its part counts as all of them.
+ *  - tasks/one-result: Each part ends once, with one result.
+ *  - tasks/one-state-per-part: A part that has not ended waits, is leased to exactly one child,
+ *    pauses after a failure, or is held until other parts have succeeded.
+ *  - tasks/unique-attempts: An attempt runs on one child, and its number is never used again.
+ *  - tasks/no-lost-run: A run that was accepted ends, or still exists.
+ *  - tasks/rolling-limit: With `rolling`, no more parts have begun at the same time. A cluster runs
+ *    as many on its own nodes, so its part counts as all of them.
  */
 
 import { assert, must } from '../../../core/base/assert.ts';
@@ -172,7 +172,7 @@ export class TaskQueue {
     if (rolling !== undefined) this.#beginHeld(run, rolling);
   }
 
-  /** Starts held parts, within the limit of V5. */
+  /** Starts held parts, within the limit of tasks/rolling-limit. */
   #beginHeld(run: TaskRun, rolling: number): void {
     let begun = countBegun(run, rolling);
     for (const [index, part] of run.parts.entries()) {
@@ -203,7 +203,7 @@ export class TaskQueue {
     return waiting.filter(({ run }) => queueOf(run, this.workOf(run)) === queue);
   }
 
-  /** Leases a new attempt of the part to the child (V3). */
+  /** Leases a new attempt of the part to the child (tasks/unique-attempts). */
   lease(one: PartOfRun, child: string, changes: TaskChanges): void {
     const { part, run } = one;
     this.#unqueue(one);
@@ -240,12 +240,12 @@ export class TaskQueue {
   }
 
   /**
-   * Finishes the part (V1). `reported` is the attempt that finished it, and all other attempts are
-   * stopped.
+   * Finishes the part (tasks/one-result). `reported` is the attempt that finished it, and all other
+   * attempts are stopped.
    */
   end(one: PartOfRun, end: PartEnd, changes: TaskChanges, reported?: string): void {
     const { part, run } = one;
-    assert(part.end === undefined, `V1: ${run.id}.${one.index} ends once`);
+    assert(part.end === undefined, `tasks/one-result: ${run.id}.${one.index} ends once`);
     this.#unqueue(one);
     for (const { attempt, child } of attemptsOf(part)) {
       const id = attemptId(one, attempt);
@@ -301,9 +301,9 @@ export class TaskQueue {
     }
   }
 
-  /** Removes the run (see V4). */
+  /** Removes the run (see tasks/no-lost-run). */
   remove(run: TaskRun, changes: TaskChanges): void {
-    assert(run.endedAtMs !== undefined, `V4: ${run.id} has ended`);
+    assert(run.endedAtMs !== undefined, `tasks/no-lost-run: ${run.id} has ended`);
     this.#ended.delete(run);
     this.runs.delete(run.id);
     this.#works.release(run.work);
@@ -385,30 +385,42 @@ export function attemptsOf({ attempt, child, earlier = [] }: PartRecord) {
   return child === undefined ? earlier : [...earlier, { attempt, child }];
 }
 
-/** How many parts have begun and not ended (V5). */
+/** How many parts have begun and not ended (tasks/rolling-limit). */
 function countBegun({ parts }: TaskRun, rolling: number): number {
   const begun = parts.filter(({ end, isHeld }) => end === undefined && !isHeld);
   return begun.reduce((sum, { isCluster }) => sum + (isCluster ? rolling : 1), 0);
 }
 
-/** Checks V1 to V3 and V5, for simulation and tests. */
+/**
+ * Checks tasks/one-result, tasks/one-state-per-part, tasks/unique-attempts and tasks/rolling-limit,
+ * for simulation and tests.
+ */
 export function assertTasks(queue: TaskQueue): void {
   let waiting = 0;
   for (const run of queue.runs.values()) {
     const { rolling } = queue.workOf(run).rules;
-    assert(rolling === undefined || countBegun(run, rolling) <= rolling, `V5: ${run.id}`);
+    assert(
+      rolling === undefined || countBegun(run, rolling) <= rolling,
+      `tasks/rolling-limit: ${run.id}`,
+    );
     const open = run.parts.filter(({ end }) => end === undefined).length;
-    assert(run.open === open, `V1: ${run.id} has ${open} open parts`);
-    assert(open === 0 || run.endedAtMs === undefined, `V1: the end of ${run.id}`);
+    assert(run.open === open, `tasks/one-result: ${run.id} has ${open} open parts`);
+    assert(open === 0 || run.endedAtMs === undefined, `tasks/one-result: the end of ${run.id}`);
     for (const [index, part] of run.parts.entries()) {
       const one = { run, index, part };
       const isLeased = part.child !== undefined;
       const places = [part.end, part.isHeld, isLeased, queue.paused.has(part)].filter(Boolean);
-      assert(places.length <= 1, `V2: ${run.id}.${index} is in one place`);
+      assert(places.length <= 1, `tasks/one-state-per-part: ${run.id}.${index} is in one place`);
       if (places.length === 0) waiting += 1;
       const leased = queue.leases.of(part.child ?? '').parts.get(attemptId(one));
-      assert(!isLeased || leased?.part === part, `V2: the lease of ${attemptId(one)}`);
+      assert(
+        !isLeased || leased?.part === part,
+        `tasks/one-state-per-part: the lease of ${attemptId(one)}`,
+      );
     }
   }
-  assert(queue.waiting.size === waiting, 'V2: every part that waits is in the queue');
+  assert(
+    queue.waiting.size === waiting,
+    'tasks/one-state-per-part: every part that waits is in the queue',
+  );
 }

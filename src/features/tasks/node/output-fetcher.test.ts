@@ -191,7 +191,7 @@ test('a child that has lost a file does not fail another task with the same file
   expect(reports.map(({ outcome }) => outcome)).toEqual(['failed', 'succeeded']);
 });
 
-test('CA2: a stored blob becomes an output only if the child sends it, or may read it', async () => {
+test('child-access/name-known-blobs-only: a stored blob becomes an output only if the child sends it, or may read it', async () => {
   for (const name of ['n1', 'n2']) await child(name, send);
   for (const name of ['thief', 'reader']) await child(name, lost);
   await child('forger', (response) => response.writeHead(200).end('y'.repeat(TEXT.length)));

@@ -26,14 +26,14 @@ function waves(maxParallel: number, isPassedOver = (_name: string) => false): st
   return found;
 }
 
-test('UP1: one at a time, each site ends before the next, and the leader of the root is last', () => {
+test('upgrade/replicas-restart-last: one at a time, each site ends before the next, and the leader of the root is last', () => {
   expect(waves(1).join(' ')).toBe("free a1 a2 a3 a' a b1 b2 b' b root' root");
 });
 
-test('UP1, UP2: in parallel, replicas and the first node of a cluster still go alone', () => {
+test('upgrade/replicas-restart-last, upgrade/first-node-alone: in parallel, replicas and the first node of a cluster still go alone', () => {
   expect(waves(20)).toEqual(['free a1 b1', 'a2 a3 b2', "a' b'", 'a b', "root'", 'root']);
 });
 
-test('UP2: a node that is passed over has brought no package to its cluster', () => {
+test('upgrade/first-node-alone: a node that is passed over has brought no package to its cluster', () => {
   expect(waves(20, (name) => name === 'a1').slice(1, 3)).toEqual(['a2 b2', "a3 b'"]);
 });

@@ -1,10 +1,10 @@
 /**
  * The sequence in which an upgrade reaches the nodes of a tree (ADR 0035).
  *
- *  UP1. A replica restarts only after all nodes below its orchestrator, and never together with
- *      another replica of it. The leader is the last.
- *  UP2. The first node of a cluster goes alone. So one replica fetches the package from the parent,
- *      and the others fetch it from that replica.
+ *  - upgrade/replicas-restart-last: A replica restarts only after all nodes below its orchestrator,
+ *    and never together with another replica of it. The leader is the last.
+ *  - upgrade/first-node-alone: The first node of a cluster goes alone. So one replica fetches the
+ *    package from the parent, and the others fetch it from that replica.
  */
 
 /** An orchestrator, and all that is connected below it. */
@@ -73,10 +73,12 @@ export class UpgradeSchedule {
     const running = [...this.#running];
     if (node.isReplica) {
       const unfinished = [...running, ...this.#waiting.slice(0, index)];
-      if (unfinished.some((other) => isBelow(other, node.cluster))) return false; // UP1
+      // upgrade/replicas-restart-last
+      if (unfinished.some((other) => isBelow(other, node.cluster))) return false;
     }
     const unsupplied = clustersAbove(node).filter((cluster) => !this.#supplied.has(cluster));
-    return !running.some((other) => clustersAbove(other).some((one) => unsupplied.includes(one))); // UP2
+    // upgrade/first-node-alone
+    return !running.some((other) => clustersAbove(other).some((one) => unsupplied.includes(one)));
   }
 }
 

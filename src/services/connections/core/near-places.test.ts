@@ -34,7 +34,7 @@ function reasonsOf(site: TestOrchestrator, service: string): string[] {
   return site.core.state.instancesOf(service).map(({ id }) => site.view(id).reason);
 }
 
-it('places an instance only on a node with one of the used service (U4)', () => {
+it('places an instance only on a node with one of the used service (connections/placed-near)', () => {
   const site = siteWith('n1', 'n2', 'n3');
   apply(site, web(alone({ placement: { node: 'n2' } }), 'db'), web(near('db', 'node'), 'shop'));
   expect(placesOf(site, 'shop')).toEqual(['n2']);
@@ -51,7 +51,7 @@ it('says which used service does not exist', () => {
   expect(reasonsOf(site, 'shop')).toEqual(['service db does not exist']);
 });
 
-it('starts new services together, or none of them (U5)', () => {
+it('starts new services together, or none of them (connections/placed-together)', () => {
   const site = siteWith('n1', 'n2');
   apply(
     site,

@@ -2,9 +2,10 @@
  * Where instances may run because their services use others with `near` (ADR 0031).
  *
  * Invariants:
- *  U4. An instance is only placed near an instance of each service that it uses with `near`.
- *  U5. Services that are joined by `near`, and run nowhere, get their places together, or none of
- *      them gets one.
+ *  - connections/placed-near: An instance is only placed near an instance of each service that it
+ *    uses with `near`.
+ *  - connections/placed-together: Services that are joined by `near`, and run nowhere, get their
+ *    places together, or none of them gets one.
  */
 
 import { must } from '../../../core/base/assert.ts';

@@ -73,7 +73,7 @@ test('a cluster keeps the ports of its parent, and passes them on', () => {
   expect(lastTold(cluster)).toEqual([known('', 81, '../../shop')]);
 });
 
-test('a cluster connects users only with what it publishes (U6)', () => {
+test('a cluster connects users only with what it publishes (connections/published-only)', () => {
   const root = rootWithClusters();
   root.request(web({ publish: [{ at: ['milan'], port: 81 }] }, 'shop'));
   const published = publishedBy(root);

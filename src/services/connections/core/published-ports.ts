@@ -3,7 +3,8 @@
  * An orchestrator tells each of its clusters what to open, and the cluster stores the list, so the
  * ports stay open while the parent is offline.
  *
- *  U6. A cluster connects its users only with services that its parent has told it to publish.
+ *  - connections/published-only: A cluster connects its users only with services that its parent
+ *    has told it to publish.
  */
 
 import { isEqual } from '../../../core/base/equal.ts';
@@ -71,7 +72,7 @@ export class PublishedPorts {
 
   /**
    * The local name of the service that the cluster asks for. Rejects a service that the cluster
-   * does not publish (U6).
+   * does not publish (connections/published-only).
    */
   findFor(child: string, service: string): string {
     if (this.portsOf(child).some((port) => port.service === service))
@@ -86,8 +87,9 @@ export class PublishedPorts {
   }
 
   /**
-   * Whether users of the service have to stay within their site (U7). `service`: as `findFor` or
-   * `findHere` returns it. `child`: the cluster that opens the port, or null for this orchestrator.
+   * Whether users of the service have to stay within their site (connections/stay-in-site).
+   * `service`: as `findFor` or `findHere` returns it. `child`: the cluster that opens the port, or
+   * null for this orchestrator.
    */
   staysInSite(service: string, child: string | null): boolean {
     if (child === null) return this.here.some((one) => one.service === service && one.staysInSite);

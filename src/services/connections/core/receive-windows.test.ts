@@ -28,13 +28,16 @@ test.each([
   { megabits: 10, roundTripMs: 40 },
   { megabits: 100, roundTripMs: 100 },
   { megabits: 500, roundTripMs: 20 },
-])('U3: a transfer fills $megabits Mbit/s, and others wait three round trips at most', (link) => {
-  for (const share of [0.5, 1]) {
-    const { roundTripMs, use } = transfer(FIRST_WINDOWS, link, share);
-    expect(use).toBeCloseTo(1);
-    expect(roundTripMs).toBeLessThanOrEqual(3.01 * link.roundTripMs);
-  }
-});
+])(
+  'connections/independent-streams: a transfer fills $megabits Mbit/s, and others wait three round trips at most',
+  (link) => {
+    for (const share of [0.5, 1]) {
+      const { roundTripMs, use } = transfer(FIRST_WINDOWS, link, share);
+      expect(use).toBeCloseTo(1);
+      expect(roundTripMs).toBeLessThanOrEqual(3.01 * link.roundTripMs);
+    }
+  },
+);
 
 test('the window shrinks when the link becomes slow, but not when the sender pauses', () => {
   const { windows } = transfer(FIRST_WINDOWS, { megabits: 100, roundTripMs: 40 }, 1);

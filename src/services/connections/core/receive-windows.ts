@@ -5,8 +5,8 @@
  * data waits behind them. So the window of the session follows the product of bandwidth and delay,
  * which the receiver measures with pings, as gRPC does.
  *
- *  U3. A slow reader delays only its own stream, and a large transfer delays other streams by a
- *      few round trips.
+ *  - connections/independent-streams: A slow reader delays only its own stream, and a large
+ *    transfer delays other streams by a few round trips.
  */
 import { limits } from '../../../core/base/limits/limits.ts';
 

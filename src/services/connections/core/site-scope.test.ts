@@ -36,59 +36,62 @@ function chain(db: object, scope?: ConnectionScope): TestOrchestrator {
   return root;
 }
 
-describe.each(['per-cluster', 'per-node'])('U7: with replicas %s', (replicas) => {
-  test("a site and the root's own nodes reach only their own instance", () => {
-    const root = chain({ replicas });
-    setDatabase(root, 'RUNNING', 'hq', 'ulm', 'graz');
-    for (const child of ['hq', 'ulm'])
-      expect(reachedFrom(root, child)).toEqual([idOn(root, child, 'db')]);
-    setDatabase(root, 'FAILED', 'hq');
-    expect(() => reachedFrom(root, 'hq')).toThrow('stay within site');
-  });
+describe.each(['per-cluster', 'per-node'])(
+  'connections/stay-in-site: with replicas %s',
+  (replicas) => {
+    test("a site and the root's own nodes reach only their own instance", () => {
+      const root = chain({ replicas });
+      setDatabase(root, 'RUNNING', 'hq', 'ulm', 'graz');
+      for (const child of ['hq', 'ulm'])
+        expect(reachedFrom(root, child)).toEqual([idOn(root, child, 'db')]);
+      setDatabase(root, 'FAILED', 'hq');
+      expect(() => reachedFrom(root, 'hq')).toThrow('stay within site');
+    });
 
-  test('a site without any instance is refused, and cannot claim another scope', () => {
-    const root = chain({ replicas, placement: { cluster: 'graz' } });
-    setDatabase(root, 'RUNNING', 'graz');
-    expect(() => reachedFrom(root, 'ulm')).toThrow('connections to db stay within ulm');
-    const use = { child: 'ulm', instance: idOn(root, 'ulm', 'pos'), service: 'db' };
-    expect(findUsedService(contextOf(root), { ...use, scope: 'anywhere' }).instances).toEqual([]);
-  });
+    test('a site without any instance is refused, and cannot claim another scope', () => {
+      const root = chain({ replicas, placement: { cluster: 'graz' } });
+      setDatabase(root, 'RUNNING', 'graz');
+      expect(() => reachedFrom(root, 'ulm')).toThrow('connections to db stay within ulm');
+      const use = { child: 'ulm', instance: idOn(root, 'ulm', 'pos'), service: 'db' };
+      expect(findUsedService(contextOf(root), { ...use, scope: 'anywhere' }).instances).toEqual([]);
+    });
 
-  test('scope: anywhere reaches other sites', () => {
-    const root = chain({ replicas }, 'anywhere');
-    setDatabase(root, 'RUNNING', 'graz');
-    expect(reachedFrom(root, 'ulm')).toEqual([idOn(root, 'graz', 'db')]);
-  });
+    test('scope: anywhere reaches other sites', () => {
+      const root = chain({ replicas }, 'anywhere');
+      setDatabase(root, 'RUNNING', 'graz');
+      expect(reachedFrom(root, 'ulm')).toEqual([idOn(root, 'graz', 'db')]);
+    });
 
-  test('a region keeps its sites and its own nodes apart, without its parent', () => {
-    const region = new TestOrchestrator({ name: 'south' });
-    region.node('office');
-    for (const name of ['ulm', 'graz']) region.cluster(name, [`${name}-1`]);
-    region.fromParent(
-      { id: 'db-1', service: 'db', spec: specOf({ replicas, ports: [{}] }) },
-      { id: 'pos-2', service: 'pos', spec: specOf({ replicas, uses: [{ service: 'db' }] }) },
-    );
-    setDatabase(region, 'RUNNING', 'graz');
-    expect(reachedFrom(region, 'ulm')).toEqual([idOn(region, 'ulm', 'db')]);
-    const outdated = [{ id: 'db-9', isHere: false }];
-    expect(() => reachedFrom(region, 'office', outdated)).toThrow('stay within south');
-    setDatabase(region, 'RUNNING', 'office');
-    expect(reachedFrom(region, 'office')).toEqual([idOn(region, 'office', 'db')]);
-  });
+    test('a region keeps its sites and its own nodes apart, without its parent', () => {
+      const region = new TestOrchestrator({ name: 'south' });
+      region.node('office');
+      for (const name of ['ulm', 'graz']) region.cluster(name, [`${name}-1`]);
+      region.fromParent(
+        { id: 'db-1', service: 'db', spec: specOf({ replicas, ports: [{}] }) },
+        { id: 'pos-2', service: 'pos', spec: specOf({ replicas, uses: [{ service: 'db' }] }) },
+      );
+      setDatabase(region, 'RUNNING', 'graz');
+      expect(reachedFrom(region, 'ulm')).toEqual([idOn(region, 'ulm', 'db')]);
+      const outdated = [{ id: 'db-9', isHere: false }];
+      expect(() => reachedFrom(region, 'office', outdated)).toThrow('stay within south');
+      setDatabase(region, 'RUNNING', 'office');
+      expect(reachedFrom(region, 'office')).toEqual([idOn(region, 'office', 'db')]);
+    });
 
-  test('DNS names only instances and ports of the own site', () => {
-    const root = chain({ replicas, publish: [{ at: ['graz'], port: 80 }] });
-    setDatabase(root, 'RUNNING', 'graz');
-    root.report('graz', [], [], { publishedAt: [{ at: '', address: '192.0.2.7' }] });
-    const directory = () => root.core.directoryOf('db', root.nowMs);
-    expect(directory()).toMatchObject({ destinations: [], staysInSite: true });
-    expect(directory()?.published).toBeUndefined();
-    setDatabase(root, 'RUNNING', 'hq');
-    expect(directory()?.destinations).toMatchObject([{ instance: idOn(root, 'hq', 'db') }]);
-  });
-});
+    test('DNS names only instances and ports of the own site', () => {
+      const root = chain({ replicas, publish: [{ at: ['graz'], port: 80 }] });
+      setDatabase(root, 'RUNNING', 'graz');
+      root.report('graz', [], [], { publishedAt: [{ at: '', address: '192.0.2.7' }] });
+      const directory = () => root.core.directoryOf('db', root.nowMs);
+      expect(directory()).toMatchObject({ destinations: [], staysInSite: true });
+      expect(directory()?.published).toBeUndefined();
+      setDatabase(root, 'RUNNING', 'hq');
+      expect(directory()?.destinations).toMatchObject([{ instance: idOn(root, 'hq', 'db') }]);
+    });
+  },
+);
 
-describe('U7: a published port', () => {
+describe('connections/stay-in-site: a published port', () => {
   const users = (root: TestOrchestrator, child: string | null) =>
     readyForUsers(contextOf(root), 'db', child).map((one) => one.child);
   const publishing = (scope: ConnectionScope) => {

@@ -2,8 +2,9 @@
  * Keeps connections to `per-cluster` and `per-node` services within one site (ADR 0052). Their
  * instances usually hold the data of their site, so they are not interchangeable.
  *
- *  U7. A connection to such a service reaches only an instance at the site where it starts, unless
- *      it has `scope: anywhere`. This depends on the spec, never on which instances exist.
+ *  - connections/stay-in-site: A connection to such a service reaches only an instance at the site
+ *    where it starts, unless it has `scope: anywhere`. This depends on the spec, never on which
+ *    instances exist.
  */
 
 import type { ConnectionScope } from '../../../core/model/messages/connections.ts';

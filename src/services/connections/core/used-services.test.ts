@@ -25,9 +25,12 @@ test.each([
   ['db-1', 'shop'],
   ['shop-2', 'shop'],
   ['unknown-3', 'db'],
-])('%s may not connect to %s, because it does not declare it (U1)', (instance, service) => {
-  expect(() => find(siteWithDatabase(), instance, service)).toThrow('in the uses of');
-});
+])(
+  '%s may not connect to %s, because it does not declare it (connections/declared-use-only)',
+  (instance, service) => {
+    expect(() => find(siteWithDatabase(), instance, service)).toThrow('in the uses of');
+  },
+);
 
 test('an instance that has to stop is not listed, also before its node has reported that', () => {
   const site = siteWithDatabase();
@@ -72,7 +75,7 @@ test('other sites choose among all instances that a cluster runs for one of its 
   expect([idsFor('rome'), idsFor('milan')]).toEqual([['db-1.1', 'db-1.2'], ['db-1']]);
 });
 
-test("U8: a cluster's own services reach only what is shared with sites, or runs there", () => {
+test("connections/shared-with-sites: a cluster's own services reach only what is shared with sites, or runs there", () => {
   const root = new TestOrchestrator();
   for (const name of ['ulm', 'graz']) root.cluster(name, [`${name}-1`]);
   const db = { replicas: 1, ports: [{ name: 'db' }], placement: { cluster: 'graz' } };
@@ -88,7 +91,7 @@ test("U8: a cluster's own services reach only what is shared with sites, or runs
   expect(found('ulm')).toBe(1);
 });
 
-test('U8: no namespace has the name that stands for sites', () => {
+test('connections/shared-with-sites: no namespace has the name that stands for sites', () => {
   const request = { type: 'applyResource', kind: 'Namespace', labels: {}, spec: {} } as const;
   expect(new TestOrchestrator().request({ ...request, name: 'sites' })).toMatchObject({
     ok: false,

@@ -2,8 +2,10 @@
  * Which instances an instance may connect with (ADR 0031). An instance in a cluster may consist of
  * several copies there. A target is an instance or one of its copies.
  *
- *  U1. An instance gets a connection only with a service that its own service declares to use.
- *  U8. A cluster's own services reach only what the owner shares with sites, or what runs there.
+ *  - connections/declared-use-only: An instance gets a connection only with a service that its own
+ *    service declares to use.
+ *  - connections/shared-with-sites: A cluster's own services reach only what the owner shares with
+ *    sites, or what runs there.
  */
 
 import { levelOf } from '../../../core/base/ids.ts';
@@ -48,11 +50,14 @@ export interface UsedService {
   /** The id under which the parent knows the connecting instance. */
   readonly assignment?: string | undefined;
   readonly scope?: ConnectionScope;
-  /** Whether `instances` is limited to the site of the child (U7). */
+  /** Whether `instances` is limited to the site of the child (connections/stay-in-site). */
   readonly isPerSite?: boolean;
 }
 
-/** Throws `not_found` if the use is not declared (U1), or the service is not shared (NS4). */
+/**
+ * Throws `not_found` if the use is not declared (connections/declared-use-only), or the service is
+ * not shared (namespaces/owner-shares).
+ */
 export function findUsedService(context: ViewContext, use: ServiceUse): UsedService {
   const { state } = context;
   const { child, instance, service } = use;
@@ -96,7 +101,7 @@ function findAbove(
 
 /**
  * Whether a cluster asks on behalf of its own service, and the owner has not shared this service
- * with sites (U8).
+ * with sites (connections/shared-with-sites).
  */
 function isWithheld({ instance }: ServiceUse, { generation, specs }: ServiceRecord): boolean {
   return instance === undefined && !isSharedWithSites(specs.get(generation));
@@ -145,7 +150,10 @@ export function targetsFor(
   });
 }
 
-/** For an empty list of targets: throws `no_local_instance` if the reason is U7. */
+/**
+ * For an empty list of targets: throws `no_local_instance` if the reason is
+ * connections/stay-in-site.
+ */
 export function checkLocalInstance(
   { state }: ViewContext,
   { child, service }: ServiceUse,

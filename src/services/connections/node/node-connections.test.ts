@@ -123,7 +123,7 @@ test.each([
   ['sites', true],
   ['blog', false],
 ])(
-  'U9: a direct session of %s gets no connection after the sharing ends',
+  'connections/revoke-on-unshare: a direct session of %s gets no connection after the sharing ends',
   async (entry, isCut) => {
     // The node has not got the spec with the sharing yet.
     [sharedWith, isShared] = [entry, false];

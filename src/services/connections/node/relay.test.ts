@@ -77,13 +77,13 @@ test('while the parent does not answer, its last answer counts', async () => {
   expect(await second).toEqual([ABOVE_DB]);
 });
 
-test('U1: a service of the site hides the one of the parent with the same name', async () => {
+test('connections/declared-use-only: a service of the site hides the one of the parent with the same name', async () => {
   const opening = tunnel.open({ [INSTANCE]: 'shop-2', [SERVICE]: 'queue', [TARGET]: '../queue-7' });
   await expect(opening).rejects.toMatchObject({ code: 'not_found' });
   expect(asked).toEqual([]);
 });
 
-test('U7: a site with a per-site service never turns to its parent for it', async () => {
+test('connections/stay-in-site: a site with a per-site service never turns to its parent for it', async () => {
   const spec = serviceSpecSchema.parse({
     runtime: 'process',
     command: ['db'],

@@ -1,6 +1,9 @@
 /**
  * Relays service connections between this orchestrator's children, and to its parent (ADR 0031).
- * The nodes at both ends encrypt them, so the relay cannot read them (U2).
+ * The nodes at both ends encrypt them, so the relay cannot read them.
+ *
+ *  - connections/opaque-to-relays: An orchestrator sees no payload, except from users without TLS
+ *    at a port that it opens.
  */
 import type { OutgoingHttpHeaders } from 'node:http2';
 import type { Duplex } from 'node:stream';
@@ -187,7 +190,7 @@ export class Relay implements Subsystem {
 
   /**
    * `child` is the cluster that opens the port, or null for a replica. `find` returns the service
-   * as in `PublishedPort`, and throws if the request is not allowed (U6).
+   * as in `PublishedPort`, and throws if the request is not allowed (connections/published-only).
    */
   #serveUser(
     request: StreamRequest,
@@ -280,7 +283,8 @@ export class Relay implements Subsystem {
     const key = this.#keyOf(use.child, request);
     if (target.startsWith(ABOVE)) {
       const { assignment, instances, scope } = findUsedService(this.#context(), use);
-      // The name means the service of this site, not one of the parent with the same name (U1).
+      // The name means the service of this site, not one of the parent with the same name
+      // (connections/declared-use-only).
       if (instances !== null)
         throw new CodedError('not_found', `${target} among the instances of ${use.service}`);
       return (await this.#toParent.get()).open({

@@ -111,7 +111,8 @@ export class ServiceConnections {
     let isListNew = false;
     if (clock.elapsedMs() - this.#listedMs > LIST_AGE_MS) {
       const listing = this.#list().catch(() => undefined);
-      // The owner may have stopped sharing the service since the last list (NS4).
+      // The owner may have stopped sharing the service since the last list
+      // (namespaces/owner-shares).
       if (this.#isShared) await Promise.race([listing, sleep(clock, SHARING_CHECK_MS)]);
     }
     for (;;) {
@@ -246,7 +247,8 @@ export class ServiceConnections {
       this.#keep(await listTargets(await tunnel.get(), this.#instance, this.#service));
     } catch (error) {
       if (isRefusal(error)) {
-        // An owner above may have stopped sharing the service with sites (U8).
+        // An owner above may have stopped sharing the service with sites
+        // (connections/shared-with-sites).
         const isEnded = this.#isShared || error.code === 'no_local_instance';
         this.#keep(isEnded ? [] : this.#targets.filter(({ id }) => !id.startsWith(ABOVE)));
       }

@@ -2,8 +2,8 @@
  * What another node may reach with a session (ADR 0053). The instance's own node enforces this,
  * because a direct session does not pass an orchestrator, and the other node may be hostile.
  *
- *  U9. Once a node has learned that a sharing has ended, the sessions that relied on it get no new
- *      connections. Those of sites are closed.
+ *  - connections/revoke-on-unshare: Once a node has learned that a sharing has ended, the sessions
+ *    that relied on it get no new connections. Those of sites are closed.
  */
 import type { Duplex } from 'node:stream';
 import { SITES } from '../../../core/model/spec/sharing.ts';

@@ -66,7 +66,10 @@ export function beginTransfer(
   giveOrder(state, old, { id: successor.id, role: 'source' }, changes);
 }
 
-/** The old instance keeps its order, so that it does not boot before it is stopped (LM5). */
+/**
+ * The old instance keeps its order, so that it does not boot before it is stopped
+ * (migration/no-boot-under-order).
+ */
 export function switchOver(
   state: OrchestratorState,
   old: InstanceRecord,
@@ -96,7 +99,8 @@ export function endLiveMove(
 
 /**
  * Passes an order of the parent on to the instances that the service has now. A later instance
- * never becomes the source: it would report a machine as gone that it never had (LM1).
+ * never becomes the source: it would report a machine as gone that it never had
+ * (migration/release-after-source).
  */
 export function passOrderOn(
   state: OrchestratorState,

@@ -1,4 +1,4 @@
-/** Live migrations at an orchestrator (LM1 to LM5). */
+/** Live migrations at an orchestrator (the `migration/` invariants). */
 
 import { expect, test } from 'vitest';
 import type {
@@ -94,7 +94,7 @@ test('the source gets its order when the target waits, and stops when the target
   expect(site.view('vm-2').migration).toMatchObject({ phase: 'resumed', pauseMs: 80 });
 });
 
-test('LM1: a target that has the machine is released only when the source has left', () => {
+test('migration/release-after-source: a target that has the machine is released only when the source has left', () => {
   const site = transferringSite();
   source(site, 'paused');
   target(site, 'received');
@@ -125,13 +125,16 @@ test.each<[string, (site: TestOrchestrator) => void]>([
       site.pass(MOVE_TIMEOUT_MS + 1_000, ...NODES);
     },
   ],
-])('LM2, LM3: a transfer is given up: %s', (problem, fail) => {
-  const site = transferringSite();
-  fail(site);
-  expectStays(site, problem);
-});
+])(
+  'migration/failure-removes-successor, migration/bounded-stages: a transfer is given up: %s',
+  (problem, fail) => {
+    const site = transferringSite();
+    fail(site);
+    expectStays(site, problem);
+  },
+);
 
-test('R4: a source that was silent does not displace the successor that has its guest', () => {
+test('reconcile/resolve-returning-instance: a source that was silent does not displace the successor that has its guest', () => {
   const site = transferringSite();
   target(site, 'resumed');
   site.pass(10_000, 'n2', 'n3');
@@ -141,7 +144,7 @@ test('R4: a source that was silent does not displace the successor that has its 
   expect([site.on('n1'), site.on('n2')]).toEqual([[], ['vm-2']]);
 });
 
-test('R1: an update waits for the end of a live migration', () => {
+test('reconcile/ready-before-stop: an update waits for the end of a live migration', () => {
   const site = transferringSite();
   source(site, 'left');
   site.request({
@@ -191,7 +194,7 @@ test('a request that cannot succeed is refused', () => {
   expect(migrate(site, 'n3', false)).toMatchObject(refusal('is in a live migration'));
 });
 
-test('LM4: only the source reaches the target', () => {
+test('migration/only-source-connects: only the source reaches the target', () => {
   const site = siteWithMachine();
   const route = (child: string, id: string) => () => routeFromSource(site.core.state, child, id);
   migrate(site, 'n2');
@@ -214,7 +217,7 @@ function clusterWith(...orders: readonly (MigrationOrder | undefined)[]): TestOr
   return site;
 }
 
-test('LM5: a cluster passes the order of a target on, until the parent ends it', () => {
+test('migration/no-boot-under-order: a cluster passes the order of a target on, until the parent ends it', () => {
   const order = { id: 'vm-1', role: 'target' } as const;
   const site = clusterWith(order);
   expect(orderOf(site, 'n1', 'vm-1.1')).toEqual(order);
@@ -224,7 +227,7 @@ test('LM5: a cluster passes the order of a target on, until the parent ends it',
   expect(() => routeFromParent(later.core.state, 'vm-1')).toThrow('Not found');
 });
 
-test('LM1: in a cluster, the replacement of a lost source is no source', () => {
+test('migration/release-after-source: in a cluster, the replacement of a lost source is no source', () => {
   const site = clusterWith(undefined, { id: 'vm-2', role: 'source' });
   expect(routeFromSource(site.core.state, 'n1', 'vm-1.1')).toBe('vm-1');
   site.pass(120_000, 'n2', 'n3');

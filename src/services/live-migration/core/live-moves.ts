@@ -7,9 +7,12 @@
  *   switched      the successor has the guest. The old instance stops when the successor is ready
  *
  * Invariants:
- *  LM1. A successor loses its order only if it runs the guest, or has it and the source has left.
- *  LM2. A move that fails ends with a reason, and its successor is removed.
- *  LM3. No stage waits for ever, unless a node reports that it is still copying.
+ *  - migration/release-after-source: A successor loses its order only if it runs the guest, or has
+ *    it and the source has left.
+ *  - migration/failure-removes-successor: A move that fails ends with a reason, and its successor
+ *    is removed.
+ *  - migration/bounded-stages: No stage waits for ever, unless a node reports that it is still
+ *    copying.
  */
 import type { MigrationReport } from '../../../core/model/messages/live-migration.ts';
 import {

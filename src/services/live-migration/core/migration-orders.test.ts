@@ -1,4 +1,6 @@
-/** Orders of live migrations on a node (LM3, LM5). */
+/**
+ * Orders of live migrations on a node (migration/never-left-paused, migration/no-boot-under-order).
+ */
 
 import { expect, test } from 'vitest';
 import {
@@ -90,18 +92,21 @@ test('a target that is given up is killed, and its guest is not continued', () =
   expect(node.effectsOf('removeInstance')).toMatchObject([{ graceMs: 0 }]);
 });
 
-test.each([SOURCE, TARGET])('LM5: a $role boots only after its order has ended', (order) => {
-  const node = nodeWith(order.role === 'target' ? order : undefined);
-  node.want([vm(order)]);
-  node.clearEffects();
-  node.step({ type: 'instanceExited', id, exitCode: 1, reason: 'crashed' });
-  node.pass(600_000);
-  expect(node.effectsOf('startInstance')).toEqual([]);
-  expect(node.core.nextWakeMs()).toBeGreaterThan(node.nowMs);
-  node.want([vm()]);
-  node.step({ type: 'migrationEnded', id, isRunning: false });
-  expect(node.effectsOf('startInstance')).toMatchObject([{ assignment: vm() }]);
-});
+test.each([SOURCE, TARGET])(
+  'migration/no-boot-under-order: a $role boots only after its order has ended',
+  (order) => {
+    const node = nodeWith(order.role === 'target' ? order : undefined);
+    node.want([vm(order)]);
+    node.clearEffects();
+    node.step({ type: 'instanceExited', id, exitCode: 1, reason: 'crashed' });
+    node.pass(600_000);
+    expect(node.effectsOf('startInstance')).toEqual([]);
+    expect(node.core.nextWakeMs()).toBeGreaterThan(node.nowMs);
+    node.want([vm()]);
+    node.step({ type: 'migrationEnded', id, isRunning: false });
+    expect(node.effectsOf('startInstance')).toMatchObject([{ assignment: vm() }]);
+  },
+);
 
 test('a source that has left stays ready, and boots if the move is given up', () => {
   const node = nodeWith();
@@ -116,7 +121,7 @@ test('a source that has left stays ready, and boots if the move is given up', ()
   expect(node.core.reports.get(id)?.migration).toBeUndefined();
 });
 
-test('LM5: a source whose QEMU has ended does not boot after a restart of tendril', () => {
+test('migration/no-boot-under-order: a source whose QEMU has ended does not boot after a restart of tendril', () => {
   const before = nodeWith();
   before.want([vm(SOURCE)]);
   const node = restarted(before, false);
@@ -124,7 +129,7 @@ test('LM5: a source whose QEMU has ended does not boot after a restart of tendri
   expect(node.effects.map(({ type }) => type)).toEqual(['migrateInstance']);
 });
 
-test('LM3: a guest is continued if tendril restarts just after its order has ended', () => {
+test('migration/never-left-paused: a guest is continued if tendril restarts just after its order has ended', () => {
   const before = nodeWith(TARGET);
   before.want([vm()]);
   expect(restarted(before, true).effectsOf('endMigration')).toHaveLength(1);

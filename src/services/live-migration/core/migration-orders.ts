@@ -3,8 +3,10 @@
  * carries the order out, and reports its phases.
  *
  * Invariants:
- *  LM3. No guest stays paused after its order has ended, also if tendril restarts at that moment.
- *  LM5. An instance with an order does not boot. A target starts once, without a guest.
+ *  - migration/never-left-paused: No guest stays paused after its order has ended, also if tendril
+ *    restarts at that moment.
+ *  - migration/no-boot-under-order: An instance with an order does not boot. A target starts once,
+ *    without a guest.
  */
 
 import type { EmitEffect } from '../../../core/agent/contract.ts';
@@ -28,7 +30,8 @@ export interface InstanceMigration {
  */
 export function noteProcess(instance: InstanceOnNode, isAdopted: boolean): void {
   const { migration: order, spec } = instance.runtimeAssignment ?? instance.assignment;
-  const mayBePaused = order !== undefined || (isAdopted && spec.runtime === 'vm'); // LM3
+  // migration/never-left-paused
+  const mayBePaused = order !== undefined || (isAdopted && spec.runtime === 'vm');
   instance.migration = mayBePaused ? { order: null, awaitsGuest: order?.role === 'target' } : null;
 }
 
@@ -48,7 +51,7 @@ export function followOrder(instance: InstanceOnNode, emit: EmitEffect): void {
   emit({ type: 'migrateInstance', id, order });
 }
 
-/** Whether the instance must neither be started nor checked now (LM5). */
+/** Whether the instance must neither be started nor checked now (migration/no-boot-under-order). */
 export function isHeldByMigration(instance: InstanceOnNode): boolean {
   const { assignment, isProcessRunning, report, state } = instance;
   if (isProcessRunning) return isSwitchingOver(report.migration);

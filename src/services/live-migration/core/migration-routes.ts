@@ -1,7 +1,7 @@
 /**
  * Where an orchestrator passes the stream of a live migration (ADR 0038).
  *
- *  LM4. Only the source reaches the target of a migration.
+ *  - migration/only-source-connects: Only the source reaches the target of a migration.
  */
 import { parentKey } from '../../../core/base/parent-key.ts';
 import { CodedError } from '../../../core/model/errors.ts';

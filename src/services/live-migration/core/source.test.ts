@@ -1,4 +1,7 @@
-/** The source of a live migration, with a failure at each step (LM1 to LM3). */
+/**
+ * The source of a live migration, with a failure at each step (migration/source-exits-first,
+ * migration/failure-keeps-source and migration/bounded-steps).
+ */
 import { expect, test } from 'vitest';
 import { limits } from '../../../core/base/limits/limits.ts';
 import type { MigrationReport } from '../../../core/model/messages/live-migration.ts';
@@ -63,7 +66,7 @@ class TestSource {
   }
 }
 
-test('LM1: the target continues after QEMU has ended, and learns the pause so far', () => {
+test('migration/source-exits-first: the target continues after QEMU has ended, and learns the pause so far', () => {
   const source = new TestSource('resumeTarget');
   expect(source.steps.slice(-3)).toEqual(['copyRest', 'handOver', 'resumeTarget']);
   expect(source.pausedMs).toBe(20);
@@ -77,21 +80,24 @@ const BEFORE_THE_COMMIT = SOURCE_STEPS.slice(0, SOURCE_STEPS.indexOf('resumeTarg
 
 test.each(
   BEFORE_THE_COMMIT.flatMap((step) => [[step, 'fail'] as const, [step, 'timeOut'] as const]),
-)('LM2, LM3: the guest runs on at the source (%s, %s)', (step, failure) => {
-  const source = new TestSource(step);
-  source[failure]();
-  source.give({ type: 'stepFinished', step }); // too late
-  expect(source.step).toBe('takeBack');
-  expect(source.reports.at(-1)?.phase).not.toBe('failed');
-  source.finish();
-  const problem = failure === 'fail' ? `${step} broke` : expect.stringContaining('no progress');
-  expect(source.reports.at(-1)).toEqual({ id: 'vm-2', phase: 'failed', problem });
-  expect(source.steps).not.toContain('resumeTarget');
-  expect([source.isFinished, source.core.nextWakeMs()]).toEqual([true, Number.POSITIVE_INFINITY]);
-});
+)(
+  'migration/failure-keeps-source, migration/bounded-steps: the guest runs on at the source (%s, %s)',
+  (step, failure) => {
+    const source = new TestSource(step);
+    source[failure]();
+    source.give({ type: 'stepFinished', step }); // too late
+    expect(source.step).toBe('takeBack');
+    expect(source.reports.at(-1)?.phase).not.toBe('failed');
+    source.finish();
+    const problem = failure === 'fail' ? `${step} broke` : expect.stringContaining('no progress');
+    expect(source.reports.at(-1)).toEqual({ id: 'vm-2', phase: 'failed', problem });
+    expect(source.steps).not.toContain('resumeTarget');
+    expect([source.isFinished, source.core.nextWakeMs()]).toEqual([true, Number.POSITIVE_INFINITY]);
+  },
+);
 
 test.each(['fail', 'timeOut'] as const)(
-  'LM1: there is no way back after the commit (%s)',
+  'migration/source-exits-first: there is no way back after the commit (%s)',
   (how) => {
     const source = new TestSource('resumeTarget');
     source[how]();
@@ -109,14 +115,17 @@ test.each(SOURCE_STEPS)('an interruption counts only before QEMU is ended (%s)',
 test.each([
   ['copyRest', 'endMachine'],
   ['copyMemory', 'takeBack'],
-] as const)('LM3: only a paused guest is ended if it cannot be taken back (%s)', (step, last) => {
-  const source = new TestSource(step);
-  source.fail();
-  source.fail();
-  expect(source.step).toBe(last);
-  source.finish();
-  expect(source.reports.at(-1)).toMatchObject({ phase: 'failed', problem: `${step} broke` });
-});
+] as const)(
+  'migration/bounded-steps: only a paused guest is ended if it cannot be taken back (%s)',
+  (step, last) => {
+    const source = new TestSource(step);
+    source.fail();
+    source.fail();
+    expect(source.step).toBe(last);
+    source.finish();
+    expect(source.reports.at(-1)).toMatchObject({ phase: 'failed', problem: `${step} broke` });
+  },
+);
 
 test('a copy may take any time while bytes are sent', () => {
   const source = new TestSource('copyDisk');

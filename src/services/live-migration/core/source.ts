@@ -3,9 +3,12 @@
  * driver performs one step at a time and reports its outcome.
  *
  * Invariants:
- *  LM1. The target resumes the guest only after the source's QEMU has exited.
- *  LM2. After a failure before that point, the guest keeps running at the source.
- *  LM3. Each step has a time limit. A guest that cannot be resumed is terminated, so that it boots.
+ *  - migration/source-exits-first: The target resumes the guest only after the source's QEMU has
+ *    exited.
+ *  - migration/failure-keeps-source: After a failure before that point, the guest keeps running at
+ *    the source.
+ *  - migration/bounded-steps: Each step has a time limit. A guest that cannot be resumed is
+ *    terminated, so that it boots.
  */
 import { limits } from '../../../core/base/limits/limits.ts';
 import type {

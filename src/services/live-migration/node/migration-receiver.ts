@@ -49,7 +49,10 @@ export class MigrationReceiver {
     this.#components.machine.close();
   }
 
-  /** `session` leads to the node that the orchestrators have named as the source (LM4). */
+  /**
+   * `session` leads to the node that the orchestrators have named as the source
+   * (migration/only-source-connects).
+   */
   serve(session: Duplex): void {
     if (!this.isWaiting) {
       session.destroy();
@@ -120,7 +123,7 @@ export class MigrationReceiver {
 
   /**
    * A received machine never counts as failed, because the source may have terminated its own copy
-   * (LM1).
+   * (migration/source-exits-first).
    */
   #fail(problem: string): void {
     if (this.#phase === null || this.#phase === 'receiving')

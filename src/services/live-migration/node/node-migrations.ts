@@ -109,7 +109,7 @@ export class NodeMigrations {
     if (isCancelled) await this.#interrupt(instance, CANCELLED);
   }
 
-  /** Resolves to whether the guest runs (LM3). */
+  /** Resolves to whether the guest runs (migration/never-left-paused). */
   async #end(instance: string): Promise<boolean> {
     const { endMachine, logger, openMachine } = this.#components;
     await this.#interrupt(instance, 'the orchestrator cancelled the migration');

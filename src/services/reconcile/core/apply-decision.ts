@@ -346,7 +346,7 @@ function addToDesiredState(
   const { atMs, term, leader, votes } = decider;
   const member = state.children.get(child);
   if (!member) return;
-  // Enforces S6, even if the state has changed since the decision.
+  // Enforces state/exclusive-volumes, even if the state has changed since the decision.
   if (
     hasVolumes(state, instance) &&
     ((!inheritsVolumes(state, instance, child) &&

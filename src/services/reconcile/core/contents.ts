@@ -31,7 +31,7 @@ interface Contents {
   resource(kind: string, name: string): Pick<ResourceRecord, 'spec'> | undefined;
 }
 
-/** Only the contents that the namespace may use (NS4). */
+/** Only the contents that the namespace may use (namespaces/owner-shares). */
 function contentsFor(state: Contents, namespace: string): Contents {
   return {
     resource(kind, name) {

@@ -1,4 +1,7 @@
-/** Services with one instance for each node or site (Q1, Q2). */
+/**
+ * Services with one instance for each node or site (places/one-instance-each,
+ * places/withdraw-if-excluded).
+ */
 import { describe, expect, test } from 'vitest';
 import { mergeSummaries } from '../../../core/capacity/summaries.ts';
 import { serviceSpecSchema } from '../../../core/model/spec/service.ts';

@@ -3,10 +3,11 @@
  * place is a child of this orchestrator. With `per-cluster`, its own nodes together are one place.
  *
  * Invariants:
- *  Q1. Each place has at most one instance, besides its successor.
- *  Q2. No instance stays at a child that does not meet `placement`, or that is being drained.
- *  Q3. Nothing else withdraws an instance from its place: no cordon, no offline node, and no lack
- *      of a runtime, a device or capacity (ADR 0048).
+ *  - places/one-instance-each: Each place has at most one instance, besides its successor.
+ *  - places/withdraw-if-excluded: No instance stays at a child that does not meet `placement`, or
+ *    that is being drained.
+ *  - places/otherwise-keep: Nothing else withdraws an instance from its place: no cordon, no
+ *    offline node, and no lack of a runtime, a device or capacity (ADR 0048).
  */
 
 import { hasUnknownNodes } from '../../../core/capacity/summaries.ts';
@@ -30,7 +31,8 @@ import type { PlacementDemand } from '../../scheduling/core/demands.ts';
 import type { ServicePlan } from './service-plan.ts';
 
 /**
- * The places that `placement` may select. An existing instance stays at each of them (Q3).
+ * The places that `placement` may select. An existing instance stays at each of them
+ * (places/otherwise-keep).
  *  - `open`: the place needs an instance.
  *  - `closed`: it gets no new instance, because its matching nodes are unavailable or cannot run
  *    the service.

@@ -1,4 +1,4 @@
-/** Compose projects that use the same names (PJ1). */
+/** Compose projects that use the same names (reconcile/isolated-projects). */
 import { expect, test } from 'vitest';
 import type { ClientRequest } from '../../../core/model/requests.ts';
 import { PROJECT_LABEL } from '../../../core/model/spec/project.ts';

@@ -3,8 +3,8 @@
  * files that both have a `db` would otherwise overwrite each other's service and data.
  *
  * Invariant:
- *  PJ1. A request of a project changes or deletes only resources of that project, and takes no
- *       config, secret or retained volume of another one.
+ *  - reconcile/isolated-projects: A request of a project changes or deletes only resources of that
+ *    project, and takes no config, secret or retained volume of another one.
  */
 
 import type { ClientRequest, RequestRefusal } from '../../../core/model/requests.ts';
@@ -19,7 +19,10 @@ import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts'
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { resourcesUsedBy } from './contents.ts';
 
-/** Enforces PJ1. Returns null if the request has no project or stays within it. */
+/**
+ * Enforces reconcile/isolated-projects. Returns null if the request has no project or stays within
+ * it.
+ */
 export function findProjectConflict(
   state: OrchestratorState,
   request: ClientRequest,

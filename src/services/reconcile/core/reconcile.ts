@@ -7,22 +7,25 @@
  * the successor is ready, the old instance is stopped (edgeIO section 3.1.7, MIGRATE).
  *
  * Invariants:
- *  R1. A ready instance is not stopped before its successor is ready. The exceptions are: updates
- *      with `order: stop-first` or `strategy: recreate`, scaling down, deletion, an update without
- *      an order whose successor only fits where the old instance is, and an instance that returns
- *      after it was replaced (R4). In those updates the successor is staged first (R11).
- *  R2. An instance has at most one successor.
- *  R3. Deciding again on the result of all decisions decides nothing.
- *  R4. When an instance returns after it was replaced, it stops if its successor is ready or has
- *      its guest. Otherwise the successor stops.
- *  R5. A full round ends. The remaining decisions are made in the next round, on what is true then.
- *  R6. No instance replaces a ready one before some instance of its version has been ready for
- *      `update.provenAfter`.
- *  R7. A replaced instance loses its address first. Its node stops it a few seconds later.
- *  R8. An instance that runs the program of the present version is not replaced, whatever version
- *      it was started for, unless the user has asked for a restart.
- *  R9. While there are volumes that no instance has, a new instance gets those that were in use
- *      last. If necessary, it waits for their node.
+ *  - reconcile/ready-before-stop: A ready instance is not stopped before its successor is ready.
+ *    The exceptions are: updates with `order: stop-first` or `strategy: recreate`, scaling down,
+ *    deletion, an update without an order whose successor only fits where the old instance is, and
+ *    an instance that returns after it was replaced (reconcile/resolve-returning-instance). In
+ *    those updates the successor is staged first (reconcile/stage-before-stop).
+ *  - reconcile/one-successor: An instance has at most one successor.
+ *  - reconcile/idempotent-decisions: Deciding again on the result of all decisions decides nothing.
+ *  - reconcile/resolve-returning-instance: When an instance returns after it was replaced, it stops
+ *    if its successor is ready or has its guest. Otherwise the successor stops.
+ *  - reconcile/bounded-round: A full round ends. The remaining decisions are made in the next
+ *    round, on what is true then.
+ *  - reconcile/prove-version-first: No instance replaces a ready one before some instance of its
+ *    version has been ready for `update.provenAfter`.
+ *  - reconcile/unpublish-before-stop: A replaced instance loses its address first. Its node stops
+ *    it a few seconds later.
+ *  - reconcile/keep-unchanged-program: An instance that runs the program of the present version is
+ *    not replaced, whatever version it was started for, unless the user has asked for a restart.
+ *  - volumes/reuse-latest: While there are volumes that no instance has, a new instance gets those
+ *    that were in use last. If necessary, it waits for their node.
  */
 
 import { must } from '../../../core/base/assert.ts';
@@ -139,7 +142,9 @@ function markLost(plan: ServicePlan): void {
   }
 }
 
-/** Handles an instance that returns after it was replaced (R4). */
+/**
+ * Handles an instance that returns after it was replaced (reconcile/resolve-returning-instance).
+ */
 function regainReturned(plan: ServicePlan, instance: InstanceRecord): void {
   const successor = plan.successors.get(instance.id);
   // After a live migration, only the successor has the guest.
@@ -272,7 +277,10 @@ function matchCount(plan: ServicePlan): void {
   }
 }
 
-/** Instances that are waiting for their last user must not push the count above `max` (N1). */
+/**
+ * Instances that are waiting for their last user must not push the count above `max`
+ * (self-organising/at-most-max).
+ */
 function makeRoom(plan: ServicePlan, wanted: number): void {
   const { max = Number.POSITIVE_INFINITY } = plan.spec.selfOrganising ?? {};
   while (wanted + plan.waitingForUsers.length > max) if (!plan.endWaiting('surplus')) return;

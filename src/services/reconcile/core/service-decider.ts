@@ -1,7 +1,8 @@
 /**
  * The leader's decisions. All services that need one are decided together, in one log entry.
  *
- *  I1. One round of decisions is in flight at a time, so no two rounds decide on the same facts.
+ *  - orchestrator/one-round-in-flight: One round of decisions is in flight at a time, so no two
+ *    rounds decide on the same facts.
  */
 
 import type { DecidedBy } from '../../../core/model/views/decisions.ts';

@@ -63,7 +63,10 @@ export interface ReconcileContext {
   readonly isParentConnected: boolean;
   /** Returns a number that is unique within the round. */
   readonly nextNumber: () => number;
-  /** After this many decisions, no further place is searched for in this round (R5). */
+  /**
+   * After this many decisions, no further place is searched for in this round
+   * (reconcile/bounded-round).
+   */
   readonly placementBudget: number;
 }
 
@@ -102,9 +105,12 @@ export class ServicePlan {
   readonly adopted = new Set<string>();
   /** Keyed by the instance that each successor replaces. */
   readonly successors = new Map<string, InstanceRecord>();
-  /** Instances that get a successor in this round (R2). */
+  /** Instances that get a successor in this round (reconcile/one-successor). */
   readonly replacedNow = new Set<string>();
-  /** Whether an instance of each generation has been ready for long enough (R6). */
+  /**
+   * Whether an instance of each generation has been ready for long enough
+   * (reconcile/prove-version-first).
+   */
   readonly #provenGenerations = new Map<number, boolean>();
   created = 0;
 
@@ -184,7 +190,10 @@ export class ServicePlan {
     return generation === this.service.generation || this.adopted.has(id);
   }
 
-  /** Whether the instance is ready and its version has proven itself (R6). */
+  /**
+   * Whether the instance is ready and its version has proven itself
+   * (reconcile/prove-version-first).
+   */
   isProven(instance: InstanceRecord): boolean {
     if (!this.isReady(instance)) return false;
     const { generation } = instance;
@@ -266,7 +275,7 @@ export class ServicePlan {
     return member !== undefined && !mayHaveWork(member);
   }
 
-  /** Whether the round has used up its budget of decisions (R5). */
+  /** Whether the round has used up its budget of decisions (reconcile/bounded-round). */
   get isFull(): boolean {
     return this.decisions.length >= this.context.placementBudget;
   }
@@ -375,7 +384,10 @@ export class ServicePlan {
     return old?.generation ?? generation;
   }
 
-  /** Moves the instance to the current generation without replacing it (R8). */
+  /**
+   * Moves the instance to the current generation without replacing it
+   * (reconcile/keep-unchanged-program).
+   */
   adopt({ id }: InstanceRecord): void {
     this.adopted.add(id);
     this.decisions.push({ do: 'adopt', instance: id, generation: this.service.generation });
@@ -388,7 +400,9 @@ export class ServicePlan {
     this.decisions.push({ do: 'stop', instance: instance.id, leaving });
   }
 
-  /** R7: an instance that may have clients is stopped a little later. */
+  /**
+   * reconcile/unpublish-before-stop: an instance that may have clients is stopped a little later.
+   */
   withdraw(instance: InstanceRecord, leaving: StopReason): void {
     if (this.stopped.has(instance.id)) return;
     const hasClients =

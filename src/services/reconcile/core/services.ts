@@ -135,7 +135,7 @@ export function adoptInstance(
   if (change !== 'instances' || instance.child === null) return;
   // The instance's copies keep serving users while the cluster replaces them one by one.
   if (spec.selfOrganising) instance.updatedSince = assignedVersion(instance);
-  // What its cluster has reported so far is about the earlier program (O2).
+  // What its cluster has reported so far is about the earlier program (reports/ignore-stale).
   else instance.since = assignedVersion(instance);
 }
 

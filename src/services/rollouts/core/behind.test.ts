@@ -125,7 +125,7 @@ function replica(leading: LeadershipMode) {
   };
 }
 
-/** I6. */
+/** orchestrator/never-send-older. */
 it.each(['standing', 'on-demand'] as const)(
   'tells a child nothing older than it knows: %s',
   (leading) => {
@@ -142,7 +142,7 @@ it.each(['standing', 'on-demand'] as const)(
   },
 );
 
-it('refuses the first part of a hello with instances that it does not know yet (I6)', () => {
+it('refuses the first part of a hello with instances that it does not know yet (orchestrator/never-send-older)', () => {
   const { given, leads, hello } = replica('on-demand');
   given(ENTRIES.slice(0, -1));
   leads();

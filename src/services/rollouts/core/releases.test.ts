@@ -62,7 +62,7 @@ class Release {
 }
 
 describe('an update that fails', () => {
-  test('returns to the last version that worked, and replaces no instance of it (R8)', () => {
+  test('returns to the last version that worked, and replaces no instance of it (reconcile/keep-unchanged-program)', () => {
     const release = new Release();
     release.apply({ env: { VERSION: '2' }, update: { deadline: '1m' } });
     release.run(30_000, 2);
@@ -140,7 +140,7 @@ describe('an update that fails', () => {
 });
 
 describe('an update that works', () => {
-  test('stops no old instance before the first new one was ready for 10 s (R6)', () => {
+  test('stops no old instance before the first new one was ready for 10 s (reconcile/prove-version-first)', () => {
     const release = new Release();
     release.apply({ env: { VERSION: '2' } });
     release.run(9_000);
@@ -151,7 +151,7 @@ describe('an update that works', () => {
     expect(release.versions).toEqual(['1 worked', '2 worked *']);
   });
 
-  test('withdraws an old instance that may have clients (R7)', () => {
+  test('withdraws an old instance that may have clients (reconcile/unpublish-before-stop)', () => {
     const release = new Release({ ports: [{}] });
     release.site.saidToChildren.length = 0;
     release.apply({ ports: [{}], env: { VERSION: '2' } });

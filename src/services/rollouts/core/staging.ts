@@ -4,7 +4,8 @@
  * is activated.
  *
  * Invariant:
- *  R11. An update stops a placed instance only when its successor is ready or staged.
+ *  - reconcile/stage-before-stop: An update stops a placed instance only when its successor is
+ *    ready or staged.
  */
 
 import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts';
@@ -39,8 +40,8 @@ export function placeInstance(plan: ServicePlan, instance: InstanceRecord): void
 }
 
 /**
- * The exceptions of R1, such as a fixed host port on the only node, or a node without capacity for
- * both.
+ * The exceptions of reconcile/ready-before-stop, such as a fixed host port on the only node, or a
+ * node without capacity for both.
  */
 function mayStopFirst(plan: ServicePlan, successor: InstanceRecord, old: InstanceRecord): boolean {
   const { state, tryPlaceOf } = plan.context;
@@ -56,7 +57,10 @@ function mayStopFirst(plan: ServicePlan, successor: InstanceRecord, old: Instanc
   );
 }
 
-/** Stops the instances whose successors are staged (R11), and activates those that may start. */
+/**
+ * Stops the instances whose successors are staged (reconcile/stage-before-stop), and activates
+ * those that may start.
+ */
 export function advanceStaging(plan: ServicePlan): void {
   const staging = plan.kept.filter(({ isStaging }) => isStaging);
   if (staging.length === 0) return;

@@ -1,6 +1,6 @@
 /**
- * The steps of an update: which instances are replaced now, and whether the new version works. R1
- * to R8 are explained in reconcile.ts.
+ * The steps of an update: which instances are replaced now, and whether the new version works.
+ * reconcile/ready-before-stop to reconcile/keep-unchanged-program are explained in reconcile.ts.
  */
 import { isForEachPlace } from '../../../core/model/spec/replica-count.ts';
 import { isSamePlace, isSameProgram } from '../../../core/model/spec/spec-change.ts';
@@ -122,7 +122,7 @@ export function failureOf(plan: ServicePlan, instance: InstanceRecord): string |
 
 /**
  * Adopts the instances that already run the current version's program, instead of replacing them
- * (R8).
+ * (reconcile/keep-unchanged-program).
  */
 export function adoptSameProgram(plan: ServicePlan): void {
   const { context, service, spec } = plan;
@@ -150,13 +150,14 @@ export function finishReplacements(plan: ServicePlan): void {
   for (const [oldId, successor] of plan.successors) {
     const old = plan.find(oldId);
     if (!old || plan.stopped.has(oldId) || !plan.isReady(successor)) continue;
-    if (plan.lost.has(oldId)) continue; // R4 decides when it returns
+    // reconcile/resolve-returning-instance decides when it returns
+    if (plan.lost.has(oldId)) continue;
     const isUpdate = old.generation !== successor.generation;
     // A newer version has been applied in the meantime, or the service was rolled back.
     if (isUpdate && !plan.hasPresentVersion(successor)) continue;
     const hasToLeave = old.move !== null || plan.isDraining(old);
     if (isUpdate && plan.isCanaryWaiting && !hasToLeave) continue;
-    if (plan.isReady(old) && !plan.isProven(successor)) continue; // R6
+    if (plan.isReady(old) && !plan.isProven(successor)) continue; // reconcile/prove-version-first
     plan.withdraw(old, stopReasonOf(plan, old));
   }
 }
@@ -219,7 +220,7 @@ export function updateOutdated(plan: ServicePlan): void {
 
 /**
  * The update waits for the move to finish. The guest may already be at the successor, so stopping
- * the successor would leave the service without a running machine (R1).
+ * the successor would leave the service without a running machine (reconcile/ready-before-stop).
  */
 function isInLiveMove(plan: ServicePlan, { move, replaces }: InstanceRecord): boolean {
   return (move?.live ?? plan.find(replaces ?? '')?.move?.live) !== undefined;

@@ -99,7 +99,7 @@ export function returnTo(
 ): void {
   const sameAs = target.generation;
   const present = must(service.specs.get(service.generation), 'present spec');
-  // A rollback does not restore access that has been revoked (NS4).
+  // A rollback does not restore access that has been revoked (namespaces/owner-shares).
   const declared = target.declared && withSharingOf(present, target.declared);
   const spec = withSharingOf(present, withoutUnshared(state, specOf(service, target)));
   // A numeric replica count is not rolled back.

@@ -4,10 +4,10 @@
  * between rounds, and only recomputed for children that have changed.
  *
  * Invariants:
- *  B1. A round begins with the current state of every candidate. Uncommitted placements of an
- *      earlier round are undone. A child becomes silent only when time passes.
- *  B3. If exactly the proposed placements of a child are committed, in their order and with nothing
- *      in between, its candidate is kept and not recomputed.
+ *  - placer/fresh-candidates: A round begins with the current state of every candidate. Uncommitted
+ *    placements of an earlier round are undone. A child becomes silent only when time passes.
+ *  - placer/reuse-candidates: If exactly the proposed placements of a child are committed, in their
+ *    order and with nothing in between, its candidate is kept and not recomputed.
  */
 import { assert, must } from '../../../core/base/assert.ts';
 import type { Summary } from '../../../core/model/messages/summary.ts';
@@ -118,8 +118,8 @@ export class Candidates {
   }
 
   /**
-   * Called at the start of a round (B1). Examines at most `limit` children, and returns whether all
-   * candidates are up to date.
+   * Called at the start of a round (placer/fresh-candidates). Examines at most `limit` children,
+   * and returns whether all candidates are up to date.
    */
   refresh(limit = Number.POSITIVE_INFINITY): boolean {
     this.#touched ??= new Set([...this.#state.children.keys(), ...this.#candidates.keys()]);
@@ -172,7 +172,7 @@ export class Candidates {
     const given = this.#given.get(name);
     if (isFresh && same && !given) return;
     if (given && known && before && same && this.#isCommitted(given, known, member, link)) {
-      this.#know(member, link, summary, before); // B3
+      this.#know(member, link, summary, before); // placer/reuse-candidates
       return;
     }
     const { candidate } = isFresh ? known : this.#learn(member, link, summary);
@@ -197,7 +197,7 @@ export class Candidates {
     this.#changes.push(name);
   }
 
-  /** Whether exactly the proposed placements were committed (B3). */
+  /** Whether exactly the proposed placements were committed (placer/reuse-candidates). */
   #isCommitted(
     given: readonly TentativePlacement[],
     known: ChildCapacity,
@@ -264,7 +264,8 @@ export class Candidates {
   }
 
   /**
-   * Checks B1 in simulations and tests: every candidate that would not be recomputed is up to date.
+   * Checks placer/fresh-candidates in simulations and tests: every candidate that would not be
+   * recomputed is up to date.
    */
   assertFresh(): void {
     const touched = this.#touched;
@@ -278,7 +279,7 @@ export class Candidates {
       if (isSame(kept, found)) continue;
       assert(
         textOf(kept) === textOf(found),
-        `B1: ${name} is kept as ${textOf(kept)} and would be found as ${textOf(found)}`,
+        `placer/fresh-candidates: ${name} is kept as ${textOf(kept)} and would be found as ${textOf(found)}`,
       );
     }
   }
@@ -309,8 +310,8 @@ function textOf(candidate: Candidate | undefined): string {
 
 /**
  * The instances assigned to the child since then, or null if anything else has changed. Each change
- * has its own version (S3), so it is enough to compare the number of new instances with the number
- * of new versions.
+ * has its own version (state/unique-versions), so it is enough to compare the number of new
+ * instances with the number of new versions.
  */
 function addedSince(
   before: ChildCapacity,

@@ -61,7 +61,7 @@ function changeAt(value: unknown, [key, ...rest]: readonly string[]): unknown {
 }
 
 describe('the chain of decision records', () => {
-  it('begins with the hash of the epoch, and each record builds on the one before (D1, D2)', () => {
+  it('begins with the hash of the epoch, and each record builds on the one before (decisions/no-gaps, decisions/chained-hashes)', () => {
     const { records, anchor, tip } = copyOf(chainOf(3));
     expect(anchor).toEqual({ number: 0, hash: sha256('epoch') });
     expect(records.map(({ number }) => number)).toEqual([1, 2, 3]);
@@ -75,7 +75,7 @@ describe('the chain of decision records', () => {
     expect(verdictOf(copyOf(chainOf(0)))).toMatchObject({ ok: true, records: 0 });
   });
 
-  it('is not verified by any single change of any record (D2)', () => {
+  it('is not verified by any single change of any record (decisions/chained-hashes)', () => {
     const kept = copyOf(chainOf(5));
     fc.assert(
       fc.property(fc.integer({ min: 0, max: 4 }), fc.nat(), (at, choice) => {
@@ -154,7 +154,7 @@ describe('the chain of decision records', () => {
     expect(numbers(3, 10)).toEqual([]);
   });
 
-  it('is disputed by a round that saw it otherwise, and not by one that saw less of it (D4)', () => {
+  it('is disputed by a round that saw it otherwise, and not by one that saw less of it (decisions/entry-names-tip)', () => {
     const chain = chainOf(4);
     chain.witness({ number: 2, hash: chain.record(2)?.hash ?? '' });
     chain.witness(chain.tip);

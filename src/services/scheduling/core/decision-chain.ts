@@ -3,11 +3,11 @@
  * and equal on every replica. hash-chain.ts links them.
  *
  * Invariants (`verifyChain` checks them, in simulation after every entry):
- *  D1. The numbers have no gap. Number 1 follows the hash of the epoch.
- *  D2. The hash of a record covers its content and the record before.
- *  D3. Every replica, and every replay of the log, has the same chain.
- *  D4. Each round of decisions names the end of the chain. So a log with an altered round
- *      contradicts the later rounds.
+ *  - decisions/no-gaps: The numbers have no gap. Number 1 follows the hash of the epoch.
+ *  - decisions/chained-hashes: The hash of a record covers its content and the record before.
+ *  - decisions/same-on-replicas: Every replica, and every replay of the log, has the same chain.
+ *  - decisions/entry-names-tip: Each round of decisions names the end of the chain. So a log with
+ *    an altered round contradicts the later rounds.
  */
 
 import { convertLazily } from '../../../core/base/json-texts.ts';
@@ -47,7 +47,7 @@ export class DecisionChain {
     return this.#chain.tip;
   }
 
-  /** Starts the chain from the epoch (D1). */
+  /** Starts the chain from the epoch (decisions/no-gaps). */
   begin(epoch: string): void {
     this.#chain.begin(epoch);
   }
@@ -57,7 +57,7 @@ export class DecisionChain {
     while (this.#chain.length > limits.decisionRecords) this.#chain.dropOldest();
   }
 
-  /** Records the chain link that a round of decisions names (D4). */
+  /** Records the chain link that a round of decisions names (decisions/entry-names-tip). */
   witness(link: ChainLink): void {
     this.#chain.witness(link);
   }

@@ -14,7 +14,10 @@ export interface PlacementDemand {
    * Whether the service or the instance requires this policy, as opposed to it being the default.
    */
   readonly isOwnPolicy: boolean;
-  /** Identical for all services with equal demands, and used to break ties (B2). */
+  /**
+   * Identical for all services with equal demands, and used to break ties
+   * (placer/deterministic-choice).
+   */
   readonly text: string;
   readonly demand: Demand;
 }

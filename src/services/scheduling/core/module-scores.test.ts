@@ -96,7 +96,7 @@ test('the module is not asked where the place is given', () => {
   expect([site.question, site.counts]).toEqual([null, [1, 1, 1]]);
 });
 
-test('PM1: services take turns', () => {
+test('policy-module/one-query-in-flight: services take turns', () => {
   const site = new Site();
   site.request(web({ replicas: 4 }, 'large'));
   site.request(web({ replicas: 1 }, 'small'));
@@ -105,7 +105,7 @@ test('PM1: services take turns', () => {
   expect(site.counts).toEqual([5, 0, 0]);
 });
 
-test('PM2: an instance says that the module excludes all, until a candidate changes', () => {
+test('policy-module/scores-expire: an instance says that the module excludes all, until a candidate changes', () => {
   const site = new Site();
   site.request(web({ replicas: 1 }));
   expect(site.answerAll(scoring({}))).toHaveLength(1);
@@ -121,7 +121,7 @@ test('PM2: an instance says that the module excludes all, until a candidate chan
   expect(site.counts).toEqual([0, 1, 0]);
 });
 
-test('PM2: an edit of the module reaches an instance that it has excluded everywhere', () => {
+test('policy-module/scores-expire: an edit of the module reaches an instance that it has excluded everywhere', () => {
   const site = new Site();
   site.request(web({ replicas: 1 }));
   site.answerAll(scoring({}));
@@ -132,7 +132,7 @@ test('PM2: an edit of the module reaches an instance that it has excluded everyw
   expect(site.counts).toEqual([0, 1, 0]);
 });
 
-test('PM2: a change during the question neither delays the placement nor gets lost', () => {
+test('policy-module/scores-expire: a change during the question neither delays the placement nor gets lost', () => {
   const site = new Site();
   site.request(web({ replicas: 1 }));
   site.report('n1', [], [], { summary: { ...summary('n1'), load: 0.5 } });
@@ -146,7 +146,7 @@ test('PM2: a change during the question neither delays the placement nor gets lo
   expect(site.question?.candidates[1]?.labels).toEqual({ power: 'solar' });
 });
 
-test('PM3, PM4: placements wait once for a module that hangs, and one event says so', () => {
+test('policy-module/skip-when-down, policy-module/few-failure-events: placements wait once for a module that hangs, and one event says so', () => {
   const site = new Site();
   site.request(web({ replicas: 3 }));
   site.answer(() => HANGS);
@@ -169,7 +169,7 @@ test('PM3, PM4: placements wait once for a module that hangs, and one event says
   expect(site.counts).toEqual([4, 3, 3]);
 });
 
-test('PM4: a module that throws something new each time causes few events', () => {
+test('policy-module/few-failure-events: a module that throws something new each time causes few events', () => {
   const site = new Site();
   site.request(web({ replicas: 21 }));
   let calls = 0;
@@ -177,7 +177,7 @@ test('PM4: a module that throws something new each time causes few events', () =
   expect([calls, site.counts, site.moduleEvents.length]).toEqual([21, [7, 7, 7], 5]);
 });
 
-test('R1: an update stops no instance while the module has not answered, or excludes its node', () => {
+test('reconcile/ready-before-stop: an update stops no instance while the module has not answered, or excludes its node', () => {
   const site = new Site();
   site.request(web({ replicas: 1 }));
   site.answerAll(scoring({ n1: 1 }));

@@ -3,11 +3,13 @@
  * waiting for them (ADR 0040).
  *
  * Invariants:
- *  PM1. One query is in flight at a time. Services take turns.
- *  PM2. Scores are used for the same candidates only, and expire. If a candidate has changed, they
- *       are used only while they are fresh and no instance was placed since the query.
- *  PM3. No placement waits for a module that is down. It is queried again after a back-off.
- *  PM4. A failure causes an event, and repeated failures cause few.
+ *  - policy-module/one-query-in-flight: One query is in flight at a time. Services take turns.
+ *  - policy-module/scores-expire: Scores are used for the same candidates only, and expire. If a
+ *    candidate has changed, they are used only while they are fresh and no instance was placed
+ *    since the query.
+ *  - policy-module/skip-when-down: No placement waits for a module that is down. It is queried
+ *    again after a back-off.
+ *  - policy-module/few-failure-events: A failure causes an event, and repeated failures cause few.
  */
 import { must } from '../../../core/base/assert.ts';
 import { backOffMs } from '../../../core/base/back-off.ts';
@@ -99,7 +101,9 @@ export class ModuleScores {
     return this.#answered === null ? [...this.#queue] : [this.#answered, ...this.#queue];
   }
 
-  /** Yields the due services until one of them has sent a query (PM1). */
+  /**
+   * Yields the due services until one of them has sent a query (policy-module/one-query-in-flight).
+   */
   *turns(): Iterable<string> {
     for (const service of new Set(this.due)) {
       if (this.#open?.service) return;
@@ -116,7 +120,7 @@ export class ModuleScores {
    */
   scoresFor(service: string, question: PolicyQuestion): PolicyScores | null | 'awaited' {
     this.#lastQuestion = question;
-    if (this.#outage) return null; // PM3
+    if (this.#outage) return null; // policy-module/skip-when-down
     if (this.isWaiting(service)) return 'awaited';
     const asked = this.#identify(question);
     const kept = this.#answers.get(asked.topic);
@@ -126,7 +130,7 @@ export class ModuleScores {
     if (kept?.hash === asked.hash && isValid) return kept.scores;
     if (isNew && kept.placements === asked.placements) {
       this.#outdated.add(service);
-      return kept.scores; // PM2
+      return kept.scores; // policy-module/scores-expire
     }
     const isItsTurn = this.#queue.size === 0 || this.#turn === service;
     if (this.#open === null && isItsTurn) this.#ask(service, question, asked);
@@ -194,7 +198,7 @@ export class ModuleScores {
     this.#context.addEvent({ level: 'info', subject: SUBJECT, message: 'is responding again' });
   }
 
-  /** Reports a failure as an event, with few repeats (PM4). */
+  /** Reports a failure as an event, with few repeats (policy-module/few-failure-events). */
   #warn(problem: string): void {
     const { nowMs } = this.#context;
     for (const [known, atMs] of this.#warnedAtMs)

@@ -1,6 +1,6 @@
 /**
- * B1 and B2: a placer that has seen everything happen answers as one that sees it all for the first
- * time.
+ * placer/fresh-candidates and placer/deterministic-choice: a placer that has seen everything happen
+ * answers as one that sees it all for the first time.
  */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
@@ -207,7 +207,7 @@ class World {
 }
 
 describe('a placer', () => {
-  it('answers after whatever has happened as one that was just made (B1, B2)', () => {
+  it('answers after whatever has happened as one that was just made (placer/fresh-candidates, placer/deterministic-choice)', () => {
     fc.assert(
       fc.property(
         fc.constantFrom(...PLACEMENT_POLICIES),

@@ -2,8 +2,8 @@
  * Finds places for instances.
  *
  * Invariants:
- *  B2. The same facts lead to the same choice. Ties are settled by a hash of the demand, and not by
- *      what was ranked before.
+ *  - placer/deterministic-choice: The same facts lead to the same choice. Ties are settled by a
+ *    hash of the demand, and not by what was ranked before.
  */
 
 import { ok, type Result, refused } from '../../../core/base/result.ts';
@@ -322,7 +322,7 @@ export class Placer {
     return this.#near.isBound(service);
   }
 
-  /** Checks B1, for simulation and tests. */
+  /** Checks placer/fresh-candidates, for simulation and tests. */
   assertFresh(): void {
     this.#candidates.assertFresh();
   }

@@ -185,7 +185,7 @@ describe('the records in a data directory', () => {
     expect(fromSnapshot).toMatchObject({ ok: true, records: REPLICAS });
   });
 
-  it('show an altered entry, also one whose checksum was made to fit (D4)', async () => {
+  it('show an altered entry, also one whose checksum was made to fit (decisions/entry-names-tip)', async () => {
     const path = await write();
     const altered = await tamper(path, (database) =>
       rewrite(database, entryKey(FIRST_DECISION), (text) =>

@@ -69,7 +69,7 @@ function moveUsers(
   changes.event(`service/${key}`, `users of ${who} move from ${from} to ${to}: ${why}`);
 }
 
-/** N1: `max` may have become smaller since the addition was decided. */
+/** self-organising/at-most-max: `max` may have become smaller since the addition was decided. */
 export function exceedsMax(
   { generation, replicas, specs }: ServiceRecord,
   addition: Addition | undefined,
@@ -79,8 +79,8 @@ export function exceedsMax(
 }
 
 /**
- * N2: since the stop was decided, the service may have been given a larger `min` or a fixed replica
- * count.
+ * self-organising/at-least-min: since the stop was decided, the service may have been given a
+ * larger `min` or a fixed replica count.
  */
 export function isNeeded(state: OrchestratorState, { service: key }: InstanceRecord): boolean {
   const { deleting, generation, replicas, specs } = must(state.services.get(key), `service ${key}`);

@@ -1,4 +1,4 @@
-/** Self-organising services (N1 to N3). */
+/** Self-organising services (the `self-organising/` invariants). */
 import { describe, expect, test } from 'vitest';
 import { gridOf } from '../../../core/capacity/grid.ts';
 import type { DesiredMessage } from '../../../core/model/messages/messages.ts';
@@ -140,7 +140,7 @@ describe('an idle instance', () => {
   test.each([
     ['min has grown', organised({ replicas: 2 }, { min: 2 })],
     ['the service has a fixed number', organised({ replicas: 2, selfOrganising: undefined })],
-  ])('stays if %s since the decision (N2)', (_, request) => {
+  ])('stays if %s since the decision (self-organising/at-least-min)', (_, request) => {
     const edge = site();
     for (const node of ['a', 'b']) edge.node(node, {}, MUNICH);
     edge.request(organised({ replicas: 2 }));
@@ -156,7 +156,7 @@ describe('an idle instance', () => {
     expect(edge.core.state.services.get('web')?.replicas).toBe(2);
   });
 
-  test('ends, and no other; and min instances stay (N2)', () => {
+  test('ends, and no other; and min instances stay (self-organising/at-least-min)', () => {
     const edge = site();
     for (const node of ['a', 'b', 'c']) edge.node(node, {}, MUNICH);
     edge.request(organised({ replicas: 3 }, { min: 1 }));
@@ -192,7 +192,7 @@ describe('an idle instance', () => {
   });
 });
 
-test('clusters share max, and may use no more than their share (N1)', () => {
+test('clusters share max, and may use no more than their share (self-organising/at-most-max)', () => {
   const edge = site();
   edge.cluster('bavaria', ['m1', 'm2'], MUNICH);
   edge.cluster('brandenburg', ['p1', 'p2'], POTSDAM);
@@ -330,7 +330,7 @@ test('an instance ends for lack of users also after another one has moved', () =
   expect(edge.core.state.instances.get('web-2')?.leaving).toBe('idle');
 });
 
-test('instances that wait for their last user count, and end if their place is needed (N1)', () => {
+test('instances that wait for their last user count, and end if their place is needed (self-organising/at-most-max)', () => {
   const edge = site();
   const nodes = ['a', 'b', 'c'];
   for (const node of nodes) edge.node(node, {}, MUNICH);

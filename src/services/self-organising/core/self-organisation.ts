@@ -4,13 +4,13 @@
  * users and of their machines.
  *
  * Invariants:
- *  N1. The instances that the service may run are never more than `max`. A cluster counts with all
- *      copies that it may run, also while it is cut off. Only a successor may run beside the
- *      instance that it replaces.
- *  N2. Idleness leaves at least `min` instances.
- *  N3. Users never go back to the instance that could not serve them, for `NOT_BACK_MS`. A parent
- *      never sends them back to the child that has reported them. So the search for a better
- *      instance ends.
+ *  - self-organising/at-most-max: The instances that the service may run are never more than `max`.
+ *    A cluster counts with all copies that it may run, also while it is cut off. Only a successor
+ *    may run beside the instance that it replaces.
+ *  - self-organising/at-least-min: Idleness leaves at least `min` instances.
+ *  - self-organising/no-bounce-back: Users never go back to the instance that could not serve them,
+ *    for `NOT_BACK_MS`. A parent never sends them back to the child that has reported them. So the
+ *    search for a better instance ends.
  */
 import { minBy } from '../../../core/base/collections/min-by.ts';
 import { distanceKm } from '../../../core/capacity/geo.ts';
@@ -110,7 +110,8 @@ class UserPlan {
   }
 
   /**
-   * Stops idle instances one at a time, because the others may get the stopped one's users (N2).
+   * Stops idle instances one at a time, because the others may get the stopped one's users
+   * (self-organising/at-least-min).
    */
   #endIdle(instance: InstanceRecord): void {
     const { kept, service, stopped, successors } = this.#plan;
@@ -232,7 +233,7 @@ class UserPlan {
     });
   }
 
-  /** The destinations to which the users may move (N3). */
+  /** The destinations to which the users may move (self-organising/no-bounce-back). */
   #destinationsFor(
     { id }: InstanceRecord,
     { networks }: UserGroup,
@@ -255,7 +256,7 @@ class UserPlan {
         .flatMap((instance) =>
           destinationsOf(instance, context.state.specOf(instance), context.observations),
         ),
-      // The parent decides who goes to another cluster (N3).
+      // The parent decides who goes to another cluster (self-organising/no-bounce-back).
       ...(context.isParentConnected ? [] : destinationsInGrid(this.#users.siblingsOf(service.key))),
     ];
     return this.#destinations;

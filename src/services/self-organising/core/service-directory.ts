@@ -30,7 +30,7 @@ export function serviceDirectory(
   const own = state.services.get(name);
   const services = own ? [own] : state.servicesOfParent(name);
   const isPerSite = services.some((one) => staysInSite(one)) || context.published.isPerSite(name);
-  const isLocal = isPerSite && isSite(state); // U7
+  const isLocal = isPerSite && isSite(state); // connections/stay-in-site
   const published = publishedDestinations(name, context, isLocal);
   if (services.length === 0 && published.length === 0 && !isLocal) return null;
   const all = services.flatMap(({ key }) => state.instancesOf(key));

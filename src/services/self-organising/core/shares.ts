@@ -1,7 +1,7 @@
 /**
  * Decides how many copies of a self-organising service each cluster may run: its share of `max`. A
  * cluster adds and stops copies by itself, even while it is offline, so it gets its share in
- * advance (N1 in self-organisation.ts).
+ * advance (self-organising/at-most-max in self-organisation.ts).
  */
 import type { SelfOrganising } from '../../../core/model/spec/self-organising.ts';
 import { assignedVersion, type InstanceRecord } from '../../../core/orchestrator/state/records.ts';
@@ -13,9 +13,9 @@ const REDUCED_FOR_MS = 120_000;
 const UNUSED_FOR_MS = 5_000;
 
 /**
- * How many more instances the service may have after the decisions so far (N1). Stopping instances
- * count if stopping can take long, because they are waiting for their last user or their cluster is
- * offline.
+ * How many more instances the service may have after the decisions so far
+ * (self-organising/at-most-max). Stopping instances count if stopping can take long, because they
+ * are waiting for their last user or their cluster is offline.
  */
 export function countFree(plan: ServicePlan, { max }: SelfOrganising): number {
   const leaving = plan.context.state
@@ -118,8 +118,8 @@ export function takeBackCopies(plan: ServicePlan): void {
 }
 
 /**
- * N1: a reduced share takes effect once the cluster has received it and runs no more copies than it
- * allows.
+ * self-organising/at-most-max: a reduced share takes effect once the cluster has received it and
+ * runs no more copies than it allows.
  */
 export function confirmShares(plan: ServicePlan): void {
   const { observations } = plan.context;

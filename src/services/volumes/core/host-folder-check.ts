@@ -2,8 +2,8 @@
  * Decides whether a host folder still has its data. The node may not put an id into the folder, so
  * it remembers where the folder was when it last had files (ADR 0057).
  *
- *  E12. No instance starts with an empty host folder whose files were last seen at another
- *       location, unless an operator has accepted the loss.
+ *  - volumes/no-empty-host-folder: No instance starts with an empty host folder whose files were
+ *    last seen at another location, unless an operator has accepted the loss.
  */
 
 /** Contains no device or inode number, because a reboot can change both. */

@@ -1,4 +1,7 @@
-/** Services with host folders (S6, R9, R10). */
+/**
+ * Services with host folders (state/exclusive-volumes, volumes/reuse-latest,
+ * volumes/follow-host-folders).
+ */
 import { expect, test } from 'vitest';
 import { inApplyOrder } from '../../../core/kinds/service/apply-order.ts';
 import type { ClientRequest } from '../../../core/model/requests.ts';

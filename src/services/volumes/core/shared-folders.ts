@@ -2,8 +2,9 @@
  * Keeps services that share a host folder on one child (ADR 0056).
  *
  * Invariant:
- *  R10. An instance without data of its own goes to a child where its host folders have been
- *       written. If there is none yet, it joins the services that share a folder with it.
+ *  - volumes/follow-host-folders: An instance without data of its own goes to a child where its
+ *    host folders have been written. If there is none yet, it joins the services that share a
+ *    folder with it.
  */
 
 import { ok, type Result, refused } from '../../../core/base/result.ts';
@@ -41,7 +42,10 @@ interface FolderQuery {
   readonly isEligible: (child: string) => boolean;
 }
 
-/** Enforces R10. Refuses if the instance's folders have been written on different children. */
+/**
+ * Enforces volumes/follow-host-folders. Refuses if the instance's folders have been written on
+ * different children.
+ */
 export function findFolderHomes(
   state: OrchestratorState,
   query: FolderQuery,

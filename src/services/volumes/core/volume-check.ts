@@ -1,8 +1,8 @@
 /**
  * Decides whether an instance may start with what a node finds in the place of a volume.
  *
- *  E10. No instance starts on another folder in the place of a volume that has been used, unless an
- *       operator has accepted the loss of that volume.
+ *  - volumes/no-substitute-folder: No instance starts on another folder in the place of a volume
+ *    that has been used, unless an operator has accepted the loss of that volume.
  */
 import { splitLevel } from '../../../core/base/ids.ts';
 import type { KnownVolume, VolumeReport } from '../../../core/model/messages/volume-ids.ts';

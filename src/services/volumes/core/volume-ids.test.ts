@@ -1,4 +1,4 @@
-/** The ids of volumes in the log (R12). */
+/** The ids of volumes in the log (volumes/no-silent-replacement). */
 import { describe, expect, test } from 'vitest';
 import { assignment } from '../../../core/agent/testing.ts';
 import type { VolumeReport } from '../../../core/model/messages/volume-ids.ts';
@@ -130,7 +130,7 @@ function claimedLate(): TestOrchestrator {
   return site;
 }
 
-test('R13: a late claim to a volume neither attracts nor stops its service', () => {
+test('volumes/adopt-only-on-join: a late claim to a volume neither attracts nor stops its service', () => {
   for (const placement of [{}, { node: 'n1' }]) {
     const site = claimedLate();
     site.request(db({ placement }));
@@ -138,7 +138,7 @@ test('R13: a late claim to a volume neither attracts nor stops its service', () 
   }
 });
 
-test('R13: a service that is placed at such a volume gets it, and stays with it', () => {
+test('volumes/adopt-only-on-join: a service that is placed at such a volume gets it, and stays with it', () => {
   const site = claimedLate();
   site.request(db({ placement: { node: 'n2' } }));
   expect(problems(site)).toEqual(['n2 ok']);
@@ -222,7 +222,7 @@ describe('containers without a declared volume', () => {
     expect(site.view(id).child).toBe('n2');
   });
 
-  test('R13: a late claim to a host folder does not hold back a service', () => {
+  test('volumes/adopt-only-on-join: a late claim to a host folder does not hold back a service', () => {
     const site = twoNodes();
     site.pass(3_700_000, 'n1', 'n2');
     report(site, 'n2', { ...folders, name: 'other/host-folders' });
@@ -230,7 +230,7 @@ describe('containers without a declared volume', () => {
     expect(site.on('n1')).toEqual(['db-1']);
   });
 
-  test('R13: a late VOLUME counts once an instance has used it', () => {
+  test('volumes/adopt-only-on-join: a late VOLUME counts once an instance has used it', () => {
     const site = twoNodes();
     site.pass(3_700_000, 'n1', 'n2');
     report(site, 'n2', data(X, 'found', 'db/image-volumes'));

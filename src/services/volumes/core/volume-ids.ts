@@ -1,10 +1,10 @@
 /**
  * Records the volumes that children report, and passes their ids down with assignments (ADR 0057).
  *
- *  R12. No instance gets a new volume in the place of one that has been used, unless an operator
- *       has accepted the loss, deleted the volume or removed its child.
- *  R13. A volume that a child was never assigned attracts a service only if the child reports it
- *       when it joins, or in its first report after a restore.
+ *  - volumes/no-silent-replacement: No instance gets a new volume in the place of one that has been
+ *    used, unless an operator has accepted the loss, deleted the volume or removed its child.
+ *  - volumes/adopt-only-on-join: A volume that a child was never assigned attracts a service only
+ *    if the child reports it when it joins, or in its first report after a restore.
  */
 
 import { isEqual } from '../../../core/base/equal.ts';
@@ -134,7 +134,8 @@ export function recordVolumes(
     const isInUse = name === IMAGE_VOLUMES && claimImageVolumes(state, owner, child, changes, atMs);
     if (record.state !== 'missing' && !isInUse) changes.event(subject, `found on ${child}`);
   }
-  // At other times, the assignments of the child already name its folders (R13).
+  // At other times, the assignments of the child already name its folders
+  // (volumes/adopt-only-on-join).
   for (const { folders, name, state: now } of mayBringData ? records : [])
     if (folders && now !== 'deleted') addFolders(state, name.split('/')[0] ?? '', child, folders);
   const recorded = new Set(records.map(({ name }) => name));
@@ -332,7 +333,10 @@ export function mayAwaitVolumes(state: OrchestratorState, key: string, spec: Ser
   return false;
 }
 
-/** Why the instance must wait for its data before it is placed (R12), or null if it need not. */
+/**
+ * Why the instance must wait for its data before it is placed (volumes/no-silent-replacement), or
+ * null if it need not.
+ */
 export function findAwaitedVolumes(
   state: OrchestratorState,
   { demand, isNew, place, service, spec }: VolumeDemand,

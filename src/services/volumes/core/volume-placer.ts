@@ -1,4 +1,7 @@
-/** Finds places for instances with volumes or host folders (S6, R9, R10). */
+/**
+ * Finds places for instances with volumes or host folders (state/exclusive-volumes,
+ * volumes/reuse-latest, volumes/follow-host-folders).
+ */
 
 import { must } from '../../../core/base/assert.ts';
 import { ok, type Result, refused } from '../../../core/base/result.ts';

@@ -1,4 +1,4 @@
-/** Services with volumes (S6, R9). */
+/** Services with volumes (state/exclusive-volumes, volumes/reuse-latest). */
 import { expect, test } from 'vitest';
 import { assignment } from '../../../core/agent/testing.ts';
 import { reportOf, TestOrchestrator, web } from '../../../core/orchestrator/testing/site.ts';
@@ -158,7 +158,7 @@ test('a volume is deleted only if nothing needs it, and a removed node takes its
   expect(volumeViews(site.core.state)).toMatchObject([{ child: homeOf(site)[0] }]);
 });
 
-test('no instance starts with a volume whose deletion has begun (S6)', () => {
+test('no instance starts with a volume whose deletion has begun (state/exclusive-volumes)', () => {
   const site = siteWith();
   const [home] = homeOf(site);
   const volume = { owner: 'db', name: 'data', child: home };

@@ -3,7 +3,8 @@
  * It stays at its child when the instance ends, and the next instance of the service goes there.
  * Writable host folders count as volumes (ADR 0056).
  *
- * Holds S6 (two instances never have the same data) and R9 (an instance goes to its data).
+ * Holds state/exclusive-volumes (two instances never have the same data) and volumes/reuse-latest
+ * (an instance goes to its data).
  */
 
 import { assert, must } from '../../../core/base/assert.ts';
@@ -55,7 +56,7 @@ export class VolumeTable {
     return this.#sets.get(owner) ?? [];
   }
 
-  /** The sets that decide where the owner's instances run (R13). */
+  /** The sets that decide where the owner's instances run (volumes/adopt-only-on-join). */
   confirmedOf(owner: string): readonly VolumeSet[] {
     return this.of(owner).filter(({ isUnconfirmed }) => !isUnconfirmed);
   }
@@ -235,7 +236,10 @@ export function leaveVolumes(
   else state.volumes.put(set);
 }
 
-/** From now on, new instances go to these volumes (R9), even if their child refuses them. */
+/**
+ * From now on, new instances go to these volumes (volumes/reuse-latest), even if their child
+ * refuses them.
+ */
 export function keepVolumes(state: OrchestratorState, instance: InstanceRecord): void {
   for (const set of unusedVolumes(state, instance)) set.isUsed = true;
 }
@@ -285,7 +289,10 @@ export interface GivenPlace {
   readonly child: string;
 }
 
-/** Where the instance may run (S6, R9). `place`: see places.ts. `given`: by instance. */
+/**
+ * Where the instance may run (state/exclusive-volumes, volumes/reuse-latest). `place`: see
+ * places.ts. `given`: by instance.
+ */
 export function volumePlaces(
   state: OrchestratorState,
   asked: Pick<InstanceRecord, 'id' | 'service' | 'place'>,
@@ -370,7 +377,7 @@ export function describeVolumes(spec: ServiceSpec): string {
   return folder ? `folder ${folder.path}` : `volume ${IMAGE_VOLUMES}`;
 }
 
-/** The kind of a refusal by a child that an instance has to wait for (R9). */
+/** The kind of a refusal by a child that an instance has to wait for (volumes/reuse-latest). */
 export const WAITS_FOR_VOLUMES = 'volumes';
 
 /** Why the children with the data refuse an instance. `what`: such as `its volume data`. */
@@ -386,7 +393,7 @@ export function refusalsOfKeepers(
   });
 }
 
-/** Checks S6, for simulation and tests. */
+/** Checks state/exclusive-volumes, for simulation and tests. */
 export function assertVolumes(state: OrchestratorState): void {
   const users = new Map<string, string>();
   for (const instance of state.instances.values()) {
@@ -399,8 +406,14 @@ export function assertVolumes(state: OrchestratorState): void {
     if (inheritsVolumes(state, instance)) continue;
     const owner = ownerOf(state, instance);
     const key = `${owner} ${child}`;
-    assert(!users.has(key), `S6: ${users.get(key)} and ${id} have the same volumes on ${child}`);
+    assert(
+      !users.has(key),
+      `state/exclusive-volumes: ${users.get(key)} and ${id} have the same volumes on ${child}`,
+    );
     users.set(key, id);
-    assert(state.volumes.findAt(owner, child ?? ''), `S6: volumes of ${id} on ${child}`);
+    assert(
+      state.volumes.findAt(owner, child ?? ''),
+      `state/exclusive-volumes: volumes of ${id} on ${child}`,
+    );
   }
 }

@@ -1,4 +1,7 @@
-/** A site that gets a parent at another depth does not start its databases empty (E10). */
+/**
+ * A site that gets a parent at another depth does not start its databases empty
+ * (volumes/no-substitute-folder).
+ */
 import { expect, test } from 'vitest';
 import { assignment } from '../../../core/agent/testing.ts';
 import type { Assignment } from '../../../core/model/messages/messages.ts';

@@ -67,7 +67,10 @@ export class NodeVolumes {
     void this.refresh();
   }
 
-  /** Enforces E10 for a site that has moved in the tree. Rejects with `volume_missing`. */
+  /**
+   * Enforces volumes/no-substitute-folder for a site that has moved in the tree. Rejects with
+   * `volume_missing`.
+   */
   async #refuseOtherLevel({ id, service, spec }: Assignment): Promise<void> {
     const owner = volumeOwner(id, service);
     const isNew = (name: string) => !this.#reports.some((one) => one.name === `${owner}/${name}`);

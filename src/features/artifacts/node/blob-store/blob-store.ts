@@ -185,7 +185,10 @@ export class FileBlobStore implements BlobStore {
     throw new CodedError('not_found', `blob ${hash}`);
   }
 
-  /** Syncs the content, then renames the file, then syncs the folder (Z1). */
+  /**
+   * Syncs the content, then renames the file, then syncs the folder
+   * (blob-store/verified-and-durable).
+   */
   async #complete(hash: string, part: string, file: FileHandle): Promise<void> {
     const sum = createHash('sha256');
     await pipeline(createReadStream(part, { highWaterMark: READ_BYTES }), sum);

@@ -2,8 +2,9 @@
  * Applies the decisions of the leader about formed clusters. Each is checked again, because the
  * state may have changed since the leader decided.
  *
- *  M2. An operation reserves all of its nodes, or none.
- *  M4. Every operation ends as CREATED or FAILED. A failed one reserves no node.
+ *  - formation/reserve-all-or-none: An operation reserves all of its nodes, or none.
+ *  - formation/operations-finish: Every operation ends as CREATED or FAILED. A failed one reserves
+ *    no node.
  */
 import { isEqual } from '../../../../core/base/equal.ts';
 import { drainChild, removeChild } from '../../../../core/orchestrator/children/child-requests.ts';
@@ -206,7 +207,7 @@ const HANDLERS: { readonly [T in FormationStep['do']]: StepHandler<T> } = {
   },
 };
 
-/** Enforces M2. Returns null if all nodes can be reserved. */
+/** Enforces formation/reserve-all-or-none. Returns null if all nodes can be reserved. */
 function findConflict(
   state: OrchestratorState,
   { together, topology }: OperationRecord,
@@ -231,7 +232,7 @@ function findConflict(
   return null;
 }
 
-/** Whether none of these nodes belongs to another cluster (M1). */
+/** Whether none of these nodes belongs to another cluster (formation/one-per-node). */
 function areFreeFor(
   { formations }: OrchestratorState,
   cluster: string,
@@ -291,7 +292,10 @@ function forgetInOthers(formations: Formations, { cluster: name, members }: Form
       });
 }
 
-/** Rolls back the topology and all topologies that were changed together with it (M4). */
+/**
+ * Rolls back the topology and all topologies that were changed together with it
+ * (formation/operations-finish).
+ */
 function failOperation(context: ChangeContext, operation: OperationRecord, reason: string): void {
   undoOperation(context, operation, reason);
   for (const id of operation.together) {

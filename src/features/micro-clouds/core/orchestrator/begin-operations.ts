@@ -1,6 +1,6 @@
 /**
  * Decides which topology operations start now. Operations that were requested together either all
- * get their nodes, or none of them starts (M2).
+ * get their nodes, or none of them starts (formation/reserve-all-or-none).
  */
 import { backOffMs } from '../../../../core/base/back-off.ts';
 import type { PlannedCluster } from '../plan-topology.ts';

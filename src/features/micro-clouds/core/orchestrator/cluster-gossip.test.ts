@@ -43,7 +43,7 @@ test('members learn the addresses of the others, and the number of the key', () 
   });
 });
 
-test('with one missed heartbeat, a member that is dead in gossip is lost (G1)', () => {
+test('with one missed heartbeat, a member that is dead in gossip is lost (gossip/close-needs-missed-heartbeat)', () => {
   hears('memberDead', 'b');
   site.pass(2_000, 'a', 'c');
   expect(isConnected('b')).toBe(true);
@@ -51,7 +51,7 @@ test('with one missed heartbeat, a member that is dead in gossip is lost (G1)', 
   expect(isConnected('b')).toBe(false);
 });
 
-test('gossip alone ends no session (G1)', () => {
+test('gossip alone ends no session (gossip/close-needs-missed-heartbeat)', () => {
   hears('memberDead', 'b');
   site.pass(10_000, 'a', 'b', 'c');
   expect(isConnected('b')).toBe(true);
@@ -63,7 +63,7 @@ test('without gossip, one missed heartbeat is not enough', () => {
   expect(isConnected('b')).toBe(true);
 });
 
-test('the replica vouches for a connected member that UDP does not reach (G2)', () => {
+test('the replica vouches for a connected member that UDP does not reach (gossip/vouch-needs-session)', () => {
   for (const name of ['a', 'c']) hears('memberAlive', name);
   site.pass(4_000, 'a', 'b', 'c');
   expect(site.vouches).toEqual([{ type: 'vouch', member: 'b', isAlive: true }]);
@@ -71,7 +71,7 @@ test('the replica vouches for a connected member that UDP does not reach (G2)', 
   expect(site.vouches.slice(1)).toEqual([{ type: 'vouch', member: 'b', isAlive: false }]);
 });
 
-test('a replica that has lost the lead vouches for no member (G2)', () => {
+test('a replica that has lost the lead vouches for no member (gossip/vouch-needs-session)', () => {
   for (const name of ['a', 'c']) hears('memberAlive', name);
   site.pass(4_000, 'a', 'b', 'c');
   const leadership = { leads: false, term: 2, leader: 'r2' };
@@ -79,7 +79,7 @@ test('a replica that has lost the lead vouches for no member (G2)', () => {
   expect(site.vouches.at(-1)).toEqual({ type: 'vouch', member: 'b', isAlive: false });
 });
 
-test('the replica does not vouch for a node that has left the cluster (G2)', () => {
+test('the replica does not vouch for a node that has left the cluster (gossip/vouch-needs-session)', () => {
   for (const name of ['a', 'c']) hears('memberAlive', name);
   site.pass(4_000, 'a', 'b', 'c');
   site.fromParent();

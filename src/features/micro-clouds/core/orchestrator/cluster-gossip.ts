@@ -2,9 +2,11 @@
  * Gossip in a cluster that was formed from free nodes (ADR 0026). Sends each member the addresses
  * of the others, and processes what this replica's node learns about them.
  *
- *  G1. Gossip alone never closes a session. Its verdict does so only after a missed heartbeat.
- *  G2. This replica vouches for a member that has a session but is unreachable over UDP. It never
- *      vouches without a session, because its node would then never declare the member dead.
+ *  - gossip/close-needs-missed-heartbeat: Gossip alone never closes a session. Its verdict does so
+ *    only after a missed heartbeat.
+ *  - gossip/vouch-needs-session: This replica vouches for a member that has a session but is
+ *    unreachable over UDP. It never vouches without a session, because its node would then never
+ *    declare the member dead.
  */
 import { isEqual } from '../../../../core/base/equal.ts';
 import { isLate } from '../../../../core/orchestrator/children/failure-detection.ts';
@@ -111,7 +113,7 @@ export class ClusterGossip {
     for (const name of this.#vouched) if (!members.has(name)) this.#vouch(name, false);
   }
 
-  /** Implements G2. */
+  /** Implements gossip/vouch-needs-session. */
   #vouch(member: string, isAlive: boolean): void {
     if (this.#vouched.has(member) === isAlive) return;
     if (isAlive) this.#vouched.add(member);

@@ -3,7 +3,7 @@
  * steps (ADR 0025). It changes nothing. There is no script of steps: a new leader decides from the
  * same state and the same reports.
  *
- *  M5. Deciding again on the result of all steps decides nothing.
+ *  - formation/idempotent-decisions: Deciding again on the result of all steps decides nothing.
  */
 import { must } from '../../../../core/base/assert.ts';
 import { backOffMs } from '../../../../core/base/back-off.ts';

@@ -1,6 +1,6 @@
 /**
  * The leader's decisions about formed clusters: at the home of their nodes, and in a formed cluster
- * itself. As for services (I1), one round is in flight at a time.
+ * itself. As for services (orchestrator/one-round-in-flight), one round is in flight at a time.
  */
 
 import { isEqual } from '../../../../core/base/equal.ts';

@@ -74,7 +74,7 @@ describe('a topology', () => {
     });
   });
 
-  test('gets all nodes or none, and says who has them (M2)', () => {
+  test('gets all nodes or none, and says who has them (formation/reserve-all-or-none)', () => {
     const site = pool('a', 'b', 'c');
     apply(site, 'milan', 'a', 'b');
     apply(site, 'rome', 'b', 'c');
@@ -197,7 +197,7 @@ describe('topologies of one file', () => {
     expect(site.core.state.formations.holderOf('b')?.topology).toBe('rome');
   });
 
-  test('get all nodes or none (M2)', () => {
+  test('get all nodes or none (formation/reserve-all-or-none)', () => {
     const site = pool('a', 'b');
     applyBoth(site, { nodes: { a: {} } }, { select: 'memory>=1Gi', count: 2 });
     site.pass(15_000, 'a', 'b');

@@ -2,7 +2,8 @@
  * The part of the replicated state with formed clusters, topologies and operations (ADR 0025).
  * Records are replaced as a whole, so that the index of nodes stays true.
  *
- *  M1. A node is a member of at most one formation, and of at most one topology.
+ *  - formation/one-per-node: A node is a member of at most one formation, and of at most one
+ *    topology.
  */
 
 import { assert, must } from '../../../../core/base/assert.ts';
@@ -208,12 +209,15 @@ export class Formations {
   }
 }
 
-/** Checks M1, for simulation and tests. */
+/** Checks formation/one-per-node, for simulation and tests. */
 export function assertFormations(formations: Formations): void {
   const holders = new Map<string, NodeHolder>();
   const hold = (node: string, holder: NodeHolder, isSame: (other: NodeHolder) => boolean) => {
     const other = holders.get(node) ?? holder;
-    assert(isSame(other), `M1: ${node} is in ${other.cluster} and ${holder.cluster}`);
+    assert(
+      isSame(other),
+      `formation/one-per-node: ${node} is in ${other.cluster} and ${holder.cluster}`,
+    );
     holders.set(node, other);
   };
   for (const { formation, topology } of formations.clusters.values())
@@ -224,7 +228,10 @@ export function assertFormations(formations: Formations): void {
   for (const [topology, goal] of formations.goals) {
     must(formations.operations.get(goal.operation), `operation ${goal.operation}`);
     const members = goal.clusters.flatMap((cluster) => cluster.members.map(({ node }) => node));
-    assert(new Set(members).size === members.length, `M1: ${topology} plans a node twice`);
+    assert(
+      new Set(members).size === members.length,
+      `formation/one-per-node: ${topology} plans a node twice`,
+    );
     for (const { members, name } of goal.clusters)
       for (const { node } of members)
         hold(node, { topology, cluster: name }, (other) => other.topology === topology);

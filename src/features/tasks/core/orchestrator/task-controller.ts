@@ -1,7 +1,7 @@
 /**
  * The leader's decisions about tasks: records results, and leases waiting parts to children with
- * free capacity. As with services (I1), only one round is in flight at a time, so a busy leader
- * decides about many tasks at once.
+ * free capacity. As with services (orchestrator/one-round-in-flight), only one round is in flight
+ * at a time, so a busy leader decides about many tasks at once.
  */
 
 import { isPending } from '../../../../core/base/deadlines.ts';

@@ -1,4 +1,7 @@
-/** Tasks in an orchestrator: V1 to V3 of features/tasks/core/task-queue.ts. */
+/**
+ * Tasks in an orchestrator: tasks/one-result, tasks/one-state-per-part and tasks/unique-attempts of
+ * features/tasks/core/task-queue.ts.
+ */
 import { describe, expect, it } from 'vitest';
 import { must } from '../../../../core/base/assert.ts';
 import { TestOrchestrator } from '../../../../core/orchestrator/testing/site.ts';
