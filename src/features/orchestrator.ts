@@ -14,3 +14,5 @@ interface FeatureTypes {
 export type FeatureCommand = FeatureTypes[keyof FeatureTypes]['command'];
 export type FeatureInput = FeatureTypes[keyof FeatureTypes]['input'];
 export type FeatureEffect = FeatureTypes[keyof FeatureTypes]['effect'];
+/** The settings that features add to `OrchestratorInit`. All are optional. */
+export type FeatureInit = MicroCloudTypes['init'] & TaskTypes['init'];

@@ -6,7 +6,6 @@
  *    detect.
  */
 
-import type { TaskWork } from '../../features/tasks/core/task-messages.ts';
 import type { HostAllowance } from '../model/host-allowance.ts';
 import { toAbsolutePath } from '../model/spec/paths.ts';
 import type { PlainSpec, ServiceSpec } from '../model/spec/service.ts';
@@ -53,10 +52,6 @@ export function hostAccessOf(spec: ServiceSpec): HostAccess[] {
     ...listOf('devices', Object.keys(spec.resources.devices ?? {})),
     ...listOf('ports', privileged),
   ];
-}
-
-export function hostAccessOfTask({ program, rules }: TaskWork): HostAccess[] {
-  return [...hostAccessOf(program), ...(rules.parallel === 'per-node' ? [NODE_ACTION] : [])];
 }
 
 /** Every access that the allowance permits. */

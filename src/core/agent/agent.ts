@@ -181,10 +181,10 @@ export class Agent {
       case 'usageMeasured':
         this.#usage.measured(input, nowMs);
         return;
-      case 'tasksChanged':
+      case 'featureStatusChanged':
         this.#resources.taskRoom = input.room;
         this.#resources.taskTenants = input.tenants ?? [];
-        this.#parent.taskReports = input.reports;
+        this.#parent.featureStatusChanged(input.status);
         return;
       case 'contentsChanged':
         this.#parent.contents = input.reports;

@@ -3,7 +3,7 @@
  * the driver must do. The driver carries out the effects of one input in order.
  */
 
-import type { TaskReport } from '../../features/tasks/core/task-messages.ts';
+import type { FeatureStatus } from '../../features/messages.ts';
 import type { Tenant } from '../access/tenants.ts';
 import type { Result } from '../base/result.ts';
 import type { DiskVerdict } from '../model/messages/disk-use.ts';
@@ -118,14 +118,14 @@ export type AgentInput =
       readonly users: ReadonlyMap<string, Result<UserConnections, string>>;
     }
   /**
-   * `room`: the resources that tasks reserve. `reports`: all attempts that the parent has leased to
-   * the node.
+   * `status`: one feature's part of what the node reports to its parent. `room` and `tenants`: the
+   * resources and the tenants of all work on the node other than instances.
    */
   | {
-      readonly type: 'tasksChanged';
+      readonly type: 'featureStatusChanged';
+      readonly status: FeatureStatus;
       readonly room: ResourceVector;
-      readonly reports: ReadonlyMap<string, TaskReport>;
-      readonly tenants?: readonly Tenant[];
+      readonly tenants?: readonly Tenant[] | undefined;
     }
   /** All configs and secrets that the node has as files. */
   | { readonly type: 'contentsChanged'; readonly reports: readonly ContentsReport[] }

@@ -3,7 +3,7 @@
  * has changed. What counts as a change is decided by `ChildSession` (invariants C).
  */
 
-import type { TaskReport } from '../../features/tasks/core/task-messages.ts';
+import type { FeatureStatus } from '../../features/messages.ts';
 import type { DesiredMessage, InstanceReport } from '../model/messages/messages.ts';
 import type { ContentsReport } from '../model/messages/node-contents.ts';
 import type { NodeUse } from '../model/messages/node-use.ts';
@@ -22,11 +22,11 @@ export class NodeUplink {
   readonly #resources: NodeResources;
   readonly #emit: EmitEffect;
   readonly #latest = new Map<string, InstanceReport>();
-  taskReports: ReadonlyMap<string, TaskReport> | undefined;
   contents: readonly ContentsReport[] | undefined;
   volumes: readonly VolumeReport[] | undefined;
   readings: ChildReadings | undefined;
   #use: NodeUse | undefined;
+  #features: FeatureStatus | undefined;
 
   constructor(
     components: {
@@ -63,6 +63,11 @@ export class NodeUplink {
     this.#use = use;
   }
 
+  /** Keeps the parts of the other features. */
+  featureStatusChanged(status: FeatureStatus): void {
+    this.#features = { ...this.#features, ...status };
+  }
+
   /** Returns the update that the message completes, or null if it completes none. */
   desiredReceived(message: DesiredMessage): DesiredUpdate | null {
     const received = this.#session.desiredReceived(message);
@@ -85,7 +90,7 @@ export class NodeUplink {
     for (const { id, report } of this.#instances.values()) this.#latest.set(id, report);
     const { epoch, version } = this.#desired;
     const summary = this.#resources.summary();
-    const { contents, latest: instances, readings, taskReports: tasks, volumes } = this;
+    const { contents, latest: instances, readings, volumes } = this;
     return {
       epoch,
       version,
@@ -94,7 +99,7 @@ export class NodeUplink {
       use: this.#use,
       readings,
       contents,
-      tasks,
+      features: this.#features,
       volumes,
     };
   }

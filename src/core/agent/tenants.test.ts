@@ -40,7 +40,7 @@ test.for([
 
 test('a task of another namespace counts until it ends', () => {
   const node = startNode(true);
-  const status = { type: 'tasksChanged', room: ZERO, reports: new Map() } as const;
+  const status = { type: 'featureStatusChanged', room: ZERO, status: {} } as const;
   const scope = { namespace: 'lab', level: 0 };
   node.step({ ...status, tenants: [{ scope, runtime: 'python' }] });
   node.want([assignment('shop_web-1')]);

@@ -1,8 +1,6 @@
 /** The inputs, effects and settings of an orchestrator. */
 
-import type { Formation } from '../../features/micro-clouds/core/formation.ts';
-import type { FeatureEffect, FeatureInput } from '../../features/orchestrator.ts';
-import type { NextStart } from '../../features/tasks/core/orchestrator/task-schedules.ts';
+import type { FeatureEffect, FeatureInit, FeatureInput } from '../../features/orchestrator.ts';
 import type { Random } from '../base/prng.ts';
 import type { Leadership } from '../model/messages/leadership.ts';
 import type { DesiredMessage, DownMessage, UpMessage } from '../model/messages/messages.ts';
@@ -96,7 +94,7 @@ export type OrchestratorEffect =
   | { readonly type: 'vouch'; readonly member: string; readonly isAlive: boolean }
   | { readonly type: 'happened'; readonly event: EventView };
 
-export interface OrchestratorInit {
+export interface OrchestratorInit extends FeatureInit {
   readonly name: string;
   readonly epoch: string;
   readonly software: string;
@@ -126,14 +124,10 @@ export interface OrchestratorInit {
    * their instance.
    */
   readonly positionOf?: ((network: string) => Position | null) | undefined;
-  /** Computes when scheduled tasks start. Without it, they never start. */
-  readonly nextStart?: NextStart | undefined;
   /** The leadership mode. Defaults to standing leadership. */
   readonly leading?: LeadershipMode | undefined;
   /** The events from before a restart, oldest first. */
   readonly events?: readonly EventView[] | undefined;
-  /** Set for the founder of a cluster of free nodes (ADR 0025). */
-  readonly formation?: Formation | undefined;
   /** This replica, which founds the group. Undefined in tests that need no group. */
   readonly replica?:
     | Pick<ReplicaRecord, 'id' | 'name' | 'url' | 'publicKeyFingerprint'>

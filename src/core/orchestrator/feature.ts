@@ -4,6 +4,7 @@
  */
 import type { FeatureInput } from '../../features/orchestrator.ts';
 import type { ResourceRules } from '../kinds/kind.ts';
+import type { FeatureFields } from '../model/messages/feature-fields.ts';
 import type { DesiredMessage, Hello, Report } from '../model/messages/messages.ts';
 import type { PeerReport } from '../model/messages/peer-report.ts';
 import type { OrchestratorContext } from './context.ts';
@@ -17,6 +18,17 @@ export interface OrchestratorFeature<C extends { readonly type: string } = never
   readonly rules: Readonly<Record<string, ResourceRules>>;
   readonly commands: CommandHandlers<C>;
   createController(context: OrchestratorContext): FeatureController;
+  /**
+   * Returns the feature's fields of a peer report, cut down to a share of `budget`, which is for the
+   * whole report.
+   */
+  fitPeerReport?(report: PeerReport, budget: ByteBudget): FeatureFields<'peerReport'>;
+}
+
+export interface ByteBudget {
+  readonly maxBytes: number;
+  /** The size of a value as JSON, in bytes. */
+  readonly sizeOf: (value: unknown) => number;
 }
 
 /** Applies a committed entry. The handler is deterministic, and skips outdated decisions. */

@@ -57,14 +57,14 @@ describe('the child of an uplink', () => {
     const ids = Array.from({ length: 1_000 }, (_, at) => `run-${at}.0.1`);
     const result = { outcome: 'succeeded', output: 'x'.repeat(1_024) } as const;
     const tasks = new Map(ids.map((id) => [id, { id, ...result }]));
-    const hello = session.linkOpened('s', status({ tasks }), 0);
+    const hello = session.linkOpened('s', status({ features: { tasks } }), 0);
     expect(hello.tasks?.map(({ id }) => id)).toEqual(ids);
     session.desiredReceived(desired(0, 0));
     const sent = hello.tasks?.filter(({ outcome }) => outcome) ?? [];
-    for (let report = session.report(status({ tasks }), 0); report?.tasks; ) {
+    for (let report = session.report(status({ features: { tasks } }), 0); report?.tasks; ) {
       expect(JSON.stringify(report).length).toBeLessThan(2 ** 20);
       sent.push(...report.tasks);
-      report = session.report(status({ tasks }), 0);
+      report = session.report(status({ features: { tasks } }), 0);
     }
     expect(sent.map(({ id }) => id)).toEqual(ids);
   });

@@ -21,10 +21,13 @@
  *    until that state is in effect. Its old version may come from a log that the parent has lost.
  */
 
-import type { FormationReport } from '../../features/micro-clouds/core/formation.ts';
-import { firstThatFit } from '../../features/tasks/core/result-size.ts';
-import type { TaskReport } from '../../features/tasks/core/task-messages.ts';
+import { type FeatureStatus, MESSAGE_FEATURES } from '../../features/messages.ts';
 import { limits } from '../base/limits/limits.ts';
+import {
+  type FeatureFields,
+  type FieldReporter,
+  hasFeatureOrders,
+} from '../model/messages/feature-fields.ts';
 import type {
   DesiredMessage,
   Hello,
@@ -50,10 +53,7 @@ export interface ChildStatus {
    * Changes whenever `instances` does. If undefined, the instances have to be compared each time.
    */
   readonly instancesRevision?: number | undefined;
-  /** The report of a formed cluster. Remains the same object while nothing has changed. */
-  readonly formation?: FormationReport | undefined;
-  /** Attempts that the parent has leased to the child. An unchanged report is the same object. */
-  readonly tasks?: ReadonlyMap<string, TaskReport> | undefined;
+  readonly features?: FeatureStatus | undefined;
   /**
    * The configs and secrets that nodes have as files. Remains the same object while nothing has
    * changed. A change is sent with the next heartbeat.
@@ -110,8 +110,7 @@ export class UplinkSession {
   /** The instances of the hello that have not been sent yet. */
   #restOfHello: InstanceReport[] = [];
   #isNextPartDue = false;
-  #sentFormation: FormationReport | undefined;
-  #sentTasks: ReadonlySet<TaskReport> = new Set();
+  #reporters: readonly FieldReporter[] = [];
   #sentContents: readonly ContentsReport[] | undefined;
   #sentPublished: readonly PortFailure[] | undefined;
   #sentPublishedAt: readonly PublishedAddress[] | undefined;
@@ -171,13 +170,14 @@ export class UplinkSession {
       version: status.version,
       summary: status.summary,
       instances: [],
-      ...(status.formation ? { formation: status.formation } : {}),
       ...(status.contents ? { contents: [...status.contents] } : {}),
       ...(status.published ? { published: [...status.published] } : {}),
       ...(status.publishedAt ? { publishedAt: [...status.publishedAt] } : {}),
       ...(status.volumes?.length ? { volumes: [...status.volumes] } : {}),
-      ...(status.tasks && status.tasks.size > 0 ? { tasks: this.#allTasks(status.tasks) } : {}),
     };
+    this.#reporters = MESSAGE_FEATURES.map((feature) => feature.createReporter());
+    for (const reporter of this.#reporters)
+      Object.assign(hello, reporter.hello(status.features ?? {}));
     this.#restOfHello = [...status.instances.values()];
     hello.instances = takePart(this.#restOfHello, limits.reportPartBytes);
     if (this.#restOfHello.length > 0) hello.more = true;
@@ -199,7 +199,7 @@ export class UplinkSession {
     this.#hasNewInterval ||= this.#isAnswered && message.heartbeatMs !== this.#heartbeatMs;
     this.#heartbeatMs = message.heartbeatMs;
     // Such a message changes nothing else, and must not be mistaken for an empty desired state.
-    if (message.tasks || message.contents || message.published || message.access)
+    if (message.contents || message.published || message.access || hasFeatureOrders(message))
       return { kind: 'nothing' };
     this.#isAnswered = true;
     const { epoch, from, to, set, unset, withdrawn, unused, more } = message;
@@ -258,6 +258,17 @@ export class UplinkSession {
     return { changed, gone, isAll };
   }
 
+  /** Returns null if no feature has anything to report. */
+  #takeFeatureChanges({ features }: ChildStatus): FeatureFields<'report'> | null {
+    if (!features) return null;
+    let fields: FeatureFields<'report'> | null = null;
+    for (const reporter of this.#reporters) {
+      const changes = reporter.takeChanges(features);
+      if (changes) fields = Object.assign(fields ?? {}, changes);
+    }
+    return fields;
+  }
+
   /** The report to send now, or null if none is due. A report without changes is a heartbeat. */
   report(status: ChildStatus, nowMs: number): Report | null {
     if (this.#session === null) return null;
@@ -266,14 +277,9 @@ export class UplinkSession {
     if (this.#awaitedEpochs) this.#sentVersion = 0;
     const version = this.#awaitedEpochs ? 0 : status.version;
     const { changed, gone, isAll } = this.#takeChanges(status);
-    const formation = status.formation === this.#sentFormation ? undefined : status.formation;
-    const tasks = this.#newResults(status.tasks);
+    const fields = this.#takeFeatureChanges(status);
     const hasChanges =
-      tasks.length > 0 ||
-      changed.length > 0 ||
-      gone.length > 0 ||
-      formation !== undefined ||
-      version !== this.#sentVersion;
+      changed.length > 0 || gone.length > 0 || fields !== null || version !== this.#sentVersion;
     // A change of the load alone waits for the next heartbeat.
     const hasNewCapacity =
       this.#sentSummary !== null && !isSameExceptLoad(this.#sentSummary, status.summary);
@@ -298,11 +304,10 @@ export class UplinkSession {
       changed,
       gone,
     };
-    if (tasks.length > 0) report.tasks = tasks;
+    if (fields) Object.assign(report, fields);
     if (hasNewSummary) report.summary = status.summary;
     if (this.#hasNewInterval) report.heartbeatMs = this.#heartbeatMs;
     this.#hasNewInterval = false;
-    if (formation) report.formation = formation;
     if (hasNewContents) report.contents = [...(status.contents ?? [])];
     if (hasNewPublished) report.published = [...(status.published ?? [])];
     if (hasNewPublishedAt) report.publishedAt = [...(status.publishedAt ?? [])];
@@ -324,28 +329,8 @@ export class UplinkSession {
       : this.#lastHeartbeatMs + this.#heartbeatMs; // child-session/hello-first
   }
 
-  /**
-   * The reports of all task attempts. Results that do not fit into the hello follow in the next
-   * reports.
-   */
-  #allTasks(tasks: ReadonlyMap<string, TaskReport>): TaskReport[] {
-    this.#sentTasks = new Set();
-    const sent = new Set(this.#newResults(tasks));
-    return [...tasks.values()].map((task) => (sent.has(task) ? task : { id: task.id }));
-  }
-
-  #newResults(tasks: ChildStatus['tasks']): TaskReport[] {
-    if (!tasks || tasks.size === 0) return [];
-    const ended = [...tasks.values()].filter(({ outcome }) => outcome !== undefined);
-    const unsent = ended.filter((report) => !this.#sentTasks.has(report));
-    const next = firstThatFit(unsent, (report) => report);
-    this.#sentTasks = new Set([...ended.filter((report) => this.#sentTasks.has(report)), ...next]);
-    return next;
-  }
-
   #noteSent(status: ChildStatus): void {
     this.#sentSummary = status.summary;
-    this.#sentFormation = status.formation;
     this.#sentContents = status.contents;
     this.#sentPublished = status.published;
     this.#sentPublishedAt = status.publishedAt;

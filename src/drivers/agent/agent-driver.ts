@@ -138,7 +138,8 @@ export class AgentDriver {
       devices: this.#devices,
       free: () => this.core.freeForTasks,
       instanceTenants: () => this.core.tenants,
-      changed: (status) => this.#handle({ type: 'tasksChanged', ...status }),
+      changed: ({ reports: tasks, room, tenants }) =>
+        this.#handle({ type: 'featureStatusChanged', status: { tasks }, room, tenants }),
       failed: this.#failed,
     });
     this.#contents = new NodeContentsDriver({

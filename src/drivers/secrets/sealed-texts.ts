@@ -5,6 +5,7 @@
 import type { DesiredMessage } from '../../core/model/messages/messages.ts';
 import type { SecretValues } from '../../core/model/spec/secrets.ts';
 import type { ServiceSpec } from '../../core/model/spec/service.ts';
+import { MESSAGE_FEATURES } from '../../features/messages.ts';
 
 type Convert = (text: string) => string;
 
@@ -13,12 +14,16 @@ export function openTexts(texts: readonly string[], open: Convert): SecretValues
   return texts.flatMap((text) => JSON.parse(open(text)) as SecretValues[]);
 }
 
-export function hasSecrets({ contents, set, tasks }: DesiredMessage): boolean {
+export function hasSecrets(message: DesiredMessage): boolean {
   return (
-    contents?.set.some(({ sealed }) => sealed !== undefined) === true ||
-    set.some(({ spec }) => spec.sealed !== undefined) ||
-    tasks?.works.some(({ program }) => program.sealed !== undefined) === true
+    message.contents?.set.some(isSealed) === true ||
+    message.set.some(({ spec }) => isSealed(spec)) ||
+    MESSAGE_FEATURES.some(({ specs }) => specs?.of(message).some(isSealed))
   );
+}
+
+function isSealed({ sealed }: { readonly sealed?: unknown }): boolean {
+  return sealed !== undefined;
 }
 
 /**
@@ -51,7 +56,6 @@ export function resealMessage(
       ? spec
       : { ...spec, sealed: { ...spec.sealed, texts: reseal(spec.sealed.texts) } };
   const set = message.set.map((one) => ({ ...one, spec: resealSpec(one.spec) }));
-  const works = message.tasks?.works.map((one) => ({ ...one, program: resealSpec(one.program) }));
   const contents = message.contents && {
     ...message.contents,
     set: message.contents.set.map((one) => ({
@@ -59,6 +63,8 @@ export function resealMessage(
       sealed: one.sealed && reseal(one.sealed),
     })),
   };
-  const tasks = message.tasks && { ...message.tasks, works: works ?? [] };
-  return { ...message, set, tasks, contents };
+  const resealed = { ...message, set, contents };
+  for (const { specs } of MESSAGE_FEATURES)
+    Object.assign(resealed, specs?.map(message, resealSpec));
+  return resealed;
 }

@@ -3,8 +3,9 @@
  * so that an external broker cannot read them. A child announces its public key in its hello, and
  * the fingerprint in its record proves that the key belongs to it.
  */
-import type { DownMessage, UpMessage } from '../../core/model/messages/messages.ts';
+import type { DesiredMessage, DownMessage, UpMessage } from '../../core/model/messages/messages.ts';
 import type { GossipKeySource, SecretCipher } from '../../core/model/spec/secrets.ts';
+import { MESSAGE_FEATURES } from '../../features/messages.ts';
 import type { Logger } from '../../ports/logger.ts';
 import type { Downlink, DownlinkListener } from '../../ports/uplink.ts';
 import { hasSecrets, resealMessage } from './sealed-texts.ts';
@@ -49,7 +50,7 @@ export class SealingDownlink implements Downlink {
 
   send(child: string, message: DownMessage): void {
     const { cipher, downlink, logger } = this.#components;
-    if (message.type !== 'desired' || !(hasSecrets(message) || message.gossip)) {
+    if (message.type !== 'desired' || !(hasSecrets(message) || needsKeys(message))) {
       downlink.send(child, message);
       return;
     }
@@ -66,9 +67,8 @@ export class SealingDownlink implements Downlink {
       seal,
       (error) => logger.warn({ child, problem: String(error) }, 'secrets cannot be sent'),
     );
-    const { gossip } = message;
-    const sealedKey = gossip && seal(own.gossipKey(gossip.keyNumber));
-    downlink.send(child, gossip ? { ...resealed, gossip: { ...gossip, sealedKey } } : resealed);
+    for (const { keys } of MESSAGE_FEATURES) Object.assign(resealed, keys?.add(message, own, seal));
+    downlink.send(child, resealed);
   }
 
   disconnect(child: string): void {
@@ -97,4 +97,8 @@ export class SealingDownlink implements Downlink {
     this.#seals.set(child, seal);
     return seal;
   }
+}
+
+function needsKeys(message: DesiredMessage): boolean {
+  return MESSAGE_FEATURES.some(({ keys }) => keys?.areNeeded(message));
 }

@@ -3,13 +3,13 @@
  * withdrawn (host-access/stopping-is-allowed).
  */
 
+import { hostAccessOfTask } from '../../../features/tasks/core/host-access.ts';
 import { type DeclaredTask, workOf } from '../../../features/tasks/core/task.ts';
 import {
   beyondAllowance,
   describeHostAccess,
   type HostAccess,
   hostAccessOf,
-  hostAccessOfTask,
 } from '../../access/host-access.ts';
 import { must } from '../../base/assert.ts';
 import { isEqual } from '../../base/equal.ts';

@@ -15,19 +15,7 @@
  */
 
 import * as z from 'zod/mini';
-import {
-  formationReportSchema,
-  formationSchema,
-} from '../../../features/micro-clouds/core/formation.ts';
-import {
-  gossipAddressSchema,
-  gossipSettingsSchema,
-} from '../../../features/micro-clouds/core/gossip.ts';
-import {
-  taskOrdersSchema,
-  taskReportSchema,
-  withStoredPrograms,
-} from '../../../features/tasks/core/task-messages.ts';
+import { FEATURE_FIELDS, MESSAGE_FEATURES } from '../../../features/messages.ts';
 import { ID_PATTERN } from '../../base/ids.ts';
 import { boundedString, maxItems } from '../../base/length-checks.ts';
 import { limits } from '../../base/limits/limits.ts';
@@ -219,10 +207,6 @@ export const helloSchema = z.strictObject({
   instances: z.array(instanceReportSchema).check(maxItems(limits.instances)),
   /** More instances follow in reports, each sent after the parent requests it with `nextPart`. */
   more: z.optional(z.literal(true)),
-  /** Sent by a cluster that was formed from free nodes. */
-  formation: z.optional(formationReportSchema),
-  /** The attempts that the child has leased, and whose results the parent may not have recorded. */
-  tasks: z.optional(z.array(taskReportSchema)),
   /** The configs and secrets that the child has as files. Absent if there are none. */
   contents: z.optional(z.array(contentsReportSchema)),
   /**
@@ -239,8 +223,7 @@ export const helloSchema = z.strictObject({
   published: z.optional(z.array(closedPortSchema).check(maxItems(limits.closedPorts))),
   /** The addresses at which the child opens published ports. Absent if there are none. */
   publishedAt: z.optional(publishedAddressesSchema),
-  /** Sent by a member of a formed cluster: the address at which other members reach it over UDP. */
-  gossipAddress: z.optional(gossipAddressSchema),
+  ...FEATURE_FIELDS.hello,
 });
 export type Hello = z.output<typeof helloSchema>;
 
@@ -259,10 +242,6 @@ export const reportSchema = z.strictObject({
   gone: z.array(instanceId).check(maxItems(limits.instances)),
   /** This report is part of the hello, and more parts follow. */
   more: z.optional(z.literal(true)),
-  /** See `Hello`. Sent when it changes. */
-  formation: z.optional(formationReportSchema),
-  /** Task attempts that have finished. */
-  tasks: z.optional(z.array(taskReportSchema)),
   /** The complete list, sent when any entry has changed. */
   contents: z.optional(z.array(contentsReportSchema)),
   /** See `Hello`. The complete list, sent when any entry has changed. */
@@ -273,6 +252,7 @@ export const reportSchema = z.strictObject({
   use: z.optional(nodeUseSchema),
   /** The resource usage of the child's instances, and of a cluster as a whole. Sent like `use`. */
   readings: z.optional(childReadingsSchema),
+  ...FEATURE_FIELDS.report,
 });
 export type Report = z.output<typeof reportSchema>;
 
@@ -307,17 +287,13 @@ export const desiredSchema = z.strictObject({
    */
   unused: z.optional(z.array(instanceId).check(maxItems(limits.instances))),
   /**
-   * The cluster to which a free node belongs, or what the receiving cluster consists of. Sent in
-   * each session, and when it changes.
+   * Changes of the configs and secrets that nodes get as files. A message with this field changes
+   * nothing else.
    */
-  formation: z.optional(formationSchema),
-  /** Task attempts to start or cancel. A message with this field changes nothing else. */
-  tasks: z.optional(taskOrdersSchema),
-  /** Changes of the configs and secrets that nodes get as files. Sent like `tasks`. */
   contents: z.optional(contentsOrdersSchema),
   /** Changes of users and role bindings. Sent to clusters. */
   access: z.optional(accessOrdersSchema),
-  /** All published ports that the receiving cluster has to open. Sent like `tasks`. */
+  /** All published ports that the receiving cluster has to open. Sent like `contents`. */
   published: z.optional(z.array(publishedPortSchema).check(maxItems(limits.publishedPorts))),
   /**
    * The labels that operators have changed, for the templates of services. Sent to nodes in
@@ -337,8 +313,6 @@ export const desiredSchema = z.strictObject({
   nextPart: z.optional(z.literal(true)),
   /** The time between the child's heartbeats. */
   heartbeatMs,
-  /** Sent to members of a formed cluster, when it changes. */
-  gossip: z.optional(gossipSettingsSchema),
   /**
    * The addresses of the parent's replicas, the leader first. Sent in response to a hello, and
    * after changes.
@@ -348,6 +322,7 @@ export const desiredSchema = z.strictObject({
       .array(boundedString(limits.addressLength).check(z.regex(SERVER_ADDRESS_FORM)))
       .check(z.minLength(1), maxItems(limits.orchestratorAddresses)),
   ),
+  ...FEATURE_FIELDS.desired,
 });
 export type DesiredMessage = z.output<typeof desiredSchema>;
 
@@ -393,6 +368,7 @@ export function encodeMessage(message: UpMessage | DownMessage): string {
       restart,
     }),
   );
-  const tasks = message.tasks && withStoredPrograms(message.tasks);
-  return JSON.stringify({ ...message, set, tasks });
+  const encoded = { ...message, set };
+  for (const feature of MESSAGE_FEATURES) Object.assign(encoded, feature.encode?.(message));
+  return JSON.stringify(encoded);
 }

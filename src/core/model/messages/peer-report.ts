@@ -5,9 +5,7 @@
  */
 
 import * as z from 'zod/mini';
-import { formationReportSchema } from '../../../features/micro-clouds/core/formation.ts';
-import { gossipAddressSchema } from '../../../features/micro-clouds/core/gossip.ts';
-import { taskReportSchema } from '../../../features/tasks/core/task-messages.ts';
+import { FEATURE_FIELDS } from '../../../features/messages.ts';
 import { boundedString, maxItems } from '../../base/length-checks.ts';
 import { limits } from '../../base/limits/limits.ts';
 import { tolerant } from '../compatibility.ts';
@@ -33,13 +31,12 @@ const childReportSchema = z.strictObject({
   runningForMs: z.record(z.string(), z.number().check(z.minimum(0))),
   heardAgoMs: z.number().check(z.minimum(0)),
   /** See `Hello`. */
-  formation: z.optional(formationReportSchema),
-  gossipAddress: z.optional(gossipAddressSchema),
   contents: z.optional(z.array(contentsReportSchema)),
   volumes: z.optional(volumeReportsSchema),
   /** The last reading, if the child is a node. */
   use: z.optional(nodeUseSchema),
   readings: z.optional(childReadingsSchema),
+  ...FEATURE_FIELDS.observed,
   /** Data added by features, keyed by feature name. Each feature validates its own entry. */
   features: z.optional(z.record(z.string(), z.unknown())),
 });
@@ -49,8 +46,7 @@ export const peerReportSchema = tolerant(
     /** The mean measured load of the nodes below this replica's children, 0 to 1. */
     load: z.number().check(z.minimum(0)),
     children: z.array(childReportSchema).check(maxItems(limits.children)),
-    /** Results of tasks that the leader has to record. */
-    tasks: z.optional(z.array(z.strictObject({ child: nameSchema, report: taskReportSchema }))),
+    ...FEATURE_FIELDS.peerReport,
   }),
 );
 export type PeerReport = z.output<typeof peerReportSchema>;

@@ -8,6 +8,7 @@
  *    allowance stops no program.
  */
 
+import { hostAccessOfTask } from '../../../features/tasks/core/host-access.ts';
 import { type DeclaredTask, workOf } from '../../../features/tasks/core/task.ts';
 import { resourcesUsedBy } from '../../../services/reconcile/core/contents.ts';
 import { rollbackTarget, specOf } from '../../../services/rollouts/core/versions.ts';
@@ -18,7 +19,6 @@ import {
   type HostAccess,
   hostAccessIn,
   hostAccessOf,
-  hostAccessOfTask,
   NODE_ACTION,
 } from '../../access/host-access.ts';
 import { isAllowed, type Principal, type Scope } from '../../access/principal.ts';

@@ -142,12 +142,11 @@ export class ClusterStatus {
       })),
       instancesRevision: this.#revision,
       instances: this.#reports,
-      formation: this.#refreshFormation(context),
       contents: this.#refreshContents(context),
       published: context.published.closedForParent,
       publishedAt: context.published.addresses.forParent,
       volumes: context.state.volumes.ids.forParent,
-      tasks: this.#tasks.reports,
+      features: { formation: this.#refreshFormation(context), tasks: this.#tasks.reports },
       readings: context.readings.forParent,
     };
   }

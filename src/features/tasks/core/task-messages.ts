@@ -12,7 +12,7 @@ import { objectKeySchema, placeKeySchema } from '../../../core/model/object.ts';
 import { fileBlobSchema } from '../../../core/model/spec/artifact.ts';
 import { durationSchema, filePathSchema } from '../../../core/model/spec/fields.ts';
 import { COVERAGES, type PlainSpec } from '../../../core/model/spec/service.ts';
-import { storedPlainSpecSchema, writeSpec } from '../../../core/model/spec/stored-spec.ts';
+import { storedPlainSpecSchema } from '../../../core/model/spec/stored-spec.ts';
 import { taskLimits } from './limits.ts';
 
 /** Where a task runs, how often it is tried, and for how long. */
@@ -123,12 +123,6 @@ export const taskOrdersSchema = z.strictObject({
   recorded: z._default(z.array(attemptIdSchema), []),
 });
 export type TaskOrders = z.output<typeof taskOrdersSchema>;
-
-/** Converts the orders to JSON, omitting default values from the programs. */
-export function withStoredPrograms(orders: TaskOrders): unknown {
-  const works = orders.works.map((work) => ({ ...work, program: writeSpec(work.program) }));
-  return { ...orders, works };
-}
 
 /**
  * `interrupted`: the attempt has no result, because the node was off. `refused`: the child cannot

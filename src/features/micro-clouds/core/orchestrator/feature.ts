@@ -15,6 +15,10 @@ export interface MicroCloudTypes {
   /** The names of the replicas that vote now. Their desired roles are in the state. */
   readonly input: { readonly type: 'votersChanged'; readonly voters: readonly string[] };
   readonly effect: never;
+  readonly init: {
+    /** Set for the founder of a cluster of free nodes (ADR 0025). */
+    readonly formation?: Formation | undefined;
+  };
 }
 
 export const microClouds: OrchestratorFeature<MicroCloudTypes['command']> = {

@@ -4,8 +4,10 @@ import { queueRules } from '../kinds/queue/rules.ts';
 import { taskRules } from '../kinds/task/rules.ts';
 import { applyTaskStep, type BeginTask, type TaskStep } from '../steps.ts';
 import type { TaskReport } from '../task-messages.ts';
+import { fitResults } from './peer-results.ts';
 import { TaskController } from './task-controller.ts';
 import { startFollowers, startScheduled } from './task-requests.ts';
+import type { NextStart } from './task-schedules.ts';
 
 export interface TaskTypes {
   /** Leases and results of tasks. */
@@ -22,6 +24,10 @@ export interface TaskTypes {
     readonly child: string;
     readonly report: TaskReport;
   };
+  readonly init: {
+    /** Computes when scheduled tasks start. Without it, they never start. */
+    readonly nextStart?: NextStart | undefined;
+  };
 }
 
 export const tasks: OrchestratorFeature<TaskTypes['command']> = {
@@ -36,5 +42,6 @@ export const tasks: OrchestratorFeature<TaskTypes['command']> = {
       startFollowers(state, changes, atMs);
     },
   },
+  fitPeerReport: fitResults,
   createController: (context) => new TaskController(context),
 };

@@ -1,0 +1,60 @@
+/**
+ * How a feature adds fields to messages (ADR 0061). `src/features/messages.ts` lists the features.
+ * The kernel validates their fields and passes them on, but reads none of them.
+ */
+import type * as z from 'zod/mini';
+import {
+  type FEATURE_FIELDS,
+  type FeatureStatus,
+  MESSAGE_FEATURES,
+} from '../../../features/messages.ts';
+import type { GossipKeySource } from '../spec/secrets.ts';
+import type { ServiceSpec } from '../spec/service.ts';
+
+type Schemas = typeof FEATURE_FIELDS;
+
+/** The fields that all features together add to one kind of message. */
+export type FeatureFields<Message extends keyof Schemas> = {
+  readonly [Field in keyof Schemas[Message]]?: z.output<Schemas[Message][Field]>;
+};
+
+type DesiredFields = FeatureFields<'desired'>;
+
+export interface MessageFeature {
+  /** Called for each session of a child with its parent. */
+  createReporter(): FieldReporter;
+  /** Whether the message has orders for this feature. Such a message changes nothing else. */
+  hasOrders?(message: DesiredFields): boolean;
+  /** Returns the fields whose JSON differs from their parsed form, or null if there are none. */
+  encode?(message: DesiredFields): object | null;
+  /** The specs in the feature's fields. Each orchestrator on the way reseals their secrets. */
+  readonly specs?: {
+    of(message: DesiredFields): readonly ServiceSpec[];
+    /** Returns the fields that have specs, with each spec converted. */
+    map(message: DesiredFields, convert: <S extends ServiceSpec>(spec: S) => S): DesiredFields;
+  };
+  /** Keys that the core does not have, and that are added when the message is sent. */
+  readonly keys?: {
+    areNeeded(message: DesiredFields): boolean;
+    /** Returns the fields that need keys, completed. `seal` seals a string to the child. */
+    add(
+      message: DesiredFields,
+      source: GossipKeySource,
+      seal: (key: string) => string,
+    ): DesiredFields;
+  };
+}
+
+/** Remembers what a child has sent of one feature's status in the current session. */
+export interface FieldReporter {
+  hello(status: FeatureStatus): FeatureFields<'hello'>;
+  /**
+   * Returns the changes that fit into one report and marks them as sent, or null if there are none.
+   * A change is reported at once, without waiting for a heartbeat.
+   */
+  takeChanges(status: FeatureStatus): FeatureFields<'report'> | null;
+}
+
+export function hasFeatureOrders(message: DesiredFields): boolean {
+  return MESSAGE_FEATURES.some((feature) => feature.hasOrders?.(message));
+}

@@ -1,0 +1,26 @@
+/** What features add to the messages between a child and its parent, and between replicas. */
+import type { MessageFeature } from '../core/model/messages/feature-fields.ts';
+import {
+  microCloudFields,
+  microCloudMessages,
+  type ReportedFormation,
+} from './micro-clouds/core/message-fields.ts';
+import { type ReportedTasks, taskFields, taskMessages } from './tasks/core/message-fields.ts';
+
+export const MESSAGE_FEATURES: readonly MessageFeature[] = [microCloudMessages, taskMessages];
+
+/** The schemas of the fields, by message. Every field is optional. */
+export const FEATURE_FIELDS = {
+  hello: { ...microCloudFields.hello, ...taskFields.hello },
+  report: { ...microCloudFields.report, ...taskFields.report },
+  desired: { ...microCloudFields.desired, ...taskFields.desired },
+  /**
+   * The fields of `hello` and `report` whose latest values the parent keeps for each child, and
+   * shares with its other replicas.
+   */
+  observed: { ...microCloudFields.observed },
+  peerReport: { ...taskFields.peerReport },
+};
+
+/** The state of a child's features, from which their reporters build `hello` and `report`. */
+export type FeatureStatus = ReportedFormation & ReportedTasks;
