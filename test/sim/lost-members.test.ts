@@ -1,6 +1,7 @@
 /** Members of a formed cluster that are gone for long get a successor from the pool (ADR 0025). */
 import { expect, test } from 'vitest';
 import { must } from '../../src/core/base/assert.ts';
+import { Formations } from '../../src/features/micro-clouds/core/orchestrator/formations.ts';
 import { topologySpecSchema } from '../../src/features/micro-clouds/core/topology.ts';
 import { whyNotFormed } from '../../src/sim/formation/formation-convergence.ts';
 import { formationKnobsOf } from '../../src/sim/formation/formation-knobs.ts';
@@ -20,7 +21,8 @@ function openWorld(seed: number): FormationWorld {
 
 const membersOf = ({ home }: FormationWorld) =>
   must(home.process, 'a leader')
-    .core.state.formations.clusters.get('milan-north-m1')
+    .core.state.part(Formations)
+    .clusters.get('milan-north-m1')
     ?.formation.members.map(({ node }) => node) ?? [];
 
 const settle = (world: FormationWorld) =>

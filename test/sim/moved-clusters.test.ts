@@ -1,6 +1,7 @@
 /** A cluster that moves to another topology of the same file keeps running (ADR 0025). */
 import { expect, test } from 'vitest';
 import { must } from '../../src/core/base/assert.ts';
+import { Formations } from '../../src/features/micro-clouds/core/orchestrator/formations.ts';
 import { topologySpecSchema } from '../../src/features/micro-clouds/core/topology.ts';
 import { whyNotFormed } from '../../src/sim/formation/formation-convergence.ts';
 import { formationKnobsOf } from '../../src/sim/formation/formation-knobs.ts';
@@ -24,7 +25,9 @@ test('only the labels of its nodes change', async () => {
   };
   const cluster = () =>
     must(
-      must(world.home.process, 'a leader').core.state.formations.clusters.get('milan-north-m1'),
+      must(world.home.process, 'a leader')
+        .core.state.part(Formations)
+        .clusters.get('milan-north-m1'),
       'the cluster',
     );
   await world.play(async () => {

@@ -1,6 +1,7 @@
 /** Clusters with a ScalingPolicy grow and shrink with their load, in virtual time (ADR 0025). */
 import { expect, test } from 'vitest';
 import { must } from '../../src/core/base/assert.ts';
+import { Formations } from '../../src/features/micro-clouds/core/orchestrator/formations.ts';
 import { topologySpecSchema } from '../../src/features/micro-clouds/core/topology.ts';
 import { whyNotFormed } from '../../src/sim/formation/formation-convergence.ts';
 import { formationKnobsOf } from '../../src/sim/formation/formation-knobs.ts';
@@ -25,7 +26,7 @@ test.each(SEEDS)('services run on while a cluster grows and shrinks, seed %i', a
       restMs: 5_000,
       everyMs: 1_000,
     });
-    const { formations } = must(world.home.process, 'a leader').core.state;
+    const formations = must(world.home.process, 'a leader').core.state.part(Formations);
     expect(formations.clusters.get('milan-north-m1')?.formation.members).toHaveLength(nodes);
     expect(world.freeNodes()).toHaveLength(6 - nodes);
   };

@@ -5,6 +5,7 @@
 import { expect, test } from 'vitest';
 import { must } from '../../src/core/base/assert.ts';
 import type { ClientRequest } from '../../src/core/model/requests.ts';
+import { Formations } from '../../src/features/micro-clouds/core/orchestrator/formations.ts';
 import { topologySpecSchema } from '../../src/features/micro-clouds/core/topology.ts';
 import { formationKnobsOf } from '../../src/sim/formation/formation-knobs.ts';
 import { FormationWorld } from '../../src/sim/formation/formation-world.ts';
@@ -34,7 +35,8 @@ async function withCloud(
   };
   const members = () =>
     must(world.home.process, 'a leader')
-      .core.state.formations.clusters.get(CLUSTER)
+      .core.state.part(Formations)
+      .clusters.get(CLUSTER)
       ?.formation.members.map(({ node }) => node) ?? [];
   const hosts = () =>
     world.machines.flatMap(({ name, running }) =>

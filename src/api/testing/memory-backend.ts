@@ -36,11 +36,14 @@ import { refuseEscalation } from '../../core/orchestrator/access/escalation.ts';
 import { Orchestrator } from '../../core/orchestrator/orchestrator.ts';
 import { apply } from '../../core/orchestrator/state/apply.ts';
 import { testInit } from '../../core/orchestrator/testing/init.ts';
+import { ObjectTable } from '../../features/artifacts/core/object-table.ts';
+import { Formations } from '../../features/micro-clouds/core/orchestrator/formations.ts';
 import { operationView } from '../../features/micro-clouds/core/orchestrator/operation-view.ts';
 import type { PoolNode } from '../../features/micro-clouds/core/pool.ts';
 import { taskLimits } from '../../features/tasks/core/limits.ts';
 import type { RunSelection } from '../../features/tasks/core/run-view.ts';
 import { runViews } from '../../features/tasks/core/run-views.ts';
+import { TaskQueue } from '../../features/tasks/core/task-queue.ts';
 import type { LogQuery } from '../../ports/runtime.ts';
 import type { Backend, InstanceImpact } from '../backend.ts';
 
@@ -162,14 +165,14 @@ export class MemoryBackend implements Backend {
   usageOf = (node: string) => this.usages.get(node) ?? { ...NO_USAGE, name: node };
   readingsOf: Backend['readingsOf'] = (subject) =>
     this.#core.viewContext(0).readings.view(subject, 0);
-  operations = () => [...this.#core.state.formations.operations.values()].map(operationView);
+  operations = () => [...this.#core.state.part(Formations).operations.values()].map(operationView);
   pool = () => this.freeNodes;
   tokens = () => [...this.#tokens.values()];
-  runs = (selection: RunSelection) => runViews(this.#core.state.tasks, selection);
+  runs = (selection: RunSelection) => runViews(this.#core.state.part(TaskQueue), selection);
   run = (id: string) =>
     this.runs({ limit: taskLimits.taskRuns }).find((run) => run.id === id) ?? null;
   get objects() {
-    return this.#core.state.objects;
+    return this.#core.state.part(ObjectTable);
   }
   runEnds = async () => undefined;
   events = (afterSequence: number) =>

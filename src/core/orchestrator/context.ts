@@ -1,9 +1,9 @@
 /** What the parts of one orchestrator share: its state, its observations, and the current step. */
 
 import { ClusterGossip } from '../../features/micro-clouds/core/orchestrator/cluster-gossip.ts';
-import type { ScalingStatus } from '../../features/micro-clouds/core/orchestrator/scaling-watch.ts';
 import type { FeatureEffect } from '../../features/orchestrator.ts';
 import { ParentReports } from '../../features/tasks/core/parent-reports.ts';
+import { TaskQueue } from '../../features/tasks/core/task-queue.ts';
 import { PublishedPorts } from '../../services/connections/core/published-ports.ts';
 import { UserContext } from '../../services/self-organising/core/user-context.ts';
 import { LatestByOwner } from '../base/collections/latest-by-owner.ts';
@@ -34,6 +34,9 @@ const GAP_MS = 2_000;
 /** A timer that is later than this shows that the process is overloaded. */
 const TIMER_LATENESS_MS = 100;
 
+/** A class of which each replica has one instance in memory. See `OrchestratorContext.local`. */
+export type LocalClass<Local extends object> = new (context: OrchestratorContext) => Local;
+
 export class OrchestratorContext {
   readonly init: OrchestratorInit;
   readonly state: OrchestratorState;
@@ -49,8 +52,6 @@ export class OrchestratorContext {
   readonly readings: ReadingSums;
   readonly gossip: ClusterGossip;
   readonly published: PublishedPorts;
-  /** The scaling status of each ScalingPolicy. */
-  readonly scaling = new Map<string, ScalingStatus>();
   isParentConnected = false;
   /** Whether the timer of the last tick was late. */
   isOverloaded = false;
@@ -60,6 +61,7 @@ export class OrchestratorContext {
   /** When this replica began to observe its children. 0 before that. */
   observingSinceMs = 0;
   readonly #events = new LatestByOwner<EventView>(limits.events, limits.eventsPerSubject);
+  readonly #locals = new Map<LocalClass<object>, object>();
   #nextEvent = 1;
   /** The total length of the gaps since the last `timePassed`. */
   #gapsMs = 0;
@@ -74,7 +76,7 @@ export class OrchestratorContext {
     this.init = init;
     this.budget = new StepBudget(init.recordsPerStep);
     this.state = new OrchestratorState(init.hash);
-    this.parentTasks = new ParentReports(this.state.tasks);
+    this.parentTasks = new ParentReports(this.state.part(TaskQueue));
     this.users = new UserContext(init.positionOf);
     this.uses = new NodeUses(this.state, this.feed);
     this.observations = new Observations((id) => this.state.instances.has(id));
@@ -100,6 +102,15 @@ export class OrchestratorContext {
       childChanged: (name) => this.#viewChanged('child', name),
     });
   }
+
+  /**
+   * Returns this replica's instance of a class, and creates it on first use. A feature keeps data
+   * here that is not replicated, and that its controller shares with its views or routes.
+   */
+  readonly local = <Local extends object>(localClass: LocalClass<Local>): Local => {
+    if (!this.#locals.has(localClass)) this.#locals.set(localClass, new localClass(this));
+    return this.#locals.get(localClass) as Local;
+  };
 
   get self(): string | undefined {
     return this.init.replica?.name;
@@ -142,8 +153,8 @@ export class OrchestratorContext {
   }
 
   viewContext(nowMs: number, refusals: ViewContext['refusals']): ViewContext {
-    const { observations, published, readings, scaling, state, uses } = this;
-    return { state, observations, published, uses, readings, refusals, scaling, nowMs };
+    const { local, observations, published, readings, state, uses } = this;
+    return { state, observations, published, uses, readings, refusals, local, nowMs };
   }
 
   emit(effect: OrchestratorEffect): void {

@@ -21,7 +21,6 @@
  *    orchestrator was able to hear it.
  */
 
-import { PoolIndex } from '../../features/micro-clouds/core/orchestrator/pool-index.ts';
 import { ORCHESTRATOR_FEATURES } from '../../features/orchestrator.ts';
 import { ReconcileQueue } from '../../services/reconcile/core/reconcile-queue.ts';
 import { ServiceDecider } from '../../services/reconcile/core/service-decider.ts';
@@ -47,7 +46,7 @@ import { digestOfEntries } from './access/access-sender.ts';
 import { ChildSessions } from './children/child-sessions.ts';
 import { CleanupDecider } from './children/cleanup-decider.ts';
 import { refuseOutage } from './children/consent.ts';
-import { OrchestratorContext } from './context.ts';
+import { type LocalClass, OrchestratorContext } from './context.ts';
 import type { OrchestratorEffect, OrchestratorInit, OrchestratorInput } from './contract.ts';
 import type { FeatureController } from './feature.ts';
 import type { LeadershipRole } from './leadership/leadership-role.ts';
@@ -68,7 +67,6 @@ import type { ViewContext } from './views/views.ts';
 const RECORDS_PER_DECISION = 8;
 
 export class Orchestrator {
-  readonly pool: PoolIndex;
   readonly #context: OrchestratorContext;
   readonly #placer: Placer;
   readonly #queue: ReconcileQueue;
@@ -118,11 +116,15 @@ export class Orchestrator {
     this.#role = isOnDemand ? new OnDemandRole(parts) : new StandingRole(context);
     this.#children = new ChildSessions(context, this.#role, this.#features);
     this.#siblings = new SiblingGrids(context);
-    this.pool = new PoolIndex(context);
   }
 
   get state(): OrchestratorState {
     return this.#context.state;
+  }
+
+  /** See `OrchestratorContext.local`. */
+  local<Local extends object>(localClass: LocalClass<Local>): Local {
+    return this.#context.local(localClass);
   }
 
   get leads(): boolean {

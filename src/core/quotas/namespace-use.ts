@@ -12,9 +12,12 @@
  *    allowed beforehand.
  */
 
+import { ObjectTable } from '../../features/artifacts/core/object-table.ts';
 import type { ScalingPolicySpec } from '../../features/micro-clouds/core/kinds/scaling-policy/schema.ts';
 import { isOpen } from '../../features/micro-clouds/core/orchestrator/formation-records.ts';
+import { Formations } from '../../features/micro-clouds/core/orchestrator/formations.ts';
 import { clustersOf, type TopologySpec } from '../../features/micro-clouds/core/topology.ts';
+import { TaskQueue } from '../../features/tasks/core/task-queue.ts';
 import type { QuotaLookup } from '../../features/tasks/core/task-quotas.ts';
 import { lastWorking, presentVersion } from '../../services/rollouts/core/versions.ts';
 import { mostCopiesOf } from '../../services/self-organising/core/shares.ts';
@@ -40,10 +43,10 @@ export function quotaOf(state: OrchestratorState, namespace: string): Quota | un
 }
 
 export function useOf(state: OrchestratorState, namespace: string): QuotaUse {
-  let use = state.tasks.leases.useOf(namespace);
+  let use = state.part(TaskQueue).leases.useOf(namespace);
   for (const service of servicesIn(state, namespace))
     use = addUse(use, useOfService(state, service));
-  let disk = state.objects.bytesIn(namespace);
+  let disk = state.part(ObjectTable).bytesIn(namespace);
   for (const artifact of resourcesIn(state, 'Artifact', namespace)) disk += bytesOf(artifact);
   return addUse(use, { ...NO_USE, disk, nodes: countNodes(state, namespace) });
 }
@@ -70,8 +73,8 @@ export function explainExcess(
 export function quotaLookup(state: OrchestratorState): QuotaLookup {
   const others = new Map<string, QuotaUse>();
   const changing = (namespace: string) => {
-    const stored = { ...NO_USE, disk: state.objects.bytesIn(namespace) };
-    return addUse(state.tasks.leases.useOf(namespace), stored);
+    const stored = { ...NO_USE, disk: state.part(ObjectTable).bytesIn(namespace) };
+    return addUse(state.part(TaskQueue).leases.useOf(namespace), stored);
   };
   return (namespace) => {
     const quota = quotaOf(state, namespace);
@@ -169,7 +172,7 @@ export function countNodes(
   namespace: string,
   changed: readonly NamedSpec[] = [],
 ): number {
-  const { formations } = state;
+  const formations = state.part(Formations);
   const specsOf = <Spec>(kind: string) => {
     const all = [...resourcesIn(state, kind, namespace), ...changed];
     return new Map(all.flatMap((one) => (one.kind === kind ? [[one.name, one.spec as Spec]] : [])));

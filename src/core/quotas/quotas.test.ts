@@ -3,6 +3,7 @@ import { scalingPolicySchema } from '../../features/micro-clouds/core/kinds/scal
 import { topologySpecSchema } from '../../features/micro-clouds/core/topology.ts';
 import { waitingRunView } from '../../features/tasks/core/orchestrator/task-places.ts';
 import { taskSpecSchema, workOf } from '../../features/tasks/core/task.ts';
+import { TaskQueue } from '../../features/tasks/core/task-queue.ts';
 import { serviceView } from '../../services/reconcile/core/service-views.ts';
 import { must } from '../base/assert.ts';
 import { limits } from '../base/limits/limits.ts';
@@ -51,7 +52,7 @@ class QuotaSite extends TestOrchestrator {
   }
 
   partOf(id: string) {
-    const run = must(this.core.state.tasks.runs.get(id), id);
+    const run = must(this.core.state.part(TaskQueue).runs.get(id), id);
     return must(waitingRunView(this.core.viewContext(this.nowMs), run).parts[0], 'a part');
   }
 

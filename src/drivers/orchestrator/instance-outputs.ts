@@ -11,6 +11,7 @@ import { READ_LOGS } from '../../core/model/messages/logs-call.ts';
 import type { InstanceRecord } from '../../core/orchestrator/state/records.ts';
 import { instanceToRead } from '../../core/orchestrator/views/views.ts';
 import { outputOn, taskToRead } from '../../features/tasks/core/run-views.ts';
+import { TaskQueue } from '../../features/tasks/core/task-queue.ts';
 import type { CallNode } from '../../io/node-client.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { LogQuery } from '../../ports/runtime.ts';
@@ -48,7 +49,8 @@ export class InstanceOutputs {
     // found.
     if (id.includes('.')) {
       // A cluster forgets a run when its parent has recorded the result, which contains the node.
-      const task = node === undefined ? taskToRead(core.state.tasks, id) : outputOn(node, id);
+      const task =
+        node === undefined ? taskToRead(core.state.part(TaskQueue), id) : outputOn(node, id);
       if (task && isReadable(scopeOfRun(task.attempt.replace(/\.\d+\.\d+$/, '')))) {
         if (task.child === null) throw new CodedError('unavailable', `${id} has not started yet`);
         return this.#logsOf(task.child, task.attempt, options, task.node);

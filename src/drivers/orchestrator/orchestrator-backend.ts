@@ -33,12 +33,16 @@ import type {
 } from '../../core/model/views/views.ts';
 import { listedNames } from '../../core/orchestrator/views/listed-names.ts';
 import { childView, instanceView } from '../../core/orchestrator/views/views.ts';
+import { ObjectTable } from '../../features/artifacts/core/object-table.ts';
 import type { OperationView } from '../../features/micro-clouds/core/operation.ts';
+import { Formations } from '../../features/micro-clouds/core/orchestrator/formations.ts';
 import { operationView } from '../../features/micro-clouds/core/orchestrator/operation-view.ts';
+import { PoolIndex } from '../../features/micro-clouds/core/orchestrator/pool-index.ts';
 import type { PoolNode } from '../../features/micro-clouds/core/pool.ts';
 import { waitingRunView } from '../../features/tasks/core/orchestrator/task-places.ts';
 import type { RunSelection, RunView } from '../../features/tasks/core/run-view.ts';
 import { runViews } from '../../features/tasks/core/run-views.ts';
+import { TaskQueue } from '../../features/tasks/core/task-queue.ts';
 import { RunEnds } from '../../features/tasks/node/run-ends.ts';
 import type { PolicyModule } from '../../ports/policy-module.ts';
 import { locateUser, type UserPositions } from '../../ports/user-positions.ts';
@@ -211,15 +215,15 @@ export class OrchestratorBackend {
   }
 
   operations(): readonly OperationView[] {
-    return [...this.#state.formations.operations.values()].map(operationView);
+    return [...this.#state.part(Formations).operations.values()].map(operationView);
   }
 
   runs(selection: RunSelection): readonly RunView[] {
-    return runViews(this.#state.tasks, selection);
+    return runViews(this.#state.part(TaskQueue), selection);
   }
 
   run(id: string): RunView | null {
-    const run = this.#state.tasks.runs.get(id);
+    const run = this.#state.part(TaskQueue).runs.get(id);
     return run ? waitingRunView(this.#context(), run) : null;
   }
 
@@ -228,12 +232,12 @@ export class OrchestratorBackend {
   }
 
   get objects() {
-    return this.#state.objects;
+    return this.#state.part(ObjectTable);
   }
 
   pool(): readonly PoolNode[] {
     const { clock, driver } = this.#components;
-    return driver.core.pool.nodes(clock.nowMs());
+    return driver.core.local(PoolIndex).nodes(clock.nowMs());
   }
 
   tokens(): readonly TokenView[] {

@@ -19,6 +19,7 @@ import {
 import type { ReplicaPeer } from '../../core/model/views/replicas.ts';
 import type { Orchestrator } from '../../core/orchestrator/orchestrator.ts';
 import type { OrchestratorDriver } from '../../drivers/orchestrator/orchestrator-driver.ts';
+import { Formations } from '../../features/micro-clouds/core/orchestrator/formations.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Logger } from '../../ports/logger.ts';
 import type { OrchestratorListener } from '../orchestrator/orchestrator-listener.ts';
@@ -135,7 +136,7 @@ export class ReplicaMaintenance implements Subsystem {
   /** Undefined outside a formed cluster, where operators choose the voters. */
   #holdsAuthority(): boolean | undefined {
     const { core, identity } = this.#components;
-    return core.state.formations.own ? identity.authority !== null : undefined;
+    return core.state.part(Formations).own ? identity.authority !== null : undefined;
   }
 
   async #fulfil(): Promise<void> {

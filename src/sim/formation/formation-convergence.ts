@@ -4,6 +4,7 @@ import type { OrchestratorState } from '../../core/orchestrator/state/state.ts';
 import { instanceView } from '../../core/orchestrator/views/views.ts';
 import type { FormationReport } from '../../features/micro-clouds/core/formation.ts';
 import { isOpen } from '../../features/micro-clouds/core/orchestrator/formation-records.ts';
+import { Formations } from '../../features/micro-clouds/core/orchestrator/formations.ts';
 import type { CoreProcess } from './core-process.ts';
 import type { FormationWorld } from './formation-world.ts';
 import type { PoolMachine } from './pool-machine.ts';
@@ -12,7 +13,7 @@ import type { PoolMachine } from './pool-machine.ts';
 export function whyNotFormed(world: FormationWorld): readonly string[] {
   const { process } = world.home;
   if (!process) return ['the home has no leader'];
-  const { formations } = process.core.state;
+  const formations = process.core.state.part(Formations);
   return [
     ...[...formations.operations.values()]
       .filter(isOpen)
@@ -27,7 +28,7 @@ function checkMachine(
   { core, nowMs }: CoreProcess,
   { folder, name, process }: PoolMachine,
 ): readonly string[] {
-  const holder = core.state.formations.holderOf(name);
+  const holder = core.state.part(Formations).holderOf(name);
   const place = process?.part?.kind === 'free' ? null : folder?.group.name;
   if (process?.part === null) return [`${name} is changing its part`];
   if (place !== (holder?.cluster ?? null))
@@ -43,7 +44,7 @@ function checkCluster(
   home: CoreProcess,
   name: string,
 ): readonly string[] {
-  const { formations } = home.core.state;
+  const formations = home.core.state.part(Formations);
   const cluster = formations.clusters.get(name);
   const planned = formations.goals
     .get(cluster?.topology ?? '')

@@ -8,6 +8,7 @@ import { must } from '../../core/base/assert.ts';
 import { Prng } from '../../core/base/prng.ts';
 import type { Print } from '../../core/raft/testing/digest.ts';
 import type { OperationRecord } from '../../features/micro-clouds/core/orchestrator/formation-records.ts';
+import { Formations } from '../../features/micro-clouds/core/orchestrator/formations.ts';
 import { SimulationFailure } from '../kernel/failure.ts';
 import type { RunSummary } from '../kernel/simulated-world.ts';
 import { FormationClient } from './formation-client.ts';
@@ -64,7 +65,7 @@ async function play(world: FormationWorld): Promise<FormationResult> {
   await settle(world);
   continuity?.end();
   const settledMs = clock.nowMs() - healedMs;
-  const { formations } = must(home.process, 'a leader').core.state;
+  const formations = must(home.process, 'a leader').core.state.part(Formations);
   const operations = [...formations.operations.values()];
   if (faults.length === 0) checkReasons(operations);
   const result = {

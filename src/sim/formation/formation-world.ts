@@ -6,6 +6,7 @@ import { serviceSpecSchema } from '../../core/model/spec/service.ts';
 import type { RequestAnswer } from '../../core/orchestrator/state/changes.ts';
 import type { Print } from '../../core/raft/testing/digest.ts';
 import type { Formation } from '../../features/micro-clouds/core/formation.ts';
+import { Formations } from '../../features/micro-clouds/core/orchestrator/formations.ts';
 import { SimulatedWorld } from '../kernel/simulated-world.ts';
 import type { SimulatedConnection } from './connection.ts';
 import type { CoreProcess } from './core-process.ts';
@@ -67,7 +68,7 @@ export class FormationWorld extends SimulatedWorld<FormationKnobs> {
     if (!process) return [];
     const { observations, state } = process.core.viewContext(process.nowMs);
     return this.machines.flatMap(({ name }) =>
-      observations.hasSession(name) && !state.formations.holderOf(name) ? [name] : [],
+      observations.hasSession(name) && !state.part(Formations).holderOf(name) ? [name] : [],
     );
   }
 
@@ -119,7 +120,7 @@ export class FormationWorld extends SimulatedWorld<FormationKnobs> {
       node,
       () => this.home.process,
       ({ core }, answer) => {
-        const formation = core.state.formations.formationOf(node);
+        const formation = core.state.part(Formations).formationOf(node);
         this.monitor.sentToNode('home', node, formation);
         answer({ formation });
       },

@@ -14,6 +14,7 @@ import {
   votersOf,
 } from '../../core/raft/membership.ts';
 import { nextGroupStep } from '../../core/raft/next-group-step.ts';
+import { Formations } from '../../features/micro-clouds/core/orchestrator/formations.ts';
 import { SimulationFailure } from '../kernel/failure.ts';
 import { CoreProcess, SharedLog } from './core-process.ts';
 import type { FormationWorld } from './formation-world.ts';
@@ -154,7 +155,7 @@ export class FormedGroup {
     const folders = this.#world.machines.flatMap(({ folder }) =>
       folder?.group === this ? [folder] : [],
     );
-    const hasMembers = leader.core.state.formations.own?.members.length !== 0;
+    const hasMembers = leader.core.state.part(Formations).own?.members.length !== 0;
     if (hasMembers && !folders.some(({ holdsAuthority }) => holdsAuthority))
       throw new SimulationFailure(`${this.name} has lost its certificate authority`);
     for (const id of votersOf(this.members)) {

@@ -1,7 +1,10 @@
 /** The simulated home of all nodes: an orchestrator whose leader changes, with nodes of its own. */
 import { assert } from '../../core/base/assert.ts';
 import type { ClientRequest } from '../../core/model/requests.ts';
-import { assertFormations } from '../../features/micro-clouds/core/orchestrator/formations.ts';
+import {
+  assertFormations,
+  Formations,
+} from '../../features/micro-clouds/core/orchestrator/formations.ts';
 import { CoreProcess, SharedLog } from './core-process.ts';
 import type { FormationWorld } from './formation-world.ts';
 import { AgentDocuments, SimulatedAgent } from './simulated-agent.ts';
@@ -91,7 +94,7 @@ export class Home {
    * a failed operation reserves no node.
    */
   #check({ core: { state } }: CoreProcess): void {
-    const { formations } = state;
+    const formations = state.part(Formations);
     assertFormations(formations);
     for (const [topology, { clusters }] of formations.goals) {
       const last = formations.operationOf(topology);

@@ -3,6 +3,7 @@ import { chance, integerBetween, pick, type Random } from '../../core/base/prng.
 import type { ClientRequest } from '../../core/model/requests.ts';
 import { scalingPolicyKind } from '../../features/micro-clouds/core/kinds/scaling-policy/kind.ts';
 import { scalingPolicySchema } from '../../features/micro-clouds/core/kinds/scaling-policy/schema.ts';
+import { Formations } from '../../features/micro-clouds/core/orchestrator/formations.ts';
 import type { FormationWorld } from './formation-world.ts';
 
 const PAUSE_MS = 15_000;
@@ -38,7 +39,7 @@ export class ScalingClient {
   /** Null: there is no cluster that can have a policy. */
   #anyRequest(): ClientRequest | null {
     const random = this.#random;
-    const goals = this.#world.home.process?.core.state.formations.goals;
+    const goals = this.#world.home.process?.core.state.part(Formations).goals;
     const paths = [...(goals ?? [])].flatMap(([topology, { clusters }]) =>
       clusters.map(({ cluster, region }) => `${topology}/${region}/${cluster}`),
     );

@@ -2,6 +2,8 @@
  * While clusters change one after the other, and nothing fails, all services keep running: those of
  * the home, and those that a cluster has of its own.
  */
+
+import { Formations } from '../../features/micro-clouds/core/orchestrator/formations.ts';
 import { SimulationFailure } from '../kernel/failure.ts';
 import type { FormationWorld } from './formation-world.ts';
 import type { FormedGroup } from './formed-group.ts';
@@ -51,7 +53,7 @@ export class ServiceContinuity {
 
   /** Those that are not to end. */
   #groups(): readonly FormedGroup[] {
-    const { clusters } = this.#world.home.process?.core.state.formations ?? {};
+    const { clusters } = this.#world.home.process?.core.state.part(Formations) ?? {};
     const groups = new Set(this.#world.machines.flatMap(({ folder }) => folder?.group ?? []));
     return [...groups].filter(({ authority, name }) => {
       const { meetingPoint, members = [] } = clusters?.get(name)?.formation ?? {};

@@ -2,6 +2,7 @@
 import { chance, pick } from '../../core/base/prng.ts';
 import { encodeCommand } from '../../core/orchestrator/state/commands.ts';
 import { taskSpecSchema, workOf } from '../../features/tasks/core/task.ts';
+import { TaskQueue } from '../../features/tasks/core/task-queue.ts';
 import type { Box } from './box.ts';
 import type { Round } from './round.ts';
 import type { ReleaseDefect, ServiceName } from './shop-services.ts';
@@ -137,7 +138,7 @@ export async function runTask(round: Round, parallel: 1 | 'per-cluster'): Promis
   const works = [workOf(taskSpecSchema.parse(spec))];
   await round.submit(world.root, { type: 'submitRuns', works, runs: [{ id, name: id, work: 0 }] });
   const ranAt = new Set<Site>();
-  const runOf = () => world.viewOf(world.root)?.state.tasks.runs.get(id);
+  const runOf = () => world.viewOf(world.root)?.state.part(TaskQueue).runs.get(id);
   await round.waitUntil(() => {
     for (const { host, site } of world.boxes)
       if (site && host.tasks.running().some((task) => task.includes(id))) ranAt.add(site);

@@ -7,6 +7,7 @@
 
 import type { ServiceRecord } from '../../core/orchestrator/state/records.ts';
 import type { ViewContext } from '../../core/orchestrator/views/views.ts';
+import { TaskQueue } from '../../features/tasks/core/task-queue.ts';
 import { serviceView } from '../../services/reconcile/core/service-views.ts';
 import { volumeViews } from '../../services/volumes/core/volume-requests.ts';
 import { SERVICES } from './shop-services.ts';
@@ -17,7 +18,8 @@ import { isForShop, sitesOf } from './uptime.ts';
 export function findDifferences(world: ShopWorld): readonly string[] {
   const root = world.viewOf(world.root);
   if (!root) return ['the root is down'];
-  const { services, tasks } = root.state;
+  const { services } = root.state;
+  const tasks = root.state.part(TaskQueue);
   const hosts = world.boxes.map(({ host }) => host);
   const volumes = volumeViews(root.state);
   return [

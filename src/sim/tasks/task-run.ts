@@ -5,6 +5,7 @@
  */
 import { Prng } from '../../core/base/prng.ts';
 import type { Print } from '../../core/raft/testing/digest.ts';
+import { TaskQueue } from '../../features/tasks/core/task-queue.ts';
 import { DeploymentFaults } from '../deployment/deployment-faults.ts';
 import { type DeploymentKnobs, deploymentKnobsOf } from '../deployment/deployment-knobs.ts';
 import { DeploymentWorld } from '../deployment/deployment-world.ts';
@@ -101,7 +102,7 @@ async function play(world: TasksWorld): Promise<TasksResult> {
 
 function runsOf({ driver, name }: OrchestratorMachine) {
   if (!driver) throw new SimulationFailure(`${name} is down`);
-  return driver.core.state.tasks.runs;
+  return driver.core.state.part(TaskQueue).runs;
 }
 
 function whyNotEnded(world: TasksWorld, clients: readonly TaskClient[]): string[] {

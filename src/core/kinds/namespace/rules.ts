@@ -5,6 +5,8 @@
  *    always exists.
  */
 
+import { ObjectTable } from '../../../features/artifacts/core/object-table.ts';
+import { TaskQueue } from '../../../features/tasks/core/task-queue.ts';
 import type { Scope } from '../../access/principal.ts';
 import { scopeOfObject, scopeOfRun, scopeOfVolume } from '../../access/scopes.ts';
 import { limits } from '../../base/limits/limits.ts';
@@ -83,13 +85,13 @@ function membersOf(state: OrchestratorState, namespace: string): string[] {
     ...resources
       .filter(({ name }) => namespaceOf(name) === namespace)
       .map(({ kind, name }) => `${kind.toLowerCase()} ${shortName(name)}`),
-    ...[...state.tasks.runs.values()]
+    ...[...state.part(TaskQueue).runs.values()]
       .filter(({ endedAtMs, id }) => endedAtMs === undefined && isInside(scopeOfRun(id)))
       .map(({ id }) => `run ${id}`),
     ...[...state.volumes.all()]
       .filter(({ owner }) => isInside(scopeOfVolume(owner)))
       .flatMap(({ names, owner }) => names.map((name) => `volume ${shortName(owner)}/${name}`)),
-    ...[...state.objects.all()]
+    ...[...state.part(ObjectTable).all()]
       .filter(({ key }) => isInside(scopeOfObject(key)))
       .map(({ key }) => `object ${shortKey(key)}`),
   ];

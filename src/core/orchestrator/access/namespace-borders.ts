@@ -2,6 +2,8 @@
  * Checks what a spec may use from other namespaces (namespaces/owner-shares), and which ports those
  * namespaces have published.
  */
+
+import { ObjectTable } from '../../../features/artifacts/core/object-table.ts';
 import { namespaceOf, namespaceOfKey, relativeKey } from '../../base/namespaces.ts';
 import { foreignReferences } from '../../kinds/references.ts';
 import type { ServiceSpec } from '../../model/spec/service.ts';
@@ -32,7 +34,8 @@ export function findUnshared(
         : `service ${name} with sharedWith: [${user}]`;
     }
     if (named !== 'object') return [];
-    const isShared = state.objects
+    const isShared = state
+      .part(ObjectTable)
       .matching(name)
       .some((one) => mayUse(user, namespaceOfKey(name), one));
     return isShared ? [] : `object ${relativeKey(name, user)} that is shared with ${user}`;

@@ -13,12 +13,13 @@
  *    token, with the key that the formation names (ADR 0025).
  */
 
-import type { Formations } from '../../../features/micro-clouds/core/orchestrator/formations.ts';
+import { Formations } from '../../../features/micro-clouds/core/orchestrator/formations.ts';
 import { ok, type Result, refused } from '../../base/result.ts';
 import type { ErrorCode } from '../../model/errors.ts';
 import type { ChildKind, ChildRecord, TokenRecord } from '../../model/messages/membership.ts';
 import { hasExpired, type TokenRole } from '../../model/token.ts';
 import type { ReplicaRecord, ReplicaRole } from '../../model/views/replicas.ts';
+import type { OrchestratorState } from '../state/state.ts';
 
 /** The tolerated clock skew between two machines. Certificates are backdated by this much. */
 export const CLOCK_SKEW_MAX_MS = 5 * 60_000;
@@ -74,14 +75,11 @@ export const NO_TOKEN = '';
  * is never stored.
  */
 export function findToken(
-  {
-    formations,
-    tokens,
-  }: { readonly formations: Pick<Formations, 'own'>; readonly tokens: TokenRecords },
+  state: OrchestratorState,
   { name, tokenId }: Pick<AdmissionRequest, 'name' | 'tokenId'>,
 ): TokenRecord | undefined {
-  if (tokenId !== NO_TOKEN) return tokens.get(tokenId);
-  const member = formations.own?.members.find((one) => one.name === name);
+  if (tokenId !== NO_TOKEN) return state.tokens.get(tokenId);
+  const member = state.part(Formations).own?.members.find((one) => one.name === name);
   if (!member) return undefined;
   const { isVoter, publicKeyFingerprint } = member;
   return {
@@ -102,8 +100,6 @@ export function storeToken(
 ): void {
   if (token.id !== NO_TOKEN) tokens.set(token.id, token);
 }
-
-type TokenRecords = Pick<ReadonlyMap<string, TokenRecord>, 'get'>;
 
 function mayUse(token: TokenRecord, publicKeyFingerprint: string): boolean {
   return (token.publicKeyFingerprint ?? publicKeyFingerprint) === publicKeyFingerprint;

@@ -6,6 +6,7 @@
  *    and tasks name. A cluster also reads the objects that their owner has shared with sites.
  */
 
+import { TaskQueue } from '../../../features/tasks/core/task-queue.ts';
 import type { Scope } from '../../access/principal.ts';
 import { ProgramObjects } from '../../access/program-objects.ts';
 import { scopeOfInstance, scopeOfRun } from '../../access/scopes.ts';
@@ -51,7 +52,8 @@ function assignedPrograms(state: OrchestratorState, child: string): readonly Ass
   return [...instances, ...leasedPrograms(state, child)];
 }
 
-function leasedPrograms({ tasks }: OrchestratorState, child: string): readonly AssignedProgram[] {
+function leasedPrograms(state: OrchestratorState, child: string): readonly AssignedProgram[] {
+  const tasks = state.part(TaskQueue);
   return [...tasks.leases.of(child).parts.values()].map(({ run }) => ({
     spec: tasks.workOf(run).program,
     scope: scopeOfRun(run.id),

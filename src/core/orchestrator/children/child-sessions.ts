@@ -10,6 +10,7 @@ import {
   formationFor,
   formationVersion,
 } from '../../../features/micro-clouds/core/orchestrator/child-formations.ts';
+import { Formations } from '../../../features/micro-clouds/core/orchestrator/formations.ts';
 import {
   noticeDockerRules,
   noticeRestoredFirewall,
@@ -257,7 +258,7 @@ export class ChildSessions {
    * another node founds the cluster again, this message also tells the former cluster to dissolve.
    */
   #sendEmptyDesired(child: string, session: string, link: ObservedChild): void {
-    const { formation } = this.#context.state.formations.clusters.get(child) ?? {};
+    const { formation } = this.#context.state.part(Formations).clusters.get(child) ?? {};
     const message: DesiredMessage = {
       ...(formation ? { formation } : {}),
       ...withoutChanges(this.#context.state, link, session),
@@ -343,7 +344,7 @@ export class ChildSessions {
 
   timePassed(): void {
     const { feed, nowMs, observations, state } = this.#context;
-    const isFormed = state.formations.own !== null;
+    const isFormed = state.part(Formations).own !== null;
     if (isFormed) this.#context.gossip.timePassed();
     this.#context.diskQuotas.timePassed();
     for (const child of this.#hellos.takeOverdue(nowMs)) this.#disconnect(child);

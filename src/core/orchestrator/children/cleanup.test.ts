@@ -1,6 +1,7 @@
 /** What orchestrators forget and end by their cleanup policy, and what they tell their nodes. */
 import { expect, test } from 'vitest';
 import { topologyView } from '../../../features/micro-clouds/core/orchestrator/formation-views.ts';
+import { Formations } from '../../../features/micro-clouds/core/orchestrator/formations.ts';
 import { topologySpecSchema } from '../../../features/micro-clouds/core/topology.ts';
 import { cleanupSchema } from '../../kinds/cleanup/schema.ts';
 import { summary, TestOrchestrator } from '../testing/site.ts';
@@ -28,7 +29,8 @@ function formed(): TestOrchestrator {
   const site = new TestOrchestrator();
   site.freeNode('pi');
   apply(site);
-  const { number } = site.core.state.formations.clusters.get(CLUSTER)?.formation ?? expect.fail();
+  const { number } =
+    site.core.state.part(Formations).clusters.get(CLUSTER)?.formation ?? expect.fail();
   const key = 'f'.repeat(64);
   const found = { type: 'foundCluster', node: 'pi', number, url: 'https://pi:7443' } as const;
   site.request({ ...found, caFingerprint: key, publicKeyFingerprint: key });
@@ -64,17 +66,20 @@ function passHours(site: TestOrchestrator, hours: number): void {
 
 const orphan = { type: 'orphanTopology', name: 'milan' } as const;
 const operationsOf = (site: TestOrchestrator) =>
-  [...site.core.state.formations.operations.values()].map(({ action, state }) => [action, state]);
+  [...site.core.state.part(Formations).operations.values()].map(({ action, state }) => [
+    action,
+    state,
+  ]);
 
 test('a topology that is deleted with --orphan keeps its clusters, and can get them back', () => {
   const site = formed();
-  const clusters = JSON.stringify([...site.core.state.formations.clusters]);
+  const clusters = JSON.stringify([...site.core.state.part(Formations).clusters]);
   expect(site.request(orphan)).toMatchObject({ value: { effect: 'deleted' } });
   expect(phaseOf(site)).toBe('ORPHANED');
   site.pass(MINUTE_MS, 'pi');
   expect(apply(site)).toMatchObject({ value: { effect: 'changed' } });
   expect(phaseOf(site)).toBe('READY');
-  expect(JSON.stringify([...site.core.state.formations.clusters])).toBe(clusters);
+  expect(JSON.stringify([...site.core.state.part(Formations).clusters])).toBe(clusters);
   expect(operationsOf(site)).toEqual([['form', 'CREATED']]);
 });
 
@@ -97,7 +102,7 @@ test('orphans end after the time of the policy, and not without one', () => {
   expect(phaseOf(site)).toBe('ORPHANED');
   keep(site, { orphans: '24h' });
   site.pass(2 * MINUTE_MS);
-  expect(site.core.state.formations.clusters.size).toBe(0);
+  expect(site.core.state.part(Formations).clusters.size).toBe(0);
   expect(phaseOf(site)).toBeUndefined();
 });
 
@@ -108,7 +113,7 @@ test('a clock that jumps a year ahead for some hours ends no orphans', () => {
   passHours(site, 13);
   site.nowMs += 365 * 24 * HOUR_MS;
   passHours(site, 3);
-  expect(site.core.state.formations.clusters.size).toBe(1);
+  expect(site.core.state.part(Formations).clusters.size).toBe(1);
   expect(phaseOf(site)).toBe('ORPHANED');
 });
 

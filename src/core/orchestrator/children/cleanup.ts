@@ -8,6 +8,7 @@ import {
   holdsVolumes,
 } from '../../../features/micro-clouds/core/orchestrator/child-formations.ts';
 import { isOpen } from '../../../features/micro-clouds/core/orchestrator/formation-records.ts';
+import { Formations } from '../../../features/micro-clouds/core/orchestrator/formations.ts';
 import {
   beginOperation,
   type ChangeContext,
@@ -42,7 +43,7 @@ export function decideCleanup(
   probation: ClockProbation,
 ): readonly CleanupStep[] {
   const { state } = context;
-  const { formations } = state;
+  const formations = state.part(Formations);
   const policy = cleanupPolicyOf(state);
   const steps: CleanupStep[] = [];
   if (policy.operations !== undefined && probation.allows(policy.operations)) {
@@ -59,7 +60,8 @@ export function decideCleanup(
 
 /** A cluster that has not reported to this leader may have volumes of its own services. */
 function mayHaveVolumes(context: FormationView, topology: string): boolean {
-  return context.state.formations
+  return context.state
+    .part(Formations)
     .clustersOf(topology)
     .some(
       ({ formation: { cluster } }) =>
@@ -70,7 +72,7 @@ function mayHaveVolumes(context: FormationView, topology: string): boolean {
 /** Applies a cleanup step, unless it has become outdated. */
 export function applyCleanupStep(context: ChangeContext, step: CleanupStep): void {
   const { changes, state } = context;
-  const { formations } = state;
+  const formations = state.part(Formations);
   switch (step.do) {
     case 'forgetOperations':
       for (const id of formations.operationsEndedBefore(step.endedBeforeMs))

@@ -2,6 +2,8 @@
  * Sends each child the `disk` quotas of the namespaces that have instances or tasks there, and of
  * no others (ADR 0050). A child forgets them when it opens a new session.
  */
+
+import { TaskQueue } from '../../../features/tasks/core/task-queue.ts';
 import type { Scope } from '../../access/principal.ts';
 import { scopeOfAttempt, scopeOfInstance } from '../../access/scopes.ts';
 import { isEqual } from '../../base/equal.ts';
@@ -61,7 +63,7 @@ export class DiskQuotaSender {
     return [
       ...(sent && sent.session === link.session ? sent.quotas.all : []),
       ...[...state.instancesOn(child)].map(({ id }) => scopeOfInstance(id)),
-      ...[...state.tasks.leases.of(child).parts.keys()].map(scopeOfAttempt),
+      ...[...state.part(TaskQueue).leases.of(child).parts.keys()].map(scopeOfAttempt),
     ];
   }
 

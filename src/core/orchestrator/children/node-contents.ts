@@ -6,6 +6,8 @@
  * A node that moves from its home into a formed cluster keeps the files that both want it to have,
  * so the cluster sends nothing until it has heard from the home.
  */
+
+import { Formations } from '../../../features/micro-clouds/core/orchestrator/formations.ts';
 import { splitByLength } from '../../base/collections/batches.ts';
 import { limits } from '../../base/limits/limits.ts';
 import type { ConfigSpec } from '../../kinds/config/schema.ts';
@@ -64,7 +66,7 @@ export class NodeContentsSender {
     const link = observations.children.get(name);
     if (!member || !link || (this.#all.size === 0 && link.sentContents.size === 0)) return;
     // The home has not responded yet.
-    if (state.formations.own !== null && state.upstream === null) return;
+    if (state.part(Formations).own !== null && state.upstream === null) return;
     const wanted = this.#wantedFor(member, link);
     const unset = [...link.sentContents.keys()].filter((id) => !wanted.has(id));
     const set = [...wanted.values()].filter(
@@ -209,7 +211,7 @@ export function progressOf(
     const member = state.children.get(name);
     const child = member && labelledChild(state, member, link);
     // A free node that works in a formed cluster counts there.
-    if (!child || (member.record.isFree && state.formations.formationOf(name))) continue;
+    if (!child || (member.record.isFree && state.part(Formations).formationOf(name))) continue;
     const report = link.contents.get(contents.id);
     if (report?.digest === contents.digest) {
       ready += report.ready;

@@ -1,5 +1,7 @@
 /** An orchestrator that starts from an old copy of its log (ADR 0058). */
 import { expect, test } from 'vitest';
+import { ObjectTable } from '../../../features/artifacts/core/object-table.ts';
+import { TaskQueue } from '../../../features/tasks/core/task-queue.ts';
 import { limits } from '../../base/limits/limits.ts';
 import { UplinkSession } from '../../uplink/uplink-session.ts';
 import { reportOf, summary, TestOrchestrator, web } from '../testing/site.ts';
@@ -96,9 +98,9 @@ test('numbers of the lost log are skipped, also if one backup is restored twice 
     const { state } = core;
     const command = { type: 'recovered', epoch: 'e2', id: 'r', name: 'r', former: ['r'] } as const;
     apply(state, { atMs: nowMs + laterMs, command });
-    state.objects.set({ key: 'prices', sha256: '', bytes: 1 }, nowMs);
-    const run = Number(state.tasks.newRunId('sum').slice('sum-'.length));
-    return [state.nextNumber, run, state.objects.get('prices')?.version ?? 0];
+    state.part(ObjectTable).set({ key: 'prices', sha256: '', bytes: 1 }, nowMs);
+    const run = Number(state.part(TaskQueue).newRunId('sum').slice('sum-'.length));
+    return [state.nextNumber, run, state.part(ObjectTable).get('prices')?.version ?? 0];
   });
   for (const [at, number] of first.entries()) {
     expect(number).toBeGreaterThan(100_000);

@@ -17,13 +17,7 @@
  *    a service with volumes.
  */
 
-import { ObjectTable } from '../../../features/artifacts/core/object-table.ts';
-import {
-  assertFormations,
-  Formations,
-} from '../../../features/micro-clouds/core/orchestrator/formations.ts';
 import { FEATURE_STATE } from '../../../features/state.ts';
-import { assertTasks, TaskQueue } from '../../../features/tasks/core/task-queue.ts';
 import { DecisionChain } from '../../../services/scheduling/core/decision-chain.ts';
 import { assertVolumes, VolumeTable } from '../../../services/volumes/core/volumes.ts';
 import { AccessTable } from '../../access/access-table.ts';
@@ -95,10 +89,6 @@ export class OrchestratorState {
   readonly replicas = new Map<string, ReplicaRecord>();
   /** Responses to requests by idempotency key, oldest first. */
   readonly remembered = new Map<string, RememberedRequest['answer']>();
-  /** Clusters that were formed from free nodes. */
-  readonly formations = new Formations();
-  readonly tasks = new TaskQueue();
-  readonly objects = new ObjectTable();
   readonly volumes = new VolumeTable();
   readonly access = new AccessTable();
   decisions: DecisionChain;
@@ -303,9 +293,6 @@ export class OrchestratorState {
       tokens: [...this.tokens.values()],
       replicas: [...this.replicas.values()],
       remembered: [...this.remembered],
-      formations: this.formations,
-      tasks: this.tasks,
-      objects: this.objects,
       volumes: this.volumes,
       volumeIds: this.volumes.ids,
       decisions: this.decisions,
@@ -358,9 +345,6 @@ export class OrchestratorState {
     for (const replica of stored.replicas) this.replicas.set(replica.id, replica);
     for (const [key, answer] of stored.remembered) this.remembered.set(key, answer);
     for (const instance of stored.instances) this.addInstance(instance);
-    this.formations.restore(stored.formations);
-    this.tasks.restore(stored.tasks);
-    this.objects.restore(stored.objects);
     this.volumes.restore(stored.volumes);
     this.volumes.ids.restore(stored.volumeIds);
     this.audit.restore(stored.audit);
@@ -384,13 +368,8 @@ function addTo<T>(index: Map<string, Set<T>>, key: string, one: T): void {
   else index.set(key, new Set([one]));
 }
 
-/**
- * Checks the `state/` invariants, formation/one-per-node and the `tasks/` invariants, for
- * simulation and tests.
- */
+/** Checks the `state/` invariants and the invariants of each part, for simulation and tests. */
 export function assertState(state: OrchestratorState): void {
-  assertFormations(state.formations);
-  assertTasks(state.tasks);
   for (const Part of Object.values(FEATURE_STATE)) state.part(Part).assert?.();
   assertVolumes(state);
   for (const instance of state.instances.values()) {

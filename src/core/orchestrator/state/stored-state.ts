@@ -1,8 +1,5 @@
 /** The replicated state of an orchestrator as JSON, in snapshots. */
 
-import type { StoredObjects } from '../../../features/artifacts/core/object-table.ts';
-import type { StoredFormations } from '../../../features/micro-clouds/core/orchestrator/formations.ts';
-import type { StoredTasks } from '../../../features/tasks/core/task-queue.ts';
 import type { StoredChain } from '../../../services/scheduling/core/decision-chain.ts';
 import type { StoredVolumeIds } from '../../../services/volumes/core/volume-id-table.ts';
 import type { VolumeTable } from '../../../services/volumes/core/volumes.ts';
@@ -46,9 +43,6 @@ export interface StoredState {
   tokens: TokenRecord[];
   replicas: ReplicaRecord[];
   remembered: [string, RememberedRequest['answer']][];
-  formations: StoredFormations;
-  tasks: StoredTasks;
-  objects: StoredObjects;
   volumes: ReturnType<VolumeTable['toJSON']>;
   volumeIds: StoredVolumeIds;
   decisions: StoredChain;

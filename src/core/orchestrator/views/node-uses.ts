@@ -2,6 +2,8 @@
  * The history of the nodes' CPU, memory and disk usage. It is kept in the memory of the replica to
  * which a node is connected, so a new leader starts without history.
  */
+
+import { Formations } from '../../../features/micro-clouds/core/orchestrator/formations.ts';
 import { UseHistory } from '../../capacity/use-history.ts';
 import type { NodeUsageView, NodeUse } from '../../model/messages/node-use.ts';
 import { cleanupPolicyOf } from '../children/cleanup.ts';
@@ -41,6 +43,6 @@ export class NodeUses {
 
   get retentionMs(): number {
     const { metrics } = cleanupPolicyOf(this.#state);
-    return metrics ?? this.#state.formations.own?.retention ?? RETENTION_MS;
+    return metrics ?? this.#state.part(Formations).own?.retention ?? RETENTION_MS;
   }
 }

@@ -1,6 +1,6 @@
 /** What the API shows of the state and the observations. Nothing here changes anything. */
 
-import type { ScalingStatus } from '../../../features/micro-clouds/core/orchestrator/scaling-watch.ts';
+import { Formations } from '../../../features/micro-clouds/core/orchestrator/formations.ts';
 import type { PublishedPorts } from '../../../services/connections/core/published-ports.ts';
 import { isBoundToData } from '../../../services/volumes/core/shared-folders.ts';
 import { describeVolumes, WAITS_FOR_VOLUMES } from '../../../services/volumes/core/volumes.ts';
@@ -16,6 +16,7 @@ import { accessIndexOf } from '../access/access-state.ts';
 import { isSilent } from '../children/failure-detection.ts';
 import { summaryOf } from '../children/node-labels.ts';
 import type { Observations } from '../children/observations.ts';
+import type { OrchestratorContext } from '../context.ts';
 import type { InstanceRecord } from '../state/records.ts';
 import type { OrchestratorState } from '../state/state.ts';
 import type { NodeUses } from './node-uses.ts';
@@ -30,10 +31,9 @@ export interface ViewContext {
   readonly nowMs: number;
   /** For each unplaced instance, the reason why each candidate was rejected. */
   readonly refusals: ReadonlyMap<string, readonly RefusalView[]>;
-  /** The scaling status of each ScalingPolicy. */
-  readonly scaling: ReadonlyMap<string, ScalingStatus>;
+  readonly local: OrchestratorContext['local'];
 }
-type InstanceContext = Omit<ViewContext, 'uses' | 'readings' | 'published' | 'scaling'>;
+type InstanceContext = Omit<ViewContext, 'uses' | 'readings' | 'published' | 'local'>;
 
 const LEAVING_REASON = {
   scaling: 'the service was scaled down',
@@ -234,7 +234,7 @@ export function childState(
   const member = must(state.children.get(name), `child ${name}`);
   const { isFree } = member.record;
   const link = observations.children.get(name);
-  if (isFree && state.formations.holderOf(name)) return link?.session ? 'reserved' : 'used';
+  if (isFree && state.part(Formations).holderOf(name)) return link?.session ? 'reserved' : 'used';
   if (!link?.hasConnected) return 'expected';
   if (link.session === null || isSilent(link, nowMs))
     return !isFree && nowMs - link.lastHeardMs > SHOWN_LOST_AFTER_MS ? 'lost' : 'silent';

@@ -17,6 +17,7 @@ import type { Observations } from '../../../core/orchestrator/children/observati
 import type { ChildState, ResourceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import type { NodeUses } from '../../../core/orchestrator/views/node-uses.ts';
+import { Formations } from '../../micro-clouds/core/orchestrator/formations.ts';
 import { type AlertStep, AlertTable, type WatchedNode } from './alerts.ts';
 import type { StoredAlertSpec } from './schema.ts';
 
@@ -133,7 +134,7 @@ class AlertJudge {
     if (!this.#isSelected(child)) return QUIET;
     // The node works in a formed cluster, whose alerts watch it.
     const isAway = isFree && !observations.hasSession(name);
-    return isAway && state.formations.holderOf(name) ? QUIET : verdict;
+    return isAway && state.part(Formations).holderOf(name) ? QUIET : verdict;
   }
 
   /** A cluster is selected if any of its nodes is. */

@@ -40,7 +40,10 @@ describe('an object', () => {
       error: { what: 'object a has version 2, not 1' },
     });
     expect(site.request(set('a', '2'))).toMatchObject({ value: { effect: 'unchanged' } });
-    expect(site.core.state.objects.get('a')).toMatchObject({ version: 2, sha256: hashOf('2') });
+    expect(site.core.state.part(ObjectTable).get('a')).toMatchObject({
+      version: 2,
+      sha256: hashOf('2'),
+    });
   });
 
   test('artifacts/unique-object-versions: never gets a version again', () => {
@@ -50,8 +53,8 @@ describe('an object', () => {
     site.request(set('a', '2'));
     expect(site.request(set('a', '3', 1))).toMatchObject({ error: { code: 'conflict' } });
     const restored = new ObjectTable();
-    restored.restore(JSON.parse(JSON.stringify(site.core.state.objects)));
-    expect(restored.get('a')).toEqual(site.core.state.objects.get('a'));
+    restored.restore(JSON.parse(JSON.stringify(site.core.state.part(ObjectTable))));
+    expect(restored.get('a')).toEqual(site.core.state.part(ObjectTable).get('a'));
     restored.set({ key: 'b', sha256: hashOf('1'), bytes: 1 }, 0);
     expect(restored.get('b')?.version).toBe(3);
   });
@@ -68,7 +71,10 @@ describe('an object', () => {
     expect(site.request({ type: 'setObjects', objects })).toMatchObject({ ok: false });
     site.request(set('other', '1'));
     const keysOf = (pattern: string) =>
-      site.core.state.objects.matching(pattern).map(({ key }) => key);
+      site.core.state
+        .part(ObjectTable)
+        .matching(pattern)
+        .map(({ key }) => key);
     expect(keysOf('*')).toEqual(['models/a', 'other']);
     expect(site.request({ type: 'deleteObjects', pattern: 'models/*' })).toMatchObject({
       ok: true,

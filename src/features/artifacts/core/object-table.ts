@@ -7,13 +7,14 @@
  */
 import { namespaceOfKey } from '../../../core/base/namespaces.ts';
 import { matchesPattern, type ObjectValue, type ObjectView } from '../../../core/model/object.ts';
+import type { StatePart } from '../../../core/orchestrator/state/state.ts';
 
-export interface StoredObjects {
+interface StoredObjects {
   readonly lastVersion: number;
   readonly objects: readonly ObjectView[];
 }
 
-export class ObjectTable {
+export class ObjectTable implements StatePart {
   readonly #objects = new Map<string, ObjectView>();
   /** The total size of the objects in each namespace. */
   readonly #bytes = new Map<string, number>();
@@ -81,7 +82,7 @@ export class ObjectTable {
     return { lastVersion: this.#lastVersion, objects: [...this.#objects.values()] };
   }
 
-  restore(stored: StoredObjects): void {
+  restore(stored: StoredObjects = new ObjectTable().toJSON()): void {
     this.#objects.clear();
     this.#bytes.clear();
     this.#lastVersion = stored.lastVersion;

@@ -7,20 +7,18 @@ import { ProgramObjects } from '../../../core/access/program-objects.ts';
 import { scopeOfInstance, scopeOfRun } from '../../../core/access/scopes.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { TaskQueue } from '../../tasks/core/task-queue.ts';
 
 /**
  * `id` is the id of an instance or a task attempt. Throws `not_found` if the child does not run it.
  */
-export function objectUsesOf(
-  { instances, services, tasks }: OrchestratorState,
-  child: string,
-  id: string,
-): ProgramObjects {
-  const instance = instances.get(id);
+export function objectUsesOf(state: OrchestratorState, child: string, id: string): ProgramObjects {
+  const instance = state.instances.get(id);
   if (instance?.child === child) {
-    const spec = services.get(instance.service)?.specs.get(instance.generation);
+    const spec = state.services.get(instance.service)?.specs.get(instance.generation);
     if (spec) return new ProgramObjects(spec.objects, scopeOfInstance(id));
   }
+  const tasks = state.part(TaskQueue);
   const leased = tasks.leases.of(child).parts.get(id);
   if (leased)
     return new ProgramObjects(tasks.workOf(leased.run).program.objects, scopeOfRun(leased.run.id));

@@ -7,6 +7,7 @@ import type { ObjectValue } from '../../../core/model/object.ts';
 import type { RequestDefinitions } from '../../../core/orchestrator/requests/definition.ts';
 import { checkGrowths } from '../../../core/quotas/check-growth.ts';
 import { deleteObjects, setObjects } from './object-requests.ts';
+import { ObjectTable } from './object-table.ts';
 
 export type ObjectRequest =
   /** Sets objects, all or none of them. */
@@ -25,7 +26,7 @@ export const OBJECT_REQUESTS: RequestDefinitions<ObjectRequest> = {
     quota: (state, { objects }) =>
       checkGrowths(state, namespacesOf(objects), (namespace) => ({
         ...NO_USE,
-        disk: state.objects.growthIn(namespace, objects),
+        disk: state.part(ObjectTable).growthIn(namespace, objects),
       })),
     createsIn: ({ objects }) => namespacesOf(objects),
     apply: setObjects,

@@ -4,12 +4,18 @@
 import { type BlobReference, blobOf, contentsOf } from '../../../core/model/spec/artifact.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { resultsOfPlaces } from '../../tasks/core/parent-reports.ts';
+import { TaskQueue } from '../../tasks/core/task-queue.ts';
+import { ObjectTable } from './object-table.ts';
 
 /** The blobs of the orchestrator's own artifacts and objects. Every replica holds them. */
 export function namedBlobs(state: OrchestratorState): readonly BlobReference[] {
   return [
     ...state.resourcesOf('Artifact').map(({ spec }) => contentsOf(spec as BlobReference)),
-    ...[...state.objects.all()].map(({ bytes, sha256 }) => ({ sha256, bytes, folder: false })),
+    ...[...state.part(ObjectTable).all()].map(({ bytes, sha256 }) => ({
+      sha256,
+      bytes,
+      folder: false,
+    })),
   ];
 }
 
@@ -20,9 +26,9 @@ export function* usedBlobs(state: OrchestratorState): Generator<BlobReference> {
   yield* namedBlobs(state);
   for (const { specs } of state.services.values())
     for (const { blobs = [] } of specs.values()) yield* blobs;
-  for (const { program } of state.tasks.works()) yield* program.blobs ?? [];
+  for (const { program } of state.part(TaskQueue).works()) yield* program.blobs ?? [];
   // The parent has not fetched these output files yet.
-  for (const { isOfParent, parts } of state.tasks.runs.values())
+  for (const { isOfParent, parts } of state.part(TaskQueue).runs.values())
     if (isOfParent)
       for (const { outputs = [] } of resultsOfPlaces(parts)) yield* outputs.map(blobOf);
 }

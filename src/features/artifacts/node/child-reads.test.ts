@@ -2,6 +2,8 @@ import { beforeEach, expect, test } from 'vitest';
 import type { ObjectView } from '../../../core/model/object.ts';
 import { TestOrchestrator, web } from '../../../core/orchestrator/testing/site.ts';
 import { taskSpecSchema, workOf } from '../../tasks/core/task.ts';
+import { TaskQueue } from '../../tasks/core/task-queue.ts';
+import { ObjectTable } from '../core/object-table.ts';
 import { ChildReads } from './child-reads.ts';
 
 const [OLD, NEW, LIST, FILE] = ['1', '2', '3', '4'].map((digit) => digit.repeat(64)) as [
@@ -22,7 +24,7 @@ beforeEach(() => {
 
 function setObject(key: string, sha256: string, sharedWith?: string[]): ObjectView {
   root.request({ type: 'setObjects', objects: [{ key, sha256, bytes: 1, sharedWith }] });
-  return root.core.state.objects.get(key) ?? expect.fail(key);
+  return root.core.state.part(ObjectTable).get(key) ?? expect.fail(key);
 }
 
 async function readersOf(sha256: string): Promise<string[]> {
@@ -71,7 +73,7 @@ test('child-access/read-assigned-only: the input of a task goes only to the chil
   const task = { runtime: 'process', command: ['true'], inputs: [{ object: 'in', path: 'in' }] };
   const works = [workOf(taskSpecSchema.parse(task))];
   root.request({ type: 'submitRuns', runs: [{ id: 'a', name: 'a', work: 0 }], works });
-  const { children } = root.core.state.tasks.leases;
+  const { children } = root.core.state.part(TaskQueue).leases;
   expect(children).toHaveLength(1);
   expect(await readersOf(OLD)).toEqual(children);
 });

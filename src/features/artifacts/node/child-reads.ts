@@ -9,6 +9,7 @@ import type { BlobReference, FolderFile } from '../../../core/model/spec/artifac
 import { assignedBlobs, mayReadObject } from '../../../core/orchestrator/children/child-access.ts';
 import type { Orchestrator } from '../../../core/orchestrator/orchestrator.ts';
 import { artifactLimits } from '../core/limits.ts';
+import { ObjectTable } from '../core/object-table.ts';
 
 /** A child requests the files of a folder one by one, and a list can have thousands of them. */
 const CACHED_FOLDERS = 8;
@@ -71,7 +72,7 @@ export class ChildReads {
   /** `key` is the key of an object that had these contents when the child read it. */
   #isOfReadableObject(child: string, sha256: string, key: string | undefined): boolean {
     const { core, parentObjects } = this.#components;
-    return [...core.state.objects.all(), ...parentObjects.values()].some(
+    return [...core.state.part(ObjectTable).all(), ...parentObjects.values()].some(
       (one) => (one.sha256 === sha256 || one.key === key) && mayReadObject(core.state, child, one),
     );
   }

@@ -15,6 +15,7 @@
 import { assert, must } from '../../../core/base/assert.ts';
 import { idPrefixOf } from '../../../core/base/namespaces.ts';
 import type { ResourceVector } from '../../../core/model/messages/summary.ts';
+import type { StatePart } from '../../../core/orchestrator/state/state.ts';
 import type { TaskChanges } from './changes.ts';
 import { Leases } from './leases.ts';
 import { taskLimits } from './limits.ts';
@@ -43,7 +44,7 @@ export interface NewRun {
   readonly env?: TaskRun['env'];
 }
 
-export interface StoredTasks {
+interface StoredTasks {
   readonly nextRun: number;
   readonly works: StoredWorks;
   readonly runs: readonly TaskRun[];
@@ -55,7 +56,7 @@ export interface StoredTasks {
 /** The assumed duration of a task about which nothing is known. */
 const UNKNOWN_MS = 60_000;
 
-export class TaskQueue {
+export class TaskQueue implements StatePart {
   readonly runs = new Map<string, TaskRun>();
   readonly triggers = new TaskTriggers();
   readonly #works = new Works();
@@ -341,6 +342,10 @@ export class TaskQueue {
     one.part.child = undefined;
   }
 
+  assert(): void {
+    assertTasks(this);
+  }
+
   toJSON(): StoredTasks {
     return {
       nextRun: this.nextRun,
@@ -351,7 +356,7 @@ export class TaskQueue {
     };
   }
 
-  restore(stored: StoredTasks): void {
+  restore(stored: StoredTasks = new TaskQueue().toJSON()): void {
     for (const all of [this.runs, this.#waitingParts, this.paused]) all.clear();
     for (const all of [this.leases, this.waiting, this.unplaced, this.#ended]) all.clear();
     this.#oldestEnded = this.#ended.values();
@@ -395,7 +400,7 @@ function countBegun({ parts }: TaskRun, rolling: number): number {
  * Checks tasks/one-result, tasks/one-state-per-part, tasks/unique-attempts and tasks/rolling-limit,
  * for simulation and tests.
  */
-export function assertTasks(queue: TaskQueue): void {
+function assertTasks(queue: TaskQueue): void {
   let waiting = 0;
   for (const run of queue.runs.values()) {
     const { rolling } = queue.workOf(run).rules;

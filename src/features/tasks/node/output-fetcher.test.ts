@@ -10,6 +10,7 @@ import { must } from '../../../core/base/assert.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { FileBlob } from '../../../core/model/spec/artifact.ts';
+import { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { silentLogger } from '../../../ports/logger.ts';
 import { artifactLimits } from '../../artifacts/core/limits.ts';
 import { BlobCache, type BlobSource } from '../../artifacts/node/blob-cache.ts';
@@ -23,12 +24,12 @@ import { OutputFetcher } from './output-fetcher.ts';
 type Answer = (response: ServerResponse, from: number, path: string) => void;
 
 let clock: VirtualClock;
-let queue: TaskQueue;
+let state: OrchestratorState;
 let children: Map<string, Server>;
 let problems: unknown[];
 beforeEach(() => {
   clock = new VirtualClock();
-  queue = new TaskQueue();
+  state = new OrchestratorState((text) => fileOf(text).sha256);
   children = new Map();
   problems = [];
 });
@@ -78,7 +79,7 @@ function rig(others: readonly BlobSource[] = [], diskReserveBytes = 0) {
   const fetcher = new OutputFetcher({
     clock,
     offers,
-    core: { state: { tasks: queue } },
+    core: { state },
     driver: { outputsFetched: (_, report) => recorded.get(report.id)?.(report) },
     logger: {
       ...silentLogger,
@@ -94,6 +95,7 @@ function rig(others: readonly BlobSource[] = [], diskReserveBytes = 0) {
   return (name: string, run: string, result: Partial<TaskReport>): Promise<TaskReport> => {
     const spec = { runtime: 'process', command: ['true'], outputs: [{ path: 'o', object: 'o' }] };
     const changes = new TaskChanges();
+    const queue = state.part(TaskQueue);
     queue.add({ id: run, name: run, work: workOf(taskSpecSchema.parse(spec)) }, 0, changes);
     queue.lease(must(queue.find(`${run}.0.0`), 'a part'), name, changes);
     const id = `${run}.0.1`;

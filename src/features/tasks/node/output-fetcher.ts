@@ -7,6 +7,7 @@ import { CodedError, type ErrorCode } from '../../../core/model/errors.ts';
 import { reportedReason } from '../../../core/model/messages/messages.ts';
 import type { RequestRefusal } from '../../../core/model/requests.ts';
 import { type BlobReference, blobOf } from '../../../core/model/spec/artifact.ts';
+import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { logDefect } from '../../../drivers/log-defect.ts';
 import type { OrchestratorDriver } from '../../../drivers/orchestrator/orchestrator-driver.ts';
 import type { Clock } from '../../../ports/clock.ts';
@@ -15,13 +16,13 @@ import { BlobOffer, type BlobOffers } from '../../artifacts/node/blob-offers.ts'
 import { countsReport } from '../core/steps.ts';
 import { filesOf } from '../core/store-outputs.ts';
 import type { TaskReport } from '../core/task-messages.ts';
-import type { TaskQueue } from '../core/task-queue.ts';
+import { TaskQueue } from '../core/task-queue.ts';
 
 export interface OutputFetcherComponents {
   readonly clock: Clock;
   readonly offers: Pick<BlobOffers, 'accept'>;
   readonly logger: Logger;
-  readonly core: { readonly state: { readonly tasks: TaskQueue } };
+  readonly core: { readonly state: Pick<OrchestratorState, 'part'> };
   readonly driver: Pick<OrchestratorDriver, 'outputsFetched'>;
   /** Where the files go. */
   readonly artifacts: {
@@ -86,7 +87,7 @@ export class OutputFetcher {
     const { child, lost, report } = fetch;
     const hashes = new Set(fetch.offers.map(({ blob }) => blob.sha256));
     let lastingSinceMs: number | null = null;
-    while (!this.#isStopped && countsReport(core.state.tasks, child, report)) {
+    while (!this.#isStopped && countsReport(core.state.part(TaskQueue), child, report)) {
       const problem = await this.#tryToStore(fetch);
       if (problem === null) {
         if (lost.size === 0) return report;

@@ -1,5 +1,6 @@
 /** Lets clients wait for runs to finish. */
 import type { OrchestratorDriver } from '../../../drivers/orchestrator/orchestrator-driver.ts';
+import { TaskQueue } from '../core/task-queue.ts';
 
 export class RunEnds {
   readonly #driver: OrchestratorDriver;
@@ -37,7 +38,7 @@ export class RunEnds {
   }
 
   #hasEnded(id: string): boolean {
-    const run = this.#driver.core.state.tasks.runs.get(id);
+    const run = this.#driver.core.state.part(TaskQueue).runs.get(id);
     return run === undefined || run.endedAtMs !== undefined;
   }
 }

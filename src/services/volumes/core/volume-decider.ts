@@ -5,6 +5,7 @@ import type { ObservedChild } from '../../../core/orchestrator/children/observed
 import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
 import type { Decider } from '../../../core/orchestrator/rounds.ts';
 import type { Command } from '../../../core/orchestrator/state/commands.ts';
+import { Formations } from '../../../features/micro-clouds/core/orchestrator/formations.ts';
 import type { VolumeRecord } from './volume-id-table.ts';
 import { isNews } from './volume-ids.ts';
 
@@ -51,7 +52,7 @@ export class VolumeDecider implements Decider {
     const news: ChildVolumes[] = [];
     let count = 0;
     for (const [child, link] of observations.children) {
-      const hasLeft = state.formations.clusterOf(child) !== undefined;
+      const hasLeft = state.part(Formations).clusterOf(child) !== undefined;
       if (link.session === null && !hasLeft) continue;
       const reports = (hasLeft ? NONE : link.volumes) ?? NONE;
       const records = state.volumes.ids.of(child);

@@ -39,6 +39,7 @@ import type {
 } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import type { Demand } from '../../../core/placement/requirement.ts';
+import { Formations } from '../../../features/micro-clouds/core/orchestrator/formations.ts';
 import { assignmentOf, reviseAssignment } from '../../reconcile/core/services.ts';
 import { mergeReports, type VolumeRecord } from './volume-id-table.ts';
 import { servicesOf } from './volume-requests.ts';
@@ -75,11 +76,13 @@ export function knownVolumesOf(
 
 /** A free node that has joined a formed cluster reports its volumes there instead. */
 function recordsAfter(
-  { formations, volumes }: OrchestratorState,
+  state: OrchestratorState,
   child: string,
   reports: readonly VolumeReport[],
 ): readonly VolumeRecord[] {
-  return formations.clusterOf(child) ? [] : mergeReports(volumes.ids.of(child), reports);
+  return state.part(Formations).clusterOf(child)
+    ? []
+    : mergeReports(state.volumes.ids.of(child), reports);
 }
 
 /** Whether `recordVolumes` would change the state. */

@@ -4,6 +4,7 @@ import { OrchestratorState } from '../../../../core/orchestrator/state/state.ts'
 import { sha256 } from '../../../../drivers/sha256.ts';
 import { formationOf } from '../testing.ts';
 import { applyFormationStep } from './apply-formations.ts';
+import { Formations } from './formations.ts';
 
 test('a node that has left two clusters gets the formation of the last one', () => {
   const state = new OrchestratorState(sha256);
@@ -29,8 +30,8 @@ test('a node that has left two clusters gets the formation of the last one', () 
   found('m2', 'b');
   found('m1', 'a', 'c');
   change('m1', 'a');
-  expect(state.formations.formationOf('c')?.cluster).toBe('m1');
+  expect(state.part(Formations).formationOf('c')?.cluster).toBe('m1');
   change('m2', 'b', 'c');
   change('m2', 'b');
-  expect(state.formations.formationOf('c')?.cluster).toBe('m2');
+  expect(state.part(Formations).formationOf('c')?.cluster).toBe('m2');
 });

@@ -17,7 +17,7 @@ import type { Formation, FormationMember } from '../formation.ts';
 import type { PlannedCluster } from '../plan-topology.ts';
 import { type FormedCluster, isOpen, type OperationRecord } from './formation-records.ts';
 import type { FormationStep, FormationStepOf } from './formation-steps.ts';
-import type { Formations } from './formations.ts';
+import { Formations } from './formations.ts';
 import { assignClusters } from './moved-clusters.ts';
 import { takeToken } from './operation-queues.ts';
 import { beginOperation, type ChangeContext, endOperation, note } from './topology-operations.ts';
@@ -35,7 +35,7 @@ export function applyFormationStep(context: ChangeContext, step: FormationStep):
 
 const HANDLERS: { readonly [T in FormationStep['do']]: StepHandler<T> } = {
   reserve(context, { clusters, hasCanaries, operation: id }) {
-    const { formations } = context.state;
+    const formations = context.state.part(Formations);
     const operation = formations.operations.get(id);
     if (operation?.state !== 'PENDING') return;
     const { before, topology } = operation;
@@ -58,7 +58,7 @@ const HANDLERS: { readonly [T in FormationStep['do']]: StepHandler<T> } = {
 
   found(context, { cluster: head, founder, members, topology }) {
     const { atMs, state } = context;
-    const { formations } = state;
+    const formations = state.part(Formations);
     const { cluster, leadership, name, region, retention } = head;
     if (!areFreeFor(state, name, members)) return;
     const before = formations.clusters.get(name);
@@ -91,7 +91,7 @@ const HANDLERS: { readonly [T in FormationStep['do']]: StepHandler<T> } = {
 
   changeMembers(context, { cluster: head, members, seenNumber, url }) {
     const { cluster, name, region, retention } = head;
-    const { formations } = context.state;
+    const formations = context.state.part(Formations);
     const before = formations.clusters.get(name);
     if (!before || !areFreeFor(context.state, name, members)) return;
     formations.nextNumber = Math.max(formations.nextNumber, seenNumber + 1);
@@ -112,7 +112,7 @@ const HANDLERS: { readonly [T in FormationStep['do']]: StepHandler<T> } = {
   },
 
   settle(context, { cluster: name, number }) {
-    const { formations } = context.state;
+    const formations = context.state.part(Formations);
     const cluster = formations.clusters.get(name);
     if (cluster?.formation.number !== number || cluster.isSettled) return;
     const { founder: _, ...formation } = cluster.formation;
@@ -126,13 +126,13 @@ const HANDLERS: { readonly [T in FormationStep['do']]: StepHandler<T> } = {
   },
 
   endCluster(context, { cluster: name }) {
-    const cluster = context.state.formations.clusters.get(name);
+    const cluster = context.state.part(Formations).clusters.get(name);
     if (!cluster) return;
     change(context, cluster, { formation: { ...cluster.formation, members: [] }, attempts: 1 });
   },
 
   forgetCluster(context, { cluster: name, number }) {
-    const { formations } = context.state;
+    const formations = context.state.part(Formations);
     const cluster = formations.clusters.get(name);
     if (cluster?.formation.number !== number) return;
     formations.removeCluster(name);
@@ -141,7 +141,7 @@ const HANDLERS: { readonly [T in FormationStep['do']]: StepHandler<T> } = {
   },
 
   replaceNodes(context, { nodes, topology }) {
-    const { formations } = context.state;
+    const formations = context.state.part(Formations);
     const last = formations.operationOf(topology);
     if (!last || isOpen(last)) return;
     const resource = context.state.resource('Topology', topology);
@@ -157,9 +157,9 @@ const HANDLERS: { readonly [T in FormationStep['do']]: StepHandler<T> } = {
   scale(context, { cluster: scaled, policy, reason }) {
     const { state } = context;
     const [topology = ''] = scaled.path.split('/');
-    const last = state.formations.operationOf(topology);
-    const before = state.formations.plannedAt(scaled.path)?.count;
-    const isOrphaned = state.formations.goals.get(topology)?.orphanedAtMs !== undefined;
+    const last = state.part(Formations).operationOf(topology);
+    const before = state.part(Formations).plannedAt(scaled.path)?.count;
+    const isOrphaned = state.part(Formations).goals.get(topology)?.orphanedAtMs !== undefined;
     if (!last || isOpen(last) || isOrphaned || before === undefined) return;
     if (!state.resource('ScalingPolicy', policy)) return;
     const resource = state.resource('Topology', topology);
@@ -169,15 +169,15 @@ const HANDLERS: { readonly [T in FormationStep['do']]: StepHandler<T> } = {
   },
 
   postponeOperation({ atMs, state }, { operation: id, pauseMs, reason }) {
-    const operation = state.formations.operations.get(id);
+    const operation = state.part(Formations).operations.get(id);
     if (operation?.state !== 'PENDING') return;
     const times = (operation.postponed?.times ?? 0) + 1;
     const postponed = { reason, times, untilMs: atMs + pauseMs };
-    state.formations.putOperation({ ...operation, postponed });
+    state.part(Formations).putOperation({ ...operation, postponed });
   },
 
   completeOperation(context, { operation: id }) {
-    const { formations } = context.state;
+    const formations = context.state.part(Formations);
     const operation = formations.operations.get(id);
     if (!operation || !isOpen(operation)) return;
     endOperation(context, operation, { state: 'CREATED', reason: '' });
@@ -187,7 +187,7 @@ const HANDLERS: { readonly [T in FormationStep['do']]: StepHandler<T> } = {
   },
 
   failOperation(context, { operation: id, reason }) {
-    const operation = context.state.formations.operations.get(id);
+    const operation = context.state.part(Formations).operations.get(id);
     if (operation && isOpen(operation)) failOperation(context, operation, reason);
   },
 
@@ -200,7 +200,7 @@ const HANDLERS: { readonly [T in FormationStep['do']]: StepHandler<T> } = {
   },
 
   dismissNode({ atMs, changes, state }, { node }) {
-    const { own } = state.formations;
+    const { own } = state.part(Formations);
     if (own === null || own.members.some(({ name }) => name === node)) return;
     if (state.volumes.hasAnyAt(node)) return;
     removeChild(state, { type: 'removeChild', child: node }, changes, atMs);
@@ -213,7 +213,7 @@ function findConflict(
   { together, topology }: OperationRecord,
   clusters: readonly PlannedCluster[],
 ): string | null {
-  const { formations } = state;
+  const formations = state.part(Formations);
   const others = together.map((id) => formations.operations.get(id)?.topology);
   const isOwn = (holder: string | undefined) =>
     holder !== undefined && (holder === topology || others.includes(holder));
@@ -234,10 +234,11 @@ function findConflict(
 
 /** Whether none of these nodes belongs to another cluster (formation/one-per-node). */
 function areFreeFor(
-  { formations }: OrchestratorState,
+  state: OrchestratorState,
   cluster: string,
   members: readonly FormationMember[],
 ): boolean {
+  const formations = state.part(Formations);
   return members.every(({ node }) => {
     const other = formations.clusterOf(node);
     return other === undefined || other.formation.cluster === cluster;
@@ -250,7 +251,7 @@ function change(
   before: FormedCluster,
   now: Pick<FormedCluster, 'formation' | 'attempts'> & Partial<FormedCluster>,
 ): void {
-  const { formations } = context.state;
+  const formations = context.state.part(Formations);
   const number = formations.takeNumber();
   const formation = { ...now.formation, number };
   const { cluster: name, members } = formation;
@@ -299,7 +300,7 @@ function forgetInOthers(formations: Formations, { cluster: name, members }: Form
 function failOperation(context: ChangeContext, operation: OperationRecord, reason: string): void {
   undoOperation(context, operation, reason);
   for (const id of operation.together) {
-    const other = context.state.formations.operations.get(id);
+    const other = context.state.part(Formations).operations.get(id);
     if (other && isOpen(other))
       undoOperation(context, other, `${operation.topology} has failed: ${reason}`);
   }
@@ -310,7 +311,7 @@ function undoOperation(context: ChangeContext, operation: OperationRecord, reaso
   const { before, id, topology } = operation;
   endOperation(context, operation, { state: 'FAILED', reason });
   const { beforeCanary = null, clusters = [] } = before ?? {};
-  state.formations.putGoal(topology, { clusters, beforeCanary, operation: id });
+  state.part(Formations).putGoal(topology, { clusters, beforeCanary, operation: id });
   assignClusters(state, topology, clusters);
   if (before) state.putResource(before.resource);
   for (const { name } of clusters) {
@@ -332,7 +333,7 @@ export function tellMembers(
   { changes, state }: Pick<ChangeContext, 'changes' | 'state'>,
   cluster: string,
 ): void {
-  const { former = [], formation } = state.formations.clusters.get(cluster) ?? {};
+  const { former = [], formation } = state.part(Formations).clusters.get(cluster) ?? {};
   for (const name of [cluster, ...former, ...(formation?.members ?? []).map(({ node }) => node)])
     if (state.children.has(name)) changes.reassignedChildren.add(name);
 }

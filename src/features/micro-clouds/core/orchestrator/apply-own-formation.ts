@@ -5,11 +5,12 @@ import type { Changes } from '../../../../core/orchestrator/state/changes.ts';
 import type { ChildState } from '../../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../../core/orchestrator/state/state.ts';
 import { type Formation, isNewer } from '../formation.ts';
+import { Formations } from './formations.ts';
 import type { ChangeContext } from './topology-operations.ts';
 
 /** Nodes that are not members any more are drained, and then sent home. */
 export function applyOwnFormation({ changes, state }: ChangeContext, formation: Formation): void {
-  const { formations } = state;
+  const formations = state.part(Formations);
   const before = formations.own;
   if (!isNewer(formation, before)) return;
   // The home has had another node found the cluster again, so this cluster dissolves.

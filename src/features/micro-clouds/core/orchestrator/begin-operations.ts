@@ -6,7 +6,7 @@ import { backOffMs } from '../../../../core/base/back-off.ts';
 import type { PlannedCluster } from '../plan-topology.ts';
 import type { OperationRecord } from './formation-records.ts';
 import type { FormationStep } from './formation-steps.ts';
-import type { NodeHolder } from './formations.ts';
+import { Formations, type NodeHolder } from './formations.ts';
 import { operationLimitsOf, RETRY_PAUSE_MAX_MS, whyInQueue } from './operation-queues.ts';
 import { type PlanContext, planOperation } from './plan-operation.ts';
 
@@ -53,7 +53,7 @@ function planTogether(
 
 /** An existing cluster holds its current nodes until it has released them. */
 function nodesOf({ state }: PlanContext, { members, name: cluster }: PlannedCluster) {
-  const present = state.formations.clusters.get(cluster)?.formation.members ?? [];
+  const present = state.part(Formations).clusters.get(cluster)?.formation.members ?? [];
   return [...present, ...members].map(({ node }) => ({ cluster, node }));
 }
 

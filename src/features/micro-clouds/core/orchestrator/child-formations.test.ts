@@ -4,11 +4,12 @@ import { OrchestratorState } from '../../../../core/orchestrator/state/state.ts'
 import { sha256 } from '../../../../drivers/sha256.ts';
 import { formationOf, MEETING_POINT } from '../testing.ts';
 import { clustersWithOwnServices, formationForCutOffNode } from './child-formations.ts';
+import { Formations } from './formations.ts';
 
 function clusterThatReports(report: { readonly ownServices: number; readonly url?: string }) {
   const state = new OrchestratorState(sha256);
   const formation = formationOf(1, ['a', 'b'], { meetingPoint: MEETING_POINT });
-  state.formations.putCluster({
+  state.part(Formations).putCluster({
     topology: 'milan',
     region: 'north',
     cluster: 'm1',

@@ -7,6 +7,7 @@ import type { OrchestratorState } from '../../../../core/orchestrator/state/stat
 import { hasVolumes } from '../../../../services/volumes/core/volumes.ts';
 import type { Formation, FormationReport } from '../formation.ts';
 import type { ClusterGossip } from './cluster-gossip.ts';
+import { Formations } from './formations.ts';
 
 export interface FormationView {
   readonly state: OrchestratorState;
@@ -20,7 +21,7 @@ export interface FormationView {
  * node then returns home.
  */
 export function formationFor(context: FormationView, { record }: ChildState): Formation | null {
-  const { formations } = context.state;
+  const formations = context.state.part(Formations);
   const { isFree, kind, name } = record;
   if (kind === 'cluster') return formations.clusters.get(name)?.formation ?? null;
   if (isFree) return formations.formationOf(name);
@@ -35,7 +36,7 @@ export function formationFor(context: FormationView, { record }: ChildState): Fo
  * that the node knows may have been replaced, so the response includes the current address.
  */
 export function formationForCutOffNode(context: FormationView, node: string): Formation | null {
-  const formation = context.state.formations.formationOf(node);
+  const formation = context.state.part(Formations).formationOf(node);
   const { meetingPoint } = formation ?? {};
   const url = formation && reportOfCluster(context, formation.cluster)?.url;
   return formation && meetingPoint && url
@@ -86,10 +87,13 @@ export function holdsVolumes(context: FormationView, cluster: string): boolean {
 
 /** The topology's clusters in which their own users have declared services. */
 export function clustersWithOwnServices(context: FormationView, topology: string): string[] {
-  return context.state.formations.clustersOf(topology).flatMap(({ formation: { cluster } }) => {
-    const count = reportOfCluster(context, cluster)?.ownServices ?? 0;
-    return count > 0 ? [`${cluster} has ${count} of its own`] : [];
-  });
+  return context.state
+    .part(Formations)
+    .clustersOf(topology)
+    .flatMap(({ formation: { cluster } }) => {
+      const count = reportOfCluster(context, cluster)?.ownServices ?? 0;
+      return count > 0 ? [`${cluster} has ${count} of its own`] : [];
+    });
 }
 
 /** The latest report of a formed cluster, or null if it is not connected. */
@@ -111,7 +115,7 @@ export function formationReport(
   self: string | undefined,
 ): FormationReport | undefined {
   const { observations, state } = context;
-  const { own } = state.formations;
+  const { own } = state.part(Formations);
   if (own === null) return undefined;
   // A new cluster is only complete once its members have also reached each other by gossip.
   const needsGossip = own.founder !== undefined && own.members.length > 1;

@@ -18,6 +18,7 @@ import type { NewEvent } from '../../../../core/orchestrator/state/changes.ts';
 import type { OrchestratorState } from '../../../../core/orchestrator/state/state.ts';
 import type { Verdict } from '../../../../core/swim/contract.ts';
 import type { GossipSettings } from '../gossip.ts';
+import { Formations } from './formations.ts';
 
 /** A connected member that gossip has not reached within this time is unreachable over UDP. */
 const HEARD_WITHIN_MS = 3_000;
@@ -81,7 +82,7 @@ export class ClusterGossip {
   /** Keeps the same object if the settings have not changed. */
   #updateSettings(): void {
     const { observations, state } = this.#context;
-    const { own } = state.formations;
+    const { own } = state.part(Formations);
     if (own === null) return;
     // Replicas that lead on demand hear of each other anyway. Only a new cluster needs the proof.
     const isNeeded = own.leadership === 'standing' || own.founder !== undefined;

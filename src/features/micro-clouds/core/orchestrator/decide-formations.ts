@@ -23,7 +23,7 @@ import type { FormationProgress } from './formation-progress.ts';
 import { type FormedCluster, isOpen, type OperationRecord } from './formation-records.ts';
 import type { FormationStep } from './formation-steps.ts';
 import { explainWait } from './formation-waits.ts';
-import type { Formations } from './formations.ts';
+import { Formations } from './formations.ts';
 import { type PlanContext, planWhole } from './plan-operation.ts';
 
 /** The timeout for each step of a cluster's members. */
@@ -59,7 +59,7 @@ export interface FormationContext extends PlanContext {
 }
 
 export function decideFormations(context: FormationContext): readonly FormationStep[] {
-  const { formations } = context.state;
+  const formations = context.state.part(Formations);
   const steps: FormationStep[] = [];
   const pending: OperationRecord[] = [];
   for (const topology of formations.goals.keys()) {
@@ -98,7 +98,7 @@ class TopologySteps {
   readonly #steps: FormationStep[] = [];
 
   constructor(context: FormationContext, topology: string, last: OperationRecord | undefined) {
-    const { formations } = context.state;
+    const formations = context.state.part(Formations);
     this.#context = context;
     this.#topology = topology;
     this.#clusters = formations.clustersOf(topology);
@@ -248,7 +248,7 @@ class TopologySteps {
   /** Nodes that return home late join the cluster afterwards. */
   #foundMissing(): void {
     for (const [name, planned] of this.#goal) {
-      if (this.#context.state.formations.clusters.has(name)) continue;
+      if (this.#context.state.part(Formations).clusters.has(name)) continue;
       const members = planned.members.filter(({ node }) => this.#isAvailable(node));
       const areAllHere = members.length === planned.members.length;
       if (members.length === 0 || !(areAllHere || this.#isQuietFor(GATHER_MS))) continue;
@@ -263,7 +263,7 @@ class TopologySteps {
   #replaceLost(): readonly FormationStep[] {
     const { state } = this.#context;
     const topology = this.#topology;
-    const { beforeCanary, orphanedAtMs } = state.formations.goals.get(topology) ?? {};
+    const { beforeCanary, orphanedAtMs } = state.part(Formations).goals.get(topology) ?? {};
     if (beforeCanary || orphanedAtMs !== undefined || this.#hasJustFailedToReplace) return [];
     const gone = [...this.#goal.values()].flatMap((cluster) => this.#goneFrom(cluster));
     if (gone.length === 0) return [];
@@ -280,7 +280,7 @@ class TopologySteps {
 
   /** The same successor would fail again. */
   get #hasJustFailedToReplace(): boolean {
-    const last = this.#context.state.formations.operationOf(this.#topology);
+    const last = this.#context.state.part(Formations).operationOf(this.#topology);
     const hasFailed = last?.action === 'replace' && last.state === 'FAILED';
     return hasFailed && !this.#hasPassed(PAUSE_MAX_MS, last.endedAtMs ?? last.createdAtMs);
   }
@@ -297,7 +297,7 @@ class TopologySteps {
   }
 
   #isComplete(): boolean {
-    const { clusters } = this.#context.state.formations;
+    const { clusters } = this.#context.state.part(Formations);
     return (
       this.#clusters.every(({ isSettled }) => isSettled) &&
       [...this.#goal.values()].every(
@@ -319,12 +319,14 @@ class TopologySteps {
   }
 
   #isAvailable(node: string): boolean {
-    return this.#isAtHome(node) && !this.#context.state.formations.clusterOf(node);
+    return this.#isAtHome(node) && !this.#context.state.part(Formations).clusterOf(node);
   }
 
   /** A node that now belongs to another cluster must have returned home first. */
   #isBack(node: string): boolean {
-    return this.#isAtHome(node) || this.#context.state.formations.clusterOf(node) !== undefined;
+    return (
+      this.#isAtHome(node) || this.#context.state.part(Formations).clusterOf(node) !== undefined
+    );
   }
 
   /**

@@ -7,6 +7,7 @@ import { limits } from '../../../../core/base/limits/limits.ts';
 import type { ChildState } from '../../../../core/orchestrator/state/records.ts';
 import { type FormationView, formationVersion, hasWork, isVoting } from './child-formations.ts';
 import type { FormationStep } from './formation-steps.ts';
+import { Formations } from './formations.ts';
 
 /** Within this time, a node that is cut off from its cluster has queried its home. */
 const AWAY_MS = 60_000;
@@ -16,7 +17,7 @@ interface OwnFormationContext extends FormationView {
 }
 
 export function decideOwnFormation(context: OwnFormationContext): readonly FormationStep[] {
-  const { own } = context.state.formations;
+  const { own } = context.state.part(Formations);
   // If the cluster is being dissolved, its nodes return home immediately.
   return own === null || own.members.length === 0
     ? []
@@ -25,7 +26,7 @@ export function decideOwnFormation(context: OwnFormationContext): readonly Forma
 
 function decideReplicas(context: FormationView): readonly FormationStep[] {
   const { observations, state } = context;
-  const members = state.formations.own?.members ?? [];
+  const members = state.part(Formations).own?.members ?? [];
   const wanted = members.filter(({ isVoter }) => isVoter);
   const replicas = [...state.replicas.values()];
   const holders = new Set(
@@ -51,7 +52,7 @@ function decideReplicas(context: FormationView): readonly FormationStep[] {
 /** Forgets nodes that have left. */
 function decideDismissals(context: OwnFormationContext): readonly FormationStep[] {
   const { replicas } = context.state;
-  const names = new Set(context.state.formations.own?.members.map(({ name }) => name));
+  const names = new Set(context.state.part(Formations).own?.members.map(({ name }) => name));
   return [...context.state.children.values()].flatMap(({ record }) => {
     const { isFree, kind, name } = record;
     const isLeaving = kind === 'node' && !isFree && !names.has(name);
@@ -68,7 +69,7 @@ function hasLeft(
   { joinedAtMs, name }: ChildState['record'],
 ): boolean {
   const { nowMs, observations, state } = context;
-  const { own } = state.formations;
+  const { own } = state.part(Formations);
   if (!own || observations.hasSession(name) || hasWork(context, name)) return false;
   if (state.volumes.hasAnyAt(name)) return false;
   const link = observations.children.get(name);

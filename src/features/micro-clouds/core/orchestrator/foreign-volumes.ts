@@ -8,6 +8,7 @@ import { isEqual } from '../../../../core/base/equal.ts';
 import type { ClientRequest, RequestRefusal } from '../../../../core/model/requests.ts';
 import type { OrchestratorState } from '../../../../core/orchestrator/state/state.ts';
 import type { TopologySpec } from '../topology.ts';
+import { Formations } from './formations.ts';
 
 const KIND = 'Topology';
 
@@ -18,7 +19,10 @@ export function refuseForeignVolumes(
   request: ClientRequest,
 ): RequestRefusal | null {
   const clusters = topologiesEndedBy(state, request).flatMap((name) =>
-    state.formations.clustersOf(name).map(({ formation }) => formation.cluster),
+    state
+      .part(Formations)
+      .clustersOf(name)
+      .map(({ formation }) => formation.cluster),
   );
   if (clusters.length === 0) return null;
   const foreign = state.volumes

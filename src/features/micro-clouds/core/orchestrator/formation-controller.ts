@@ -16,6 +16,7 @@ import { decideOwnFormation } from './decide-own-formation.ts';
 import { FormationProgress } from './formation-progress.ts';
 import { isOpen } from './formation-records.ts';
 import type { FormationStep } from './formation-steps.ts';
+import { Formations } from './formations.ts';
 import { LostMembers } from './lost-members.ts';
 import { ScalingWatch } from './scaling-watch.ts';
 
@@ -111,13 +112,13 @@ export class FormationController implements FeatureController {
   }
 
   get #newFormation(): Formation | null {
-    const { own } = this.#context.state.formations;
+    const { own } = this.#context.state.part(Formations);
     return this.#received !== null && isNewer(this.#received, own) ? this.#received : null;
   }
 
   /** Whether time alone may lead to a decision. */
   get #isWaiting(): boolean {
-    const { formations } = this.#context.state;
+    const formations = this.#context.state.part(Formations);
     return (
       formations.own !== null ||
       [...formations.clusters.values()].some(({ isSettled }) => !isSettled) ||

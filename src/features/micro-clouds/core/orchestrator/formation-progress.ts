@@ -3,6 +3,7 @@
  * slow machine may need most of the timeout for one member, so every change restarts the timeout.
  */
 import { type FormationView, reportOfCluster } from './child-formations.ts';
+import { Formations } from './formations.ts';
 
 export class FormationProgress {
   /**
@@ -16,7 +17,7 @@ export class FormationProgress {
   }
 
   update(context: FormationView, nowMs: number): void {
-    const { clusters } = context.state.formations;
+    const { clusters } = context.state.part(Formations);
     for (const name of this.#lacking.keys()) if (!clusters.has(name)) this.#lacking.delete(name);
     for (const [name, { formation, isSettled }] of clusters) {
       const { meetingPoint, number } = formation;

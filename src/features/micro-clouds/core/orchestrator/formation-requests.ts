@@ -12,6 +12,7 @@ import {
 import type { OperationAction } from '../operation.ts';
 import { tellMembers } from './apply-formations.ts';
 import { isOpen } from './formation-records.ts';
+import { Formations } from './formations.ts';
 import { beginOperation, type ChangeContext, note } from './topology-operations.ts';
 
 /** The founder has started the orchestrator of its cluster, which joins as a child. */
@@ -21,7 +22,7 @@ export const foundCluster: RequestHandler<'foundCluster'> = (
   changes,
   atMs,
 ) => {
-  const { formations } = state;
+  const formations = state.part(Formations);
   const cluster = formations.clusterOf(node);
   const formation = cluster?.formation;
   // The cluster's members may have changed since the founder was notified.
@@ -56,14 +57,14 @@ export const reportFormationProblem: RequestHandler<'reportFormationProblem'> = 
   atMs,
 ) => {
   const reason = reportedReason(said);
-  const cluster = state.formations.clusterOf(node);
+  const cluster = state.part(Formations).clusterOf(node);
   if (cluster?.formation.number !== number)
     return refuseRequest('conflict', `formation ${number} no longer applies to ${node}`);
   const { cluster: name } = cluster.formation;
   if (cluster.problems.some((problem) => problem.node === node && problem.reason === reason))
     return ok({ effect: 'unchanged', name });
   const others = cluster.problems.filter((problem) => problem.node !== node);
-  state.formations.putCluster({ ...cluster, problems: [...others, { node, reason }] });
+  state.part(Formations).putCluster({ ...cluster, problems: [...others, { node, reason }] });
   const message = `cannot join ${name}: ${reason}`;
   note({ atMs, changes, state }, cluster.topology, `node/${node}`, message, 'warning');
   return ok({ effect: 'changed', name });
@@ -88,7 +89,7 @@ export const orphanTopology: RequestHandler<'orphanTopology'> = (
   changes,
   atMs,
 ) => {
-  const { formations } = state;
+  const formations = state.part(Formations);
   const goal = formations.goals.get(name);
   const last = formations.operationOf(name);
   if (!goal) return refuseRequest('not_found', `topology ${name}`);
@@ -115,8 +116,8 @@ function endCanary(
 ) {
   const { state } = context;
   const present = state.resource('Topology', name);
-  const { beforeCanary = null } = state.formations.goals.get(name) ?? {};
-  const last = state.formations.operationOf(name);
+  const { beforeCanary = null } = state.part(Formations).goals.get(name) ?? {};
+  const last = state.part(Formations).operationOf(name);
   if (!present) return refuseRequest('not_found', `topology ${name}`);
   if (last && isOpen(last))
     return refuseRequest(

@@ -15,12 +15,13 @@ import {
   type TopologyGoal,
 } from './formation-records.ts';
 import { explainWait } from './formation-waits.ts';
+import { Formations } from './formations.ts';
 import { whyInQueue } from './operation-queues.ts';
 
 /** `record` must be a Topology resource. */
 export function topologyView(record: ResourceRecord, context: ViewContext): TopologyView {
   const { createdAtMs, labels, name, spec, updatedAtMs } = record;
-  const { formations } = context.state;
+  const formations = context.state.part(Formations);
   const operation = formations.operationOf(name);
   const goal = formations.goals.get(name);
   const planned = goal?.clusters ?? [];
@@ -65,7 +66,7 @@ function reasonOf(operation: OperationRecord | undefined, context: ViewContext):
 type ClusterView = TopologyView['clusters'][number];
 
 function plannedClusterView(planned: PlannedCluster, context: ViewContext): ClusterView {
-  const cluster = context.state.formations.clusters.get(planned.name);
+  const cluster = context.state.part(Formations).clusters.get(planned.name);
   if (cluster) return formedClusterView(cluster, context);
   const { members, name, region, voters } = planned;
   const nodes = withVoters(members, voters, () => false).map(({ isVoter, name, node }) => ({

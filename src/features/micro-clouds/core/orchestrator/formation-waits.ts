@@ -3,10 +3,11 @@ import { scopeOfInstance } from '../../../../core/access/scopes.ts';
 import { DEFAULT_NAMESPACE, namespaceOf } from '../../../../core/base/namespaces.ts';
 import { type FormationView, hasWork, reportOfCluster } from './child-formations.ts';
 import type { FormedCluster } from './formation-records.ts';
+import { Formations } from './formations.ts';
 
 /** Returns an empty string if nothing is missing. */
 export function explainWait(context: FormationView, topology: string): string {
-  const { formations } = context.state;
+  const formations = context.state.part(Formations);
   for (const cluster of formations.clustersOf(topology)) {
     const text = explainCluster(context, cluster);
     if (text !== '') return text;
@@ -50,13 +51,13 @@ function describeInstance(id: string, topology: string): string {
 
 /** Stopping the workloads is only an option when the topology is being deleted. */
 function hintToStop({ state }: FormationView, topology: string): string {
-  return state.formations.operationOf(topology)?.action === 'dissolve'
+  return state.part(Formations).operationOf(topology)?.action === 'dissolve'
     ? `, or stop it: tendril delete topology ${topology} --stop`
     : '';
 }
 
 function explainNode({ observations, state }: FormationView, node: string, name: string): string {
-  const present = state.formations.clusterOf(node)?.formation.cluster;
+  const present = state.part(Formations).clusterOf(node)?.formation.cluster;
   if (present === name) return '';
   if (present !== undefined) return `${name} lacks ${node}, which is still in ${present}`;
   return observations.hasSession(node)

@@ -11,6 +11,7 @@ import type { Formation } from '../formation.ts';
 import { formationOf } from '../testing.ts';
 import { topologySpecSchema } from '../topology.ts';
 import { explainWait } from './formation-waits.ts';
+import { Formations } from './formations.ts';
 import { operationView } from './operation-view.ts';
 
 const KEY = 'f'.repeat(64);
@@ -29,7 +30,7 @@ function apply(site: TestOrchestrator, name: string, ...nodes: readonly string[]
 }
 
 const operationsOf = (site: TestOrchestrator) =>
-  [...site.core.state.formations.operations.values()].map(operationView);
+  [...site.core.state.part(Formations).operations.values()].map(operationView);
 
 /** The last formation that was sent to any child. */
 const sentFormation = (site: TestOrchestrator): Formation | undefined =>
@@ -49,7 +50,7 @@ describe('a topology', () => {
       site.request({ type: 'applyResource', kind: 'Namespace', name, labels: {}, spec: {} });
     apply(site, 'eu-milan.shop', 'a');
     apply(site, 'milan.shop-eu', 'b');
-    const clusters = [...site.core.state.formations.clusters.values()];
+    const clusters = [...site.core.state.part(Formations).clusters.values()];
     expect(clusters.map(({ formation, topology }) => [formation.cluster, topology])).toEqual([
       ['shop-eu-milan-north-m1', 'eu-milan.shop'],
       ['shop-eu-milan-north-m1-2', 'milan.shop-eu'],
@@ -84,7 +85,7 @@ describe('a topology', () => {
       state: 'FAILED',
       reason: expect.stringContaining('b belongs to milan-north-m1'),
     });
-    expect(site.core.state.formations.holderOf('c')).toBeNull();
+    expect(site.core.state.part(Formations).holderOf('c')).toBeNull();
   });
 
   test('names nodes that are not in the pool', () => {
@@ -110,7 +111,7 @@ function siteWithCluster(...nodes: readonly string[]) {
   const wanted = spec({ select: 'os!=x', count: 2 });
   const name = 'milan';
   site.request({ type: 'applyResource', kind: 'Topology', name, labels: {}, spec: wanted });
-  const formed = () => must(site.core.state.formations.clusters.get('milan-north-m1'), name);
+  const formed = () => must(site.core.state.part(Formations).clusters.get('milan-north-m1'), name);
   const { founder: node = '', number } = formed().formation;
   const keys = { caFingerprint: KEY, publicKeyFingerprint: KEY };
   site.request({ type: 'foundCluster', node, number, url: 'https://a:7443', ...keys });
@@ -174,7 +175,7 @@ test('a node that says again why it cannot join changes nothing, and controls no
   } as const;
   expect(site.request(report)).toMatchObject({ value: { effect: 'changed' } });
   expect(site.request(report)).toMatchObject({ value: { effect: 'unchanged' } });
-  expect(site.core.state.formations.clusterOf('a')?.problems).toEqual([
+  expect(site.core.state.part(Formations).clusterOf('a')?.problems).toEqual([
     { node: 'a', reason: 'x [2J' },
   ]);
 });
@@ -194,7 +195,7 @@ describe('topologies of one file', () => {
     const answer = applyBoth(site, { nodes: { a: {} } }, { select: 'memory>=1Gi', count: 2 });
     expect(answer).toMatchObject({ value: { effects: ['created', 'created'] } });
     expect(statesOf(site)).toEqual({ milan: 'IN_PROGRESS', rome: 'IN_PROGRESS' });
-    expect(site.core.state.formations.holderOf('b')?.topology).toBe('rome');
+    expect(site.core.state.part(Formations).holderOf('b')?.topology).toBe('rome');
   });
 
   test('get all nodes or none (formation/reserve-all-or-none)', () => {
@@ -202,7 +203,7 @@ describe('topologies of one file', () => {
     applyBoth(site, { nodes: { a: {} } }, { select: 'memory>=1Gi', count: 2 });
     site.pass(15_000, 'a', 'b');
     expect(statesOf(site)).toEqual({ milan: 'FAILED', rome: 'FAILED' });
-    expect(site.core.state.formations.holderOf('a')).toBeNull();
+    expect(site.core.state.part(Formations).holderOf('a')).toBeNull();
   });
 
   test('fail together', () => {
@@ -341,7 +342,7 @@ test('a topology that ends is told to stop its work at once', () => {
   apply(site, 'milan', 'a');
   const stop = { stopsWork: true, isForced: false } as const;
   site.request({ type: 'dissolveTopology', name: 'milan', ...stop });
-  const operation = [...site.core.state.formations.operations.values()].at(-1);
+  const operation = [...site.core.state.part(Formations).operations.values()].at(-1);
   expect(operation).toMatchObject({ action: 'dissolve', stopsWork: true });
 });
 

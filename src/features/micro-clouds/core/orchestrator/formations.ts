@@ -7,6 +7,7 @@
  */
 
 import { assert, must } from '../../../../core/base/assert.ts';
+import type { StatePart } from '../../../../core/orchestrator/state/state.ts';
 import type { Formation } from '../formation.ts';
 import { formationLimits } from '../limits.ts';
 import type { PlannedCluster } from '../plan-topology.ts';
@@ -17,7 +18,7 @@ import {
   type TopologyGoal,
 } from './formation-records.ts';
 
-export interface StoredFormations {
+interface StoredFormations {
   readonly nextNumber: number;
   readonly own: Formation | null;
   readonly clusters: readonly FormedCluster[];
@@ -49,7 +50,7 @@ interface NodeIndex {
   readonly holders: ReadonlyMap<string, NodeHolder>;
 }
 
-export class Formations {
+export class Formations implements StatePart {
   /** The number of the next formation or operation. */
   nextNumber = 1;
   /** The formation of this cluster, if it was formed itself. */
@@ -186,6 +187,10 @@ export class Formations {
     return this.#index;
   }
 
+  assert(): void {
+    assertFormations(this);
+  }
+
   toJSON(): StoredFormations {
     return {
       nextNumber: this.nextNumber,
@@ -197,7 +202,7 @@ export class Formations {
     };
   }
 
-  restore(stored: StoredFormations): void {
+  restore(stored: StoredFormations = new Formations().toJSON()): void {
     this.nextNumber = stored.nextNumber;
     this.own = stored.own;
     this.#index = null;

@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import type { ChildView } from '../../../../core/model/views/views.ts';
 import { TestOrchestrator, web } from '../../../../core/orchestrator/testing/site.ts';
 import { childView } from '../../../../core/orchestrator/views/views.ts';
+import { PoolIndex } from './pool-index.ts';
 
 const stateOf = (site: TestOrchestrator, name: string): ChildView['state'] =>
   childView(name, site.core.viewContext(site.nowMs)).state;
@@ -55,12 +56,16 @@ test('a worker that joins again as a free node loses its instances to others', (
   expect([site.on('n1'), site.on('n2')]).toEqual([[], ['web-2']]);
   site.obey('n1');
   expect(stateOf(site, 'n1')).toBe('free');
-  expect(site.core.pool.nodes(site.nowMs)).toHaveLength(1);
+  expect(site.core.local(PoolIndex).nodes(site.nowMs)).toHaveLength(1);
 });
 
 test('the pool has the free nodes that can be used now', () => {
   const site = new TestOrchestrator();
-  const pool = () => site.core.pool.nodes(site.nowMs).map(({ name }) => name);
+  const pool = () =>
+    site.core
+      .local(PoolIndex)
+      .nodes(site.nowMs)
+      .map(({ name }) => name);
   site.freeNode('pi-2');
   expect(pool()).toEqual(['pi-2']);
   site.freeNode('pi-1');
@@ -68,7 +73,10 @@ test('the pool has the free nodes that can be used now', () => {
   site.node('n1');
   expect(pool()).toEqual(['pi-1', 'pi-2', 'pi-3']);
   site.request({ type: 'labelNode', node: 'pi-2', labels: { site: 'north' } });
-  expect(site.core.pool.nodes(site.nowMs)[1]?.labels).toMatchObject({ site: 'north', cores: '1' });
+  expect(site.core.local(PoolIndex).nodes(site.nowMs)[1]?.labels).toMatchObject({
+    site: 'north',
+    cores: '1',
+  });
   site.request({ type: 'cordonChild', child: 'pi-1', cordoned: true });
   expect(pool()).toEqual(['pi-2', 'pi-3']);
   site.request({ type: 'removeChild', child: 'pi-2' });

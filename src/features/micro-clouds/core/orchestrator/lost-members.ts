@@ -1,5 +1,6 @@
 /** Members of formed clusters that have been gone for so long that other nodes replace them. */
 import { type FormationView, reportOfCluster } from './child-formations.ts';
+import { Formations } from './formations.ts';
 
 /** A reboot or a short power cut is over by then. */
 const LOST_AFTER_MS = 600_000;
@@ -18,7 +19,7 @@ export class LostMembers {
    * with a volume, because no other node can replace them.
    */
   update(context: FormationView, passedMs: number): void {
-    const missing = [...context.state.formations.clusters.keys()].flatMap((cluster) => {
+    const missing = [...context.state.part(Formations).clusters.keys()].flatMap((cluster) => {
       const { holders, missing: absent = [] } = reportOfCluster(context, cluster) ?? {};
       return absent.filter((node) => !holders?.includes(node));
     });

@@ -7,6 +7,7 @@ import type { OrchestratorState } from '../../../../core/orchestrator/state/stat
 import type { PlannedCluster } from '../plan-topology.ts';
 import { clustersOf, type PlacedCluster, type TopologySpec } from '../topology.ts';
 import type { OperationRecord } from './formation-records.ts';
+import { Formations } from './formations.ts';
 
 /**
  * The clusters that other topologies release and this one claims under the same name. `taken` holds
@@ -17,7 +18,7 @@ export function clustersMovedTo(
   taken: ReadonlyMap<string, unknown> | undefined,
   { together = [], topology }: Pick<OperationRecord, 'topology'> & Partial<OperationRecord>,
 ): readonly PlannedCluster[] {
-  const { goals, operations } = state.formations;
+  const { goals, operations } = state.part(Formations);
   const own = goals.get(topology)?.clusters ?? [];
   const wanted = declaredIn(state, topology).filter(
     ({ cluster }) => !own.some((planned) => planned.cluster === cluster),
@@ -48,10 +49,11 @@ function declaredIn(state: OrchestratorState, topology: string): readonly Placed
 
 /** Transfers the clusters that already exist to this topology. */
 export function assignClusters(
-  { formations }: OrchestratorState,
+  state: OrchestratorState,
   topology: string,
   planned: readonly PlannedCluster[],
 ): void {
+  const formations = state.part(Formations);
   for (const { name } of planned) {
     const cluster = formations.clusters.get(name);
     if (cluster && cluster.topology !== topology) formations.putCluster({ ...cluster, topology });

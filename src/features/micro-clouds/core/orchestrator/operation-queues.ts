@@ -11,6 +11,7 @@ import {
 import type { OrchestratorState } from '../../../../core/orchestrator/state/state.ts';
 import type { QueueSpec } from '../../../tasks/core/kinds/queue/schema.ts';
 import type { OperationRecord } from './formation-records.ts';
+import { Formations } from './formations.ts';
 
 export function operationLimitsOf(state: OrchestratorState, queue: string): OperationLimits {
   const spec = state.resource('Queue', queue)?.spec as QueueSpec | undefined;
@@ -30,7 +31,7 @@ export function whyInQueue(
     return postponed.reason;
   if (action === 'dissolve') return null;
   const { maxWorkers } = operationLimitsOf(state, queue);
-  const running = [...state.formations.operations.values()].filter(
+  const running = [...state.part(Formations).operations.values()].filter(
     (one) => one.queue === queue && one.state === 'IN_PROGRESS' && one.action !== 'dissolve',
   );
   if (running.length >= maxWorkers)
@@ -43,12 +44,15 @@ export function whyInQueue(
 /** Operations that began together may take more tokens than there are. */
 export function takeToken(state: OrchestratorState, queue: string, atMs: number): void {
   const tokens = tokensOf(state, queue, atMs) - 1;
-  state.formations.buckets.set(queue, { tokens, atMs });
+  state.part(Formations).buckets.set(queue, { tokens, atMs });
 }
 
 function tokensOf(state: OrchestratorState, queue: string, nowMs: number): number {
   const { capacity, fillInterval } = operationLimitsOf(state, queue);
-  const { atMs, tokens } = state.formations.buckets.get(queue) ?? { tokens: capacity, atMs: nowMs };
+  const { atMs, tokens } = state.part(Formations).buckets.get(queue) ?? {
+    tokens: capacity,
+    atMs: nowMs,
+  };
   const passedMs = isPending(atMs, nowMs, RETRY_PAUSE_MAX_MS) ? 0 : Math.abs(nowMs - atMs);
   return Math.min(capacity, tokens + passedMs / Math.max(1, fillInterval));
 }

@@ -14,7 +14,7 @@ import { clustersOf, type TopologySpec } from '../topology.ts';
 import { type FormationView, holdersIn } from './child-formations.ts';
 import type { OperationRecord } from './formation-records.ts';
 import type { FormationStepOf } from './formation-steps.ts';
-import type { NodeHolder } from './formations.ts';
+import { Formations, type NodeHolder } from './formations.ts';
 import { clustersMovedTo } from './moved-clusters.ts';
 import { poolMembers } from './pool.ts';
 
@@ -68,7 +68,7 @@ export function planWhole(
   const { action, topology } = operation;
   const { strategy, ...spec } = specOf(state, topology);
   const moved = clustersMovedTo(state, taken, operation);
-  const own = state.formations.goals.get(topology)?.clusters ?? [];
+  const own = state.part(Formations).goals.get(topology)?.clusters ?? [];
   const holders = new Set([...own, ...moved].flatMap(({ name }) => holdersIn(context, name)));
   const toPlan: TopologyToPlan = {
     name: topology,
@@ -112,7 +112,8 @@ function findDropped(
 }
 
 /** The clusters that other topologies have, or will have. */
-function namesOfOthers({ state: { formations }, taken }: PlanContext, topology: string): string[] {
+function namesOfOthers({ state, taken }: PlanContext, topology: string): string[] {
+  const formations = state.part(Formations);
   const holders = [
     ...[...formations.goals].flatMap(([owner, { clusters }]) =>
       clusters.map(({ name }) => ({ topology: owner, cluster: name })),
@@ -141,7 +142,7 @@ function selectionIn(
     const path = `${topology}/${region}/${cluster}`;
     const policy = policies.find((one) => one.cluster === path);
     const isKept = policy !== undefined || action === 'replace' || action === 'scale';
-    const present = isKept ? state.formations.plannedAt(path)?.count : undefined;
+    const present = isKept ? state.part(Formations).plannedAt(path)?.count : undefined;
     const count = scaled?.path === path ? scaled.count : (present ?? spec.count);
     return { count, prefer: policy?.prefer ?? '' };
   };
@@ -155,7 +156,8 @@ function presentClusters(clusters: readonly PlannedCluster[]): readonly PresentC
 }
 
 /** With the strategy `recreate`, every change is a new cluster. */
-function asNewCluster({ formations }: OrchestratorState, planned: PlannedCluster): PlannedCluster {
+function asNewCluster(state: OrchestratorState, planned: PlannedCluster): PlannedCluster {
+  const formations = state.part(Formations);
   const present = formations.clusters.get(planned.name)?.formation;
   const members = present?.members.map(({ isVoter: _, ...member }) => member);
   return !present || isEqual(members, planned.members)
@@ -165,9 +167,10 @@ function asNewCluster({ formations }: OrchestratorState, planned: PlannedCluster
 
 /** The cluster knows its nodes by their names. */
 function findRenamed(
-  { formations }: OrchestratorState,
+  state: OrchestratorState,
   { cluster, members, name, region }: PlannedCluster,
 ): readonly string[] {
+  const formations = state.part(Formations);
   const present = formations.clusters.get(name)?.formation;
   return members.flatMap(({ name, node }) => {
     const before = present && memberNamed(present, node);

@@ -4,7 +4,7 @@ import { labelsOfNode } from '../../../../core/model/selector.ts';
 import { summaryOf } from '../../../../core/orchestrator/children/node-labels.ts';
 import type { PoolMember } from '../pool-member.ts';
 import type { FormationView } from './child-formations.ts';
-import type { NodeHolder } from './formations.ts';
+import { Formations, type NodeHolder } from './formations.ts';
 
 /** `taken`: nodes that are being reserved now. */
 export function poolMembers({
@@ -18,7 +18,7 @@ export function poolMembers({
     const { name, publicKeyFingerprint } = record;
     const link = observations.children.get(name);
     const summary = link ? summaryOf(member, link) : null;
-    const holder = taken?.get(name) ?? state.formations.holderOf(name);
+    const holder = taken?.get(name) ?? state.part(Formations).holderOf(name);
     return [
       {
         name,

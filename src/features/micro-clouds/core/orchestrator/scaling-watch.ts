@@ -8,27 +8,17 @@ import { isEqual } from '../../../../core/base/equal.ts';
 import { ok, type Result, refused } from '../../../../core/base/result.ts';
 import type { Summary } from '../../../../core/model/messages/summary.ts';
 import type { OrchestratorContext } from '../../../../core/orchestrator/context.ts';
-import {
-  type ClusterLoad,
-  type CountChoice,
-  chooseCount,
-  loadOf,
-} from '../kinds/scaling-policy/choose-count.ts';
+import { type CountChoice, chooseCount, loadOf } from '../kinds/scaling-policy/choose-count.ts';
 import type { ScalingPolicySpec } from '../kinds/scaling-policy/schema.ts';
+import { type ScalingStatus, ScalingStatuses } from '../kinds/scaling-policy/status.ts';
 import { reportOfCluster } from './child-formations.ts';
 import { isOpen } from './formation-records.ts';
 import type { FormationStepOf } from './formation-steps.ts';
+import { Formations } from './formations.ts';
 import { planWhole } from './plan-operation.ts';
 
 /** The maximum back-off after failed attempts. */
 const PAUSE_MAX_MS = 3_600_000;
-
-export interface ScalingStatus {
-  /** In whole percent. Null if unknown. */
-  readonly load: ClusterLoad | null;
-  /** Why the number of nodes stays as it is, or what will change it. */
-  readonly reason: string;
-}
 
 type ScaleStep = FormationStepOf<'scale'>;
 
@@ -55,7 +45,7 @@ export class ScalingWatch {
     this.#context = context;
     context.feed.subscribe({
       observationsReset: () => {
-        context.scaling.clear();
+        context.local(ScalingStatuses).byPolicy.clear();
         this.#demands.clear();
       },
     });
@@ -73,7 +63,8 @@ export class ScalingWatch {
   }
 
   timePassed(passedMs: number): void {
-    const { scaling, state } = this.#context;
+    const { local, state } = this.#context;
+    const scaling = local(ScalingStatuses).byPolicy;
     for (const name of [...scaling.keys()]) {
       if (state.resource('ScalingPolicy', name)) continue;
       scaling.delete(name);
@@ -146,7 +137,7 @@ function measureCluster(
   context: Pick<OrchestratorContext, 'observations' | 'state'>,
   path: string,
 ): Result<{ readonly count: number; readonly summary: Summary }, string> {
-  const { formations } = context.state;
+  const formations = context.state.part(Formations);
   const [topology = ''] = path.split('/');
   const operation = formations.operationOf(topology);
   const { count, name = '' } = formations.plannedAt(path) ?? {};

@@ -6,6 +6,7 @@ import { summary, TestOrchestrator } from '../../../../core/orchestrator/testing
 import { scalingPolicyKind } from '../kinds/scaling-policy/kind.ts';
 import { scalingPolicySchema } from '../kinds/scaling-policy/schema.ts';
 import { topologySpecSchema } from '../topology.ts';
+import { Formations } from './formations.ts';
 
 const CLUSTER = 'milan-north-m1';
 const KEY = 'f'.repeat(64);
@@ -37,7 +38,7 @@ class ScaledSite extends TestOrchestrator {
   /** The cluster does at once what its home wants. */
   live(ms: number): void {
     for (let passed = 0; passed < ms; passed += 1_000) {
-      const formed = this.core.state.formations.clusters.get(CLUSTER)?.formation;
+      const formed = this.core.state.part(Formations).clusters.get(CLUSTER)?.formation;
       if (formed && !formed.meetingPoint) {
         const { founder: node = '', number } = formed;
         const found = { type: 'foundCluster', node, number, url: 'https://n:7443' } as const;
@@ -50,7 +51,7 @@ class ScaledSite extends TestOrchestrator {
 
   #greetHome(): void {
     const { members, number } = must(
-      this.core.state.formations.clusters.get(CLUSTER),
+      this.core.state.part(Formations).clusters.get(CLUSTER),
       CLUSTER,
     ).formation;
     const all = mergeSummaries(members.map(({ node }) => summary(node)));
@@ -71,7 +72,8 @@ class ScaledSite extends TestOrchestrator {
   }
 
   get members(): readonly string[] {
-    const { members = [] } = this.core.state.formations.clusters.get(CLUSTER)?.formation ?? {};
+    const { members = [] } =
+      this.core.state.part(Formations).clusters.get(CLUSTER)?.formation ?? {};
     return members.map(({ node }) => node);
   }
 
@@ -80,7 +82,7 @@ class ScaledSite extends TestOrchestrator {
   }
 
   get operations() {
-    return [...this.core.state.formations.operations.values()].map(({ action, state }) => {
+    return [...this.core.state.part(Formations).operations.values()].map(({ action, state }) => {
       return `${action} ${state}`;
     });
   }
@@ -143,7 +145,7 @@ describe('a cluster with a policy', () => {
     site.load = 0.1;
     site.live(80_000);
     expect(site.members).toEqual(['b']);
-    expect(site.core.state.formations.holderOf('a')).toBeNull();
+    expect(site.core.state.part(Formations).holderOf('a')).toBeNull();
   });
 
   test('keeps its nodes when its topology is applied again, or changed', () => {

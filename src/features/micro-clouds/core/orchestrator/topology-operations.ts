@@ -7,6 +7,7 @@ import type { OrchestratorState } from '../../../../core/orchestrator/state/stat
 import { formationLimits } from '../limits.ts';
 import type { TopologySpec } from '../topology.ts';
 import { isOpen, type OperationRecord, type TopologyGoal } from './formation-records.ts';
+import { Formations } from './formations.ts';
 
 export interface ChangeContext {
   readonly state: OrchestratorState;
@@ -22,7 +23,7 @@ export function beginOperation(
   { action, scaled, topology }: Pick<OperationRecord, 'action' | 'scaled' | 'topology'>,
   resource: ResourceRecord | undefined,
 ): void {
-  const { formations } = state;
+  const formations = state.part(Formations);
   const { beforeCanary, clusters } = formations.goals.get(topology) ?? NO_CLUSTERS;
   const id = `op-${formations.takeNumber()}`;
   const { spec } = must(state.resource('Topology', topology), topology);
@@ -52,7 +53,7 @@ export function endOperation(
   operation: OperationRecord,
   outcome: { readonly state: 'CREATED' | 'FAILED'; readonly reason: string },
 ): void {
-  const { formations } = context.state;
+  const formations = context.state.part(Formations);
   const { id, topology } = operation;
   const hasFailed = outcome.state === 'FAILED';
   const message = hasFailed ? `has failed: ${outcome.reason}` : 'is complete';
@@ -63,12 +64,13 @@ export function endOperation(
 
 /** Adds an event, and a step to the open operation of the topology. */
 export function note(
-  { atMs, changes, state: { formations } }: ChangeContext,
+  { atMs, changes, state }: ChangeContext,
   topology: string,
   subject: string,
   message: string,
   level: 'info' | 'warning' = 'info',
 ): void {
+  const formations = state.part(Formations);
   changes.event(subject, message, level);
   changes.changedResources.add(`Topology/${topology}`);
   const operation = formations.operationOf(topology);

@@ -1,10 +1,12 @@
 import type { OrchestratorFeature } from '../../../../core/orchestrator/feature.ts';
 import { quotaLookup } from '../../../../core/quotas/namespace-use.ts';
+import { ObjectTable } from '../../../artifacts/core/object-table.ts';
 import { queueRules } from '../kinds/queue/rules.ts';
 import { taskRules } from '../kinds/task/rules.ts';
 import { applyTaskStep, type BeginTask, type TaskStep } from '../steps.ts';
 import type { TaskReport } from '../task-messages.ts';
 import { fitResults } from './peer-results.ts';
+import { TaskQueue } from '../task-queue.ts';
 import { TaskController } from './task-controller.ts';
 import { startFollowers, startScheduled } from './task-requests.ts';
 import type { NextStart } from './task-schedules.ts';
@@ -35,7 +37,8 @@ export const tasks: OrchestratorFeature<TaskTypes['command']> = {
   commands: {
     tasks(state, { steps }, atMs, changes) {
       const quotas = quotaLookup(state);
-      const context = { queue: state.tasks, atMs, changes: changes.tasks, store: state, quotas };
+      const store = { name: state.name, objects: state.part(ObjectTable) };
+      const context = { queue: state.part(TaskQueue), atMs, changes: changes.tasks, store, quotas };
       for (const step of steps)
         if (step.do === 'begin') startScheduled(state, step.task, changes, atMs);
         else applyTaskStep(context, step);

@@ -20,6 +20,7 @@ import { firstThatFit } from '../result-size.ts';
 import type { BeginTask, TaskStep } from '../steps.ts';
 import { RETRY_PAUSE_MAX_MS } from '../steps.ts';
 import type { TaskReport } from '../task-messages.ts';
+import { TaskQueue } from '../task-queue.ts';
 import { isGone, partsToGiveUp, placesOfRun, taskChildren } from './task-places.ts';
 import { TaskSchedules } from './task-schedules.ts';
 import { TaskSessions } from './task-sessions.ts';
@@ -103,12 +104,14 @@ export class TaskController implements FeatureController {
 
   #steps(): readonly (TaskStep | BeginTask)[] {
     const begin = this.#schedules.due();
-    return this.#context.state.tasks.open === 0 ? begin : [...begin, ...this.#stepsOfRuns()];
+    return this.#context.state.part(TaskQueue).open === 0
+      ? begin
+      : [...begin, ...this.#stepsOfRuns()];
   }
 
   #stepsOfRuns(): readonly TaskStep[] {
     const { nowMs, state } = this.#context;
-    const { tasks } = state;
+    const tasks = state.part(TaskQueue);
     const steps = [
       ...this.#resultsToRecord(),
       ...this.#leasesToReclaim(),
@@ -142,7 +145,7 @@ export class TaskController implements FeatureController {
 
   #leasesToReclaim(): TaskStep[] {
     const { nowMs, observations, state } = this.#context;
-    return [...state.tasks.leases.children].flatMap((child): TaskStep[] => {
+    return [...state.part(TaskQueue).leases.children].flatMap((child): TaskStep[] => {
       const kind = state.children.get(child)?.record.kind;
       const link = observations.children.get(child);
       const isLost =
@@ -153,7 +156,7 @@ export class TaskController implements FeatureController {
 
   #pausesThatEnd(): TaskStep[] {
     const { nowMs, state } = this.#context;
-    const attempts = [...state.tasks.paused.values()]
+    const attempts = [...state.part(TaskQueue).paused.values()]
       .filter(({ part }) => !isPending(part.pausedUntilMs ?? 0, nowMs, 2 * RETRY_PAUSE_MAX_MS))
       .map((one) => attemptId(one))
       .slice(0, taskLimits.taskLeases);
@@ -162,10 +165,10 @@ export class TaskController implements FeatureController {
 
   #runsToPlace(known: readonly TaskChild[]): TaskStep[] {
     const { state } = this.#context;
-    if (state.tasks.unplaced.size === 0) return [];
+    if (state.part(TaskQueue).unplaced.size === 0) return [];
     const isKnown =
       this.#context.areChildrenKnown && known.every(({ summary }) => !summary.isIncomplete);
-    const runs = isKnown ? [...state.tasks.unplaced] : [];
+    const runs = isKnown ? [...state.part(TaskQueue).unplaced] : [];
     return runs.map((run) => ({
       do: 'place',
       run: run.id,

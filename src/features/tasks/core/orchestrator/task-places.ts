@@ -17,6 +17,7 @@ import { attemptId, OWN_NODES, type RunPlaces, type TaskRun } from '../records.t
 import type { PartView, RunView } from '../run-view.ts';
 import { runView } from '../run-views.ts';
 import type { TaskStep } from '../steps.ts';
+import { TaskQueue } from '../task-queue.ts';
 import { explainQuotaWait, quotaNamespaceOf } from '../task-quotas.ts';
 import { demandOf, type TaskDemand, type WaitingPart } from '../waiting-parts.ts';
 
@@ -73,8 +74,8 @@ export function waitingRunView(context: ViewContext, run: TaskRun): RunView {
 function reasonToWait(context: ViewContext, run: TaskRun): string | null {
   const waiting = run.parts.find(({ child, end }) => child === undefined && end === undefined);
   if (!waiting) return null;
-  const { rules } = context.state.tasks.workOf(run);
-  const demand = demandOf(context.state.tasks.workOf(run), waiting);
+  const { rules } = context.state.part(TaskQueue).workOf(run);
+  const demand = demandOf(context.state.part(TaskQueue).workOf(run), waiting);
   const one = { run, part: waiting, index: run.parts.indexOf(waiting) };
   if (taskChildren(context, () => 0).some((child) => mayAccept(child, demand)))
     return explainQuotaWait(quotaLookup(context.state), one, demand.need);
@@ -92,7 +93,7 @@ export function placesOfRun(
   run: TaskRun,
   children: readonly TaskChild[],
 ): RunPlaces {
-  const work = state.tasks.workOf(run);
+  const work = state.part(TaskQueue).workOf(run);
   const demand = demandOf(work, {});
   const able = children.filter((child) =>
     meetsDemand({ ...child, summary: includeUnavailable(child.summary) }, demand),
@@ -122,7 +123,7 @@ export function partsToGiveUp(
 ): TaskStep[] {
   const steps: TaskStep[] = [];
   const names = new Set(children.map(({ name }) => name));
-  for (const heap of context.state.tasks.waiting.heaps()) {
+  for (const heap of context.state.part(TaskQueue).waiting.heaps()) {
     let checked = 0;
     for (const one of heap.inOrder()) {
       const cause = causeToGiveUp(context, one, children, names);

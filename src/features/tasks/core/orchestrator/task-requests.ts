@@ -23,16 +23,17 @@ import {
   missingContents,
   withContents,
 } from '../../../../services/reconcile/core/contents.ts';
+import { ObjectTable } from '../../../artifacts/core/object-table.ts';
 import { taskLimits } from '../limits.ts';
 import { type DeclaredTask, workOf } from '../task.ts';
 import type { TaskWork } from '../task-messages.ts';
-import type { NewRun } from '../task-queue.ts';
+import { type NewRun, TaskQueue } from '../task-queue.ts';
 import type { RunRequest } from './requests.ts';
 
 type Refusable<T> = Result<T, RequestRefusal>;
 
 export const submitRuns: RequestHandler<'submitRuns'> = (state, { runs, works }, changes, atMs) => {
-  const { tasks } = state;
+  const tasks = state.part(TaskQueue);
   const added = runs.filter(({ id }) => !tasks.runs.has(id));
   const name = runs.length === 1 ? (runs[0]?.id ?? '') : `${runs.length} runs`;
   if (added.length === 0) return ok({ effect: 'unchanged', name });
@@ -59,10 +60,10 @@ export const submitRuns: RequestHandler<'submitRuns'> = (state, { runs, works },
 
 /** Stops the run's processes without undoing what they have done so far. */
 export const cancelRun: RequestHandler<'cancelRun'> = (state, { id }, changes, atMs) => {
-  const run = state.tasks.runs.get(id);
+  const run = state.part(TaskQueue).runs.get(id);
   if (!run) return refuseRequest('not_found', `run ${id}`);
   if (run.endedAtMs !== undefined) return ok({ effect: 'unchanged', name: id });
-  state.tasks.cancel(run, atMs, changes.tasks);
+  state.part(TaskQueue).cancel(run, atMs, changes.tasks);
   return ok({ effect: 'changed', name: id });
 };
 
@@ -71,7 +72,7 @@ export function startFollowers(state: OrchestratorState, changes: Changes, atMs:
   for (const succeeded of changes.tasks.succeeded)
     for (const record of state.resourcesOf('Task')) {
       const { after } = record.spec as DeclaredTask;
-      if (state.tasks.triggers.succeeded(record.name, after, succeeded))
+      if (state.part(TaskQueue).triggers.succeeded(record.name, after, succeeded))
         startDeclared(state, record.name, changes, atMs);
     }
 }
@@ -85,14 +86,14 @@ export function startScheduled(
 ): void {
   const declared = state.resource('Task', name)?.spec as DeclaredTask | undefined;
   if (!declared?.schedule) return;
-  state.tasks.triggers.scheduleHandled(name, atMs);
+  state.part(TaskQueue).triggers.scheduleHandled(name, atMs);
   const { overlap } = declared.schedule;
-  const open = overlap === 'queue' ? [] : state.tasks.openRunsOf(name);
+  const open = overlap === 'queue' ? [] : state.part(TaskQueue).openRunsOf(name);
   if (open.length > 0 && overlap === 'skip') {
     changes.event(`task/${name}`, 'not started: its previous run has not finished', 'warning');
     return;
   }
-  for (const run of open) state.tasks.cancel(run, atMs, changes.tasks);
+  for (const run of open) state.part(TaskQueue).cancel(run, atMs, changes.tasks);
   startDeclared(state, name, changes, atMs);
 }
 
@@ -102,11 +103,11 @@ function startDeclared(
   changes: Changes,
   atMs: number,
 ): void {
-  const request = { id: state.tasks.newRunId(task), name: task };
+  const request = { id: state.part(TaskQueue).newRunId(task), name: task };
   const refusal = findQueueRefusal(state, { type: 'submitRuns', runs: [request], works: [] });
   const run = refusal ? refused(refusal) : prepareRun(state, request, []);
-  if (run.ok && state.tasks.open < taskLimits.taskRuns)
-    state.tasks.add(run.value, atMs, changes.tasks);
+  if (run.ok && state.part(TaskQueue).open < taskLimits.taskRuns)
+    state.part(TaskQueue).add(run.value, atMs, changes.tasks);
   else
     changes.event(`task/${task}`, `not started: ${run.ok ? 'limit' : run.error.what}`, 'warning');
   changes.changedResources.add(`Task/${task}`);
@@ -156,7 +157,7 @@ function withPresentContents(state: OrchestratorState, run: NewRun): Refusable<N
   if (complete === program && inputs.length === 0) return ok(run);
   const blobs = [...(complete.blobs ?? [])];
   for (const { object: key, path } of inputs) {
-    const object = state.objects.get(key);
+    const object = state.part(ObjectTable).get(key);
     if (!object || !mayUse(namespace, namespaceOfKey(key), object))
       return refuse('conflict', `run ${run.id} needs the object ${key}`);
     const { bytes, sha256 } = object;
@@ -187,13 +188,13 @@ export function findQueueRefusal(
   const added = new Map<string, number>();
   for (const { id, name, work } of runs) {
     const namespace = namespaceOfId(id);
-    if (!quotaOf(state, namespace) || state.tasks.runs.has(id)) continue;
+    if (!quotaOf(state, namespace) || state.part(TaskQueue).runs.has(id)) continue;
     const rules = work === undefined ? state.resource('Task', name)?.spec : works[work]?.rules;
     const { parallel } = (rules ?? {}) as { readonly parallel?: unknown };
     added.set(namespace, (added.get(namespace) ?? 0) + (Number(parallel) || 1));
   }
   for (const [namespace, parts] of added)
-    if (state.tasks.waiting.countIn(namespace) + parts > limits.quotaWaitingParts) {
+    if (state.part(TaskQueue).waiting.countIn(namespace) + parts > limits.quotaWaitingParts) {
       const what = `${limits.quotaWaitingParts} queued run parts in namespace ${namespace}`;
       return { code: 'limit_reached', what, details: [] };
     }

@@ -13,7 +13,7 @@ test('a boot in 1970 does not repeat a start that the schedule has had', () => {
   const context = {
     nowMs: 10_000,
     init: { nextStart: (_: unknown, ms: number) => ms - (ms % DAY_MS) + DAY_MS },
-    state: { resourcesOf: () => tasks, tasks: { triggers } },
+    state: { resourcesOf: () => tasks, part: () => ({ triggers }) },
   };
   const schedules = new TaskSchedules(context as unknown as OrchestratorContext);
   expect(schedules.due()).toEqual([]);

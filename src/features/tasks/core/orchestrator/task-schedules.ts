@@ -7,6 +7,7 @@ import type { OrchestratorContext } from '../../../../core/orchestrator/context.
 import type { ResourceRecord } from '../../../../core/orchestrator/state/records.ts';
 import type { BeginTask } from '../steps.ts';
 import type { DeclaredTask, TaskSchedule } from '../task.ts';
+import { TaskQueue } from '../task-queue.ts';
 
 /**
  * Returns the first start time after `afterMs`, or null if there is none or the schedule is
@@ -44,7 +45,7 @@ export class TaskSchedules {
     const { init, nowMs, state } = this.#context;
     const { schedule } = record.spec as DeclaredTask;
     if (!schedule) return null;
-    const handledMs = state.tasks.triggers.handledMsOf(record.name);
+    const handledMs = state.part(TaskQueue).triggers.handledMsOf(record.name);
     const known = this.#next.get(record.name);
     if (known?.record === record && known.handledMs === handledMs) {
       // If the clock was set back, the next start is sooner. Once it is right again, as after a

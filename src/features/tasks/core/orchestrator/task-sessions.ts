@@ -15,6 +15,7 @@ import { attemptId, type PartOfRun } from '../records.ts';
 import { countsReport } from '../steps.ts';
 import { filesOf } from '../store-outputs.ts';
 import type { TaskOrders, TaskReport, TaskWork } from '../task-messages.ts';
+import { TaskQueue } from '../task-queue.ts';
 import type { WorkRecord } from '../works.ts';
 
 /**
@@ -35,7 +36,7 @@ export class TaskSessions {
 
   /** `reports` lists all attempts that the child has. */
   helloReceived(child: string, reports: readonly TaskReport[]): void {
-    const { tasks } = this.#context.state;
+    const tasks = this.#context.state.part(TaskQueue);
     const known = new Set(reports.map(({ id }) => id));
     const orders = new TaskChanges().ordersFor(child);
     for (const [id, one] of tasks.leases.of(child).parts)
@@ -53,7 +54,7 @@ export class TaskSessions {
     const isNode = this.#context.state.children.get(child)?.record.kind === 'node';
     for (const { node, places, ...own } of reports) {
       const report = isNode ? own : { ...own, node, places };
-      if (countsReport(this.#context.state.tasks, child, report)) {
+      if (countsReport(this.#context.state.part(TaskQueue), child, report)) {
         if (filesOf(report).length > 0)
           this.#context.emitForFeature({ type: 'fetchOutputs', child, report });
         else this.results.set(report.id, { child, report });
@@ -65,7 +66,7 @@ export class TaskSessions {
 
   /** Called when the report's output files have been stored, or storing them has failed. */
   outputsFetched(child: string, report: TaskReport): void {
-    if (countsReport(this.#context.state.tasks, child, report)) {
+    if (countsReport(this.#context.state.part(TaskQueue), child, report)) {
       this.results.set(report.id, { child, report });
       this.#context.emit({ type: 'reportToLeader' });
       return;
@@ -87,7 +88,7 @@ export class TaskSessions {
   /** With on-demand leadership, accepts the results reported by another replica's children. */
   peerReported(results: NonNullable<PeerReport['tasks']>): void {
     for (const result of results)
-      if (countsReport(this.#context.state.tasks, result.child, result.report))
+      if (countsReport(this.#context.state.part(TaskQueue), result.child, result.report))
         this.results.set(result.report.id, result);
   }
 
@@ -153,7 +154,7 @@ export class TaskSessions {
     let count = 0;
     let length = 0;
     for (const { run } of start.slice(0, taskLimits.taskLeases)) {
-      const work = this.#context.state.tasks.workOf(run);
+      const work = this.#context.state.part(TaskQueue).workOf(run);
       if (run.env) length += JSON.stringify(run.env).length;
       if (!works.has(work)) length += JSON.stringify(work).length;
       if (length > limits.desiredBatchLength && count > 0) break;

@@ -5,10 +5,12 @@
 import { describe, expect, it } from 'vitest';
 import { must } from '../../../../core/base/assert.ts';
 import { TestOrchestrator } from '../../../../core/orchestrator/testing/site.ts';
+import { ObjectTable } from '../../../artifacts/core/object-table.ts';
 import type { RunView } from '../run-view.ts';
 import { runView } from '../run-views.ts';
 import { taskSpecSchema, workOf } from '../task.ts';
 import type { TaskOrders, TaskReport } from '../task-messages.ts';
+import { TaskQueue } from '../task-queue.ts';
 
 class TaskSite extends TestOrchestrator {
   submit(id: string, more: object = {}) {
@@ -22,7 +24,7 @@ class TaskSite extends TestOrchestrator {
   }
 
   run(id: string): RunView {
-    return runView(must(this.core.state.tasks.runs.get(id), id));
+    return runView(must(this.core.state.part(TaskQueue).runs.get(id), id));
   }
 
   /** The attempts that a child was told to start, in order. */
@@ -230,7 +232,10 @@ describe('tasks', () => {
     const fetch = site.featureEffects.find((effect) => effect.type === 'fetchOutputs');
     site.step({ ...must(fetch, 'a fetch'), type: 'outputsFetched' });
     expect(site.run('a').state).toBe('SUCCEEDED');
-    expect(site.core.state.objects.get('sums/garching/g1')).toMatchObject({ bytes: 3, version: 1 });
+    expect(site.core.state.part(ObjectTable).get('sums/garching/g1')).toMatchObject({
+      bytes: 3,
+      version: 1,
+    });
   });
 
   it('that fail on one node of a cluster keep the output files of the others', () => {
@@ -246,7 +251,12 @@ describe('tasks', () => {
     const fetch = site.featureEffects.find((effect) => effect.type === 'fetchOutputs');
     site.step({ ...must(fetch, 'a fetch'), type: 'outputsFetched' });
     expect(site.run('a').state).toBe('FAILED');
-    expect(site.core.state.objects.matching('*').map(({ key }) => key)).toEqual(['sums/g1']);
+    expect(
+      site.core.state
+        .part(ObjectTable)
+        .matching('*')
+        .map(({ key }) => key),
+    ).toEqual(['sums/g1']);
   });
 
   it('are stopped when they are cancelled', () => {
@@ -364,7 +374,7 @@ describe('the tasks of a parent', () => {
     site.result('n1', 'a.0.1.0.1', { output: 'x' });
     expect(site.reportedTask('a.0.1')).toMatchObject({ outcome: 'succeeded', node: 'n1' });
     site.obeyParent({ recorded: ['a.0.1'] });
-    expect(site.core.state.tasks.runs.size).toBe(0);
+    expect(site.core.state.part(TaskQueue).runs.size).toBe(0);
   });
 
   it('are repeated by the cluster, also without the parent', () => {

@@ -4,6 +4,7 @@ import type { ResourceKind } from '../../../../../core/kinds/kind.ts';
 import { withRelativeNames } from '../../../../../core/kinds/references.ts';
 import type { ResourceRecord } from '../../../../../core/orchestrator/state/records.ts';
 import type { ViewContext } from '../../../../../core/orchestrator/views/views.ts';
+import { Formations } from '../../orchestrator/formations.ts';
 import { scalingPolicyColumns } from './columns.ts';
 import {
   type ScalingPolicySpec,
@@ -11,6 +12,7 @@ import {
   scalingPolicySchema,
   scalingPolicyViewSchema,
 } from './schema.ts';
+import { ScalingStatuses } from './status.ts';
 
 const KIND = 'ScalingPolicy';
 
@@ -46,10 +48,11 @@ export const scalingPolicyKind: ResourceKind<ScalingPolicySpec, ScalingPolicyVie
 
 function scalingPolicyView(
   { createdAtMs, labels, name, spec: stored, updatedAtMs }: ResourceRecord,
-  { scaling, state: { formations } }: ViewContext,
+  { local, state }: ViewContext,
 ): ScalingPolicyView {
+  const formations = state.part(Formations);
   const spec = stored as ScalingPolicySpec; // parsed when it was applied
-  const { load = null, reason = '' } = scaling.get(name) ?? {};
+  const { load = null, reason = '' } = local(ScalingStatuses).byPolicy.get(name) ?? {};
   const last = [...formations.operations.values()].findLast(
     ({ scaled }) => scaled?.path === spec.cluster,
   );

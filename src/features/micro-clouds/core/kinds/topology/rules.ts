@@ -11,6 +11,7 @@ import type { OrchestratorState } from '../../../../../core/orchestrator/state/s
 import { formationLimits } from '../../limits.ts';
 import { checkNodeQuota } from '../../node-quota.ts';
 import { isOpen } from '../../orchestrator/formation-records.ts';
+import { Formations } from '../../orchestrator/formations.ts';
 import {
   beginOperation,
   type ChangeContext,
@@ -30,7 +31,7 @@ export const topologyRules: ResourceRules<TopologySpec> = {
     const context = { atMs, changes, state };
     const present = state.resource(KIND, name);
     if (!present) return refused({ code: 'not_found', what: `topology ${name}`, details: [] });
-    const last = state.formations.operationOf(name);
+    const last = state.part(Formations).operationOf(name);
     if (last && isOpen(last)) {
       if (last.action === 'dissolve') return ok({ effect: 'unchanged', name });
       endOperation(context, last, { state: 'FAILED', reason: 'the topology was deleted' });
@@ -48,9 +49,9 @@ export const dissolveTopology: RequestHandler<'dissolveTopology'> = (
   atMs,
 ) => {
   const answer = topologyRules.delete(state, name, atMs, changes);
-  const operation = state.formations.operationOf(name);
+  const operation = state.part(Formations).operationOf(name);
   if (answer.ok && stopsWork && operation?.action === 'dissolve')
-    state.formations.putOperation({ ...operation, stopsWork });
+    state.part(Formations).putOperation({ ...operation, stopsWork });
   return answer;
 };
 
@@ -72,7 +73,7 @@ export const applyTopologies: RequestHandler<'applyTopologies'> = (
     const answer = change({ atMs, changes, state }, item as Declaration<TopologySpec>);
     return answer.ok ? answer.value.effect : 'unchanged';
   });
-  const { formations } = state;
+  const formations = state.part(Formations);
   const begun = items.flatMap(({ name }, index) => {
     const operation = effects[index] === 'unchanged' ? undefined : formations.operationOf(name);
     return operation?.state === 'PENDING' ? [operation] : [];
@@ -84,7 +85,7 @@ export const applyTopologies: RequestHandler<'applyTopologies'> = (
 
 function isSameAsBefore(state: OrchestratorState, { name, spec }: Declaration<TopologySpec>) {
   const present = state.resource(KIND, name);
-  const last = state.formations.operationOf(name);
+  const last = state.part(Formations).operationOf(name);
   // After a failure, the user applies the same topology to try again.
   const hasFailed = last?.state === 'FAILED';
   const isEnding = last?.action === 'dissolve' && isOpen(last);
@@ -97,7 +98,7 @@ function findRefusal(
   declaration: Declaration<TopologySpec>,
 ): RequestAnswer | null {
   const { labels, name, spec } = declaration;
-  const { formations } = state;
+  const formations = state.part(Formations);
   const present = state.resource(KIND, name);
   const last = formations.operationOf(name);
   const isSame = isSameAsBefore(state, declaration);
@@ -130,7 +131,7 @@ function change(context: ChangeContext, declaration: Declaration<TopologySpec>):
   const { labels, name, spec } = declaration;
   const present = state.resource(KIND, name);
   const isSame = isSameAsBefore(state, declaration);
-  const goal = state.formations.goals.get(name);
+  const goal = state.part(Formations).goals.get(name);
   const isOrphaned = goal?.orphanedAtMs !== undefined;
   if (isSame && !isOrphaned && isEqual(present?.labels, labels))
     return ok({ effect: 'unchanged', name });
@@ -139,7 +140,7 @@ function change(context: ChangeContext, declaration: Declaration<TopologySpec>):
   changes.changedResources.add(`${KIND}/${name}`);
   const effect = present ? 'changed' : 'created';
   changes.event(`topology/${name}`, isOrphaned ? 'owns its clusters again' : effect);
-  if (isOrphaned) state.formations.putGoal(name, { ...goal, orphanedAtMs: undefined });
+  if (isOrphaned) state.part(Formations).putGoal(name, { ...goal, orphanedAtMs: undefined });
   if (!isSame)
     beginOperation(context, { action: present ? 'change' : 'form', topology: name }, present);
   return ok({ effect, name });

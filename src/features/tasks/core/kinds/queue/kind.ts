@@ -1,6 +1,7 @@
 import type { ResourceKind } from '../../../../../core/kinds/kind.ts';
 import type { ResourceRecord } from '../../../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../../../core/orchestrator/state/state.ts';
+import { TaskQueue } from '../../task-queue.ts';
 import { queueColumns } from './columns.ts';
 import { type QueueSpec, type QueueView, queueSchema, queueViewSchema } from './schema.ts';
 
@@ -36,8 +37,9 @@ export const queueKind: ResourceKind<QueueSpec, QueueView> = {
 
 function queueView(
   { createdAtMs, labels, name, spec, updatedAtMs }: ResourceRecord,
-  { tasks }: OrchestratorState,
+  state: OrchestratorState,
 ): QueueView {
+  const tasks = state.part(TaskQueue);
   const waiting = tasks.countWaitingIn(name);
   // Parsed when it was applied.
   return { name, labels, createdAtMs, updatedAtMs, waiting, spec: spec as QueueSpec };

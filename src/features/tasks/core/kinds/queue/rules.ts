@@ -3,6 +3,7 @@
 import type { ResourceRules } from '../../../../../core/kinds/kind.ts';
 import { KindRecords } from '../../../../../core/kinds/records.ts';
 import { taskLimits } from '../../limits.ts';
+import { TaskQueue } from '../../task-queue.ts';
 import type { QueueSpec } from './schema.ts';
 
 const records = new KindRecords('Queue', taskLimits.queues);
@@ -11,13 +12,13 @@ export const queueRules: ResourceRules<QueueSpec> = {
   apply(state, declaration, atMs, changes) {
     const answer = records.check(state, declaration);
     if (answer) return answer;
-    state.tasks.setOrder(declaration.name, declaration.spec.order);
+    state.part(TaskQueue).setOrder(declaration.name, declaration.spec.order);
     return records.store(state, declaration, atMs, changes);
   },
 
   delete(state, name, _atMs, changes) {
     const answer = records.remove(state, name, changes);
-    if (answer.ok) state.tasks.setOrder(name, 'fifo');
+    if (answer.ok) state.part(TaskQueue).setOrder(name, 'fifo');
     return answer;
   },
 };

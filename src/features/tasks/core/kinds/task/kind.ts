@@ -7,6 +7,7 @@ import type { OrchestratorState } from '../../../../../core/orchestrator/state/s
 import { runView } from '../../run-views.ts';
 import type { DeclaredTask } from '../../task.ts';
 import { workOf } from '../../task.ts';
+import { TaskQueue } from '../../task-queue.ts';
 import { taskColumns } from './columns.ts';
 import { type TaskView, taskSchema, taskViewSchema } from './schema.ts';
 
@@ -43,8 +44,9 @@ export const taskKind: ResourceKind<DeclaredTask, TaskView> = {
 
 function taskView(
   { createdAtMs, labels, name, spec, updatedAtMs }: ResourceRecord,
-  { tasks }: OrchestratorState,
+  state: OrchestratorState,
 ): TaskView {
+  const tasks = state.part(TaskQueue);
   const run = tasks.lastRunOf(name);
   const last = run && runView(run);
   return {

@@ -12,6 +12,7 @@ import {
 } from '../../../../../services/reconcile/core/contents.ts';
 import { taskLimits } from '../../limits.ts';
 import type { DeclaredTask } from '../../task.ts';
+import { TaskQueue } from '../../task-queue.ts';
 
 const KIND = 'Task';
 const records = new KindRecords(KIND, taskLimits.tasks);
@@ -35,13 +36,13 @@ export const taskRules: ResourceRules<DeclaredTask> = {
       const what = `these tasks would trigger each other in a cycle: ${circle.join(' after ')}`;
       return refused({ code: 'conflict', what, details: [] });
     }
-    state.tasks.triggers.declared(name, atMs);
+    state.part(TaskQueue).triggers.declared(name, atMs);
     return records.store(state, declaration, atMs, changes);
   },
 
   delete(state, name, _atMs, changes) {
     const answer = records.remove(state, name, changes);
-    if (answer.ok) state.tasks.triggers.deleted(name);
+    if (answer.ok) state.part(TaskQueue).triggers.deleted(name);
     return answer;
   },
 };

@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import { must } from '../../../../../core/base/assert.ts';
 import { TestOrchestrator } from '../../../../../core/orchestrator/testing/site.ts';
+import { TaskQueue } from '../../task-queue.ts';
 import { taskKind } from './kind.ts';
 import type { TaskView } from './schema.ts';
 import { taskSchema } from './schema.ts';
@@ -18,7 +19,7 @@ function declare(site: TestOrchestrator, name: string, more: object = {}) {
 const hourly = (_schedule: unknown, afterMs: number) =>
   (Math.floor(afterMs / HOUR_MS) + 1) * HOUR_MS;
 
-const runsOf = ({ core }: TestOrchestrator) => [...core.state.tasks.runs.keys()];
+const runsOf = ({ core }: TestOrchestrator) => [...core.state.part(TaskQueue).runs.keys()];
 
 it('is refused if tasks would start each other for ever', () => {
   const site = new TestOrchestrator();
@@ -89,5 +90,5 @@ it.each([
     site.step({ type: 'timePassed' });
   }
   expect(runsOf(site).sort()).toEqual(runs);
-  expect(site.core.state.tasks.runs.get('report-1')?.parts[0]?.end?.state).toBe(state);
+  expect(site.core.state.part(TaskQueue).runs.get('report-1')?.parts[0]?.end?.state).toBe(state);
 });
