@@ -214,7 +214,7 @@ export function environmentOf(directory: string, token?: string): NodeJS.Process
 async function contextOf(directory: string, name: string): Promise<Context> {
   const { contexts } = await loadConfig(placeOf(directory));
   const context = contexts.find((known) => known.name === name);
-  if (!context) throw new Error(`${name} has written no context`);
+  if (!context) throw new Error(`${name} did not write a CLI context`);
   return context;
 }
 
@@ -238,7 +238,7 @@ async function freePorts(from: number, count: number): Promise<readonly number[]
 
 async function freePort(from: number): Promise<number> {
   for (let port = from; port < 65_536; port++) if (await isFree(port)) return port;
-  throw new Error(`no port from ${from} on is free`);
+  throw new Error(`there is no free port at or above ${from}`);
 }
 
 function isFree(port: number): Promise<boolean> {

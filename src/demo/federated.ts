@@ -26,11 +26,11 @@ export async function trainTogether(edge: Edge, signal: AbortSignal): Promise<vo
   await tendril('apply', '-f', 'examples/federated/tasks.yaml');
   await tendril('object', 'set', 'model', 'examples/federated/model.json');
   say(`
-${ROUNDS} rounds follow. To start one yourself: tendril task submit train
+Training for ${ROUNDS} rounds. To start a round yourself: tendril task submit train
 
-These are errors in kW at the start of each round, on days of all sites.
-VERSION is that of the object \`model\`. TOGETHER is the averaged model, and the
-other models are trained by one site alone.
+The table shows each model's prediction error in kW at the start of the round,
+measured on data from all sites. TOGETHER is the averaged model, and VERSION is
+its version. Each of the other models is trained by one site alone.
 
 ROUND   VERSION  TOGETHER      OULU    MUNICH   MESSINA`);
   for (let round = 1; round <= ROUNDS; round++) {
@@ -57,10 +57,10 @@ async function untilSucceeded(client: ApiClient, id: string): Promise<RunView> {
 export async function stayUp({ directory }: Edge, signal: AbortSignal): Promise<void> {
   say(`
 The clusters run until Ctrl-C. In another terminal:
-  . ${directory}/env    # first: set up tendril for this demo
+  . ${directory}/env    # run this first
   tendril task submit train --follow    # one more round
   tendril object list    # the model and the updates
   tendril get tasks
-  tendril dashboard    # all of it in a browser`);
+  tendril dashboard    # open the dashboard in a browser`);
   if (!signal.aborted) await once(signal, 'abort');
 }

@@ -59,13 +59,13 @@ function drawHead(
 ): string[] {
   const nodes = clusters.flatMap((cluster) => cluster.nodes).length;
   const title = `Tendril demo: a root, ${clusters.length} clusters, ${nodes} nodes`;
-  const right = `${formatAge(nowMs - startedAtMs)}   Ctrl-C to end`;
+  const right = `${formatAge(nowMs - startedAtMs)}   Ctrl-C to quit`;
   const gap = Math.max(1, size.columns - title.length - right.length);
   const lines = [`${paint.strong(title)}${' '.repeat(gap)}${paint.dim(right)}`];
   if (nowMs - answeredAtMs > OUTDATED_MS)
     lines.push(
       paint.bad(
-        `The root has not answered for ${formatAge(nowMs - answeredAtMs)}. This is its last state.`,
+        `The root has not responded for ${formatAge(nowMs - answeredAtMs)}. Showing its last known state.`,
       ),
     );
   for (const note of notes) lines.push(paint.warn(cut(note, size.columns)));
@@ -166,16 +166,14 @@ export interface Hint {
 
 /** Commands to try, the most interesting first. */
 export function hintsOf({ url, directory, clusters, pids, instances }: Scene): Hint[] {
-  const hints: Hint[] = [
-    { command: `. ${directory}/env`, effect: 'first: set up tendril for this demo' },
-  ];
+  const hints: Hint[] = [{ command: `. ${directory}/env`, effect: 'run this first' }];
   const host = instances.find(
     ({ service, state, node }) => service === 'web' && state === 'RUNNING' && pids.has(node),
   );
   if (host)
     hints.push({
       command: `kill -9 ${pids.get(host.node)}`,
-      effect: `${host.node} fails: watch ${host.id} move`,
+      effect: `kill ${host.node}, watch ${host.id} move`,
     });
   const names = [
     'root',
@@ -185,9 +183,9 @@ export function hintsOf({ url, directory, clusters, pids, instances }: Scene): H
   if (dead)
     hints.push({
       command: `tendril up --data-dir $DEMO/${dead.replace('/', '-')}`,
-      effect: `start ${dead} again`,
+      effect: `restart ${dead}`,
     });
-  hints.push({ command: 'tendril scale web 5', effect: 'more instances' });
+  hints.push({ command: 'tendril scale web 5', effect: 'run five instances' });
   if (host) {
     const elsewhere = clusters.find(({ name }) => !host.node.startsWith(`${name}/`))?.name ?? '';
     hints.push({
@@ -196,10 +194,10 @@ export function hintsOf({ url, directory, clusters, pids, instances }: Scene): H
     });
   }
   hints.push(
-    { command: 'tendril logs web -f', effect: 'output of all instances' },
+    { command: 'tendril logs web -f', effect: 'follow the logs' },
     { command: `curl -K ${directory}/curl ${url}/v1/services`, effect: '' },
-    { command: 'tendril get nodes', effect: 'all nodes' },
-    { command: 'tendril describe service web', effect: 'details and reasons' },
+    { command: 'tendril get nodes', effect: 'list all nodes' },
+    { command: 'tendril describe service web', effect: 'show details and events' },
   );
   return hints;
 }

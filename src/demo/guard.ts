@@ -36,7 +36,8 @@ export function startGuard(directory: string): Guard {
     async end() {
       guard.stdin.end();
       const [code] = await ended;
-      if (code !== 0) throw new Error(output.trim() || `the guard ended with ${code}`);
+      if (code !== 0)
+        throw new Error(output.trim() || `the clean-up process exited with code ${code}`);
     },
   };
 }

@@ -19,9 +19,9 @@ import { Steps } from './steps.ts';
 
 const ONCE_BOUND_MS = 120_000;
 const HELP = `npm start             run the demo until Ctrl-C
-npm start -- --once   deploy services, kill a node, wait for the replacement, and end
+npm start -- --once   deploy services, kill a node, wait for recovery, and exit
 npm start -- --example federated [--once]
-                      three sites train one model, and their data never leaves them
+                      three sites train one model without sharing their data
 `;
 
 interface Arguments {
@@ -69,7 +69,7 @@ async function demonstrate(choice: Arguments): Promise<number> {
   let overdue = false;
   const bound = setTimeout(() => {
     overdue = true;
-    interrupt.abort(new Error(`the demo did not end within ${ONCE_BOUND_MS / 1000} s`));
+    interrupt.abort(new Error(`the demo did not finish within ${ONCE_BOUND_MS / 1000} s`));
   }, ONCE_BOUND_MS);
   if (!once) clearTimeout(bound);
   // The reader of the output has closed it.
@@ -99,7 +99,7 @@ async function demonstrate(choice: Arguments): Promise<number> {
   try {
     await steps.step('cleaning up', async () => {
       await guard.end();
-      return 'cleaned up: no process and no file is left';
+      return 'cleaned up: no processes or files are left';
     });
   } catch (error) {
     process.stderr.write(`${paint.bad('error:')} ${reasonOf(error)}\n`);
@@ -107,7 +107,7 @@ async function demonstrate(choice: Arguments): Promise<number> {
   }
   if (once && code === 0)
     process.stdout.write(
-      `Everything worked, in ${((performance.now() - startedMs) / 1000).toFixed(1)} s.\n`,
+      `All steps succeeded in ${((performance.now() - startedMs) / 1000).toFixed(1)} s.\n`,
     );
   return code;
 }

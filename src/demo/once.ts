@@ -26,9 +26,9 @@ export async function proveOnce(
     );
     return `${name} is running on ${instances.map(({ node }) => node).join(', ')}`;
   });
-  await steps.step(`asking ${name} over HTTP`, async () => {
+  await steps.step(`sending an HTTP request to ${name}`, async () => {
     const answers = await Promise.all(instances.map((instance) => untilAnswers(instance, signal)));
-    return `it answers: "${answers[0]}"${answers.length > 1 ? `, and ${answers.length - 1} more` : ''}`;
+    return `response: "${answers[0]}"${answers.length > 1 ? `, and ${answers.length - 1} more` : ''}`;
   });
 
   const [victim] = instances;
@@ -36,20 +36,20 @@ export async function proveOnce(
   await steps.step(`killing ${victim.node}`, async () => {
     await killNode(directory, dataDirectoryOf(directory, victim.node));
     if ((await ask(victim)) !== null)
-      throw new Error(`${victim.id} still answers after ${victim.node} was killed`);
-    return `${victim.node} killed, and ${victim.id} with it`;
+      throw new Error(`${victim.id} still responds after ${victim.node} was killed`);
+    return `killed ${victim.node}, which was running ${victim.id}`;
   });
   const killedMs = performance.now();
-  await steps.step(`waiting until the loss is noticed`, async () => {
+  await steps.step(`waiting for the failure to be detected`, async () => {
     await untilNoticed(edge, victim, signal);
     return `${victim.id} is reported as lost`;
   });
   await steps.step('waiting for its replacement', async () => {
     const replacement = await untilReplaced(edge, victim, instances, signal);
     const answer = await untilAnswers(replacement, signal);
-    return `it is replaced on ${replacement.node}: "${answer}"`;
+    return `replaced on ${replacement.node}: "${answer}"`;
   });
-  return `Time from the failure of the node to the first answer of the replacement: ${((performance.now() - killedMs) / 1000).toFixed(2)} s.`;
+  return `Time from node failure to the replacement's first response: ${((performance.now() - killedMs) / 1000).toFixed(2)} s.`;
 }
 
 /**

@@ -111,8 +111,7 @@ function commandLine(pid: number): string[] {
 
 async function untilGone(isGone: () => boolean): Promise<void> {
   for (let waitedMs = 0; !isGone(); waitedMs += CHECK_MS) {
-    if (waitedMs >= GONE_BOUND_MS)
-      throw new Error('a process of the demo does not end after SIGKILL');
+    if (waitedMs >= GONE_BOUND_MS) throw new Error('a demo process did not exit after SIGKILL');
     await delay(CHECK_MS);
   }
 }

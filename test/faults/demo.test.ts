@@ -97,9 +97,9 @@ test(
   async () => {
     const [exitCode] = await once(npmStart('--once'), 'close');
     expect(exitCode, output).toBe(0);
-    expect(output).toMatch(/✓ it answers: "Hello from web-/);
-    expect(output).toMatch(/✓ it is replaced on \S+: "Hello from web-/);
-    expect(output).toContain('Everything worked');
+    expect(output).toMatch(/✓ response: "Hello from web-/);
+    expect(output).toMatch(/✓ replaced on \S+: "Hello from web-/);
+    expect(output).toContain('All steps succeeded');
     await expectNothingLeft();
   },
   BOUND_MS,
