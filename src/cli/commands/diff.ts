@@ -1,7 +1,7 @@
 /** `tendril diff -f FILE` */
 import type { Command } from 'commander';
 import { createTwoFilesPatch } from 'diff';
-import { CodedError } from '../../core/model/errors.ts';
+import { must } from '../../core/base/assert.ts';
 import { withClient } from '../connect.ts';
 import { Exit } from '../exit-codes.ts';
 import { referenceTo } from '../kinds.ts';
@@ -38,13 +38,9 @@ export function register(program: Command, shell: Shell): void {
     const paint = painter(wantsColour(shell));
     let differs = false;
     for (const result of results) {
-      const { name, before, after } = result;
+      const { name, before } = result;
       if (result.effect === 'unchanged') continue;
-      if (!after)
-        throw new CodedError(
-          'unavailable',
-          'this version of the orchestrator does not support diff',
-        );
+      const after = must(result.after, 'the resource after a dry run');
       differs = true;
       const then = before ? comparableManifest(result.kind, name, before) : '';
       const now = comparableManifest(result.kind, name, after);
