@@ -197,7 +197,7 @@ describe('apply', () => {
     expect(status).toBe(400);
     expect(json.error.code).toBe('invalid_manifest');
     expect(json.error.details).toEqual([
-      { field: 'resources[1].spec.replicas', message: 'at least 0' },
+      { field: 'resources[1].spec.replicas', message: 'expected at least 0' },
       { field: 'resources[2].kind', message: 'unknown kind Job' },
       { field: 'resources[3].metadata.name', message: 'resources[0] already has the name good' },
     ]);

@@ -166,7 +166,7 @@ export async function createApi(
 
 function refuseUnknownRoute(request: FastifyRequest): never {
   const path = request.url.split('?', 1)[0] ?? '';
-  throw new CodedError('not_found', `no route ${request.method} ${path.slice(0, 200)}`, [
+  throw new CodedError('not_found', `there is no route ${request.method} ${path.slice(0, 200)}`, [
     { field: '', message: 'the routes and their methods are listed at /openapi.json' },
   ]);
 }

@@ -182,7 +182,10 @@ async function readJson(answer: IncomingMessage, child: string): Promise<unknown
     return JSON.parse((await readBody(answer, limits.responseBodyBytes)).toString());
   } catch (error) {
     if (error instanceof BodyTooLarge)
-      throw new CodedError('too_large', `the response from cluster ${child}`);
+      throw new CodedError(
+        'too_large',
+        `the response from cluster ${child} exceeds the size limit`,
+      );
     throw new CodedError(
       'unreachable',
       `the response from cluster ${child} is incomplete`,

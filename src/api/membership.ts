@@ -27,7 +27,8 @@ export function authenticatedPeer<Peer extends { readonly name: string }>(
   // A forwarded request carries the certificate of the replica that forwarded it.
   if (headers[FORWARDED_HEADER] !== undefined) throw new CodedError('not_leading');
   const peer = authenticator.peerOf(raw.socket);
-  if (peer === null) throw new CodedError('certificate_refused', 'the client did not present one');
+  if (peer === null)
+    throw new CodedError('certificate_refused', 'the client did not present a certificate');
   if ('refused' in peer) throw new CodedError('certificate_refused', String(peer.refused));
   return peer;
 }

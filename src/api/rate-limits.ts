@@ -14,7 +14,7 @@ export function addRateLimits(api: Api, { backend, clock }: ApiComponents): void
     reply.header('retry-after', Math.ceil(waitMs / 1_000));
     throw new CodedError(
       'rate_limited',
-      `namespace ${namespace} allows ${requestsPerSecond} per second`,
+      `namespace ${namespace} allows ${requestsPerSecond} requests per second`,
     );
   });
 }

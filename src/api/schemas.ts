@@ -94,7 +94,7 @@ const runIdSchema = z
   .check(
     z.regex(
       new RegExp(`^(?!default_)(?:${NAMESPACE_SOURCE}_)?${NAME_PATTERN.source.slice(1)}`),
-      `a name has ${NAME_HINT}`,
+      `expected ${NAME_HINT}`,
     ),
   );
 export const runParamsSchema = z.strictObject({ name: runIdSchema });
@@ -105,10 +105,7 @@ export const runParamsSchema = z.strictObject({ name: runIdSchema });
 export const readNameSchema = z
   .string()
   .check(
-    z.regex(
-      new RegExp(`^(?:${FULL_NAME_SOURCE}|${PARENT_KEY_SOURCE})$`),
-      `a name has ${NAME_HINT}`,
-    ),
+    z.regex(new RegExp(`^(?:${FULL_NAME_SOURCE}|${PARENT_KEY_SOURCE})$`), `expected ${NAME_HINT}`),
   );
 export const readParamsSchema = z.strictObject({ name: readNameSchema });
 /** `n2` or `garching/n2`, URL-encoded. */

@@ -60,11 +60,11 @@ export class OpenStreams {
     const { openStreams, openStreamsPerToken } = this.#limits;
     const token = bearerToken(reply.request.headers.authorization);
     if (this.#open.size >= openStreams)
-      throw new CodedError('unavailable', `${openStreams} streams are open`);
+      throw new CodedError('unavailable', `${openStreams} streams are open, which is the limit`);
     if (token !== undefined && this.#countOf(token) >= openStreamsPerToken)
       throw new CodedError(
         'unavailable',
-        `${openStreamsPerToken} streams are open with this token`,
+        `${openStreamsPerToken} streams are open with this token, which is the limit`,
       );
     const controller = new AbortController();
     this.#open.set(controller, token);

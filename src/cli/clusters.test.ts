@@ -103,8 +103,8 @@ describe('get --all-clusters', () => {
     const { code, stdout, stderr } = await rig.run('get svc -A --request-timeout 2s');
     expect(code).toBe(0);
     expect(firstColumns(stdout)).toContain('eu/munich pos');
-    expect(stderr).toContain('warning: cluster eu/paris is missing: it is offline\n');
-    expect(stderr).toContain('warning: cluster mute is missing: no response within 2 s\n');
+    expect(stderr).toContain('warning: cluster eu/paris is not included: it is offline\n');
+    expect(stderr).toContain('warning: cluster mute is not included: no response within 2 s\n');
   });
 
   it('asks more clusters than one token may have streams', async () => {

@@ -115,7 +115,7 @@ describe('tables', () => {
         '',
       ].join('\n'),
     );
-    expect(stderr).toBe('warning: the nodes of garching are missing: it is offline\n');
+    expect(stderr).toBe('warning: the nodes of garching are not included: it is offline\n');
     expect(code).toBe(0);
     expect(await ok('get cl')).toContain('garching   lost    1       3.5/4');
     rig.backend.stageChild(childView({ name: 'n3', use: { cpu: 7, memory: 40, disk: 81 } }));

@@ -182,7 +182,7 @@ const SOURCES: Readonly<Record<KindName, ViewSource>> = {
     all: async (client, _service, notes) => {
       const { items, unanswered } = await client.nodes();
       for (const { cluster, reason } of unanswered)
-        notes.push(`the nodes of ${cluster} are missing: ${reason}`);
+        notes.push(`the nodes of ${cluster} are not included: ${reason}`);
       return items;
     },
     one: (client, name) => client.child('node', name),

@@ -58,7 +58,10 @@ export function parseOrder(header: unknown): DebugOrder {
   const json = Buffer.from(String(header), 'base64url').toString();
   const order = debugOrderSchema.safeParse(parseJson(json));
   if (order.success) return order.data;
-  throw new CodedError('node_unsuitable', 'its version does not support this kind of session');
+  throw new CodedError(
+    'node_unsuitable',
+    'its version of tendril does not support this kind of session',
+  );
 }
 
 /** Rejects if the stream fails, or if a frame is too large or incomplete. */
@@ -67,7 +70,8 @@ export async function* readFrames(stream: AsyncIterable<Uint8Array>): AsyncGener
   const reader = new ChunkReader(stream, incomplete);
   while (await reader.hasMore()) {
     const length = (await reader.take(LENGTH_BYTES)).readUInt32BE();
-    if (length > debugLimits.debugFrameBytes) throw new CodedError('too_large', 'a frame');
+    if (length > debugLimits.debugFrameBytes)
+      throw new CodedError('too_large', 'a frame of the debug session exceeds the size limit');
     yield await reader.take(length);
   }
 }

@@ -34,7 +34,7 @@ const errorBodySchema = z.object({
 export async function readResponse(response: IncomingMessage, host: string): Promise<unknown> {
   const body = await readBody(response, limits.responseBodyBytes).catch((error: unknown) => {
     throw error instanceof BodyTooLarge
-      ? new CodedError('too_large', `the response from ${host}`)
+      ? new CodedError('too_large', `the response from ${host} exceeds the size limit`)
       : error;
   });
   const status = response.statusCode ?? 0;

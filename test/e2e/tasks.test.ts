@@ -168,7 +168,7 @@ describe('output files', () => {
       const { parts, state } = await deployment.api('root').runs.get(id, 10_000);
       expect([state, parts[0]?.reason]).toEqual([
         'FAILED',
-        'output file secret could not be stored: Not found: the file secret in the working folder',
+        'output file secret could not be stored: Not found: file secret in the working directory',
       ]);
     }
     expect((await tendril('object', 'list', 'secret')).stdout).toBe('');

@@ -101,7 +101,7 @@ test('filled by another program: it starts, accepts deletions, and gets its rese
     },
     20_000,
   );
-  expect(refused).toContain('kept for deletions');
+  expect(refused).toContain('accepts only deletions');
   await fill();
   await site.remove('root', 'second');
 

@@ -79,7 +79,9 @@ describe('a site of two nodes', () => {
 
   test('a package of another architecture changes no node', async () => {
     const { exitCode, stdout } = await upgrade(site, await changed({ cpu: 's390x' }));
-    expect(stdout).toMatch(/garching\/a: skipped: it is linux-\w+, the package is for linux-s390x/);
+    expect(stdout).toMatch(
+      /garching\/a: skipped: its platform is linux-\w+, but the package is for linux-s390x/,
+    );
     expect(stdout).toContain('\n4 skipped\n');
     expect(exitCode).toBe(1);
   });
@@ -209,7 +211,9 @@ describe('a site of two nodes', () => {
     'the older package takes an upgrade back, but not below the installed version',
     async () => {
       const tooOld = await upgrade(site, await changed({ version: '0.0.1' }));
-      expect(tooOld.stdout).toMatch(/garching\/a: failed: .*newer version \S+ is installed there/);
+      expect(tooOld.stdout).toMatch(
+        /garching\/a: failed: .*newer version \S+ is installed on the node/,
+      );
       expect((await upgrade(site, tarball)).stdout).toContain('\n4 upgraded\n');
     },
     LONG_MS,

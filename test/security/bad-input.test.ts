@@ -95,7 +95,7 @@ describe('a manifest', () => {
       'has a name that is none',
       'f.yaml',
       manifest('', 'No Name'),
-      /f\.yaml:4:9: metadata\.name: a name has /,
+      /f\.yaml:4:9: metadata\.name: expected lower-case letters/,
     ],
     [
       'has one name twice',

@@ -42,7 +42,7 @@ test('host-access/allowed-or-permitted: a developer cannot enter an instance by 
 
   expect(await cli(...asAda, ...exec)).toMatchObject({
     stdout: '',
-    stderr: expect.stringContaining('still runs an earlier version with other access'),
+    stderr: expect.stringContaining('still runs an earlier version with different host access'),
   });
   expect(await succeed(...exec)).toBe('nobody');
 

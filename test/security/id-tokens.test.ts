@@ -27,8 +27,8 @@ async function verify(token: string): Promise<string> {
 }
 
 const ADA = 'oidc:ada';
-const UNSIGNED = 'login_refused: it was not signed by the provider';
-const NO_KEYS = 'provider_failed: the orchestrator cannot fetch its keys';
+const UNSIGNED = 'login_refused: the ID token was not signed by the provider';
+const NO_KEYS = "provider_failed: the orchestrator cannot fetch the provider's keys";
 
 test('a token has a name and groups, until it expires', async () => {
   const email = 'boss@example.org';
@@ -43,14 +43,14 @@ test('a token has a name and groups, until it expires', async () => {
 
 test('refuses wrong claims', async () => {
   for (const [claims, reason] of [
-    [{ aud: 'grafana' }, 'its token is for a different client'],
-    [{ aud: ['grafana', 'tendril'], azp: 'grafana' }, 'its token is for a different client'],
-    [{ iss: 'https://other.example.org' }, 'its claim iss is wrong'],
+    [{ aud: 'grafana' }, 'the ID token is for a different client'],
+    [{ aud: ['grafana', 'tendril'], azp: 'grafana' }, 'the ID token is for a different client'],
+    [{ iss: 'https://other.example.org' }, 'the ID token has an invalid iss claim'],
     [{ exp: 1 }, 'it has expired'],
-    [{ exp: undefined }, 'its claim exp is wrong'],
-    [{ nbf: 2 ** 40 }, 'its claim nbf is wrong'],
-    [{ teams: Array(limits.oidcGroups + 1).fill('a') }, 'its token has more than 200 groups'],
-    [{ name: 'a'.repeat(limits.oidcTokenLength) }, 'its token is too long'],
+    [{ exp: undefined }, 'the ID token has an invalid exp claim'],
+    [{ nbf: 2 ** 40 }, 'the ID token has an invalid nbf claim'],
+    [{ teams: Array(limits.oidcGroups + 1).fill('a') }, 'the ID token has more than 200 groups'],
+    [{ name: 'a'.repeat(limits.oidcTokenLength) }, 'the ID token is too long'],
   ] as const)
     expect(await verify(await provider.sign(claims))).toBe(`login_refused: ${reason}`);
 });

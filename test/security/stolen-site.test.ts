@@ -80,7 +80,9 @@ test('child-access/read-assigned-only: a child gets only the objects that its wo
 
   const overwrite = (id = '') =>
     ['PUT', `instances/${id}/objects/prices`, blobOf('payroll')] as const;
-  await expect(south.send(...overwrite(till?.id))).rejects.toThrow('only nodes');
+  await expect(south.send(...overwrite(till?.id))).rejects.toThrow(
+    'only a node can access objects',
+  );
   await expect(worker.send(...overwrite(office?.id))).rejects.toMatchObject({
     code: 'artifact_missing',
   });

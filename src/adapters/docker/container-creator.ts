@@ -141,7 +141,7 @@ export class ContainerCreator {
       await this.#pull(request, signal);
     } catch (error) {
       if (!(error instanceof CodedError) || error.code !== 'image_unavailable') throw error;
-      onWarning?.(`using the image cached on its node. ${error.message}`);
+      onWarning?.(`using the image cached on the node. ${error.message}`);
     }
     return image;
   }

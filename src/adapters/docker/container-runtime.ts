@@ -325,7 +325,7 @@ export class ContainerRuntime implements Runtime {
     const container = containerName(this.#node, id);
     await this.#reachEngine();
     const archive = await this.#engine.getFile(container, requirePath(path, 'file'));
-    if (archive === null) throw new CodedError('not_found', `the file ${path} in the container`);
+    if (archive === null) throw new CodedError('not_found', `file ${path} in the container`);
     try {
       yield* fileIn(archive);
     } finally {

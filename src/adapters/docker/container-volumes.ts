@@ -59,7 +59,12 @@ export async function prepareVolumes(
     return claimed ? withImageVolumes(config, claimed.folder, claimed.volumes) : config;
   } catch (error) {
     if (error instanceof CodedError || !(error instanceof Error && 'syscall' in error)) throw error;
-    throw new CodedError('runtime_failed', `preparing its volumes: ${error.message}`, [], error);
+    throw new CodedError(
+      'runtime_failed',
+      `cannot prepare the container's volumes: ${error.message}`,
+      [],
+      error,
+    );
   }
 }
 
@@ -90,7 +95,9 @@ async function takeOverData(
     const former = claimed && join(claimed.folder, folderNameOf(toAbsolutePath(path)));
     if (!former || !(await hasFiles(former))) continue;
     if (await hasFiles(source))
-      onWarning?.(`${path} has other data in ${IMAGE_VOLUMES}, which is not used`);
+      onWarning?.(
+        `older data for ${path} is in ${IMAGE_VOLUMES}, and is ignored because its volume is not empty`,
+      );
     else await mover.move(former, source);
   }
   const dropped = (await mover.listMounts()).filter(
@@ -100,11 +107,13 @@ async function takeOverData(
     const former = dropped.find((one) => one.path === path);
     if (!former) continue;
     if (await hasFiles(source))
-      onWarning?.(`${path} has other data in volume ${former.name}, which is not used`);
+      onWarning?.(
+        `older data for ${path} is in volume ${former.name}, and is ignored because its new volume is not empty`,
+      );
     else if (former.instance !== id && (await imageVolumes.hasContainer(former.instance)))
       throw new CodedError(
         'runtime_failed',
-        `its data is in volume ${former.name}, which ${former.instance} still uses`,
+        `the data of ${path} is in volume ${former.name}, which ${former.instance} still uses`,
       );
     else await mover.move(join(directory, former.name), source);
   }
@@ -118,7 +127,7 @@ function checkPaths(paths: readonly string[]): void {
   for (const path of paths) {
     const problem = findPathProblem(path, 'mountPoint');
     if (problem === null) continue;
-    const what = `the image has the volume ${JSON.stringify(path.slice(0, 100))}`;
+    const what = `the image declares a volume at ${JSON.stringify(path.slice(0, 100))}`;
     throw new CodedError('runtime_failed', `${what}; expected ${problem}`);
   }
 }

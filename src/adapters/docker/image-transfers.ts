@@ -163,7 +163,7 @@ export class ImageTransfers {
     // An archive does not preserve the registry's digest, but an image id is a digest too.
     const wanted = await engine.images.inspect(parseImageReference(image).digest ?? image);
     if (wanted === null || !ids.has(wanted.Id)) {
-      const what = `artifact ${archive.name} has ${names.join(', ') || 'no image'}, not ${image}`;
+      const what = `artifact ${archive.name} contains ${names.join(', ') || 'no image'}, not ${image}`;
       const mismatch = new CodedError('image_archive_invalid', what);
       this.#mismatches.set(tag, mismatch);
       throw mismatch;
@@ -219,7 +219,8 @@ export class ImageTransfers {
 
 async function unlessStopped(work: Promise<unknown>, signal: AbortSignal): Promise<void> {
   const aborted = new Promise<never>((_, reject) => {
-    const abort = () => reject(new CodedError('unavailable', 'stopped before its image arrived'));
+    const abort = () =>
+      reject(new CodedError('unavailable', 'the instance was stopped before its image arrived'));
     if (signal.aborted) abort();
     else signal.addEventListener('abort', abort, { once: true });
   });

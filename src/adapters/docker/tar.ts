@@ -22,6 +22,7 @@ export function tarOf(files: readonly TarFile[]): Buffer {
 /** The bytes of the file in an archive. Rejects if the archive has a folder or a link. */
 export async function* fileIn(archive: AsyncIterable<Buffer>): AsyncGenerator<Uint8Array> {
   const { value: first } = await readTar(archive).next();
-  if (first?.kind !== 'file') throw new CodedError('not_found', 'an ordinary file');
+  if (first?.kind !== 'file')
+    throw new CodedError('not_found', 'the path in the container is not a regular file');
   yield* first.content;
 }

@@ -76,7 +76,7 @@ export class VolumeMover {
     } catch (error) {
       await this.undoPartialMove();
       const { code } = error as NodeJS.ErrnoException;
-      const what = `its data is in ${from}, and cannot be moved to ${to} (${code})`;
+      const what = `the service's data is in ${from}, and cannot be moved to ${to} (${code})`;
       const next = 'roll back, or stop the service and move the files yourself';
       throw new CodedError('runtime_failed', `${what}; ${next}`, [], error);
     }

@@ -34,7 +34,7 @@ export function parseEtcdAddress(text: string): EtcdAddress {
     );
   const endpoints = hosts.split(',').map((host) => parseEndpoint(text, host));
   if (endpoints.length > limits.etcdEndpoints)
-    throw refusal(text, `more than ${limits.etcdEndpoints} members`);
+    throw refusal(text, `expected at most ${limits.etcdEndpoints} etcd members`);
   return { secure: scheme === 'etcds', endpoints, name };
 }
 

@@ -198,12 +198,15 @@ export class EtcdLog implements Log {
     const { memory, newId } = this.#components;
     const known = await memory.read();
     if (known?.endsWith(LOST))
-      throw new CodedError('etcd_damaged', 'the loss was detected the last time this replica ran');
+      throw new CodedError(
+        'etcd_damaged',
+        'this replica detected the loss during its previous run',
+      );
     const id = await this.#stored.identify(known === null ? newId() : null, this.#closing.signal);
     if (id === null || (known !== null && id !== known))
       throw new CodedError(
         'etcd_damaged',
-        id === null ? 'the log is gone' : 'the log was replaced by a different one',
+        id === null ? 'the log no longer exists' : 'the log was replaced by a different one',
       );
     if (known === null) await memory.write(id);
     return id;

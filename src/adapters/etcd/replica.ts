@@ -146,7 +146,7 @@ export class EtcdReplica {
     if (id !== this.logId)
       throw new CodedError(
         'etcd_damaged',
-        id === null ? 'the log is gone' : 'the log was replaced by a different one',
+        id === null ? 'the log no longer exists' : 'the log was replaced by a different one',
       );
     if (this.#previousRevision === null || this.#previousRevision === previousRevision) return;
     const isDeleted =

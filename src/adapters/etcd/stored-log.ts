@@ -91,7 +91,7 @@ export class StoredLog {
     const known = readFormat(found[0]?.items[0]);
     if (known !== null) return known;
     if (found[1]?.items.length)
-      throw new CodedError('etcd_foreign', `${keys.all.key} has keys, but no format`);
+      throw new CodedError('etcd_foreign', `${keys.all.key} has keys, but no format version`);
     if (newId === null) return null;
     const value = Buffer.from(JSON.stringify({ version: FORMAT_VERSION, id: newId }));
     const put = { type: 'put', key: keys.format, value } as const;

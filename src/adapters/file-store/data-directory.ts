@@ -62,7 +62,7 @@ async function checkOwner(path: string): Promise<void> {
   if (uid !== own)
     throw new CodedError(
       'data_dir_shared',
-      `${path} belongs to user ${uid}, and tendril runs as ${own}`,
+      `${path} belongs to user ${uid}, but tendril runs as user ${own}`,
       [{ field: '', message: `change its owner: chown -R ${own} ${path}` }],
     );
   // Allow a group whose id equals the user's: such a group usually has no other members, and often

@@ -17,10 +17,11 @@ export async function isNew(database: LogDatabase): Promise<boolean> {
   if (value === undefined) {
     const [anything] = await database.keys({ limit: 1 }).all();
     if (anything === undefined) return true;
-    throw corrupt('it has content but no format');
+    throw corrupt('it has entries, but no format version');
   }
   const text = decodeValue(FORMAT_KEY, value)?.toString();
-  if (text === undefined || !/^\d{1,9}$/.test(text)) throw corrupt('its format cannot be read');
+  if (text === undefined || !/^\d{1,9}$/.test(text))
+    throw corrupt('its format version cannot be read');
   if (Number(text) !== FORMAT_VERSION)
     throw new CodedError(
       'data_dir_format',

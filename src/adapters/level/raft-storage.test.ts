@@ -172,7 +172,7 @@ describe('damage', () => {
     ['a missing format', /no format/, (database) => database.del(FORMAT_KEY)],
     [
       'a changed format',
-      /format cannot be read/,
+      /format version cannot be read/,
       (database) => database.put(FORMAT_KEY, Buffer.from('2')),
     ],
   ])('is found: %s', async (_, message, change) => {

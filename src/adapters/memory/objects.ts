@@ -1,6 +1,6 @@
 /** For nodes of tests and simulations, whose programs use no objects. */
 const sockets = {
-  open: () => Promise.reject(new Error('no program uses objects here')),
+  open: () => Promise.reject(new Error('objects are not available on this node')),
   keepOnly: () => undefined,
   remove: () => undefined,
   close: () => undefined,
@@ -8,5 +8,5 @@ const sockets = {
 
 export const noObjects = {
   sockets,
-  openServer: () => Promise.reject(new Error('no program uses objects here')),
+  openServer: () => Promise.reject(new Error('objects are not available on this node')),
 };

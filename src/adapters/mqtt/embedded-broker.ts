@@ -203,7 +203,7 @@ export class EmbeddedBroker implements Downlink {
       if (packetLimit.passes(data)) return;
       this.#warn('An MQTT client was disconnected', {
         child: name,
-        reason: `a packet of more than ${PACKET_BYTES_MAX} bytes`,
+        reason: `it sent a packet of more than ${PACKET_BYTES_MAX} bytes`,
       });
       webSocket.terminate();
     });
@@ -272,7 +272,11 @@ export class EmbeddedBroker implements Downlink {
     const name = this.#nodeOf(client);
     const target = parseUpTopic(packet.topic);
     if (name === null || target?.child !== name || packet.qos > 1) {
-      done(new Error(`may not publish on ${packet.topic.slice(0, 128)} with QoS ${packet.qos}`));
+      done(
+        new Error(
+          `the client may not publish on ${packet.topic.slice(0, 128)} with QoS ${packet.qos}`,
+        ),
+      );
       return;
     }
     packet.retain = false;

@@ -50,7 +50,7 @@ it.each([
   [
     'a summary with a hundred thousand labels',
     report(`[],"summary":${JSON.stringify(summaryWithLabels(100_000))}`),
-    'summary.groups.0.labels: at most 64 labels',
+    'summary.groups.0.labels: expected at most 64 labels',
   ],
   [
     'more wrong fields than zod can count',

@@ -70,7 +70,7 @@ export function decode<T extends { readonly type: string }>(
   }
   return parsed.data.type === type
     ? parsed.data
-    : refuse(`a ${parsed.data.type} on the topic of ${type}`);
+    : refuse(`a ${parsed.data.type} message arrived on the topic for ${type} messages`);
 }
 
 /** Returns null if the message is larger than the receiver accepts, and counts it. */

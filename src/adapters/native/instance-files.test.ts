@@ -65,6 +65,6 @@ test('reports which file cannot be written', () => {
   chmodSync(join(folder, 'a'), 0o700);
   expect(() => writeInstanceFiles(folder, [file('a', '1')], null)).toThrow('the file a');
   expect(() => writeInstanceFiles(folder, [file('/etc/a', '1')], null)).toThrow(
-    'relative to its working directory',
+    'relative to the working directory',
   );
 });

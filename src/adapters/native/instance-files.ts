@@ -79,7 +79,7 @@ function inFolderOf<T>(
       closeSync(folder);
     }
   } catch (error) {
-    throw fileFailure(error, `the file ${path}`);
+    throw fileFailure(error, `cannot write the file ${path}`);
   }
 }
 

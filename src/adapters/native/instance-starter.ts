@@ -92,7 +92,7 @@ export class InstanceStarter {
       onSpawned(instance, child, scope, endpoints);
     } catch (error) {
       await killer.killAll(id, null, scope);
-      throw fileFailure(error, `start of ${id}`);
+      throw fileFailure(error, `cannot start ${id}`);
     }
   }
 

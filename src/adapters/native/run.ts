@@ -45,7 +45,12 @@ export function execute(
     });
   } catch (error) {
     if (ioErrorCode(error) === 'E2BIG')
-      throw new CodedError('too_large', 'command and environment together', [], error);
+      throw new CodedError(
+        'too_large',
+        "the command and its environment exceed the kernel's size limit",
+        [],
+        error,
+      );
     throw new CodedError('runtime_failed', 'the program cannot be executed', [], error);
   }
 }

@@ -16,11 +16,14 @@ export async function* readWrittenFile(
 ): AsyncGenerator<Uint8Array> {
   const relative = requirePath(path, 'relative');
   const file = instance ? openWrittenFile(instance.folders.work, relative) : null;
-  if (file === null) throw new CodedError('not_found', `the file ${path} in the working folder`);
+  if (file === null) throw new CodedError('not_found', `file ${path} in the working directory`);
   const { size } = fstatSync(file);
   if (size > limits.blobBytes) {
     closeSync(file);
-    throw new CodedError('too_large', `${path} has ${size} bytes`);
+    throw new CodedError(
+      'too_large',
+      `${path} has ${size} bytes; the maximum is ${limits.blobBytes}`,
+    );
   }
   for await (const chunk of createReadStream('', { fd: file })) yield chunk as Buffer;
 }

@@ -65,7 +65,10 @@ export class Nftables implements NetworkRules {
     const own = await Promise.all(rules.map(withOwnGateway));
     const all = families.map((family) => tableOf(family, this.#table, own));
     await run('nft', ['-f', '-'], all.map(({ text }) => text).join('')).catch((error: unknown) => {
-      throw new CodedError('runtime_failed', `the firewall rules: ${problemOf(error)}`);
+      throw new CodedError(
+        'runtime_failed',
+        `cannot manage the firewall rules: ${problemOf(error)}`,
+      );
     });
     const tables = all.filter(({ objects }) => objects > 0);
     // The start of an instance does not wait for the listing.
@@ -139,7 +142,10 @@ export class Nftables implements NetworkRules {
       const text = await run('nft', ['--handle', 'list', 'table', family, this.#table]).catch(
         (error: unknown) => {
           if (problemOf(error).includes('No such file or directory')) return '';
-          throw new CodedError('runtime_failed', `the firewall rules: ${problemOf(error)}`);
+          throw new CodedError(
+            'runtime_failed',
+            `cannot manage the firewall rules: ${problemOf(error)}`,
+          );
         },
       );
       if (text.split('# handle ').length - 1 !== objects) return null;

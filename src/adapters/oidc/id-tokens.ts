@@ -49,14 +49,15 @@ export class IdTokens {
   userOf(token: string): Result<OidcUser, RequestRefusal> {
     const key = keyOf(token);
     const user = this.#users.get(key);
-    if (!user) return refused(this.#refusals.get(key) ?? loginRefusal('it was not verified'));
+    if (!user)
+      return refused(this.#refusals.get(key) ?? loginRefusal('the ID token could not be verified'));
     const isValid = this.#components.clock.nowMs() < user.expiresAtMs;
     return isValid ? ok(user) : refused(loginRefusal(EXPIRED));
   }
 
   async #read(token: string): Promise<OidcUser> {
     const { clientId, groupsClaim, issuer } = this.#settings;
-    if (token.length > limits.oidcTokenLength) throw new Error('its token is too long');
+    if (token.length > limits.oidcTokenLength) throw new Error('the ID token is too long');
     const { payload } = await jwtVerify(token, (header) => this.#keys.find(header), {
       issuer,
       audience: clientId,
@@ -68,14 +69,14 @@ export class IdTokens {
     if ((payload.azp ?? clientId) !== clientId) throw new Error(OTHER_CLIENT);
     const groups = [payload[groupsClaim]].flat().filter((group) => typeof group === 'string');
     if (groups.length > limits.oidcGroups)
-      throw new Error(`its token has more than ${limits.oidcGroups} groups`);
+      throw new Error(`the ID token has more than ${limits.oidcGroups} groups`);
     const expiresAtMs = ((payload.exp ?? 0) + CLOCK_TOLERANCE_S) * 1000;
     return { name: nameOf(payload), groups, expiresAtMs };
   }
 }
 
 const EXPIRED = 'it has expired';
-const OTHER_CLIENT = 'its token is for a different client';
+const OTHER_CLIENT = 'the ID token is for a different client';
 
 /**
  * Uses only a verified email address or the subject, because users can often choose their own user
@@ -88,11 +89,18 @@ function nameOf({ email, email_verified: isVerified, sub }: JWTPayload): string 
 
 function refusalOf(error: unknown): RequestRefusal {
   if (error instanceof CodedError)
-    return { code: error.code, what: 'the orchestrator cannot fetch its keys', details: [] };
+    return {
+      code: error.code,
+      what: "the orchestrator cannot fetch the provider's keys",
+      details: [],
+    };
   if (error instanceof errors.JWTExpired) return loginRefusal(EXPIRED);
   if (error instanceof errors.JWTClaimValidationFailed)
-    return loginRefusal(error.claim === 'aud' ? OTHER_CLIENT : `its claim ${error.claim} is wrong`);
-  if (error instanceof errors.JOSEError) return loginRefusal('it was not signed by the provider');
+    return loginRefusal(
+      error.claim === 'aud' ? OTHER_CLIENT : `the ID token has an invalid ${error.claim} claim`,
+    );
+  if (error instanceof errors.JOSEError)
+    return loginRefusal('the ID token was not signed by the provider');
   return loginRefusal(error instanceof Error ? error.message : String(error));
 }
 

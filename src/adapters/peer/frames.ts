@@ -73,7 +73,7 @@ const membershipSchema = z
     maxItems(REPLICAS_MAX),
     z.refine(
       (list) => list.every(({ id }, at) => at === 0 || id > (list[at - 1]?.id ?? '')),
-      'sorted by id',
+      'must be sorted by id',
     ),
     z.refine((list) => votersOf(list).length > 0 && votersOf(list).length <= VOTERS_MAX),
   );

@@ -190,7 +190,7 @@ export class Authority {
     assert(isName(input.name) && isReplicaId(input.id), 'a replica has a name and an id');
     const { serverNames } = input;
     if (serverNames.length > limits.certificateNames || !serverNames.every(isServerName)) {
-      const message = `at most ${limits.certificateNames} host names and addresses`;
+      const message = `expected at most ${limits.certificateNames} host names and addresses, all of them valid`;
       throw new CodedError('invalid_request', message, [{ field: 'serverNames', message }]);
     }
     const x509 = await loadX509();

@@ -50,7 +50,9 @@ export function dialReplicaOptions(identity: ChildIdentity, id: ReplicaId): Dial
       const found = replicaOf(certificate.subjectaltname);
       return found?.id === id
         ? undefined
-        : new Error(`the peer is ${found ? `replica ${found.id}` : 'no replica'}, not ${id}`);
+        : new Error(
+            `the peer is ${found ? `replica ${found.id}` : 'not a replica'}, but replica ${id} was expected`,
+          );
     },
   };
 }

@@ -31,7 +31,7 @@ test.each([
   ['it is truncated', good.subarray(0, -10)],
   ['damaged or incomplete', gzipSync(gunzipSync(good).subarray(0, 1_100))],
   ['not a .tgz file', Buffer.from('!<arch>\ndebian-binary')],
-  ['not a tendril package for one platform', pack('package/package.json')],
+  ['not a tendril package for a specific platform', pack('package/package.json')],
   ['unpacks to over', gzipSync(Buffer.alloc(limits.packageBytes + 1), { level: 1 })],
   [
     'package/../tendril.js is not a plain file',

@@ -38,7 +38,7 @@ export async function readPackage(packed: Uint8Array): Promise<PackageContents> 
   });
   const manifest = manifestSchema.safeParse(parseJson(files.get('package.json')?.toString() ?? ''));
   if (!manifest.success || !files.has(PROGRAM_PATH))
-    throw new CodedError('invalid_package', 'it is not a tendril package for one platform');
+    throw new CodedError('invalid_package', 'it is not a tendril package for a specific platform');
   const { cpu, os, version } = manifest.data;
   return { version, platform: `${os[0]}-${cpu[0]}`, files };
 }

@@ -118,7 +118,8 @@ async function readUpgradeOrder(
   let bytes = 0;
   for await (const chunk of (request.body ?? []) as AsyncIterable<Buffer>) {
     bytes += chunk.length;
-    if (bytes > limits.strangerBodyBytes) throw new CodedError('too_large', 'the upgrade order');
+    if (bytes > limits.strangerBodyBytes)
+      throw new CodedError('too_large', 'the upgrade request exceeds the size limit');
     chunks.push(chunk);
   }
   const text = Buffer.concat(chunks).toString();

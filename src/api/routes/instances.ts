@@ -134,7 +134,7 @@ function logsRoute(api: Api, context: RouteContext): void {
     },
     async (request, reply) => {
       const { follow = false, node, tail, ...selection } = request.query;
-      if (follow && selection.previous) throw invalid('previous', 'cannot be followed');
+      if (follow && selection.previous) throw invalid('previous', 'cannot be combined with follow');
       const signal = context.streams.enter(reply);
       const query = { ...selection, follow, tailLines: tail, signal };
       const logs = await request.backend.instanceLogs(request.params.id, query, node);

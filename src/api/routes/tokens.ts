@@ -102,7 +102,10 @@ function termsForUser(principal: Principal, body: TokenBody, nowMs: number) {
     );
   if (uses !== undefined) throw invalid('uses', 'only join tokens have a limited number of uses');
   if (ttl !== undefined && ttl > limits.userTokenLifeMs)
-    throw invalid('ttl', `at most ${formatDuration(limits.userTokenLifeMs)} for a user`);
+    throw invalid(
+      'ttl',
+      `must be at most ${formatDuration(limits.userTokenLifeMs)} for a user's token`,
+    );
   const wantedMs = nowMs + (ttl ?? USER_TTL_MS);
   // Otherwise a stolen token could be renewed forever.
   const latestMs = isAllowed(principal, 'users.write') ? null : principal.token?.expiresAtMs;

@@ -268,7 +268,10 @@ export class Exchange {
       if (error instanceof BodyTooLarge)
         throw new Failure(
           'refused',
-          new CodedError('too_large', `the response from ${this.describe(server)}`),
+          new CodedError(
+            'too_large',
+            `the response from ${this.describe(server)} exceeds the size limit`,
+          ),
         );
       if (this.#ended.aborted) throw new Exit('interrupted');
       throw new Failure('lost', new StreamBroken(this.describe(server), error));

@@ -21,7 +21,7 @@ export async function* readServerSentEvents(
   for await (const chunk of stream) {
     rest += decoder.decode(chunk, { stream: true });
     if (rest.length > EVENT_CHARACTERS_MAX)
-      throw new CodedError('too_large', 'an event of the watch');
+      throw new CodedError('too_large', 'an event in the watch stream exceeds the size limit');
     // A CR at the end may be the first character of a CR LF.
     const lines = rest.split(/\r\n|\n|\r(?=[^\n])/);
     rest = lines.pop() ?? '';

@@ -44,6 +44,11 @@ function parseJson(text: string): unknown {
   try {
     return JSON.parse(text);
   } catch (error) {
-    throw new CodedError('unavailable', 'an event of the watch is not JSON', [], error);
+    throw new CodedError(
+      'unavailable',
+      'the server sent a watch event that is not JSON',
+      [],
+      error,
+    );
   }
 }

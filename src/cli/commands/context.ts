@@ -111,7 +111,7 @@ function registerAdd(group: Command, shell: Shell): void {
   ).action(async (given: string | undefined, { viewer }: { viewer?: true }, called: Command) => {
     const target = await chooseTarget(shell, called.optsWithGlobals());
     if (target.context !== undefined && target.cluster?.length === 0)
-      throw new InvalidArgumentError('give --server and --token, or --cluster');
+      throw new InvalidArgumentError('specify --server and --token, or --cluster');
     // Check the token first: if it has no hash, the error would wrongly blame the orchestrator's
     // certificate.
     if (target.caPem === null && !parseToken(target.token).ok)

@@ -168,7 +168,7 @@ async function loadEverywhere(
   const { askAllClusters } = await import('../all-clusters.ts');
   const { answers, unanswered } = await askAllClusters(client, load, requestTimeout);
   for (const { cluster, reason } of unanswered)
-    notes.push(`cluster ${cluster} is missing: ${reason}`);
+    notes.push(`cluster ${cluster} is not included: ${reason}`);
   return answers.flatMap(({ answer, cluster }) =>
     answer
       // The parent lists these itself.

@@ -96,7 +96,10 @@ async function chooseName(
   const present = contexts.find(({ login, name }) => login && name === target.context);
   const name = given ?? present?.name ?? new URL(target.server).hostname;
   if (name.length === 0 || name.length > CONTEXT_NAME_LENGTH)
-    throw new CodedError('invalid_request', `a name has 1 to ${CONTEXT_NAME_LENGTH} characters`);
+    throw new CodedError(
+      'invalid_request',
+      `the context name must be 1 to ${CONTEXT_NAME_LENGTH} characters long`,
+    );
   if (!contexts.some((context) => context.name === name && !context.login)) return name;
   const hint = 'Choose another name: tendril login NAME';
   throw new HintedError('conflict', `context ${name} already has its own token`, [], hint);
@@ -171,7 +174,12 @@ async function askOrchestrator(shell: Shell, target: OrchestratorTarget) {
     if (!(error instanceof CodedError) || error.code !== 'unauthenticated') throw error;
     const hint =
       'Use a token: tendril context add. Or start the orchestrator with tendril up --oidc-issuer URL.';
-    throw new HintedError('not_found', `an identity provider at ${target.server}`, [], hint);
+    throw new HintedError(
+      'not_found',
+      `${target.server} has no identity provider configured`,
+      [],
+      hint,
+    );
   } finally {
     await transport.close();
   }

@@ -69,7 +69,7 @@ function parseChange(word: string): readonly [string, unknown] {
   if (!NAMES.includes(name) || amount === '')
     throw new CodedError(
       'invalid_request',
-      `${JSON.stringify(word)} is not NAME=AMOUNT with one of ${NAMES.join(', ')}`,
+      `${JSON.stringify(word)} is not NAME=AMOUNT, where NAME is one of ${NAMES.join(', ')}`,
     );
   if (amount === 'none') return [name, undefined];
   return [name, Number.isNaN(Number(amount)) ? amount : Number(amount)];

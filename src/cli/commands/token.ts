@@ -125,7 +125,11 @@ function registerForSite(group: Command, shell: Shell): void {
       const { caOfToken } = await import('../api/ca-of-token.ts');
       const caPem = caOfToken({ site: path, token }, parsed.value.caFingerprint, answer);
       const credential = caPem === null ? null : credentialFor(token, caPem);
-      if (credential === null) throw new CodedError('wrong_ca', `cluster ${path.join('/')}`);
+      if (credential === null)
+        throw new CodedError(
+          'wrong_ca',
+          `cluster ${path.join('/')} presented a CA that the token does not trust`,
+        );
       shell.stdout.write(`${credential.token}\n`);
     },
   );

@@ -212,7 +212,9 @@ describe('services that connect to each other', () => {
 it('a file whose folder is unknown, as in the dashboard, needs a project name', () => {
   const text = 'services: { db: { image: postgres } }';
   const context = { absolutePathOf: () => null };
-  expect(convert(text, context).problems).toEqual([expect.stringContaining('need a project name')]);
+  expect(convert(text, context).problems).toEqual([
+    expect.stringContaining('the project has no name'),
+  ]);
   expect(convert(`name: shop\n${text}`, context).problems).toEqual([]);
   expect(convert(text).problems).toEqual([]);
 });

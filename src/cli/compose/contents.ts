@@ -81,7 +81,7 @@ export class ContentsReader {
       const file = parts.pop() ?? '';
       const folder = `/${parts.join('/')}`;
       if (section === 'secrets' && folder !== FOLDERS.secrets)
-        at.note(`hides what the image has in ${folder}`);
+        at.note(`hides the image's files in ${folder}`);
       const name = this.#declare(section, source, file, at);
       return name === null ? [] : { name, folder };
     });

@@ -189,7 +189,7 @@ configs:
   motd: { content: "hello \${TOKEN}" }`,
     );
     expect(problems).toEqual([]);
-    expect(notes).toEqual(['4 services.web.secrets[1]: hides what the image has in /etc/web']);
+    expect(notes).toEqual(["4 services.web.secrets[1]: hides the image's files in /etc/web"]);
     expect(specs).toMatchObject({
       'Secret/api-token': { data: { api_token: 's3cret' } },
       'Secret/key-key-pem': { data: { 'key.pem': 'a key' } },

@@ -21,6 +21,6 @@ export function findProjectName(
   if (name === '')
     place
       .at('services')
-      .refuse('need a project name: add a line such as "name: shop" at the top of the file');
+      .refuse('the project has no name: add a line such as "name: shop" at the top of the file');
   return name;
 }

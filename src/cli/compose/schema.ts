@@ -123,7 +123,10 @@ export const composeServiceSchema = z.strictObject({
   platform: z.optional(z.string()),
   environment: z._default(assignments, {}),
   env_file: z.optional(
-    z.union([z.string(), z.array(z.union([z.string(), envFileSchema]))], 'expected files'),
+    z.union(
+      [z.string(), z.array(z.union([z.string(), envFileSchema]))],
+      'expected a file or a list of files',
+    ),
   ),
   ports: z._default(z.array(z.union([z.string(), z.number(), portSchema])), []),
   expose: z._default(list, []),

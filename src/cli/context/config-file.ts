@@ -38,7 +38,7 @@ const contextSchema = z.strictObject({
   /** The server forwards the commands to this cluster. */
   cluster: z.optional(z.string().check(z.refine(isClusterPath, CLUSTER_PATH_HINT))),
   /** The default for commands without `--namespace`. */
-  namespace: z.optional(z.string().check(z.regex(NAMESPACE_PATTERN, NAMESPACE_HINT))),
+  namespace: z.optional(z.string().check(z.regex(NAMESPACE_PATTERN, `expected ${NAMESPACE_HINT}`))),
   token: boundedString(limits.oidcTokenLength),
   /** After `tendril login`: `token` is an ID token, which this provider renews. */
   login: z.optional(z.extend(oidcClientSchema, { refreshToken: z.optional(z.string()) })),

@@ -81,7 +81,10 @@ async function checkName(
   indirect: { readonly cluster: string; readonly caPem: string },
 ): Promise<void> {
   if (name.length === 0 || name.length > CONTEXT_NAME_LENGTH)
-    throw new CodedError('invalid_request', `a name has 1 to ${CONTEXT_NAME_LENGTH} characters`);
+    throw new CodedError(
+      'invalid_request',
+      `the context name must be 1 to ${CONTEXT_NAME_LENGTH} characters long`,
+    );
   const before = (await loadConfig(shell)).contexts.find((context) => context.name === name);
   if (before === undefined) return;
   const isSame =

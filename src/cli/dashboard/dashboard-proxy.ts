@@ -61,7 +61,8 @@ export class DashboardProxy {
     } else if (url === '/session' && method === 'POST') await this.#signIn(request, response);
     else {
       const { servePageFile } = await import('../../io/page-files.ts');
-      if (!(await servePageFile(request, response))) throw new CodedError('not_found', 'the file');
+      if (!(await servePageFile(request, response)))
+        throw new CodedError('not_found', 'the dashboard has no such file');
     }
   }
 
@@ -116,7 +117,8 @@ async function readBody(request: IncomingMessage, maxBytes: number): Promise<Buf
     bytes += chunk.length;
     if (bytes <= maxBytes) chunks.push(chunk);
   }
-  if (bytes > maxBytes) throw new CodedError('too_large', `the limit is ${maxBytes} bytes`);
+  if (bytes > maxBytes)
+    throw new CodedError('too_large', `the maximum for a request body is ${maxBytes} bytes`);
   return Buffer.concat(chunks);
 }
 

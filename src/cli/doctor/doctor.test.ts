@@ -44,7 +44,7 @@ describe('doctor', () => {
   it('says what is wrong with DOCKER_HOST, and which socket there is', async () => {
     const doctor = async (env: Record<string, string>) => (await rig.run('doctor', { env })).stdout;
     const remote = await doctor({ DOCKER_HOST: 'ssh://ada:tiger@box' });
-    expect(remote).toMatch(/warn +containers +DOCKER_HOST is of kind ssh:.*\n.*on this machine/);
+    expect(remote).toMatch(/warn +containers +DOCKER_HOST uses ssh:.*\n.*on this machine/);
     expect(remote).not.toContain('tiger');
     const file = join(rig.directory, 'docker.sock');
     await writeFile(file, '');

@@ -81,7 +81,7 @@ export async function parseManifests(
   if (manifests.length > limits.manifestDocuments)
     throw new CodedError(
       'too_large',
-      `${manifests.length} resources; the maximum is ${limits.manifestDocuments}`,
+      `the files contain ${manifests.length} resources; the maximum is ${limits.manifestDocuments}`,
     );
   return manifests;
 }

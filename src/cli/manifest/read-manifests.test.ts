@@ -211,7 +211,7 @@ describe('invalid manifests', () => {
       'has a number of the wrong size',
       `${good}  replicas: -1\n  stopGrace: soon\n`,
       [
-        'web.yaml:8:13: spec.replicas: at least 0',
+        'web.yaml:8:13: spec.replicas: expected at least 0',
         'web.yaml:9:14: spec.stopGrace: "soon" is not a duration such as 500ms, 10s, 5m or 1h',
       ],
     ],
@@ -230,7 +230,7 @@ describe('invalid manifests', () => {
     [
       'has a bad name',
       good.replace('name: web', 'name: Web_1'),
-      ['web.yaml:4:9: metadata.name: a name has lower-case letters'],
+      ['web.yaml:4:9: metadata.name: expected lower-case letters'],
     ],
     [
       'is for another system',
@@ -279,7 +279,7 @@ describe('invalid manifests', () => {
       'is a Compose file with faults',
       'services:\n  web:\n    image: a b\n    build: .\n    environment: { "1": x }\n    privileged: true\n    env_file: no.env\n',
       [
-        'web.yaml:3:5: services.web.image: an image such as nginx',
+        'web.yaml:3:5: services.web.image: expected an image such as nginx',
         'web.yaml:5:20: services.web.environment["1"]: an environment variable name may contain only letters',
         'web.yaml:6:5: services.web.privileged: use cap_add and devices',
         'web.yaml:7:5: services.web.env_file: no.env does not exist',
@@ -347,7 +347,7 @@ describe('malicious manifests', () => {
     await truncate(join(directory, 'big.yaml'), 50 * 2 ** 20);
     await expect(readManifests(shellWith(), ['big.yaml'])).rejects.toMatchObject({
       code: 'too_large',
-      details: [{ file: 'big.yaml', message: 'has 50.0Mi, at most 1Mi' }],
+      details: [{ file: 'big.yaml', message: 'has 50.0Mi; the maximum is 1Mi' }],
     });
     const endless = Readable.from(
       (function* () {

@@ -159,7 +159,7 @@ function tooLarge(name: string, size: number | null, maxBytes: number): CodedErr
   const found =
     size === null
       ? `more than ${formatBytes(maxBytes)}`
-      : `${(size / 2 ** 20).toFixed(1)}Mi, at most ${formatBytes(maxBytes)}`;
+      : `${(size / 2 ** 20).toFixed(1)}Mi; the maximum is ${formatBytes(maxBytes)}`;
   return new CodedError('too_large', '', [{ field: '', file: name, message: `has ${found}` }]);
 }
 

@@ -18,7 +18,7 @@ test('agent/no-overcommit: refuses a second instance that wants the only camera'
   expect(node.stateOf('web-1')).toBe('STARTING');
   expect(node.core.reports.get('web-2')).toMatchObject({
     state: 'REFUSED',
-    reason: 'the node lacks a free device camera',
+    reason: 'the node has no free camera device',
   });
   expect(node.core.freeForTasks.devices).toBeUndefined();
 });

@@ -116,7 +116,7 @@ export class NodeResources {
     if (!this.#runtimes.includes(assignment.spec.runtime))
       return `the node lacks the runtime ${assignment.spec.runtime}`;
     const kind = findScarceKind(this.#needOf(assignment).devices, this.#free().devices);
-    if (kind !== undefined) return `the node lacks a free device ${kind}`;
+    if (kind !== undefined) return `the node has no free ${kind} device`;
     return this.lackOfCapacityFor(assignment);
   }
 

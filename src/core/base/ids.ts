@@ -8,7 +8,7 @@ export type TokenId = Branded<'TokenId'>;
 /** An RFC 1123 label: valid in DNS, and as a file name, a container name and an MQTT topic. */
 export const NAME_PATTERN = /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/;
 export const NAME_HINT =
-  'lower-case letters, digits and "-", at most 63, starting and ending with a letter or digit';
+  'lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit';
 
 /** The id of an instance, or of an attempt of a task. For use in patterns. */
 export const ID_SOURCE = '[a-z0-9][a-z0-9._-]{0,126}';

@@ -17,7 +17,7 @@ export const DEFAULT_NAMESPACE = 'default';
 export const NAMESPACE_SOURCE = '[a-z](?:[a-z0-9-]{0,30}[a-z0-9])?';
 export const NAMESPACE_PATTERN = new RegExp(`^${NAMESPACE_SOURCE}$`);
 export const NAMESPACE_HINT =
-  'lower-case letters, digits and "-", at most 32, starting with a letter';
+  'lower-case letters, digits and "-", at most 32 characters, starting with a letter';
 
 export const FULL_NAME_SOURCE = `${NAME_PATTERN.source.slice(1, -1)}(?:\\.${NAMESPACE_SOURCE})?`;
 export const FULL_NAME_PATTERN = new RegExp(`^${FULL_NAME_SOURCE}$`);

@@ -32,7 +32,10 @@ export class KindRecords {
     if (present && isEqual(present.spec, spec) && isEqual(present.labels, labels))
       return ok({ effect: 'unchanged', name });
     if (present || state.resourcesOf(this.#kind).length < this.#max) return null;
-    return refuseRequest('limit_reached', `${this.#max} ${this.#singular}s in one orchestrator`);
+    return refuseRequest(
+      'limit_reached',
+      `an orchestrator can have at most ${this.#max} ${this.#singular}s`,
+    );
   }
 
   store(

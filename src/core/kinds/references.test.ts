@@ -128,5 +128,5 @@ test.each<[string, object, string]>([
 
 test('the name and the namespace of a manifest cannot contradict each other', () => {
   const metadata = { name: 'web.blog', namespace: 'shop' };
-  expect(() => resolve('Service', PROGRAM, metadata)).toThrow('a different namespace');
+  expect(() => resolve('Service', PROGRAM, metadata)).toThrow('does not match the namespace');
 });

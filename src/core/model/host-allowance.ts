@@ -23,13 +23,21 @@ export const hostAllowanceSchema = z
     /** Paths for `devices`, and kinds for `resources.devices`. */
     devices: listOf(
       boundedString(4096).check(
-        z.refine(isDevice, 'a path such as /dev/ttyUSB0, or a kind such as gpu'),
+        z.refine(isDevice, 'expected a path such as /dev/ttyUSB0, or a kind such as gpu'),
       ),
     ),
     capabilities: listOf(
-      z.string().check(z.regex(/^[A-Z_]{1,32}$/, 'a capability such as NET_ADMIN, or ALL')),
+      z
+        .string()
+        .check(z.regex(/^[A-Z_]{1,32}$/, 'expected a capability such as NET_ADMIN, or ALL')),
     ),
-    users: listOf(z.string().check(z.regex(/^[A-Za-z_][\w.-]{0,31}$/, "a user's login name"))),
+    users: listOf(
+      z
+        .string()
+        .check(
+          z.regex(/^[A-Za-z_][\w.-]{0,31}$/, 'expected the name of a Linux user, such as www-data'),
+        ),
+    ),
     /** For `hostPort` and `publish`. Higher ports need no allowance. */
     ports: listOf(z.int().check(z.minimum(1), z.maximum(1023))),
     hostNetwork: z.optional(z.boolean()),

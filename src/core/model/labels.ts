@@ -14,7 +14,7 @@ const labelKey = z
 const labelValue = boundedString(limits.labelValueLength);
 const isWithinLimit = z.refine<Readonly<Record<string, unknown>>>(
   (labels) => Object.keys(labels).length <= limits.labels,
-  `at most ${limits.labels} labels`,
+  `expected at most ${limits.labels} labels`,
 );
 export const labelsSchema = z.record(labelKey, labelValue).check(isWithinLimit);
 export type Labels = Readonly<z.output<typeof labelsSchema>>;

@@ -13,12 +13,10 @@ import { labelsSchema } from './labels.ts';
 
 export const namespaceNameSchema = z
   .string()
-  .check(z.regex(NAMESPACE_PATTERN, `a namespace has ${NAMESPACE_HINT}`));
+  .check(z.regex(NAMESPACE_PATTERN, `expected ${NAMESPACE_HINT}`));
 
 /** `db` or `db.shop`. A spec field with this schema must be listed in kinds/references.ts. */
-export const fullNameSchema = z
-  .string()
-  .check(z.regex(FULL_NAME_PATTERN, `a name has ${NAME_HINT}`));
+export const fullNameSchema = z.string().check(z.regex(FULL_NAME_PATTERN, `expected ${NAME_HINT}`));
 z.globalRegistry.add(fullNameSchema, { description: `NAME or NAME.NAMESPACE: ${NAME_HINT}` });
 
 /** The other namespaces that may use a service, an artifact or an object, or `SITES`. */
@@ -35,7 +33,7 @@ export const metadataSchema = z
     z.refine(
       ({ name, namespace }) =>
         namespace === undefined || [undefined, namespace].includes(name.split('.')[1]),
-      { path: ['namespace'], error: 'the name ends with a different namespace' },
+      { path: ['namespace'], error: 'does not match the namespace at the end of the name' },
     ),
   );
 

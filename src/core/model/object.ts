@@ -11,7 +11,7 @@ const PREFIX = `(?:${NAMESPACE_SOURCE}(?:\\.[1-9]\\d?)?:)?`;
 const PART = /(?!\.{1,2}(?:\/|$))[\w.-]+/.source;
 /** Names separated by slashes, such as `models/2026/weights.bin` or `shop:prices`. */
 const KEY_PATTERN = new RegExp(`^${PREFIX}${PART}(?:/${PART})*$`);
-const KEY_HINT = 'letters, digits, ".", "_" and "-", with "/" between names';
+const KEY_HINT = 'expected letters, digits, ".", "_" and "-", with "/" between names';
 export const objectKeySchema = boundedString(limits.objectKeyLength).check(
   z.regex(KEY_PATTERN, KEY_HINT),
 );
@@ -21,7 +21,7 @@ const PLACE = /\$\{(cluster|node)\.name\}/g;
 export const placeKeySchema = boundedString(limits.objectKeyLength).check(
   z.refine(
     (text) => KEY_PATTERN.test(text.replace(PLACE, 'x')),
-    `${KEY_HINT}; also \${node.name} and \${cluster.name}`,
+    `${KEY_HINT}; \${node.name} and \${cluster.name} are also allowed`,
   ),
 );
 

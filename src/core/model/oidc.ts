@@ -14,7 +14,7 @@ function isProviderUrl(text: string): boolean {
 }
 
 export const providerUrlSchema = boundedString(limits.addressLength).check(
-  z.refine(isProviderUrl, 'an https:// address'),
+  z.refine(isProviderUrl, 'expected an https:// address'),
 );
 
 /** The response to `GET /v1/login`. */

@@ -16,7 +16,7 @@ export type QuotaResource = (typeof QUOTA_RESOURCES)[number];
 
 const cores = quantity(parseCores, CORES_PATTERN, 'an amount of CPU such as 4 or 500m', 0, 1e9);
 const bytes = quantity(parseBytes, BYTES_PATTERN, 'an amount such as 512Mi or 8Gi', 0, 2 ** 53);
-const count = z.int('expected a whole number').check(z.minimum(0, 'at least 0'));
+const count = z.int('expected a whole number').check(z.minimum(0, 'expected at least 0'));
 
 /** A resource that is left out has no limit. */
 export const quotaSchema = z.strictObject({

@@ -41,7 +41,11 @@ describe('validate', () => {
       { resources: { cpu: true } },
       'spec.resources.cpu: expected an amount of CPU such as 0.5 or 250m',
     ],
-    ['a number out of bounds', { resources: { cpu: -1 } }, 'spec.resources.cpu: at least 0'],
+    [
+      'a number out of bounds',
+      { resources: { cpu: -1 } },
+      'spec.resources.cpu: expected at least 0',
+    ],
     [
       'an unknown field, nearly right',
       { replica: 3 },
@@ -97,7 +101,7 @@ describe('validate', () => {
     [
       'a field inside a list',
       { ports: [{ name: 'a' }, { containerPort: 0 }] },
-      'spec.ports[1].containerPort: at least 1',
+      'spec.ports[1].containerPort: expected at least 1',
     ],
   ])('%s', (_, spec, expected) => {
     expect(wrong(serviceSchema, service(spec))).toEqual([expected]);

@@ -85,9 +85,9 @@ class ErrorWording {
           ? `expected ${quoted(issue.values)}`
           : `expected one of ${quoted(issue.values)}`;
       case 'too_small':
-        return `${issue.inclusive === false ? 'more than' : 'at least'} ${issue.minimum}${unitOf(issue.origin)}`;
+        return `expected ${issue.inclusive === false ? 'more than' : 'at least'} ${issue.minimum}${unitOf(issue.origin)}`;
       case 'too_big':
-        return `${issue.inclusive === false ? 'less than' : 'at most'} ${issue.maximum}${unitOf(issue.origin)}`;
+        return `expected ${issue.inclusive === false ? 'less than' : 'at most'} ${issue.maximum}${unitOf(issue.origin)}`;
       case 'invalid_format':
         return issue.format === 'starts_with'
           ? `must start with "${issue.prefix}"`

@@ -282,7 +282,7 @@ describe('tasks', () => {
     expect(apply(state, { atMs: 0, command: { type: 'request', request } }).answer).toMatchObject({
       error: {
         code: 'limit_reached',
-        what: expect.stringContaining('queued run parts in namespace shop'),
+        what: expect.stringContaining('run parts can be queued in namespace shop'),
       },
     });
   });

@@ -28,7 +28,7 @@ export function assignmentCompleter(
     if (missing !== null)
       throw new CodedError(
         'node_unsuitable',
-        `the service uses ${missing}, but there is no such label: tendril node label NODE KEY=VALUE`,
+        `the service uses ${missing}, but the node has no such label; set it with tendril node label NODE KEY=VALUE`,
       );
     const env = { ...variablesOf(declared), ...spec.env };
     const assignment = { ...declared, spec: { ...spec, env } };

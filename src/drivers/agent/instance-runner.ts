@@ -97,7 +97,8 @@ export class InstanceRunner {
       const reason = messageOf(error);
       const code = error instanceof CodedError ? error.code : 'internal';
       // The reason can quote the spec or the program's output, so only the service's users see it.
-      if (error instanceof CodedError) logger.warn({ instance: id, code }, 'did not start');
+      if (error instanceof CodedError)
+        logger.warn({ instance: id, code }, 'the instance did not start');
       else logDefect(logger, error, `start of ${id}`);
       // Without a parent, no other node can take over, so this node waits for the device.
       const isNodeUnable =
@@ -131,7 +132,8 @@ export class InstanceRunner {
       return { type: 'instanceStaged', id, assignment, failure: null };
     } catch (error) {
       const code = error instanceof CodedError ? error.code : 'internal';
-      if (error instanceof CodedError) logger.warn({ instance: id, code }, 'could not be staged');
+      if (error instanceof CodedError)
+        logger.warn({ instance: id, code }, 'the instance could not be staged');
       else logDefect(logger, error, `staging of ${id}`);
       const isLink = INTERRUPTED.includes(code);
       const cause = NODE_UNABLE.includes(code) ? 'node' : isLink ? 'link' : 'version';

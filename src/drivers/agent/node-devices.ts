@@ -154,7 +154,7 @@ export class NodeDevices {
     const missing = Math.max(0, count - own.length);
     const free = this.#present.filter((one) => one.kind === kind && !this.#userOf(one));
     if (free.length >= missing) return free.slice(0, missing);
-    const detail = `needs ${count} of kind ${kind}, but found ${own.length + free.length}`;
+    const detail = `the instance needs ${count} of kind ${kind}, but found ${own.length + free.length}`;
     throw new CodedError('device_missing', detail);
   }
 
@@ -174,7 +174,8 @@ export class NodeDevices {
     const free = machine.list().filter((device) => !this.#userOf(device));
     this.#present = withinLimits([...claimed, ...free]);
     const ignored = claimed.length + free.length - this.#present.length;
-    if (ignored > 0) logger.warn({ ignored }, 'has too many devices; see docs/reference/limits.md');
+    if (ignored > 0)
+      logger.warn({ ignored }, 'this node has too many devices; see docs/reference/limits.md');
     this.#report();
     for (const { device, user } of gone) {
       logger.warn({ device: device.path, user }, 'a device in use has disappeared');

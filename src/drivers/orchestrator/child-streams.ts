@@ -36,7 +36,10 @@ export class ChildStreams {
     const { clock, newId, request } = this.#components;
     if (this.#pending.size >= limits.openStreams)
       return Promise.reject(
-        new CodedError('limit_reached', `${limits.openStreams} streams requested at once`),
+        new CodedError(
+          'limit_reached',
+          `at most ${limits.openStreams} streams can be requested at once`,
+        ),
       );
     return new Promise((resolve, reject) => {
       const id = newId();

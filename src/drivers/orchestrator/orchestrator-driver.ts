@@ -71,7 +71,7 @@ const REPORT_DELAY_MS = 30;
 
 const SHUTTING_DOWN = {
   ok: false,
-  error: { code: 'unavailable', what: 'shutting down', details: [] },
+  error: { code: 'unavailable', what: 'the orchestrator is shutting down', details: [] },
 } as const;
 
 export interface ChangedView {

@@ -69,7 +69,7 @@ export class RequestChecker {
   /** Returns null if the request has to go to the log. */
   answerEarly(request: ClientRequest): Result<RequestOutcome, RequestRefusal> | null {
     if (GROWING.includes(request.type) && this.#components.isReserveLow()) {
-      const what = 'the remaining reserved space is kept for deletions';
+      const what = 'the orchestrator accepts only deletions until space is freed';
       return refused({ code: 'disk_full', what, details: [] });
     }
     const { state } = this.#components.driver.core;
@@ -147,7 +147,7 @@ export class RequestChecker {
     if (child === this.#localNode && state.replicas.size <= 1)
       return refused({
         code: 'conflict',
-        what: `${child} is this orchestrator's own node; start it with --no-worker instead`,
+        what: `${child} is this orchestrator's own node; to run no services on it, start it with --no-worker`,
         details: [],
       });
     const loss = acceptsLoss ? null : refuseDataLoss(state, child);

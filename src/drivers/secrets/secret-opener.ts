@@ -78,7 +78,7 @@ export class SecretOpener {
     } catch (cause) {
       throw new CodedError(
         'node_unsuitable',
-        'its secrets were sealed for a different node key',
+        "the instance's secrets were sealed for a different node key",
         [],
         cause,
       );

@@ -30,7 +30,7 @@ export function register(program: Command, shell: Shell): void {
         ? null
         : await readCaKey(store, await readReplicaKey(store));
     if (key === null)
-      throw new CodedError('not_found', `the CA key in ${directory}; only voters have it`);
+      throw new CodedError('not_found', `${directory} has no CA key; only voters have it`);
     shell.stdout.write(key);
   });
 }

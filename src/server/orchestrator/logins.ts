@@ -32,7 +32,10 @@ export class Logins {
   userOf(token: string): Result<OidcUser, RequestRefusal> {
     return (
       this.#tokens?.userOf(token) ??
-      refuseRequest('unauthenticated', 'this orchestrator or replica has no --oidc-issuer')
+      refuseRequest(
+        'unauthenticated',
+        'this orchestrator or replica accepts no logins, because it was started without --oidc-issuer',
+      )
     );
   }
 }

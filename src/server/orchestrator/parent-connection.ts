@@ -120,7 +120,8 @@ export class ParentConnection implements Subsystem {
   }
 
   get #presentMembership(): ParentMembership {
-    if (this.#membership === null) throw new CodedError('unavailable', 'there is no parent');
+    if (this.#membership === null)
+      throw new CodedError('unavailable', 'this orchestrator has no parent');
     return this.#membership;
   }
 

@@ -34,7 +34,7 @@ export function checkShared(shared: string | undefined, settings: LogSettings | 
       : `join with --log etcd://HOST:PORT/${shared}, like the other replicas`;
   throw new CodedError(
     'conflict',
-    `the log of this orchestrator is ${shared === undefined ? 'its own' : 'in etcd'}: ${remedy}`,
+    `this orchestrator keeps its log ${shared === undefined ? 'on its replicas' : 'in etcd'}: ${remedy}`,
   );
 }
 

@@ -124,7 +124,7 @@ export class RaftGroup implements ReplicatedGroup {
       return true;
     } catch (error) {
       const details = { replica: replica.name, problem: String(error) };
-      logger.info(details, 'it becomes a voter once it has copied all artifacts');
+      logger.info(details, 'this replica becomes a voter once it has copied all artifacts');
       return false;
     }
   }

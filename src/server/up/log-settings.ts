@@ -81,7 +81,7 @@ export function settleLog(
   if (storedName !== name)
     throw new CodedError(
       'conflict',
-      `the log of this data directory is "${storedName}", not "${name}"`,
+      `this data directory uses the etcd log "${storedName}", not "${name}"`,
     );
   return requested;
 }

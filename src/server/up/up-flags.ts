@@ -366,7 +366,7 @@ function parseDevice(text: string): { kind: string; path: string } {
   if (DEVICE_KIND_PATTERN.test(kind)) return { kind, path };
   throw new CodedError(
     'invalid_request',
-    `--device ${text}: expected NAME=PATH such as gps=/dev/ttyACM0; a name has ${DEVICE_KIND_HINT}`,
+    `--device ${text}: expected NAME=PATH such as gps=/dev/ttyACM0, where NAME is ${DEVICE_KIND_HINT}`,
   );
 }
 

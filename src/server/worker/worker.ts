@@ -17,7 +17,11 @@ export async function startWorker(
   settings: NodeSettings,
 ): Promise<Omit<NodeParts, 'api'>> {
   const { name, parent } = settings.profile;
-  if (!parent) throw new CodedError('data_dir_corrupt', 'a worker without a parent');
+  if (!parent)
+    throw new CodedError(
+      'data_dir_corrupt',
+      'this worker has no record of the orchestrator that it joined',
+    );
   const membership = await openMembership(components, { name, parent });
   const worker = await runWorker({ ...components, membership }, settings);
   return { ...worker, stop: () => closeAll([worker.stop, () => membership.close()]) };

@@ -29,7 +29,7 @@ test('accepts a local socket in DOCKER_HOST, and explains why it refuses others'
   });
   expect(engineSocketPath('tcp://user:secret@10.0.0.1:2375')).toEqual({
     ok: false,
-    error: 'DOCKER_HOST is of kind tcp://; only unix:///path is supported',
+    error: 'DOCKER_HOST uses tcp://; only unix:///path is supported',
   });
   expect(engineSocketPath('somewhere')).toMatchObject({ ok: false });
 });

@@ -12,6 +12,6 @@ export function engineSocketPath(dockerHost: string | undefined): Result<string,
   // Do not echo the value, because it may contain a password.
   const scheme = /^([a-z]+):/.exec(dockerHost)?.[1];
   return refused(
-    `DOCKER_HOST is ${scheme ? `of kind ${scheme}://` : 'no address'}; only unix:///path is supported`,
+    `DOCKER_HOST ${scheme ? `uses ${scheme}://` : 'is not an address'}; only unix:///path is supported`,
   );
 }

@@ -19,7 +19,7 @@ export function deviceArguments(devices: readonly Pick<Device, 'kind' | 'path'>[
       ];
     throw new CodedError(
       'node_unsuitable',
-      `a guest gets only serial ports and USB devices, and device ${kind} is ${path}`,
+      `device ${kind} is ${path}, but a virtual machine can use only serial ports and USB devices`,
     );
   });
   return hasUsb ? ['-device', 'qemu-xhci', ...words] : words;

@@ -52,7 +52,7 @@ export class WasmRunner {
       if (runAs.user) chownSync(path, process.getuid?.() ?? 0, runAs.user.gid);
       chmodSync(path, runAs.user ? 0o660 : 0o600);
     } catch (error) {
-      throw fileFailure(error, `the socket of ${this.id}`);
+      throw fileFailure(error, `cannot create the socket of ${this.id}`);
     }
     return `../${SOCKET}`;
   }

@@ -95,7 +95,7 @@ export class WasmTasks implements Runtime {
         await this.#start(task, request);
       } catch (error) {
         if (!known) await task.removeFiles();
-        throw fileFailure(error, `start of ${id}`);
+        throw fileFailure(error, `cannot start ${id}`);
       }
       return [];
     });
@@ -147,11 +147,15 @@ export class WasmTasks implements Runtime {
   }
 
   changeFiles(): Promise<never> {
-    return Promise.reject(new CodedError('conflict', 'the files of a task do not change'));
+    return Promise.reject(
+      new CodedError('conflict', 'the files of a running task cannot be changed'),
+    );
   }
 
   execute(): Promise<never> {
-    return Promise.reject(new CodedError('conflict', 'no command can run in a task'));
+    return Promise.reject(
+      new CodedError('conflict', 'commands cannot be run inside a WebAssembly task'),
+    );
   }
 
   async close(): Promise<void> {
@@ -166,7 +170,11 @@ export class WasmTasks implements Runtime {
     if (this.#isClosed) throw new CodedError('unavailable', 'the runtime is closed');
     const spec = wasmSpecOf(request.assignment.spec);
     const module = artifactOfModule(spec.module, request.artifacts ?? []);
-    if (!module) throw new CodedError('command_not_found', `${spec.module}: not in its artifacts`);
+    if (!module)
+      throw new CodedError(
+        'command_not_found',
+        `the module ${spec.module} is not in the task's artifacts`,
+      );
     // Only the runner needs the file of the module.
     const artifacts = request.artifacts?.filter(
       ({ path }) => normalize(path) !== normalize(spec.module),

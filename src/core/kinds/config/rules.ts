@@ -47,7 +47,7 @@ export function contentsRules<Spec extends ForNodes>({
       if (!present && state.resourcesOf(kind).length >= max)
         return refused({
           code: 'limit_reached',
-          what: `${max} ${singular}s in one orchestrator`,
+          what: `an orchestrator can have at most ${max} ${singular}s`,
           details: [],
         });
       const isForNodes = spec.nodes !== undefined;
@@ -55,7 +55,7 @@ export function contentsRules<Spec extends ForNodes>({
       if (isForNodes && !wasForNodes && countForNodes(state) >= limits.nodeConfigs)
         return refused({
           code: 'limit_reached',
-          what: `${limits.nodeConfigs} node configs and secrets in one orchestrator`,
+          what: `an orchestrator can have at most ${limits.nodeConfigs} node configs and secrets`,
           details: [],
         });
       const record: ResourceRecord = {

@@ -16,11 +16,11 @@ export const configSpecSchema = z.strictObject({
   data: z.record(valueNameSchema, z.string()).check(
     z.refine(
       (data) => Object.keys(data).length <= limits.configValues,
-      `at most ${limits.configValues} values`,
+      `expected at most ${limits.configValues} values`,
     ),
     z.refine(
       (data) => sizeOf(data) <= limits.configBytes,
-      `at most ${limits.configBytes} characters in all values together`,
+      `expected at most ${limits.configBytes} characters in all values together`,
     ),
   ),
 });

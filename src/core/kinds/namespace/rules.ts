@@ -51,7 +51,7 @@ export const namespaceRules: ResourceRules<NamespaceSpec> = {
 
   delete(state, name, _atMs, changes) {
     if (name === DEFAULT_NAMESPACE)
-      return refuseRequest('conflict', 'the default namespace always exists');
+      return refuseRequest('conflict', 'the default namespace cannot be deleted');
     if (!state.resource(KIND, name)) return refuseRequest('not_found', `namespace ${name}`);
     const members = membersOf(state, name);
     if (members.length > 0) {

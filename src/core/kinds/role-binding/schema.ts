@@ -7,7 +7,7 @@ import { labelsSchema } from '../../model/labels.ts';
 import { API_VERSION, nameSchema } from '../../model/spec/service.ts';
 
 const text = boundedString(limits.bindingNameLength).check(z.minLength(1));
-const groupSchema = text.check(z.regex(/^\P{Cc}*$/u, 'no control characters'));
+const groupSchema = text.check(z.regex(/^\P{Cc}*$/u, 'must not contain control characters'));
 const clusterPathSchema = text.check(
   z.refine((path) => path.split('/').every(isName), 'expected a cluster, such as region/munich'),
 );

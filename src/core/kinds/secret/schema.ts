@@ -31,7 +31,7 @@ export const secretSpecSchema = z.strictObject({
     }, `expected 1 to ${limits.secretValues} values`),
     z.refine(
       (data) => Object.values(data).join('').length <= limits.secretBytes,
-      `at most ${limits.secretBytes} characters in all values together`,
+      `expected at most ${limits.secretBytes} characters in all values together`,
     ),
   ),
 });

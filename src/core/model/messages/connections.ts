@@ -66,7 +66,7 @@ export type TargetChoice = (typeof TARGET_CHOICES)[number];
 
 /** Lets connections to a `per-cluster` or `per-node` service leave their site (ADR 0052). */
 export const connectionScopeSchema = z.optional(
-  z.literal('anywhere', 'anywhere, or omit the field'),
+  z.literal('anywhere', 'expected "anywhere", or omit the field'),
 );
 export type ConnectionScope = z.output<typeof connectionScopeSchema>;
 

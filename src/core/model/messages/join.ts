@@ -19,7 +19,9 @@ import { nameSchema } from '../spec/service.ts';
 import { LEADERSHIP_MODES, REPLICA_ROLES } from '../views/replicas.ts';
 import { CHILD_KINDS } from './membership.ts';
 
-const pem = boundedString(limits.pemBytes).check(z.startsWith('-----BEGIN ', 'a PEM document'));
+const pem = boundedString(limits.pemBytes).check(
+  z.startsWith('-----BEGIN ', 'expected a PEM document'),
+);
 /** The maximum is the latest time that a `Date` can represent. */
 const timeMs = z.number().check(z.minimum(0), z.maximum(8.64e15));
 
@@ -63,7 +65,7 @@ export const joinResponseSchema = z.object({
 export type JoinResponse = z.output<typeof joinResponseSchema>;
 
 const replicaUrl = boundedString(512).check(
-  z.refine(isServerAddress, 'an address such as https://host:7443'),
+  z.refine(isServerAddress, 'expected an address such as https://host:7443'),
 );
 const serverNames = z.array(boundedString(253)).check(maxItems(limits.certificateNames));
 

@@ -26,6 +26,9 @@ export const READ_LOGS: NodeCall<z.output<typeof input>, ByteStream> = {
   // A cluster has up to 15 s to dial back, and then waits as long for its node.
   timeoutMs: 30_000,
   onRefusal: ({ code }, { id }) => {
-    throw new CodedError(code === 'not_found' ? code : 'unavailable', `the output of ${id}`);
+    throw new CodedError(
+      code === 'not_found' ? code : 'unavailable',
+      `cannot read the output of ${id}`,
+    );
   },
 };

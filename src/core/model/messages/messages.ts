@@ -53,7 +53,7 @@ const instanceId = z.string().check(z.regex(ID_PATTERN));
  * Users read these strings in terminals, where control characters from a hostile node could
  * overwrite other output.
  */
-const printable = z.regex(/^\P{Cc}*$/u, 'no control characters');
+const printable = z.regex(/^\P{Cc}*$/u, 'must not contain control characters');
 
 export const endpointSchema = z.strictObject({
   name: boundedString(63),

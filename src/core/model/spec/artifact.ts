@@ -11,7 +11,7 @@ import { CodedError } from '../errors.ts';
 import { pathSchema } from './paths.ts';
 
 export const HASH_PATTERN = /^[0-9a-f]{64}$/;
-export const hashSchema = z.string().check(z.regex(HASH_PATTERN, 'a SHA-256 hash in hex'));
+export const hashSchema = z.string().check(z.regex(HASH_PATTERN, 'expected a SHA-256 hash in hex'));
 export const blobBytesSchema = z.int().check(z.minimum(0), z.maximum(limits.blobBytes));
 
 /** The contents of a `kind: Artifact`. */
@@ -79,11 +79,17 @@ export function subfoldersOf(files: readonly FolderFile[]): ReadonlySet<string> 
   for (const { path } of files) {
     for (let at = path.indexOf('/'), depth = 1; at >= 0; at = path.indexOf('/', at + 1)) {
       if (depth++ > limits.artifactDepth)
-        throw new CodedError('too_large', `subfolders nest more than ${limits.artifactDepth} deep`);
+        throw new CodedError(
+          'too_large',
+          `the artifact's subfolders nest more than ${limits.artifactDepth} deep`,
+        );
       folders.add(path.slice(0, at));
     }
     if (folders.size > limits.artifactFolders)
-      throw new CodedError('too_large', `more than ${limits.artifactFolders} subfolders`);
+      throw new CodedError(
+        'too_large',
+        `the artifact has more than ${limits.artifactFolders} subfolders`,
+      );
   }
   return folders;
 }

@@ -6,7 +6,7 @@ import { limits } from '../../base/limits/limits.ts';
 import { forManifests } from '../compatibility.ts';
 import { memorySchema } from './fields.ts';
 import { IMAGE_NAME_HINT, isImageName } from './image-name.ts';
-import { findPathProblem, pathSchema, toAbsolutePath } from './paths.ts';
+import { describePathProblem, findPathProblem, pathSchema, toAbsolutePath } from './paths.ts';
 
 export const IMAGE_PULL_POLICIES = ['always', 'if-missing', 'never'] as const;
 export type ImagePullPolicy = (typeof IMAGE_PULL_POLICIES)[number];
@@ -19,7 +19,7 @@ export function isImageArchive({ path }: { readonly path: string }): boolean {
 }
 
 export const imageSchema = boundedString(512).check(
-  forManifests(z.refine(isImageName, IMAGE_NAME_HINT)),
+  forManifests(z.refine(isImageName, `expected ${IMAGE_NAME_HINT}`)),
 );
 
 const pathInContainer = pathSchema('mountPoint');
@@ -42,7 +42,11 @@ const tmpfsSchema = z.strictObject({ path: pathInContainer, size: z.optional(mem
 
 const capabilityList = z._default(
   z
-    .array(z.string().check(z.regex(/^[A-Z_]{1,32}$/, 'a capability such as NET_ADMIN, or ALL')))
+    .array(
+      z
+        .string()
+        .check(z.regex(/^[A-Z_]{1,32}$/, 'expected a capability such as NET_ADMIN, or ALL')),
+    )
     .check(maxItems(limits.capabilities)),
   [],
 );
@@ -119,7 +123,7 @@ export function checkMountPoints(spec: MountedFields): z.core.$ZodRawIssue[] {
   if (spec.runtime !== 'container') return [];
   const check = (written: string | undefined, ...path: (string | number)[]) => {
     if (written === undefined || findPathProblem(written, 'file') !== null) return [];
-    const message = findPathProblem(toAbsolutePath(written), 'mountPoint');
+    const message = describePathProblem(toAbsolutePath(written), 'mountPoint');
     return message === null ? [] : [{ code: 'custom' as const, input: spec, path, message }];
   };
   return [

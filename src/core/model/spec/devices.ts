@@ -17,7 +17,7 @@ export const DEVICE_KIND_HINT = 'up to 32 lower-case letters, digits and "-", su
 
 const kindSchema = z
   .string()
-  .check(z.regex(DEVICE_KIND_PATTERN, `a kind of device has ${DEVICE_KIND_HINT}`));
+  .check(z.regex(DEVICE_KIND_PATTERN, `expected a device kind of ${DEVICE_KIND_HINT}`));
 
 /** A number of devices for each kind, from 1 to `most`. */
 export function deviceCountsSchema(most: number) {
@@ -26,7 +26,7 @@ export function deviceCountsSchema(most: number) {
     .check(
       z.refine(
         (counts) => Object.keys(counts).length <= limits.deviceKinds,
-        `at most ${limits.deviceKinds} kinds of devices`,
+        `expected at most ${limits.deviceKinds} kinds of devices`,
       ),
     );
 }

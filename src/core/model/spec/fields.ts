@@ -20,7 +20,7 @@ export function quantity(
 ) {
   const number = z
     .number(`expected ${hint}`)
-    .check(z.minimum(min, `at least ${min}`), z.maximum(max, `at most ${max}`));
+    .check(z.minimum(min, `expected at least ${min}`), z.maximum(max, `expected at most ${max}`));
   const text = z.pipe(
     z.string(),
     z.transform((value: string, context) => {

@@ -32,7 +32,9 @@ function checkSchema(interval: number, threshold: number) {
       http: z.optional(
         z.strictObject({
           path: z._default(
-            boundedString(1024).check(z.regex(/^\/[!-~]*$/, 'a path such as /health, no spaces')),
+            boundedString(1024).check(
+              z.regex(/^\/[!-~]*$/, 'expected a path such as /health, without spaces'),
+            ),
             '/',
           ),
           port,

@@ -27,7 +27,7 @@ const RULES = {
   file: (path) => (path === '' ? 'a non-empty path' : null),
   /** A file or folder below the working folder of a process. */
   relative: (path) =>
-    path.startsWith('/') ? 'paths of a process are relative to its working directory' : null,
+    path.startsWith('/') ? 'a path relative to the working directory of the process' : null,
   /** A file in a folder artifact. Only one spelling is valid, so that no two entries collide. */
   entry: (path) =>
     path !== '' && partsOf(path).join('/') === path
@@ -61,11 +61,17 @@ export function findPathProblem(path: string, kind: PathKind): string | null {
   return RULES[kind](path);
 }
 
+/** Returns the validation message for `path`, or null if the path is valid. */
+export function describePathProblem(path: string, kind: PathKind): string | null {
+  const expected = findPathProblem(path, kind);
+  return expected === null ? null : `expected ${expected}`;
+}
+
 /** Throws `invalid_manifest` if the path is not valid. */
 export function requirePath<Kind extends PathKind>(path: string, kind: Kind): SafePath<Kind> {
   const problem = findPathProblem(path, kind);
   if (problem === null) return path as SafePath<Kind>;
-  throw new CodedError('invalid_manifest', `the path ${JSON.stringify(path)}: ${problem}`);
+  throw new CodedError('invalid_manifest', `the path ${JSON.stringify(path)}: expected ${problem}`);
 }
 
 /**
@@ -77,7 +83,7 @@ export function pathSchema(kind: PathKind, maxLength = 4096) {
   return boundedString(maxLength).check(
     forManifests(
       z.superRefine<string>((path, { issues }) => {
-        const message = findPathProblem(path, kind);
+        const message = describePathProblem(path, kind);
         if (message !== null) issues.push({ code: 'custom', input: path, message });
       }),
     ),

@@ -13,12 +13,15 @@ const portNumber = z.int().check(z.minimum(1), z.maximum(65535));
 const placeSchema = boundedString(limits.nodePathLength).check(
   z.regex(
     new RegExp(`^${NAME}(/${NAME})*$`),
-    'the name of an orchestrator, or a path such as region/munich',
+    'expected the name of an orchestrator, or a path such as region/munich',
   ),
 );
 
 const hostSchema = boundedString(253).check(
-  z.regex(new RegExp(`^${NAME}(\\.${NAME})+$`), 'a host such as shop.example.org, in lower case'),
+  z.regex(
+    new RegExp(`^${NAME}(\\.${NAME})+$`),
+    'expected a host such as shop.example.org, in lower case',
+  ),
 );
 
 /** The `publish` field of a service's spec. */
@@ -69,7 +72,7 @@ export const publishedPortSchema = z.strictObject({
    * one where the service is declared.
    */
   service: boundedString(limits.nodePathLength).check(
-    z.regex(new RegExp(`^(\\.\\./)*${FULL_NAME_SOURCE}$`), NAME_HINT),
+    z.regex(new RegExp(`^(\\.\\./)*${FULL_NAME_SOURCE}$`), `expected ${NAME_HINT}`),
   ),
 });
 export type PublishedPort = z.output<typeof publishedPortSchema>;

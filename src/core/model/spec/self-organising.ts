@@ -26,7 +26,7 @@ export const selfOrganisingSchema = z
      * With `measured`, a round-trip time measured from the same network takes precedence over the
      * distance.
      */
-    distance: z.optional(z.literal('measured', 'measured, or omit the field')),
+    distance: z.optional(z.literal('measured', 'expected "measured", or omit the field')),
   })
   .check(
     z.refine(({ max, min }) => min <= max, { path: ['min'], error: 'min is larger than max' }),

@@ -61,7 +61,7 @@ describe('service schema', () => {
     expect(messagesFor({ resources: { memory: '64 parsecs' } }).join()).toContain(
       'amount of memory',
     );
-    expect(messagesFor({ user: 'root' })).toEqual(['user: any user but root']);
+    expect(messagesFor({ user: 'root' })).toEqual(['user: must not be root; choose another user']);
     expect(messagesFor({ user: 'pi', isolation: 'none' }).join()).toContain('remove either user');
     expect(messagesFor({ user: 'pi' })).toEqual([]);
     expect(messagesFor({ runtime: 'vax' }).join()).toContain(

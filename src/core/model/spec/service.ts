@@ -32,7 +32,7 @@ import { checkVolumes, volumesSchema } from './volume.ts';
 
 export const API_VERSION = 'tendril/v1';
 
-export const nameSchema = z.string().check(z.regex(NAME_PATTERN, `a name has ${NAME_HINT}`));
+export const nameSchema = z.string().check(z.regex(NAME_PATTERN, `expected ${NAME_HINT}`));
 z.globalRegistry.add(nameSchema, { description: NAME_HINT });
 
 const latitude = z.number().check(z.minimum(-90), z.maximum(90));
@@ -140,7 +140,7 @@ const env = z
   .check(
     z.refine(
       (entries) => Object.keys(entries).length <= limits.envEntries,
-      `at most ${limits.envEntries} entries`,
+      `expected at most ${limits.envEntries} entries`,
     ),
   );
 
@@ -225,15 +225,18 @@ const native = {
    */
   user: z.optional(
     z.string().check(
-      z.regex(/^[A-Za-z_][A-Za-z0-9_.-]{0,31}$/, "a user's login name"),
-      z.refine((name) => name !== 'root', 'any user but root'),
+      z.regex(
+        /^[A-Za-z_][A-Za-z0-9_.-]{0,31}$/,
+        'expected the name of a Linux user, such as www-data',
+      ),
+      z.refine((name) => name !== 'root', 'must not be root; choose another user'),
     ),
   ),
   /**
    * With `none`, the program runs as the same user as tendril, often root. Only some nodes allow
    * this.
    */
-  isolation: z.optional(z.literal('none', 'none, or omit the field')),
+  isolation: z.optional(z.literal('none', 'expected "none", or omit the field')),
 };
 
 const processSpec = z.strictObject({
@@ -278,7 +281,11 @@ const containerSpec = z.strictObject({
   command: z.optional(words),
   /** A user in the image, by name or number, with an optional group: `1000:1000`. */
   user: z.optional(
-    z.string().check(z.regex(/^[\w.-]{1,64}(:[\w.-]{1,64})?$/, 'a user such as 1000 or node:node')),
+    z
+      .string()
+      .check(
+        z.regex(/^[\w.-]{1,64}(:[\w.-]{1,64})?$/, 'expected a user such as 1000 or node:node'),
+      ),
   ),
   workingDir: z.optional(pathSchema('file')),
   ...hostAccessFields,

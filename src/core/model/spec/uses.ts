@@ -7,7 +7,7 @@ import { connectionScopeSchema, TARGET_CHOICES } from '../messages/connections.t
 import { fullNameSchema } from '../names.ts';
 import { nearnessSchema } from './nearness.ts';
 
-const portNameSchema = z.string().check(z.regex(NAME_PATTERN, `a name has ${NAME_HINT}`));
+const portNameSchema = z.string().check(z.regex(NAME_PATTERN, `expected ${NAME_HINT}`));
 const hostNameSchema = z
   .string()
   .check(

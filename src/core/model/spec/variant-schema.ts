@@ -11,7 +11,7 @@ const variantSchema = z.looseObject({
   runtime: z.string(),
   /** The architecture as `uname` or Docker names it. If omitted, any architecture matches. */
   architecture: z.optional(
-    z.string().check(z.regex(/^[\w/-]{1,32}$/, 'an architecture such as amd64 or arm64')),
+    z.string().check(z.regex(/^[\w/-]{1,32}$/, 'expected an architecture such as amd64 or arm64')),
   ),
 });
 export type Variant = z.output<typeof variantSchema>;

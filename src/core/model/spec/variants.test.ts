@@ -28,8 +28,8 @@ test('a variant and the shared fields make the same spec as a plain manifest', (
 });
 
 test.each<[object, string]>([
-  [{ variants: [] }, 'spec.variants: at least 1'],
-  [{ variants: Array(5_000).fill(container) }, 'spec.variants: at most 8'],
+  [{ variants: [] }, 'spec.variants: expected at least 1'],
+  [{ variants: Array(5_000).fill(container) }, 'spec.variants: expected at most 8'],
   [{ variants: [{ runtime: 'docker' }] }, 'spec.variants[0].runtime: runtime must be one of'],
   [{ variants: [vm, { runtime: 'container' }] }, 'spec.variants[1].image: is missing'],
   [{ variants: [{ ...vm, image: 'a' }] }, 'spec.variants[0].image: unknown field'],

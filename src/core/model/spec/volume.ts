@@ -12,7 +12,7 @@ import { filePathSchema } from './fields.ts';
 import { hostFoldersOf, type SpecWithMounts } from './host-folders.ts';
 
 const volumeSchema = z.strictObject({
-  name: z.string().check(z.regex(NAME_PATTERN, `a name has ${NAME_HINT}`)),
+  name: z.string().check(z.regex(NAME_PATTERN, `expected ${NAME_HINT}`)),
   /** Relative to the working folder of a process; absolute in a container. */
   path: filePathSchema,
   /** Only for containers. */
@@ -92,9 +92,12 @@ export function checkVolumes(spec: SpecWithVolumes): z.core.$ZodRawIssue[] {
   for (const [at, { name, path, readOnly }] of volumes.entries()) {
     const isAbsolute = path.startsWith('/');
     if (runtime === 'container' && !isAbsolute)
-      refuse(['volumes', at, 'path'], 'an absolute path in the container');
+      refuse(['volumes', at, 'path'], 'expected an absolute path in the container');
     if (runtime !== 'container' && isAbsolute)
-      refuse(['volumes', at, 'path'], 'a path in the working directory, without a leading "/"');
+      refuse(
+        ['volumes', at, 'path'],
+        'expected a path in the working directory, without a leading "/"',
+      );
     if (runtime !== 'container' && readOnly)
       refuse(['volumes', at, 'readOnly'], 'only containers have read-only volumes');
     if (name === HOST_FOLDERS || name === IMAGE_VOLUMES)
@@ -103,7 +106,10 @@ export function checkVolumes(spec: SpecWithVolumes): z.core.$ZodRawIssue[] {
       refuse(['volumes', at], 'another volume has the same name or path');
   }
   if (selfOrganising !== undefined)
-    refuse(['selfOrganising'], `its instances follow their users, but ${kind} stay on their node`);
+    refuse(
+      ['selfOrganising'],
+      `instances of a self-organising service follow their users, but ${kind} stay on their node`,
+    );
   if (update.order === 'start-first')
     refuse(['update', 'order'], `with ${kind}, the old instance always stops first`);
   if (update.strategy === 'canary')

@@ -62,7 +62,7 @@ describe('namespaces/must-exist', () => {
     site.request({ type: 'setObjects', objects: [{ key: 'shop:a', ...BLOB }] });
     expect(remove('Namespace', 'shop')).toMatchObject(refusal('shop has config web, object a'));
     expect(remove('Namespace', 'blog')).toMatchObject({ ok: true });
-    expect(remove('Namespace', 'default')).toMatchObject(refusal('always exists'));
+    expect(remove('Namespace', 'default')).toMatchObject(refusal('cannot be deleted'));
   });
 });
 

@@ -10,14 +10,17 @@ import { refuseLastAdministrator } from './administrators.ts';
 
 export const createToken: RequestHandler<'createToken'> = (state, request, changes, atMs) => {
   const { id, secretHash, siteKey, role, expiresAtMs, user, uses } = request;
-  if (state.tokens.has(id)) return refuseRequest('conflict', `token ${id}`);
+  if (state.tokens.has(id)) return refuseRequest('conflict', `token ${id} already exists`);
   if (user !== undefined && !state.resource('User', user))
     return refuseRequest('not_found', `user ${user}`);
   // Each user has a separate limit, so that users cannot keep machines from joining.
   const max = user === undefined ? limits.tokens : limits.tokensPerUser;
   if (tokensOf(state, user).length >= max) dropDeadToken(state, user, atMs);
   if (tokensOf(state, user).length >= max)
-    return refuseRequest('limit_reached', `${max} tokens${user ? ` of user ${user}` : ''}`);
+    return refuseRequest(
+      'limit_reached',
+      `${user ? `user ${user}` : 'an orchestrator'} can have at most ${max} tokens`,
+    );
   const token = { id, secretHash, role, createdAtMs: atMs, expiresAtMs, usesLeft: uses };
   state.tokens.set(id, user === undefined ? token : { ...token, user, siteKey });
   noteChange(state, user, `has the new token ${id}`, changes);

@@ -26,7 +26,10 @@ export const registerChild: RequestHandler<'registerChild'> = (state, request, c
   const admission = admit({ ...request, nowMs: atMs }, findToken(state, request), member?.record);
   if (!admission.ok) return refuseRequest(admission.error, request.name);
   if (!member && state.children.size >= limits.children)
-    return refuseRequest('limit_reached', `${limits.children} nodes and clusters`);
+    return refuseRequest(
+      'limit_reached',
+      `an orchestrator can have at most ${limits.children} nodes and clusters`,
+    );
   storeToken(state, admission.value.token);
   if (member) {
     renewChild(state, member, admission.value.child, changes);
@@ -82,7 +85,10 @@ export const labelNode: RequestHandler<'labelNode'> = (state, { node, labels }, 
     );
   const changed = { ...member.labels, ...labels };
   if (Object.keys(changed).length > limits.labels)
-    return refuseRequest('limit_reached', `${limits.labels} changed labels of ${node}`);
+    return refuseRequest(
+      'limit_reached',
+      `at most ${limits.labels} labels of ${node} can be changed`,
+    );
   if (isEqual(changed, member.labels)) return ok({ effect: 'unchanged', name: node });
   changeLabels(member, changed, changes);
   return ok({ effect: 'changed', name: node });

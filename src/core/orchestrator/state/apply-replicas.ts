@@ -59,16 +59,19 @@ export const registerReplica: RequestHandler<'registerReplica'> = (
   if (!known && state.replicas.size >= limits.orchestratorReplicas)
     return refuseRequest(
       'limit_reached',
-      `${limits.orchestratorReplicas} replicas of one orchestrator`,
+      `an orchestrator can have at most ${limits.orchestratorReplicas} replicas`,
     );
   const isNewVoter = replica.role === 'voter' && known?.role !== 'voter';
   if (isNewVoter && votersIn(state) >= limits.orchestratorVoters)
     return refuseRequest(
       'limit_reached',
-      `${limits.orchestratorVoters} voters; join as a learner instead`,
+      `an orchestrator can have at most ${limits.orchestratorVoters} voters; join as a learner instead`,
     );
   if (works && !member && state.children.size >= limits.children)
-    return refuseRequest('limit_reached', `${limits.children} nodes and clusters`);
+    return refuseRequest(
+      'limit_reached',
+      `an orchestrator can have at most ${limits.children} nodes and clusters`,
+    );
   storeToken(state, token);
   if (named && named.id !== id) state.replicas.delete(named.id);
   state.replicas.set(id, replica);
@@ -94,7 +97,10 @@ export const setReplicaRole: RequestHandler<'setReplicaRole'> = (
   if (role === 'learner' && voters === 1)
     return refuseRequest('conflict', `${name} is the last voter; promote another one first`);
   if (role === 'voter' && voters >= limits.orchestratorVoters)
-    return refuseRequest('limit_reached', `${limits.orchestratorVoters} voters; demote one first`);
+    return refuseRequest(
+      'limit_reached',
+      `an orchestrator can have at most ${limits.orchestratorVoters} voters; demote one first`,
+    );
   state.replicas.set(replica.id, { ...replica, role });
   changes.groupChanged = true;
   changes.event(`replica/${name}`, `is becoming a ${role}`);

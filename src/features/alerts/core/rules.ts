@@ -17,7 +17,7 @@ export const alertRules: ResourceRules<StoredAlertSpec> = {
     if (!present && state.resourcesOf(KIND).length >= alertLimits.alerts)
       return refused({
         code: 'limit_reached',
-        what: `${alertLimits.alerts} alerts in one orchestrator`,
+        what: `an orchestrator can have at most ${alertLimits.alerts} alerts`,
         details: [],
       });
     const createdAtMs = present?.createdAtMs ?? atMs;

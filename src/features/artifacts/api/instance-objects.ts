@@ -40,7 +40,10 @@ class ObjectAccess {
     this.#blobs.checkChild(peer);
     // Programs in a cluster list and write the objects of that cluster, never those of its parent.
     if (peer.kind !== 'node')
-      throw new CodedError('certificate_refused', 'only nodes act for their instances');
+      throw new CodedError(
+        'certificate_refused',
+        'only a node can access objects on behalf of an instance',
+      );
   };
 
   nodeOf(request: FastifyRequest): string {
@@ -57,7 +60,7 @@ class ObjectAccess {
     const { id, key } = request.params as { readonly id: string; readonly key: string };
     const objects = this.objectsOf(request);
     if (!objects.mayAsk(key, access === 'write'))
-      throw new CodedError('object_not_allowed', `${id} wants to ${access} ${key}`);
+      throw new CodedError('object_not_allowed', `${id} tried to ${access} ${key}`);
     return objects.storedKey(key);
   }
 

@@ -39,7 +39,10 @@ export class UnnamedUploads {
         throw new CodedError('quota_exceeded', what);
       }
       if (uploads.blobs.size >= artifactLimits.knownBlobs)
-        throw new CodedError('limit_reached', `${artifactLimits.knownBlobs} unnamed uploads`);
+        throw new CodedError(
+          'limit_reached',
+          `at most ${artifactLimits.knownBlobs} uploads can be waiting for an artifact or object to use them`,
+        );
     }
     uploads.blobs.set(keyOf(blob), { diskBytes, atMs: nowMs });
     uploads.diskBytes += diskBytes;

@@ -18,7 +18,8 @@ export async function fetchContents(
   blob: BlobReference,
   path: string,
 ): Promise<void> {
-  if (await stat(path).catch(() => null)) throw new CodedError('conflict', `${path} exists`);
+  if (await stat(path).catch(() => null))
+    throw new CodedError('conflict', `${path} already exists; remove it or choose another path`);
   const draft = `${path}.part`;
   if (blob.folder)
     for (const file of await filesOf(client, blob)) {
@@ -60,5 +61,8 @@ async function fetchFile(client: BlobClient, blob: BlobReference, path: string):
     await file.close();
   }
   if ((await hashOf(path)).sha256 !== blob.sha256)
-    throw new CodedError('artifact_damaged', `${path}; remove this file and try again`);
+    throw new CodedError(
+      'artifact_damaged',
+      `the download at ${path} is corrupt; remove it and try again`,
+    );
 }

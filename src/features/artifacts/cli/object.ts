@@ -63,7 +63,10 @@ function registerSet(group: Command, shell: Shell): void {
         const origins = await originsOf(guard, path);
         const [{ blob } = { blob: null }] = origins;
         if (!blob || blob.folder || origins.length > 1)
-          throw new CodedError('invalid_request', `${path} is a folder, and an object is one file`);
+          throw new CodedError(
+            'invalid_request',
+            `${path} is a folder, but an object must be a single file`,
+          );
         const { bytes, sha256 } = blob;
         const name = () => objects.set([{ key, sha256, bytes, ifVersion }]);
         const { effect } = await sendContents(blobs, shell, origins, name);

@@ -56,7 +56,7 @@ export function folderOrigin(files: readonly FolderFile[]): BlobOrigin {
 async function fileOrigin(guard: UploadGuard, path: string): Promise<BlobOrigin> {
   // Reading such a file would take many minutes.
   if ((await stat(path)).size > limits.blobBytes)
-    throw new CodedError('too_large', `${path} has more than ${readableBytes(limits.blobBytes)}`);
+    throw new CodedError('too_large', `${path} is larger than ${readableBytes(limits.blobBytes)}`);
   const { bytes, sha256 } = await hashOf(path, guard);
   return { blob: { sha256, bytes, folder: false }, bytes: path };
 }

@@ -19,7 +19,10 @@ export const setObjects: RequestHandler<'setObjects'> = (state, { objects }, _ch
   }
   const added = present.filter((object) => object === undefined).length;
   if (state.part(ObjectTable).size + added > artifactLimits.objects)
-    return refuseRequest('limit_reached', `${artifactLimits.objects} objects in one orchestrator`);
+    return refuseRequest(
+      'limit_reached',
+      `an orchestrator can have at most ${artifactLimits.objects} objects`,
+    );
   const name = objects.length === 1 ? (objects[0]?.key ?? '') : `${objects.length} objects`;
   const changed = objects.filter(({ sha256, sharedWith }, index) => {
     const before = present[index];

@@ -22,5 +22,5 @@ export function objectUsesOf(state: OrchestratorState, child: string, id: string
   const leased = tasks.leases.of(child).parts.get(id);
   if (leased)
     return new ProgramObjects(tasks.workOf(leased.run).program.objects, scopeOfRun(leased.run.id));
-  throw new CodedError('not_found', `${id} on ${child}`);
+  throw new CodedError('not_found', `instance or task ${id} on ${child}`);
 }

@@ -44,7 +44,7 @@ export class ArtifactFiles implements ArtifactPlacer {
       hash.update(chunk);
       bytes += chunk.length;
       if (bytes > limits.blobBytes)
-        throw new CodedError('too_large', `more than ${limits.blobBytes} bytes`);
+        throw new CodedError('too_large', `the file is larger than ${limits.blobBytes} bytes`);
     }
     const file = { sha256: hash.digest('hex'), bytes };
     await this.cache.keep(blobOf(file), read);

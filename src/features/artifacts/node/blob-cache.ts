@@ -152,7 +152,7 @@ export class BlobCache {
   /** The files of a folder whose list is here. */
   async filesOf({ bytes, sha256 }: BlobReference): Promise<readonly FolderFile[]> {
     if (bytes > artifactLimits.artifactListBytes)
-      throw new CodedError('too_large', `the list of files has ${bytes} bytes`);
+      throw new CodedError('too_large', `the artifact's list of files has ${bytes} bytes`);
     const chunks: Uint8Array[] = [];
     let readBytes = 0;
     for await (const chunk of this.#components.store.read(sha256, 0)) {
@@ -289,7 +289,10 @@ export class BlobCache {
     const space = { freeBytes, isUsed, nowMs: clock.nowMs(), stored };
     const removed = makeRoom(neededBytes, space, this.#limits);
     if (removed === null)
-      throw new CodedError('disk_full', `${restBytes} bytes of an artifact do not fit`);
+      throw new CodedError(
+        'disk_full',
+        `no space for the remaining ${restBytes} bytes of an artifact`,
+      );
     for (const { draft, hash } of removed) await store.remove(hash, draft);
   }
 
@@ -324,6 +327,9 @@ function noFilesIfInvalid(error: unknown): readonly FolderFile[] {
 
 async function write(draft: BlobDraft, piece: Uint8Array, blob: BlobReference): Promise<void> {
   if (draft.bytes + piece.length > blob.bytes)
-    throw new CodedError('artifact_damaged', `blob ${blob.sha256} is longer than ${blob.bytes}`);
+    throw new CodedError(
+      'artifact_damaged',
+      `blob ${blob.sha256} is longer than the expected ${blob.bytes} bytes`,
+    );
   await draft.write(piece);
 }

@@ -81,7 +81,8 @@ export class ObjectServer {
     const path = `/v1/children/instances/${program}/objects`;
     if (key === null && request.method === 'GET')
       sendJson(response, await this.#components.request('GET', `${path}${query}`));
-    else if (key === null) throw new CodedError('not_found', `${request.method} /objects`);
+    else if (key === null)
+      throw new CodedError('not_found', `/objects does not support ${request.method}; use GET`);
     else await this.#answerFor(`${path}/${encodeURIComponent(key)}`, request, response);
   }
 
@@ -102,7 +103,10 @@ export class ObjectServer {
         sendJson(response, await this.#components.request('DELETE', path));
         return;
       default:
-        throw new CodedError('not_found', `${request.method} for an object`);
+        throw new CodedError(
+          'not_found',
+          `objects do not support ${request.method}; use GET, HEAD, PUT or DELETE`,
+        );
     }
   }
 
@@ -157,8 +161,10 @@ function parseTarget(target: string): { readonly key: string | null; readonly qu
   if (path === '/objects') return { key: null, query };
   const [, text] = /^\/objects\/(.+)$/.exec(path) ?? [];
   const key = validate(objectKeySchema, text?.replaceAll(/%2F/gi, '/'));
-  if (text === undefined) throw new CodedError('not_found', `${path}; objects are at /objects/KEY`);
-  if (!key.ok) throw new CodedError('invalid_request', `key ${key.error[0]?.message}`);
+  if (text === undefined)
+    throw new CodedError('not_found', `there is no route ${path}; objects are at /objects/KEY`);
+  if (!key.ok)
+    throw new CodedError('invalid_request', `invalid object key: ${key.error[0]?.message}`);
   return { key: key.value, query };
 }
 

@@ -80,7 +80,9 @@ export function register(program: Command, shell: Shell): void {
         accept(topViewSchema, await transport.json('GET', TOP_PATH)),
       );
       for (const other of top.unanswered)
-        shell.stderr.write(`warning: ${printable(`${other.name} is missing: ${other.reason}`)}\n`);
+        shell.stderr.write(
+          `warning: ${printable(`${other.name} is not included: ${other.reason}`)}\n`,
+        );
       const isWanted = (...names: string[]) =>
         names.some((one) => name === undefined || `${one}/`.startsWith(`${name}/`));
       const print = <Use extends { cpuMilli: number; memoryBytes: number }>(
@@ -89,7 +91,7 @@ export function register(program: Command, shell: Shell): void {
       ): void => {
         uses.sort((a, b) => b.cpuMilli - a.cpuMilli || b.memoryBytes - a.memoryBytes);
         if (uses.length === 0 && name !== undefined)
-          throw new CodedError('not_found', `a running ${kind} for ${name}`);
+          throw new CodedError('not_found', `no running ${kind} matches ${name}`);
         if (flags.output === 'json') shell.stdout.write(`${JSON.stringify(uses, null, 2)}\n`);
         else if (uses.length === 0)
           shell.stderr.write(`There is no running ${kind} visible to you.\n`);

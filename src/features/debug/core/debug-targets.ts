@@ -60,7 +60,7 @@ export function targetOfParent(
   if (allowed.length === 0 && copies.length > 0)
     throw new CodedError(
       'forbidden',
-      `${instance} still runs an earlier version with other access to machines; wait for its update`,
+      `${instance} still runs an earlier version with different host access; wait until it has been updated`,
     );
   return choose(context, allowed, instance);
 }

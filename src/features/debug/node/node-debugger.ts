@@ -173,7 +173,10 @@ export class NodeDebugger {
     );
     if (found) return found.hostPort;
     const known = ports.map(({ name, number }) => `${name} (${number})`).join(', ') || 'none';
-    throw new CodedError('not_found', `TCP port${wanted ? ` ${wanted}` : ''}; it has ${known}`);
+    throw new CodedError(
+      'not_found',
+      `the instance has no TCP port${wanted ? ` ${wanted}` : ''}; its ports: ${known}`,
+    );
   }
 
   async #checkRunning({ id, spec }: Assignment): Promise<void> {

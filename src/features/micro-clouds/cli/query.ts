@@ -46,7 +46,7 @@ export function register(program: Command, shell: Shell): void {
     if (answer.items.length === 0 && output !== 'json') shell.stderr.write(explainNone(answer));
     for (const { cluster, reason } of answer.unanswered)
       shell.stderr.write(
-        `warning: the free nodes of ${cluster} are missing: ${printable(reason)}\n`,
+        `warning: the free nodes of ${cluster} are not included: ${printable(reason)}\n`,
       );
   });
 }

@@ -34,7 +34,11 @@ export async function startPoolNode(
   settings: NodeSettings,
 ): Promise<NodeParts> {
   const { name, parent } = settings.profile;
-  if (!parent) throw new CodedError('data_dir_corrupt', 'a free node without a home');
+  if (!parent)
+    throw new CodedError(
+      'data_dir_corrupt',
+      'this free node has no record of the orchestrator that it joined',
+    );
   const home = await openMembership(components, { name, parent });
   const node = new NodeWithHome({ ...components, home }, settings);
   try {

@@ -135,7 +135,10 @@ function resolveRun(run: WrittenRun, at: number): WrittenRun {
   const namespace = namespaceOfId(run.id);
   const name = fullName(run.name, namespace);
   if (namespaceOf(name) !== namespace)
-    throw invalid(`runs[${at}].name`, `is not in ${namespace}, the namespace of the id`);
+    throw invalid(
+      `runs[${at}].name`,
+      `must be in ${namespace}, the same namespace as the run's id`,
+    );
   const resolved = resolveSpec({ kind: 'Task', schema: runSchema }, { ...run, name }, namespace);
   if (resolved.ok) return resolved.value;
   const details = resolved.error.map(({ field, message }) => ({

@@ -21,7 +21,12 @@ export async function programOf(
   const [first = '', ...args] = words;
   const path = resolve(cwd, first);
   if (extname(path) === '.wasm' && !existsSync(path))
-    throw new HintedError('not_found', `file ${first}`, [], 'A module is a file on this machine.');
+    throw new HintedError(
+      'not_found',
+      `file ${first}`,
+      [],
+      'Check the path. A .wasm module must be a file on this machine.',
+    );
   const extension = existsSync(path) ? extname(path) : '';
   if (extension === '.wasm') return { runtime: 'wasm', module: basename(path), args };
   if (extension !== '.mjs') return { runtime: 'process', command: words };

@@ -97,7 +97,10 @@ export class OutputFetcher {
       lastingSinceMs = LASTING.includes(code) ? (lastingSinceMs ?? clock.elapsedMs()) : null;
       if (lastingSinceMs !== null && clock.elapsedMs() - lastingSinceMs >= LASTING_MAX_MS)
         return failedWithout(hashes, report, `its output files were not stored: ${message}`);
-      logger.warn({ code, problem: message, attempt: report.id }, 'no output files yet');
+      logger.warn(
+        { code, problem: message, attempt: report.id },
+        'cannot fetch the output files yet',
+      );
       await this.#stop.wait(clock, RETRY_MS);
     }
     return null;

@@ -74,5 +74,8 @@ export function upgradeRoutes(api: Api, context: RouteContext, router: UpgradeRo
 function checkVoter(group: ReplicaGroup, peer: ReplicaPeer): void {
   group.checkMember(peer);
   if (group.view().replicas.find(({ id }) => id === peer.id)?.role !== 'voter')
-    throw new CodedError('forbidden', `${peer.name} is not a voter`);
+    throw new CodedError(
+      'forbidden',
+      `${peer.name} is not a voter; only voters can order an upgrade`,
+    );
 }

@@ -20,7 +20,7 @@ export async function survey(
   // any route of its parent. The limit for paths ends an endless chain of clusters.
   const isValid = [...nodes, ...clusters, ...replicas].every(({ name }) => isName(name));
   if (!isValid || !clusters.every(({ name }) => isClusterPath([...path, name].join('/'))))
-    throw new CodedError('unreachable', 'it lists a name that is too long or not valid');
+    throw new CodedError('unreachable', 'the cluster lists a name that is too long or not valid');
   const isOnline = (name: string, isThere: boolean, reason = 'it is offline'): boolean => {
     if (!isThere) passOver([...path, name], reason);
     return isThere;

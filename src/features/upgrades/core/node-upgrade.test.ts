@@ -54,7 +54,7 @@ test.each([
 
 test('a node of another architecture gets no package', () => {
   expect(movesAfter('1 idle', 'linux-arm64')).toBe(
-    'passedOver: it is linux-arm64, the package is for linux-x64',
+    'passedOver: its platform is linux-arm64, but the package is for linux-x64',
   );
 });
 

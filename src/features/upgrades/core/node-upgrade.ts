@@ -64,7 +64,7 @@ export class NodeUpgrade {
     this.#heardMs = nowMs;
     if (report.version === this.#package.version) return this.#hasNewVersion(report);
     if (report.platform !== this.#package.platform) {
-      const reason = `it is ${report.platform}, the package is for ${this.#package.platform}`;
+      const reason = `its platform is ${report.platform}, but the package is for ${this.#package.platform}`;
       return { type: 'passedOver', reason };
     }
     this.#from = report.version;

@@ -123,9 +123,15 @@ export class Upgrader {
   ): Promise<() => never> {
     const { directory, launch, version: ownVersion } = this.#init;
     if (launch.installed === undefined)
-      throw new CodedError('conflict', 'the node was not started by bin/tendril');
+      throw new CodedError(
+        'conflict',
+        'the node cannot restart itself, because it was not started by bin/tendril',
+      );
     if (isNewer(launch.installed, order.version))
-      throw new CodedError('conflict', `the newer version ${launch.installed} is installed there`);
+      throw new CodedError(
+        'conflict',
+        `the newer version ${launch.installed} is installed on the node`,
+      );
     // A native module: if it cannot be loaded, the upgrade has to fail before the node stops.
     const { checkReplaceable, replaceProcess } = await import(
       '../../../adapters/versions/replace-process.ts'
@@ -133,7 +139,10 @@ export class Upgrader {
     await checkReplaceable();
     const { files, platform, version } = await readPackage(await download(order, fetch, progress));
     if (platform !== PLATFORM || version !== order.version)
-      throw new CodedError('invalid_package', `it contains ${version} for ${platform}`);
+      throw new CodedError(
+        'invalid_package',
+        `it contains ${version} for ${platform}, but the node expects ${order.version} for ${PLATFORM}`,
+      );
     const folders = new VersionFolders(directory);
     try {
       await folders.keepOnly(ownVersion);

@@ -55,7 +55,11 @@ export function prometheusRoutes(api: Api, context: RouteContext): void {
     },
     async (request, reply) => {
       checkPermission(request.principal, 'logs.read', scopeOfInstance(request.params.id));
-      if (!readInstanceMetrics) throw new CodedError('unavailable', 'connections with instances');
+      if (!readInstanceMetrics)
+        throw new CodedError(
+          'unavailable',
+          'this server cannot connect to instances to read their metrics',
+        );
       const { signal } = callSignal(reply, clock, limits.childAnswerMs);
       const answer = await readInstanceMetrics(request.params.id, signal);
       const type = answer.headers['content-type'] ?? 'text/plain';

@@ -83,7 +83,7 @@ test('a cluster connects users only with what it publishes (connections/publishe
     ['milan', '../db'],
     ['milan', 'shop'],
   ] as const)
-    expect(() => published.findFor(child, service)).toThrow('in the ports that');
+    expect(() => published.findFor(child, service)).toThrow('does not publish service');
 });
 
 test('a port that is closed at a cluster is an event and the reason of the service', () => {

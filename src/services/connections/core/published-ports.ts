@@ -77,13 +77,13 @@ export class PublishedPorts {
   findFor(child: string, service: string): string {
     if (this.portsOf(child).some((port) => port.service === service))
       return service.slice(ABOVE.length);
-    throw new CodedError('not_found', `service ${service} in the ports that ${child} publishes`);
+    throw new CodedError('not_found', `${child} does not publish service ${service}`);
   }
 
   /** Like `findFor`, but for a replica of this orchestrator. */
   findHere(service: string): string {
     if (this.here.some((port) => port.service === service)) return service;
-    throw new CodedError('not_found', `service ${service} in the ports published here`);
+    throw new CodedError('not_found', `this orchestrator does not publish service ${service}`);
   }
 
   /**

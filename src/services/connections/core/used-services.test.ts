@@ -28,7 +28,7 @@ test.each([
 ])(
   '%s may not connect to %s, because it does not declare it (connections/declared-use-only)',
   (instance, service) => {
-    expect(() => find(siteWithDatabase(), instance, service)).toThrow('in the uses of');
+    expect(() => find(siteWithDatabase(), instance, service)).toThrow('in spec.uses');
   },
 );
 

@@ -65,7 +65,10 @@ export function findUsedService(context: ViewContext, use: ServiceUse): UsedServ
     instance === undefined ? { owner: null, scope: use.scope } : findDeclaration(context, use);
   if (owner?.owner === 'parent') return findAbove(context, { ...use, scope }, assignmentOf(owner));
   if (instance === undefined && state.children.get(child)?.record.kind !== 'cluster')
-    throw new CodedError('not_found', 'an instance of this node');
+    throw new CodedError(
+      'not_found',
+      `the request from ${child} does not name one of its instances`,
+    );
   const user = owner ? namespaceOf(owner.service) : DEFAULT_NAMESPACE;
   // Only `default` reaches across levels. Other namespaces of the same name are unrelated.
   const crossesLevels = user === DEFAULT_NAMESPACE && namespaceOf(service) === DEFAULT_NAMESPACE;
@@ -164,7 +167,7 @@ export function checkLocalInstance(
   const site = isNode(state, child) ? state.name : child;
   throw new CodedError(
     'no_local_instance',
-    `connections to ${service} stay within ${site}, unless uses says scope: anywhere`,
+    `connections to ${service} stay within ${site}, unless its entry in spec.uses has scope: anywhere`,
   );
 }
 
@@ -276,7 +279,10 @@ function findDeclaration(
   const spec = service?.specs.get(instance?.generation ?? 0);
   const use = spec?.uses.find((one) => one.service === used);
   if (!service || instance?.child !== child || !use)
-    throw new CodedError('not_found', `service ${used} in the uses of ${id}`);
+    throw new CodedError(
+      'not_found',
+      `${child} has no instance ${id} that lists service ${used} in spec.uses`,
+    );
   return { owner: service, scope: use.scope };
 }
 

@@ -212,7 +212,9 @@ export class NodeConnections {
   #offerDirectWay(grant: SessionGrant, ticket: string, request: StreamRequest): void {
     const url = this.#components.peerUrl();
     if (url === null) {
-      request.refuse(new CodedError('not_found', 'a port for other nodes'));
+      request.refuse(
+        new CodedError('not_found', 'this node accepts no direct connections (see --peer-port)'),
+      );
       return;
     }
     this.#tickets.set(ticket, grant);
@@ -222,7 +224,7 @@ export class NodeConnections {
   #join(grant: SessionGrant, request: StreamRequest): void {
     const { instance } = grant;
     if (!grant.isValid()) {
-      request.refuse(new CodedError('not_found', `${instance}, which is no longer shared`));
+      request.refuse(new CodedError('not_found', `instance ${instance} is no longer shared`));
       return;
     }
     const { [PROTOCOL]: protocol, [PORT]: name } = request.headers;
@@ -273,7 +275,10 @@ export class NodeConnections {
     const endpoint = this.#components.instances.endpointOf(instance, port);
     if (!endpoint) {
       const name = port.name === undefined ? '' : ` ${port.name}`;
-      throw new CodedError('not_found', `a ready ${port.protocol} port${name} of ${instance}`);
+      throw new CodedError(
+        'not_found',
+        `instance ${instance} has no ready ${port.protocol} port${name}`,
+      );
     }
     return port.protocol === 'udp' ? dialUdp(endpoint.port) : dialTcp('127.0.0.1', endpoint.port);
   }

@@ -222,8 +222,10 @@ function readServerName(clock: Clock, user: Duplex): Promise<string | null> {
         user.unshift(received);
         resolve(hello.name);
       } else if (hello.kind === 'invalid') fail('the client did not start a TLS handshake');
-      else if (received.length > limits.clientHelloBytes) fail('too many bytes before TLS begins');
-      else if (packets >= limits.clientHelloPackets) fail('too many packets before TLS begins');
+      else if (received.length > limits.clientHelloBytes)
+        fail('the client sent too many bytes before the TLS handshake');
+      else if (packets >= limits.clientHelloPackets)
+        fail('the client sent too many packets before the TLS handshake');
     };
     user.on('data', take);
     user.once('close', ended);

@@ -230,7 +230,7 @@ export class Relay implements Subsystem {
       standsFor(id, target),
     );
     if (instance) return this.#connectTo(instance, key, target);
-    throw new CodedError('not_found', `${target} among the instances of ${service}`);
+    throw new CodedError('not_found', `service ${service} has no instance ${target}`);
   }
 
   #list(request: StreamRequest, read: () => Promise<readonly ServiceTarget[]>): void {
@@ -286,7 +286,7 @@ export class Relay implements Subsystem {
       // The name means the service of this site, not one of the parent with the same name
       // (connections/declared-use-only).
       if (instances !== null)
-        throw new CodedError('not_found', `${target} among the instances of ${use.service}`);
+        throw new CodedError('not_found', `service ${use.service} has no instance ${target}`);
       return (await this.#toParent.get()).open({
         ...headersOfUse(assignment, use.service, scope),
         [TARGET]: target.slice(ABOVE.length),
@@ -296,7 +296,7 @@ export class Relay implements Subsystem {
     const targets = await this.#targetsOf(use);
     const instance = targets.some(({ id }) => id === target) && findInstance(state, target);
     if (!instance)
-      throw new CodedError('not_found', `${target} among the instances of ${use.service}`);
+      throw new CodedError('not_found', `service ${use.service} has no instance ${target}`);
     return this.#connectTo(instance, key, target, sharingNeeded(use, instance));
   }
 

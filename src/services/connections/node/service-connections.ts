@@ -197,7 +197,7 @@ export class ServiceConnections {
   #inTime(opening: Promise<Duplex>): Promise<Duplex> {
     return new Promise((resolve, reject) => {
       const cancelTimer = this.#components.clock.startTimer(limits.connectMs, () => {
-        reject(new CodedError('unreachable', `an instance of ${this.#service} (no response)`));
+        reject(new CodedError('unreachable', `an instance of ${this.#service} did not respond`));
         opening.then(
           (stream) => stream.destroy(),
           () => undefined,

@@ -191,7 +191,7 @@ test('a request that cannot succeed is refused', () => {
   );
   expect(migrate(site, 'n1')).toMatchObject(refusal('already runs there'));
   expect(migrate(site, 'n3')).toMatchObject(refusal('already being replaced or moved'));
-  expect(migrate(site, 'n3', false)).toMatchObject(refusal('is in a live migration'));
+  expect(migrate(site, 'n3', false)).toMatchObject(refusal('is being live-migrated'));
 });
 
 test('migration/only-source-connects: only the source reaches the target', () => {

@@ -25,14 +25,14 @@ export function routeFromSource(
     const successor = state.successorOf(source);
     if (successor && isTarget(successor)) return successor;
   }
-  throw new CodedError('not_found', `a live migration of ${source}`);
+  throw new CodedError('not_found', `no live migration of ${source} is in progress`);
 }
 
 /** `assignment`: the id that the parent has for the target. Throws `not_found`. */
 export function routeFromParent(state: OrchestratorState, assignment: string): InstanceRecord {
   const target = state.instancesOf(parentKey(assignment)).find(isTarget);
   if (target) return target;
-  throw new CodedError('not_found', `a live migration to ${assignment}`);
+  throw new CodedError('not_found', `no live migration to ${assignment} is in progress`);
 }
 
 function isTarget({ child, leaving, lost, migration }: InstanceRecord): boolean {

@@ -76,7 +76,9 @@ export class NodeMigrations {
   /** Resolves when no guest of a source is paused. */
   async close(): Promise<void> {
     await this.#queue.settled();
-    await Promise.all([...this.#ends.keys()].map((id) => this.#interrupt(id, 'tendril stops')));
+    await Promise.all(
+      [...this.#ends.keys()].map((id) => this.#interrupt(id, 'tendril is shutting down')),
+    );
   }
 
   async #follow(

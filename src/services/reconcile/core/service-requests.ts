@@ -51,7 +51,10 @@ export const applyService: RequestHandler<'applyService'> = (state, request, cha
   if (refusal) return refusal;
   if (!service) {
     if (state.services.size >= limits.services)
-      return refuseRequest('limit_reached', `${limits.services} services in one orchestrator`);
+      return refuseRequest(
+        'limit_reached',
+        `an orchestrator can have at most ${limits.services} services`,
+      );
     const added = addService(state, {
       key: name,
       service: name,
@@ -101,9 +104,15 @@ function checkService(
   added: number,
 ): RequestAnswer | null {
   if (wantedInstances(state) + added > limits.instances)
-    return refuseRequest('limit_reached', `${limits.instances} instances in one orchestrator`);
+    return refuseRequest(
+      'limit_reached',
+      `an orchestrator can have at most ${limits.instances} instances`,
+    );
   if (hasState(spec) && state.volumes.size >= limits.volumeSets)
-    return refuseRequest('limit_reached', `the volumes of ${limits.volumeSets} instances`);
+    return refuseRequest(
+      'limit_reached',
+      `an orchestrator can keep the volumes of at most ${limits.volumeSets} instances`,
+    );
   const namespace = namespaceOf(name);
   const taken = findTakenPort(state, spec, namespace);
   if (taken !== undefined)
@@ -166,16 +175,19 @@ export const scaleService: RequestHandler<'scaleService'> = (
   if (selfOrganising && replicas !== clampReplicas(selfOrganising, replicas))
     return refuseRequest(
       'conflict',
-      `service ${name} has ${selfOrganising.min} to ${selfOrganising.max} instances; change spec.selfOrganising and apply it`,
+      `service ${name} has ${selfOrganising.min} to ${selfOrganising.max} instances and scales itself; change spec.selfOrganising and apply it`,
     );
   if (typeof declared === 'string')
     return refuseRequest(
       'conflict',
-      `service ${name} runs once ${declared.replace('-', ' ')}; for a number, apply it with replicas: ${replicas}`,
+      `service ${name} runs once ${declared.replace('-', ' ')}; to run a fixed number, apply it with replicas: ${replicas}`,
     );
   if (service.replicas === replicas) return ok({ effect: 'unchanged', name });
   if (wantedInstances(state) - service.replicas + replicas > limits.instances)
-    return refuseRequest('limit_reached', `${limits.instances} instances in one orchestrator`);
+    return refuseRequest(
+      'limit_reached',
+      `an orchestrator can have at most ${limits.instances} instances`,
+    );
   changes.event(`service/${name}`, `scaled from ${service.replicas} to ${replicas}`);
   service.replicas = replicas;
   service.scaledBy = changes.actor;
@@ -196,7 +208,10 @@ export const wakeService: RequestHandler<'wakeService'> = (
   if (selfOrganising === undefined || service.replicas > 0)
     return ok({ effect: 'unchanged', name });
   if (wantedInstances(state) >= limits.instances)
-    return refuseRequest('limit_reached', `${limits.instances} instances in one orchestrator`);
+    return refuseRequest(
+      'limit_reached',
+      `an orchestrator can have at most ${limits.instances} instances`,
+    );
   changes.event(`service/${name}`, 'starting an instance because a user requested the service');
   service.replicas = 1;
   service.awaited = { cause: 'demand', near, withinKm: null };
@@ -250,7 +265,10 @@ export const migrateInstance: RequestHandler<'migrateInstance'> = (
       `instance ${instance.id} cannot be live-migrated: it ${obstacle}`,
     );
   if (instance.move?.live || instance.migration)
-    return refuseRequest('conflict', `instance ${instance.id} is in a live migration`);
+    return refuseRequest(
+      'conflict',
+      `instance ${instance.id} is being live-migrated; try again afterwards`,
+    );
   const live = request.live ? 'requested' : undefined;
   const deadlineMs = atMs + MOVE_TIMEOUT_MS;
   state.setMove(instance, { target, deadlineMs, actor: changes.actor, live });

@@ -24,7 +24,7 @@ export const rollbackService: RequestHandler<'rollbackService'> = (
       'not_found',
       to === undefined
         ? `service ${name} has no earlier version that worked`
-        : `version ${to} of service ${name}; its versions: tendril history ${name}`,
+        : `version ${to} of service ${name}; list its versions with tendril history ${name}`,
     );
   const present = must(service.specs.get(service.generation), 'present spec');
   if (changeOf(present, specOf(service, target)) === 'none')

@@ -126,5 +126,5 @@ it('reports a changed record with its exit code', async () => {
 it('reports a directory without a log', async () => {
   const { code, stderr } = await rig.run(`decisions list --data-dir ${rig.directory}`);
   expect(code).toBe(1);
-  expect(stderr).toContain('has no log of an orchestrator');
+  expect(stderr).toContain("does not contain an orchestrator's log");
 });

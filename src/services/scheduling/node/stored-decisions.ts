@@ -20,7 +20,7 @@ export async function readStoredDecisions(directory: string): Promise<StoredDeci
   const source = join(directory, 'log');
   const status = await stat(source).catch(() => null);
   if (!status?.isDirectory())
-    throw new CodedError('data_dir_foreign', `${directory} has no log of an orchestrator`);
+    throw new CodedError('data_dir_foreign', `${directory} does not contain an orchestrator's log`);
   const scratch = await mkdtemp(join(tmpdir(), 'tendril-decisions-'));
   try {
     const copy = join(scratch, 'log');

@@ -106,7 +106,7 @@ export class UsageMeter {
     } catch (error) {
       const problem = this.#problemOf(error, id);
       if (problem !== known?.problem)
-        logger.warn({ instance: id, problem }, 'its users cannot be measured');
+        logger.warn({ instance: id, problem }, "cannot measure the instance's users");
       this.#watches.set(id, { pid, sinceMs, problem });
       return refused(problem);
     }

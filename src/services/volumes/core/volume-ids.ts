@@ -126,7 +126,7 @@ export function recordVolumes(
     const isUnconfirmed = !mayBringData && !wasAssigned(state, owner, child);
     state.volumes.adopt({ owner, child, name, atMs, isUnconfirmed });
     if (isUnconfirmed) {
-      const advice = 'if the data is real, place the service there';
+      const advice = 'to use this data, place the service there';
       changes.event(
         subject,
         `found on ${child}, which never ran its service; ${advice}`,
@@ -357,7 +357,7 @@ export function findAwaitedVolumes(
     if (!awaitsVolumeReport || cordoned || isFree) continue;
     const wanted = demand.cluster ?? (kind === 'node' ? demand.node : null) ?? name;
     if (wanted !== name || (place === OWN_NODES && kind !== 'node')) continue;
-    const why = 'has not connected since the restore; cordon it to start without it';
+    const why = 'has not connected since the restore; to start without that data, cordon it';
     const detail = `may have its ${describeVolumes(spec)}, but ${why}`;
     return { child: name, kind: WAITS_FOR_VOLUMES, detail };
   }

@@ -84,7 +84,7 @@ export class NodeVolumes {
       const [formerOwner] = former.split('/');
       throw new CodedError(
         'volume_missing',
-        `the node has ${former} from another level of the tree; to use it, rename volumes/${formerOwner} to volumes/${owner} in the data directory, or else delete that volume`,
+        `the node has ${former} from another orchestrator in the hierarchy; to use it, rename volumes/${formerOwner} to volumes/${owner} in the data directory; otherwise delete that volume`,
       );
     }
   }

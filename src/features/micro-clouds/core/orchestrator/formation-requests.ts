@@ -29,7 +29,7 @@ export const foundCluster: RequestHandler<'foundCluster'> = (
   if (!cluster || formation?.firstNumber !== number || formation.founder !== node)
     return refuseRequest(
       'conflict',
-      `${node} is not the designated founder of formation ${number}`,
+      `${node} was not chosen to start the cluster of formation ${number}`,
     );
   const { cluster: name, meetingPoint } = formation;
   if (meetingPoint?.caFingerprint === caFingerprint) return ok({ effect: 'unchanged', name });

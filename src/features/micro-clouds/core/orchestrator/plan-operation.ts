@@ -176,7 +176,9 @@ function findRenamed(
     const before = present && memberNamed(present, node);
     return !before || before.name === name
       ? []
-      : [`${region}/${cluster}: ${node} is called ${before.name} there, and keeps this name`];
+      : [
+          `${region}/${cluster}: ${node} is already called ${before.name} in this cluster, and cannot be renamed`,
+        ];
   });
 }
 

@@ -197,7 +197,7 @@ describe('a cluster with a policy', () => {
 
 test.each([
   ['rome/north/m1', 'there is no topology rome'],
-  ['milan/south/m1', 'there is no milan/south/m1, but milan/north/m1'],
+  ['milan/south/m1', 'there is no cluster milan/south/m1; the topology has milan/north/m1'],
   ['milan/north/m1', 'milan/north/m1 already has the policy m1'],
 ])('a policy for %s is refused', (cluster, message) => {
   expect(siteWithPolicy().applyPolicy({ cluster }, 'other')).toMatchObject({

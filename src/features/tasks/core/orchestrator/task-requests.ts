@@ -40,7 +40,7 @@ export const submitRuns: RequestHandler<'submitRuns'> = (state, { runs, works },
   if (tasks.open + added.length > taskLimits.taskRuns)
     return refuseRequest(
       'limit_reached',
-      `${taskLimits.taskRuns} unfinished runs; there are already ${tasks.open}`,
+      `an orchestrator can have at most ${taskLimits.taskRuns} unfinished runs; there are already ${tasks.open}`,
     );
   const prepared: NewRun[] = [];
   let parts = tasks.waiting.size;
@@ -52,7 +52,7 @@ export const submitRuns: RequestHandler<'submitRuns'> = (state, { runs, works },
     parts += typeof parallel === 'number' ? parallel : 1;
   }
   if (parts > taskLimits.taskRuns)
-    return refuseRequest('limit_reached', `${taskLimits.taskRuns} queued run parts`);
+    return refuseRequest('limit_reached', `at most ${taskLimits.taskRuns} run parts can be queued`);
   for (const run of prepared) tasks.add(run, atMs, changes.tasks);
   noteTasks(prepared, changes);
   return ok({ effect: 'created', name });
@@ -159,7 +159,10 @@ function withPresentContents(state: OrchestratorState, run: NewRun): Refusable<N
   for (const { object: key, path } of inputs) {
     const object = state.part(ObjectTable).get(key);
     if (!object || !mayUse(namespace, namespaceOfKey(key), object))
-      return refuse('conflict', `run ${run.id} needs the object ${key}`);
+      return refuse(
+        'conflict',
+        `run ${run.id} needs the object ${key}, which does not exist or is not shared`,
+      );
     const { bytes, sha256 } = object;
     blobs.push({ name: key, path, sha256, bytes, folder: false });
   }
@@ -195,7 +198,7 @@ export function findQueueRefusal(
   }
   for (const [namespace, parts] of added)
     if (state.part(TaskQueue).waiting.countIn(namespace) + parts > limits.quotaWaitingParts) {
-      const what = `${limits.quotaWaitingParts} queued run parts in namespace ${namespace}`;
+      const what = `at most ${limits.quotaWaitingParts} run parts can be queued in namespace ${namespace}`;
       return { code: 'limit_reached', what, details: [] };
     }
   return null;

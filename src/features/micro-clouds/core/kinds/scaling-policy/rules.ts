@@ -24,7 +24,7 @@ export const scalingPolicyRules: ResourceRules<ScalingPolicySpec> = {
       return refused({ code: 'invalid_manifest', what: '', details });
     }
     if (!present && state.resourcesOf(KIND).length >= formationLimits.scalingPolicies) {
-      const what = `${formationLimits.scalingPolicies} scaling policies in one orchestrator`;
+      const what = `an orchestrator can have at most ${formationLimits.scalingPolicies} scaling policies`;
       return refused({ code: 'limit_reached', what, details: [] });
     }
     const createdAtMs = present?.createdAtMs ?? atMs;
@@ -54,7 +54,8 @@ function findProblem(state: OrchestratorState, policy: string, path: string): st
     isSelected: one.spec.select !== undefined,
   }));
   const found = clusters.find((cluster) => cluster.path === path);
-  if (!found) return `there is no ${path}, but ${clusters.map((one) => one.path).join(', ')}`;
+  if (!found)
+    return `there is no cluster ${path}; the topology has ${clusters.map((one) => one.path).join(', ')}`;
   if (!found.isSelected)
     return `${path} lists its nodes by name; scaling needs \`select\` and \`count\``;
   const other = state

@@ -121,7 +121,7 @@ function findRefusal(
     ? null
     : refused({
         code: 'limit_reached',
-        what: `${formationLimits.topologies} topologies in one orchestrator`,
+        what: `an orchestrator can have at most ${formationLimits.topologies} topologies`,
         details: [],
       });
 }
