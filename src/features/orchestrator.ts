@@ -2,8 +2,9 @@
 import { type AlertTypes, alerts } from './alerts/core/feature.ts';
 import { type MicroCloudTypes, microClouds } from './micro-clouds/core/orchestrator/feature.ts';
 import { type TaskTypes, tasks } from './tasks/core/orchestrator/feature.ts';
+import { artifacts } from './artifacts/core/feature.ts';
 
-export const ORCHESTRATOR_FEATURES = [microClouds, alerts, tasks] as const;
+export const ORCHESTRATOR_FEATURES = [microClouds, alerts, tasks, artifacts] as const;
 
 interface FeatureTypes {
   readonly alerts: AlertTypes;
@@ -16,3 +17,4 @@ export type FeatureInput = FeatureTypes[keyof FeatureTypes]['input'];
 export type FeatureEffect = FeatureTypes[keyof FeatureTypes]['effect'];
 /** The settings that features add to `OrchestratorInit`. All are optional. */
 export type FeatureInit = MicroCloudTypes['init'] & TaskTypes['init'];
+export type FeatureCleanupStep = Extract<FeatureTypes[keyof FeatureTypes], { cleanupStep: unknown }>['cleanupStep'];

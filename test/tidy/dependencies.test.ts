@@ -142,6 +142,8 @@ const rules: Readonly<Record<string, Rule>> = {
 /** The other features that a feature builds on. */
 const FEATURE_DEPENDENCIES: Readonly<Record<string, readonly string[]>> = {
   debug: ['artifacts'],
+  // Operations on topologies wait in the queues that `kind: Queue` declares.
+  'micro-clouds': ['tasks'],
   tasks: ['artifacts'],
   upgrades: ['artifacts'],
 };

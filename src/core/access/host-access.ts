@@ -11,6 +11,7 @@ import { toAbsolutePath } from '../model/spec/paths.ts';
 import type { PlainSpec, ServiceSpec } from '../model/spec/service.ts';
 import { plainSpecsOf } from '../model/spec/variants.ts';
 import type { Permission } from './permissions.ts';
+import type { Scope } from './principal.ts';
 
 export interface HostAccess {
   /** The field of `Namespace.spec.allow` that can allow it. */
@@ -128,3 +129,12 @@ function listOf(kind: HostAccess['kind'], targets: readonly unknown[]): HostAcce
 function withoutPrefix(capability: string): string {
   return capability.replace(/^CAP_/, '');
 }
+
+/** A program that a request starts, changes or enters. */
+export interface HostUser {
+  /** Such as `service web.shop`. */
+  readonly subject: string;
+  readonly scope: Scope;
+  readonly access: readonly HostAccess[];
+}
+

@@ -14,6 +14,8 @@ import type { ResourceRecord } from '../orchestrator/state/records.ts';
 import type { OrchestratorState } from '../orchestrator/state/state.ts';
 import type { ViewContext } from '../orchestrator/views/views.ts';
 import type { Impact } from './impact.ts';
+import type { Principal } from '../access/principal.ts';
+import type { HostUser } from '../access/host-access.ts';
 
 /** The contents of a manifest, without the header. */
 export interface Declaration<Spec = unknown> {
@@ -117,5 +119,14 @@ export interface ResourceRules<Spec = unknown> {
     state: OrchestratorState,
     declaration: Declaration<Spec> & Pick<ResourceRecord, 'folderBytes'>,
   ): RequestRefusal | null;
+  /** Like `RequestDefinition.refuseSender`. `spec` is undefined for a deletion. */
+  refuseSender?(
+    state: OrchestratorState,
+    sender: Principal,
+    name: string,
+    spec: Spec | undefined,
+  ): RequestRefusal | null;
+  /** For kinds that declare programs: the programs that applying may start (ADR 0044). */
+  hostUsers?(state: OrchestratorState, declaration: Declaration<Spec>): readonly HostUser[];
   delete(state: OrchestratorState, name: string, atMs: number, changes: Changes): RequestAnswer;
 }

@@ -3,7 +3,6 @@
  * manifests.
  */
 
-import { artifactRules } from '../../features/artifacts/core/kind/rules.ts';
 import { ORCHESTRATOR_FEATURES } from '../../features/orchestrator.ts';
 import { cleanupRules } from './cleanup/rules.ts';
 import { configRules } from './config/rules.ts';
@@ -15,7 +14,6 @@ import { secretRules } from './secret/rules.ts';
 import { userRules } from './user/rules.ts';
 
 export const RULES: ReadonlyMap<string, ResourceRules> = new Map([
-  ['Artifact', artifactRules as ResourceRules],
   ['CleanupPolicy', cleanupRules as ResourceRules],
   ['Config', configRules as ResourceRules],
   ['Namespace', namespaceRules as ResourceRules],

@@ -2,7 +2,7 @@
  * How a feature plugs into the core of an orchestrator (ADR 0061). `src/features/orchestrator.ts`
  * lists the features, and `src/features/alerts/core/feature.ts` is a short example.
  */
-import type { FeatureInput } from '../../features/orchestrator.ts';
+import type { FeatureInput, FeatureCleanupStep } from '../../features/orchestrator.ts';
 import type { ResourceRules } from '../kinds/kind.ts';
 import type { FeatureFields } from '../model/messages/feature-fields.ts';
 import type { DesiredMessage, Hello, Report } from '../model/messages/messages.ts';
@@ -11,13 +11,23 @@ import type { OrchestratorContext } from './context.ts';
 import type { Decider } from './rounds.ts';
 import type { AppliedChanges, Changes } from './state/changes.ts';
 import type { OrchestratorState } from './state/state.ts';
+import type { Command } from './state/commands.ts';
+import type { ConvertSpec } from './requests/definition.ts';
+import type { ClockProbation } from '../base/deadlines.ts';
 
 /** `C` is the type of the log entries that the feature proposes. */
 export interface OrchestratorFeature<C extends { readonly type: string } = never> {
   /** What applying and deleting a resource does, by the name of its kind. */
   readonly rules: Readonly<Record<string, ResourceRules>>;
   readonly commands: CommandHandlers<C>;
-  createController(context: OrchestratorContext): FeatureController;
+  /**
+   * Needed only if the feature's log entries contain specs: returns a copy of the entry with each
+   * spec converted, or null if the entry has none.
+   */
+  withSpecs?(command: Command, convert: ConvertSpec): object | null;
+  /** Applies a step from `FeatureController.findExpired`, and ignores those of other features. */
+  readonly cleanUp?: CommandHandler<FeatureCleanupStep>;
+  createController?(context: OrchestratorContext): FeatureController;
   /**
    * Returns the feature's fields of a peer report, cut down to a share of `budget`, which is for the
    * whole report.
@@ -51,6 +61,8 @@ export interface FeatureController extends Decider {
   /** Called twice a second while this replica observes children. */
   timePassed?(): void;
   leadershipChanged?(): void;
+  /** Called once a minute: returns the steps that remove what the cleanup policy no longer keeps. */
+  findExpired?(probation: ClockProbation): readonly FeatureCleanupStep[];
   helloReceived?(child: string, hello: Hello): void;
   reportReceived?(child: string, report: Report): void;
   /** The parent has sent a valid change of the desired state. */

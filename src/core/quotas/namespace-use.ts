@@ -12,13 +12,6 @@
  *    allowed beforehand.
  */
 
-import { ObjectTable } from '../../features/artifacts/core/object-table.ts';
-import type { ScalingPolicySpec } from '../../features/micro-clouds/core/kinds/scaling-policy/schema.ts';
-import { isOpen } from '../../features/micro-clouds/core/orchestrator/formation-records.ts';
-import { Formations } from '../../features/micro-clouds/core/orchestrator/formations.ts';
-import { clustersOf, type TopologySpec } from '../../features/micro-clouds/core/topology.ts';
-import { TaskQueue } from '../../features/tasks/core/task-queue.ts';
-import type { QuotaLookup } from '../../features/tasks/core/task-quotas.ts';
 import { lastWorking, presentVersion } from '../../services/rollouts/core/versions.ts';
 import { mostCopiesOf } from '../../services/self-organising/core/shares.ts';
 import { must } from '../base/assert.ts';
@@ -27,7 +20,6 @@ import { addUse, largestUse, NO_USE, useOfOne } from '../capacity/quota-use.ts';
 import { requirementOf } from '../capacity/vectors.ts';
 import type { NamespaceSpec } from '../kinds/namespace/schema.ts';
 import { exceededResources, formatQuotaAmount, type Quota, type QuotaUse } from '../model/quota.ts';
-import type { BlobReference } from '../model/spec/artifact.ts';
 import { isForEachPlace, OWN_NODES } from '../model/spec/replica-count.ts';
 import type { ServiceSpec } from '../model/spec/service.ts';
 import type {
@@ -43,12 +35,11 @@ export function quotaOf(state: OrchestratorState, namespace: string): Quota | un
 }
 
 export function useOf(state: OrchestratorState, namespace: string): QuotaUse {
-  let use = state.part(TaskQueue).leases.useOf(namespace);
+  let use = NO_USE;
   for (const service of servicesIn(state, namespace))
     use = addUse(use, useOfService(state, service));
-  let disk = state.part(ObjectTable).bytesIn(namespace);
-  for (const artifact of resourcesIn(state, 'Artifact', namespace)) disk += bytesOf(artifact);
-  return addUse(use, { ...NO_USE, disk, nodes: countNodes(state, namespace) });
+  for (const feature of state.queries) use = addUse(use, feature.useIn?.(state, namespace) ?? NO_USE);
+  return use;
 }
 
 /** Returns null if the namespace's usage is within this quota. */
@@ -64,25 +55,6 @@ export function explainExcess(
   });
   if (amounts.length === 0) return null;
   return `exceeds its quota (${amounts.join(', ')}); nothing is stopped, but usage cannot grow`;
-}
-
-/**
- * The lookup caches usage, so it is valid only for one round or one log entry of tasks, in which
- * only leases and objects change.
- */
-export function quotaLookup(state: OrchestratorState): QuotaLookup {
-  const others = new Map<string, QuotaUse>();
-  const changing = (namespace: string) => {
-    const stored = { ...NO_USE, disk: state.part(ObjectTable).bytesIn(namespace) };
-    return addUse(state.part(TaskQueue).leases.useOf(namespace), stored);
-  };
-  return (namespace) => {
-    const quota = quotaOf(state, namespace);
-    if (!quota) return null;
-    const rest = others.get(namespace) ?? addUse(useOf(state, namespace), changing(namespace), -1);
-    others.set(namespace, rest);
-    return { quota, use: addUse(rest, changing(namespace)) };
-  };
 }
 
 export function useOfService(state: OrchestratorState, service: ServiceRecord): QuotaUse {
@@ -156,49 +128,7 @@ export function predecessorOf(
   return old?.leaving === null ? old : undefined;
 }
 
-/** The `bytes` of a folder are only the size of its file list. */
-export function bytesOf({ folderBytes, spec }: Pick<ResourceRecord, 'folderBytes' | 'spec'>) {
-  return folderBytes ?? (spec as BlobReference).bytes;
-}
-
-type NamedSpec = Pick<ResourceRecord, 'kind' | 'name' | 'spec'>;
-
-/**
- * Counts the nodes of the namespace's topologies, as if the topologies and policies in `changed`
- * were applied.
- */
-export function countNodes(
-  state: OrchestratorState,
-  namespace: string,
-  changed: readonly NamedSpec[] = [],
-): number {
-  const formations = state.part(Formations);
-  const specsOf = <Spec>(kind: string) => {
-    const all = [...resourcesIn(state, kind, namespace), ...changed];
-    return new Map(all.flatMap((one) => (one.kind === kind ? [[one.name, one.spec as Spec]] : [])));
-  };
-  const policies = [...specsOf<ScalingPolicySpec>('ScalingPolicy').values()];
-  const countDeclared = (topology: string, declared: TopologySpec) =>
-    clustersOf(declared).reduce((sum, { cluster, region, spec }) => {
-      const path = `${topology}/${region}/${cluster}`;
-      const { count: present = 0 } = formations.plannedAt(path) ?? {};
-      const scaled = policies.flatMap((policy) => (policy.cluster === path ? policy.max : []));
-      const selected = spec.count === undefined ? 0 : Math.max(spec.count, present, ...scaled);
-      return sum + Object.keys(spec.nodes).length + selected;
-    }, 0);
-  let nodes = 0;
-  for (const [name, spec] of specsOf<TopologySpec>('Topology')) {
-    // A change that fails or is reverted returns to the previous topology.
-    const operation = formations.operationOf(name);
-    const before =
-      operation && isOpen(operation) ? operation.before : formations.goals.get(name)?.beforeCanary;
-    const specs = before ? [spec, before.resource.spec as TopologySpec] : [spec];
-    nodes += Math.max(...specs.map((one) => countDeclared(name, one)));
-  }
-  return nodes;
-}
-
-function resourcesIn(state: OrchestratorState, kind: string, namespace: string): ResourceRecord[] {
+export function resourcesIn(state: OrchestratorState, kind: string, namespace: string): ResourceRecord[] {
   return state.resourcesOf(kind).filter(({ name }) => namespaceOf(name) === namespace);
 }
 

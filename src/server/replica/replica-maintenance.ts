@@ -19,7 +19,6 @@ import {
 import type { ReplicaPeer } from '../../core/model/views/replicas.ts';
 import type { Orchestrator } from '../../core/orchestrator/orchestrator.ts';
 import type { OrchestratorDriver } from '../../drivers/orchestrator/orchestrator-driver.ts';
-import { Formations } from '../../features/micro-clouds/core/orchestrator/formations.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Logger } from '../../ports/logger.ts';
 import type { OrchestratorListener } from '../orchestrator/orchestrator-listener.ts';
@@ -28,6 +27,7 @@ import type { ReplicaEvents } from '../orchestrator/replica-events.ts';
 import type { Subsystem } from '../subsystem.ts';
 import type { ReplicaIdentity } from './replica-identity.ts';
 import type { ReplicatedGroup } from './replicated-group.ts';
+import { managedClusterOf } from '../../core/orchestrator/state/queries.ts';
 
 const RETRY_MS = 1_000;
 
@@ -136,7 +136,7 @@ export class ReplicaMaintenance implements Subsystem {
   /** Undefined outside a formed cluster, where operators choose the voters. */
   #holdsAuthority(): boolean | undefined {
     const { core, identity } = this.#components;
-    return core.state.part(Formations).own ? identity.authority !== null : undefined;
+    return managedClusterOf(core.state) ? identity.authority !== null : undefined;
   }
 
   async #fulfil(): Promise<void> {

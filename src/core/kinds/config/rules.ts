@@ -3,7 +3,6 @@
  * it.
  */
 
-import type { DeclaredTask } from '../../../features/tasks/core/task.ts';
 import { resourcesUsedBy } from '../../../services/reconcile/core/contents.ts';
 import { changeService } from '../../../services/reconcile/core/services.ts';
 import { isEqual } from '../../base/equal.ts';
@@ -15,6 +14,7 @@ import type { ResourceRecord, ServiceRecord } from '../../orchestrator/state/rec
 import type { OrchestratorState } from '../../orchestrator/state/state.ts';
 import type { ResourceRules } from '../kind.ts';
 import type { ConfigSpec } from './schema.ts';
+import { type DeclaredProgram, declaredPrograms } from '../../orchestrator/state/queries.ts';
 
 type ForNodes = Pick<ConfigSpec, 'nodes'>;
 
@@ -90,7 +90,7 @@ export function contentsRules<Spec extends ForNodes>({
       };
       const users = [
         ...usersOf(state, resource).flatMap(({ key }) => describe(key, key)),
-        ...tasksThatUse(state, resource).flatMap((task) => describe(task, `task ${task}`)),
+        ...programsThatUse(state, resource).flatMap((one) => describe(one.name, `${one.singular} ${one.name}`)),
       ];
       if (users.length > 0)
         return refused({
@@ -113,12 +113,9 @@ function countForNodes(state: OrchestratorState): number {
     .filter(({ spec }) => (spec as ForNodes).nodes !== undefined).length;
 }
 
-/** The tasks whose next runs will use `resource`. */
-function tasksThatUse(state: OrchestratorState, resource: string): string[] {
-  return state
-    .resourcesOf('Task')
-    .filter(({ spec }) => resourcesUsedBy(spec as DeclaredTask).includes(resource))
-    .map(({ name }) => name);
+/** The declared programs, other than services, that will use `resource` when they next start. */
+export function programsThatUse(state: OrchestratorState, resource: string): DeclaredProgram[] {
+  return declaredPrograms(state).filter(({ resources }) => resources.includes(resource));
 }
 
 /**

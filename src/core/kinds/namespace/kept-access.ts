@@ -3,8 +3,6 @@
  * withdrawn (host-access/stopping-is-allowed).
  */
 
-import { hostAccessOfTask } from '../../../features/tasks/core/host-access.ts';
-import { type DeclaredTask, workOf } from '../../../features/tasks/core/task.ts';
 import {
   beyondAllowance,
   describeHostAccess,
@@ -17,6 +15,7 @@ import { namespaceOf } from '../../base/namespaces.ts';
 import type { Changes } from '../../orchestrator/state/changes.ts';
 import type { OrchestratorState } from '../../orchestrator/state/state.ts';
 import type { NamespaceSpec } from './schema.ts';
+import { declaredPrograms } from '../../orchestrator/state/queries.ts';
 
 /** Must be called before the namespace's new spec is stored. */
 export function warnOfKeptAccess(
@@ -36,7 +35,6 @@ export function warnOfKeptAccess(
   for (const { generation, key, owner, specs } of state.services.values())
     if (owner === 'user' && namespaceOf(key) === namespace)
       warn(`service/${key}`, hostAccessOf(must(specs.get(generation), 'present spec')));
-  for (const { name, spec } of state.resourcesOf('Task'))
-    if (namespaceOf(name) === namespace)
-      warn(`task/${name}`, hostAccessOfTask(workOf(spec as DeclaredTask)));
+  for (const { access, name, singular } of declaredPrograms(state))
+    if (namespaceOf(name) === namespace) warn(`${singular}/${name}`, access);
 }

@@ -5,10 +5,8 @@
  *    always exists.
  */
 
-import { ObjectTable } from '../../../features/artifacts/core/object-table.ts';
-import { TaskQueue } from '../../../features/tasks/core/task-queue.ts';
 import type { Scope } from '../../access/principal.ts';
-import { scopeOfObject, scopeOfRun, scopeOfVolume } from '../../access/scopes.ts';
+import { scopeOfObject, scopeOfVolume } from '../../access/scopes.ts';
 import { limits } from '../../base/limits/limits.ts';
 import { DEFAULT_NAMESPACE, namespaceOf, shortKey, shortName } from '../../base/namespaces.ts';
 import { SITES } from '../../model/spec/sharing.ts';
@@ -23,6 +21,7 @@ import { refuseBound } from '../role/rules.ts';
 import { bindingsOfNamespace } from '../role-binding/rules.ts';
 import { warnOfKeptAccess } from './kept-access.ts';
 import { DEFAULT_NAMESPACE_SPEC, type NamespaceSpec } from './schema.ts';
+import { storedObjects } from '../../orchestrator/state/queries.ts';
 
 const KIND = 'Namespace';
 const records = new KindRecords(KIND, limits.namespaces);
@@ -85,13 +84,11 @@ function membersOf(state: OrchestratorState, namespace: string): string[] {
     ...resources
       .filter(({ name }) => namespaceOf(name) === namespace)
       .map(({ kind, name }) => `${kind.toLowerCase()} ${shortName(name)}`),
-    ...[...state.part(TaskQueue).runs.values()]
-      .filter(({ endedAtMs, id }) => endedAtMs === undefined && isInside(scopeOfRun(id)))
-      .map(({ id }) => `run ${id}`),
+    ...state.queries.flatMap((feature) => feature.workIn?.(state, namespace) ?? []),
     ...[...state.volumes.all()]
       .filter(({ owner }) => isInside(scopeOfVolume(owner)))
       .flatMap(({ names, owner }) => names.map((name) => `volume ${shortName(owner)}/${name}`)),
-    ...[...state.part(ObjectTable).all()]
+    ...storedObjects(state)
       .filter(({ key }) => isInside(scopeOfObject(key)))
       .map(({ key }) => `object ${shortKey(key)}`),
   ];

@@ -1,6 +1,5 @@
 /** Applies and deletes role bindings. */
 
-import { Formations } from '../../../features/micro-clouds/core/orchestrator/formations.ts';
 import { firstOf } from '../../access/access-index.ts';
 import { DEFAULT_NAMESPACE } from '../../base/namespaces.ts';
 import { bindingsIn, permissionsOfRole } from '../../orchestrator/access/access-state.ts';
@@ -41,7 +40,7 @@ function namespacesHere({ clusters, namespaces }: RoleBindingSpec): readonly str
 function missingFor(state: OrchestratorState, spec: RoleBindingSpec): string[] {
   const isCluster = (name: string) =>
     state.children.get(name)?.record.kind === 'cluster' ||
-    state.part(Formations).clusters.has(name);
+    state.queries.some((feature) => feature.createsCluster?.(state, name));
   const isNamespace = (name: string) =>
     name === DEFAULT_NAMESPACE || state.resource('Namespace', name) !== undefined;
   return [

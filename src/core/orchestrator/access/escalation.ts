@@ -5,7 +5,6 @@
  *    A token of another user counts as all rights of that user.
  */
 
-import { refuseForeignVolumes } from '../../../features/micro-clouds/core/orchestrator/foreign-volumes.ts';
 import { grantOf } from '../../access/access-index.ts';
 import { PERMISSIONS, type Permission, TOKEN_PERMISSIONS } from '../../access/permissions.ts';
 import { type Grant, isAllowed, ownUserOf, type Principal } from '../../access/principal.ts';
@@ -17,6 +16,7 @@ import type { TokenRole } from '../../model/token.ts';
 import type { RequestOf } from '../requests/request-handler.ts';
 import type { OrchestratorState } from '../state/state.ts';
 import { accessIndexOf, bindingEntryOf } from './access-state.ts';
+import { definitionOf } from '../requests/requests.ts';
 
 type Rights = Pick<Grant, 'permissions' | 'namespaces'>;
 
@@ -50,7 +50,7 @@ export function refuseEscalation(
       const what = `${principal.name} lacks the permission ${lacking}${place}`;
       return { code: 'forbidden', what, details: [] };
     }
-  return refuseForeignVolumes(state, principal, request);
+  return definitionOf(request).refuseSender?.(state, principal, request) ?? null;
 }
 
 function rightsFor(

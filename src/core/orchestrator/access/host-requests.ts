@@ -8,24 +8,13 @@
  *    allowance stops no program.
  */
 
-import { hostAccessOfTask } from '../../../features/tasks/core/host-access.ts';
-import { type DeclaredTask, workOf } from '../../../features/tasks/core/task.ts';
-import { resourcesUsedBy } from '../../../services/reconcile/core/contents.ts';
 import { rollbackTarget, specOf } from '../../../services/rollouts/core/versions.ts';
-import {
-  beyondAllowance,
-  describeHostAccess,
-  HOST_PERMISSIONS,
-  type HostAccess,
-  hostAccessIn,
-  hostAccessOf,
-  NODE_ACTION,
-} from '../../access/host-access.ts';
+import { beyondAllowance, describeHostAccess, HOST_PERMISSIONS, hostAccessIn, hostAccessOf, NODE_ACTION, type HostUser } from '../../access/host-access.ts';
 import { isAllowed, type Principal, type Scope } from '../../access/principal.ts';
-import { scopeOfInstance, scopeOfName, scopeOfRun } from '../../access/scopes.ts';
+import { scopeOfInstance, scopeOfName } from '../../access/scopes.ts';
 import { must } from '../../base/assert.ts';
 import { limits } from '../../base/limits/limits.ts';
-import { usersOf } from '../../kinds/config/rules.ts';
+import { usersOf, programsThatUse } from '../../kinds/config/rules.ts';
 import type { ConfigSpec } from '../../kinds/config/schema.ts';
 import type { NamespaceSpec } from '../../kinds/namespace/schema.ts';
 import type { HostAllowance } from '../../model/host-allowance.ts';
@@ -34,14 +23,8 @@ import type { ServiceSpec } from '../../model/spec/service.ts';
 import type { RequestOf } from '../requests/request-handler.ts';
 import type { ServiceRecord } from '../state/records.ts';
 import type { OrchestratorState } from '../state/state.ts';
-
-/** A program that a request starts, changes or enters. */
-interface HostUser {
-  /** Such as `service web.shop`. */
-  readonly subject: string;
-  readonly scope: Scope;
-  readonly access: readonly HostAccess[];
-}
+import { definitionOf } from '../requests/requests.ts';
+import { RULES } from '../../kinds/rules.ts';
 
 /** Returns null if the request may proceed. */
 export function refuseHostAccess(
@@ -120,10 +103,8 @@ function hostUsersOf(state: OrchestratorState, request: ClientRequest): readonly
       return ofInstance(state, request.instance);
     case 'applyResource':
       return ofResource(state, request);
-    case 'submitRuns':
-      return ofRuns(state, request);
     default:
-      return [];
+      return definitionOf(request).hostUsers?.(state, request) ?? [];
   }
 }
 
@@ -157,16 +138,15 @@ function ofInstance(state: OrchestratorState, id: string): HostUser[] {
 /** The spec was parsed with the schema of its kind. */
 function ofResource(
   state: OrchestratorState,
-  { kind, name, spec }: RequestOf<'applyResource'>,
-): HostUser[] {
+  request: RequestOf<'applyResource'>,
+): readonly HostUser[] {
+  const { kind, name, spec } = request;
   const subject = `${kind.toLowerCase()} ${name}`;
   switch (kind) {
     case 'Namespace': {
       const access = hostAccessIn((spec as NamespaceSpec).allow ?? {});
       return [{ subject, scope: { namespace: name, level: 0 }, access }];
     }
-    case 'Task':
-      return [ofTask(name, spec as DeclaredTask), ...ofTasks(state, followersOf(state, [name]))];
     case 'Config':
     case 'Secret':
     case 'Artifact': {
@@ -175,7 +155,7 @@ function ofResource(
       return [own, ...ofReaders(state, `${kind}/${name}`)];
     }
     default:
-      return [];
+      return RULES.get(kind)?.hostUsers?.(state, request) ?? [];
   }
 }
 
@@ -184,41 +164,10 @@ function ofResource(
  * anything.
  */
 function ofReaders(state: OrchestratorState, resource: string): HostUser[] {
-  const tasks = state
-    .resourcesOf('Task')
-    .filter(({ spec }) => resourcesUsedBy(spec as DeclaredTask).includes(resource))
-    .map(({ name }) => name);
-  return [...usersOf(state, resource).map(ofService), ...ofTasks(state, tasks)];
-}
-
-function ofRuns(state: OrchestratorState, { runs, works }: RequestOf<'submitRuns'>): HostUser[] {
-  const accessOfWorks = works.map(hostAccessOfTask);
-  const adHoc = runs.flatMap(({ id, work }) => {
-    const access = work === undefined ? [] : (accessOfWorks[work] ?? []);
-    return access.length === 0 ? [] : { subject: `run ${id}`, scope: scopeOfRun(id), access };
-  });
-  const names = new Set(runs.flatMap(({ name, work }) => (work === undefined ? name : [])));
-  return [...adHoc, ...ofTasks(state, [...names, ...followersOf(state, [...names])])];
-}
-
-function ofTask(name: string, spec: DeclaredTask): HostUser {
-  const access = hostAccessOfTask(workOf(spec));
-  return { subject: `task ${name}`, scope: scopeOfName(name), access };
-}
-
-function ofTasks(state: OrchestratorState, names: readonly string[]): HostUser[] {
-  return names.flatMap((name) => {
-    const record = state.resource('Task', name);
-    return record ? ofTask(name, record.spec as DeclaredTask) : [];
-  });
-}
-
-/** The tasks that `after` starts, directly or indirectly, when the tasks in `names` succeed. */
-function followersOf(state: OrchestratorState, names: readonly string[]): string[] {
-  const reached = new Set(names);
-  const tasks = state.resourcesOf('Task');
-  for (const task of reached)
-    for (const { name, spec } of tasks)
-      if ((spec as DeclaredTask).after.includes(task)) reached.add(name);
-  return [...reached].slice(names.length);
+  const programs = programsThatUse(state, resource).map(({ access, name, singular }) => ({
+    subject: `${singular} ${name}`,
+    scope: scopeOfName(name),
+    access,
+  }));
+  return [...usersOf(state, resource).map(ofService), ...programs];
 }

@@ -3,13 +3,14 @@
  * namespaces have published.
  */
 
-import { ObjectTable } from '../../../features/artifacts/core/object-table.ts';
 import { namespaceOf, namespaceOfKey, relativeKey } from '../../base/namespaces.ts';
 import { foreignReferences } from '../../kinds/references.ts';
 import type { ServiceSpec } from '../../model/spec/service.ts';
 import { mayUse } from '../../model/spec/sharing.ts';
 import type { ServiceRecord } from '../state/records.ts';
 import type { OrchestratorState } from '../state/state.ts';
+import { storedObjects } from '../state/queries.ts';
+import { matchesPattern } from '../../model/object.ts';
 
 /** `user` is a namespace. */
 export function isSharedWith({ generation, service, specs }: ServiceRecord, user: string): boolean {
@@ -22,7 +23,7 @@ export function isSharedWith({ generation, service, specs }: ServiceRecord, user
  */
 export function findUnshared(
   state: OrchestratorState,
-  kind: 'Service' | 'Task',
+  kind: string,
   spec: unknown,
   user: string,
 ): string[] {
@@ -34,10 +35,8 @@ export function findUnshared(
         : `service ${name} with sharedWith: [${user}]`;
     }
     if (named !== 'object') return [];
-    const isShared = state
-      .part(ObjectTable)
-      .matching(name)
-      .some((one) => mayUse(user, namespaceOfKey(name), one));
+    const isShared = storedObjects(state).some(
+(one) => matchesPattern(name, one.key) && mayUse(user, namespaceOfKey(name), one));
     return isShared ? [] : `object ${relativeKey(name, user)} that is shared with ${user}`;
   });
 }

@@ -13,13 +13,13 @@
  *    token, with the key that the formation names (ADR 0025).
  */
 
-import { Formations } from '../../../features/micro-clouds/core/orchestrator/formations.ts';
 import { ok, type Result, refused } from '../../base/result.ts';
 import type { ErrorCode } from '../../model/errors.ts';
 import type { ChildKind, ChildRecord, TokenRecord } from '../../model/messages/membership.ts';
 import { hasExpired, type TokenRole } from '../../model/token.ts';
 import type { ReplicaRecord, ReplicaRole } from '../../model/views/replicas.ts';
 import type { OrchestratorState } from '../state/state.ts';
+import { managedClusterOf } from '../state/queries.ts';
 
 /** The tolerated clock skew between two machines. Certificates are backdated by this much. */
 export const CLOCK_SKEW_MAX_MS = 5 * 60_000;
@@ -79,7 +79,7 @@ export function findToken(
   { name, tokenId }: Pick<AdmissionRequest, 'name' | 'tokenId'>,
 ): TokenRecord | undefined {
   if (tokenId !== NO_TOKEN) return state.tokens.get(tokenId);
-  const member = state.part(Formations).own?.members.find((one) => one.name === name);
+  const member = managedClusterOf(state)?.members.find((one) => one.name === name);
   if (!member) return undefined;
   const { isVoter, publicKeyFingerprint } = member;
   return {

@@ -6,20 +6,13 @@
  *    and tasks name. A cluster also reads the objects that their owner has shared with sites.
  */
 
-import { TaskQueue } from '../../../features/tasks/core/task-queue.ts';
-import type { Scope } from '../../access/principal.ts';
 import { ProgramObjects } from '../../access/program-objects.ts';
-import { scopeOfInstance, scopeOfRun } from '../../access/scopes.ts';
+import { scopeOfInstance } from '../../access/scopes.ts';
 import type { ObjectView } from '../../model/object.ts';
 import type { BlobReference } from '../../model/spec/artifact.ts';
-import type { ServiceSpec } from '../../model/spec/service.ts';
 import { isSharedWithSites } from '../../model/spec/sharing.ts';
 import type { OrchestratorState } from '../state/state.ts';
-
-interface AssignedProgram {
-  readonly spec: Pick<ServiceSpec, 'blobs' | 'objects'>;
-  readonly scope: Scope;
-}
+import { type AssignedProgram, featureProgramsOn } from '../state/queries.ts';
 
 export function mayReadObject(
   state: OrchestratorState,
@@ -40,7 +33,7 @@ export function assignedBlobs(state: OrchestratorState, child: string): readonly
   const specs = [...services].flatMap((key) => [
     ...(state.services.get(key)?.specs.values() ?? []),
   ]);
-  return [...specs, ...leasedPrograms(state, child).map(({ spec }) => spec)].flatMap(
+  return [...specs, ...featureProgramsOn(state, child).map(({ spec }) => spec)].flatMap(
     ({ blobs = [] }) => blobs,
   );
 }
@@ -48,14 +41,6 @@ export function assignedBlobs(state: OrchestratorState, child: string): readonly
 function assignedPrograms(state: OrchestratorState, child: string): readonly AssignedProgram[] {
   const instances = state
     .instancesOn(child)
-    .map((instance) => ({ spec: state.specOf(instance), scope: scopeOfInstance(instance.id) }));
-  return [...instances, ...leasedPrograms(state, child)];
-}
-
-function leasedPrograms(state: OrchestratorState, child: string): readonly AssignedProgram[] {
-  const tasks = state.part(TaskQueue);
-  return [...tasks.leases.of(child).parts.values()].map(({ run }) => ({
-    spec: tasks.workOf(run).program,
-    scope: scopeOfRun(run.id),
-  }));
+    .map((instance) => ({ id: instance.id, spec: state.specOf(instance), scope: scopeOfInstance(instance.id) }));
+  return [...instances, ...featureProgramsOn(state, child)];
 }

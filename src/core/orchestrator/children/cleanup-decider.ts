@@ -5,21 +5,24 @@ import type { OrchestratorContext } from '../context.ts';
 import type { ParentSession } from '../parent/parent-session.ts';
 import type { Decider } from '../rounds.ts';
 import type { Command } from '../state/commands.ts';
-import { type CleanupStep, decideCleanup } from './cleanup.ts';
+import type { CleanupStep } from './cleanup.ts';
+import type { FeatureController } from '../feature.ts';
 
 const CHECK_MS = 60_000;
 
 export class CleanupDecider implements Decider {
   readonly #context: OrchestratorContext;
   readonly #parent: ParentSession;
+  readonly #features: readonly FeatureController[];
   readonly #probation = new ClockProbation(CHECK_MS);
   /** Whether the last check has found anything. */
   #isDue = false;
   #checkedMs = 0;
 
-  constructor(context: OrchestratorContext, parent: ParentSession) {
+  constructor(context: OrchestratorContext, parent: ParentSession, features: readonly FeatureController[]) {
     this.#context = context;
     this.#parent = parent;
+    this.#features = features;
   }
 
   /**
@@ -48,7 +51,7 @@ export class CleanupDecider implements Decider {
     const { nowMs, state } = this.#context;
     const { imageRetentionMs: retentionMs } = this.#parent;
     this.#probation.note(nowMs);
-    const steps = decideCleanup(this.#context, nowMs, this.#probation);
+    const steps = this.#features.flatMap((feature) => feature.findExpired?.(this.#probation) ?? []);
     return retentionMs === undefined || retentionMs === state.parentImageRetentionMs
       ? steps
       : [...steps, { do: 'setParentImages', retentionMs }];

@@ -3,9 +3,8 @@
  * no others (ADR 0050). A child forgets them when it opens a new session.
  */
 
-import { TaskQueue } from '../../../features/tasks/core/task-queue.ts';
 import type { Scope } from '../../access/principal.ts';
-import { scopeOfAttempt, scopeOfInstance } from '../../access/scopes.ts';
+import { scopeOfInstance } from '../../access/scopes.ts';
 import { isEqual } from '../../base/equal.ts';
 import { limits } from '../../base/limits/limits.ts';
 import type { NamespaceSpec } from '../../kinds/namespace/schema.ts';
@@ -13,6 +12,7 @@ import { type DiskQuota, DiskQuotas } from '../../model/messages/disk-quotas.ts'
 import type { OrchestratorContext } from '../context.ts';
 import { withoutChanges } from './desired.ts';
 import type { ObservedChild } from './observed-child.ts';
+import { featureProgramsOn } from '../state/queries.ts';
 
 export class DiskQuotaSender {
   /** The quotas that the parent has sent. They are not replicated. */
@@ -63,7 +63,7 @@ export class DiskQuotaSender {
     return [
       ...(sent && sent.session === link.session ? sent.quotas.all : []),
       ...[...state.instancesOn(child)].map(({ id }) => scopeOfInstance(id)),
-      ...[...state.part(TaskQueue).leases.of(child).parts.keys()].map(scopeOfAttempt),
+      ...featureProgramsOn(state, child).map(({ scope }) => scope),
     ];
   }
 

@@ -7,7 +7,6 @@
  * so the cluster sends nothing until it has heard from the home.
  */
 
-import { Formations } from '../../../features/micro-clouds/core/orchestrator/formations.ts';
 import { splitByLength } from '../../base/collections/batches.ts';
 import { limits } from '../../base/limits/limits.ts';
 import type { ConfigSpec } from '../../kinds/config/schema.ts';
@@ -28,6 +27,7 @@ import { type LabelledChild, maySelect } from './child-labels.ts';
 import { withoutChanges } from './desired.ts';
 import { summaryOf } from './node-labels.ts';
 import type { ObservedChild } from './observed-child.ts';
+import { claimOn, managedClusterOf } from '../state/queries.ts';
 
 export class NodeContentsSender {
   readonly #context: OrchestratorContext;
@@ -66,7 +66,7 @@ export class NodeContentsSender {
     const link = observations.children.get(name);
     if (!member || !link || (this.#all.size === 0 && link.sentContents.size === 0)) return;
     // The home has not responded yet.
-    if (state.part(Formations).own !== null && state.upstream === null) return;
+    if (managedClusterOf(state) !== null && state.upstream === null) return;
     const wanted = this.#wantedFor(member, link);
     const unset = [...link.sentContents.keys()].filter((id) => !wanted.has(id));
     const set = [...wanted.values()].filter(
@@ -211,7 +211,8 @@ export function progressOf(
     const member = state.children.get(name);
     const child = member && labelledChild(state, member, link);
     // A free node that works in a formed cluster counts there.
-    if (!child || (member.record.isFree && state.part(Formations).formationOf(name))) continue;
+    const claim = member?.record.isFree ? claimOn(state, name) : null;
+    if (!child || claim?.isMember || claim?.isFormerMember) continue;
     const report = link.contents.get(contents.id);
     if (report?.digest === contents.digest) {
       ready += report.ready;

@@ -1,18 +1,26 @@
 /**
- * Everything that the orchestrator needs to know about one type of request. No field has a default,
- * so a new request cannot bypass a permission, a quota, the audit trail or the version gate.
+ * Everything that the orchestrator needs to know about one type of request. The permission, the quota,
+ * the audit record and the protocol version have no default, so a new request cannot bypass them.
  */
 
 import type { Permission } from '../../access/permissions.ts';
-import type { Scope } from '../../access/principal.ts';
+import type { Scope, Principal } from '../../access/principal.ts';
 import type { RequestRefusal } from '../../model/requests.ts';
 import type { Changes, RequestAnswer } from '../state/changes.ts';
 import type { OrchestratorState } from '../state/state.ts';
+import type { HostUser } from '../../access/host-access.ts';
+import type { ServiceSpec } from '../../model/spec/service.ts';
 export interface RequestDefinition<Request> {
   /** The protocol version that every replica needs in order to apply the request (ADR 0062). */
   readonly since: number | ((request: Request) => number);
   /** The permissions that the sender needs (ADR 0041). */
   needs(request: Request): readonly RequiredPermission[];
+  /** For permissions that depend on the state: returns a refusal if the sender lacks one. */
+  refuseSender?(state: OrchestratorState, sender: Principal, request: Request): RequestRefusal | null;
+  /** The programs, other than services, that the request starts (ADR 0044). */
+  hostUsers?(state: OrchestratorState, request: Request): readonly HostUser[];
+  /** Needed only if the request contains specs: returns a copy with each spec converted. */
+  withSpecs?(request: Request, convert: ConvertSpec): object;
   /** What the audit trail records (ADR 0043). */
   audit(request: Request): AuditedAction | readonly AuditedAction[];
   /**
@@ -30,6 +38,9 @@ export interface RequestDefinition<Request> {
   /** Applies the committed request, or changes nothing and returns why it is refused. */
   apply(state: OrchestratorState, request: Request, changes: Changes, atMs: number): RequestAnswer;
 }
+
+/** Converts a spec to the form in which the log stores it, or back. */
+export type ConvertSpec = (spec: ServiceSpec) => unknown;
 
 export type RequestDefinitions<Request extends { readonly type: string }> = {
   readonly [Type in Request['type']]: RequestDefinition<Extract<Request, { type: Type }>>;

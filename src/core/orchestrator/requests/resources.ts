@@ -17,6 +17,8 @@ export const RESOURCE_REQUESTS = {
   applyResource: {
     since: ({ kind, spec }) => sinceOfResource(kind, spec),
     needs,
+    refuseSender: (state, sender, { kind, name, spec }) =>
+ RULES.get(kind)?.refuseSender?.(state, sender, name, spec) ?? null,
     audit: ({ kind, name }) => auditResource(kind, name),
     quota: (state, request) => RULES.get(request.kind)?.quota?.(state, request) ?? null,
     createsIn: ({ kind, name }) => (kind in REFERENCE_FIELDS ? [namespaceOf(name)] : []),
@@ -27,6 +29,8 @@ export const RESOURCE_REQUESTS = {
   deleteResource: {
     since: ({ kind }) => kindOf(kind).since,
     needs,
+    refuseSender: (state, sender, { kind, name }) =>
+ RULES.get(kind)?.refuseSender?.(state, sender, name, undefined) ?? null,
     audit: (request) => auditAs(request.kind.toLowerCase(), 'delete')(request),
     quota: null,
     createsIn: null,

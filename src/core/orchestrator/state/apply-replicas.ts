@@ -8,8 +8,6 @@
  *  - admission/at-least-one-voter: At least one replica is a voter.
  */
 
-import { ObjectTable } from '../../../features/artifacts/core/object-table.ts';
-import { TaskQueue } from '../../../features/tasks/core/task-queue.ts';
 import { isEqual } from '../../base/equal.ts';
 import { limits } from '../../base/limits/limits.ts';
 import { ok } from '../../base/result.ts';
@@ -155,8 +153,7 @@ export function applyRecovery(
   // The gap grows with time, so a backup that is restored twice continues with different numbers.
   const skipped = NUMBERS_LEFT_OUT + Math.max(0, Math.floor((atMs - state.createdAtMs) / 1000));
   state.nextNumber += skipped;
-  state.part(TaskQueue).nextRun += skipped;
-  state.part(ObjectTable).skipVersions(skipped);
+  for (const part of state.parts) part.skipNumbers?.(skipped);
   for (const child of state.children.values()) child.awaitsVolumeReport = true;
   for (const service of state.services.values())
     if (state.instancesOf(service.key).some(({ child }) => child !== null))

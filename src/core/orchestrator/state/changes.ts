@@ -1,6 +1,5 @@
 /** What one entry of the log has changed, for the parts that have to act on it. */
 
-import { TaskChanges } from '../../../features/tasks/core/changes.ts';
 import type { Result } from '../../base/result.ts';
 import type { RequestOutcome, RequestRefusal } from '../../model/requests.ts';
 import type { EventView } from '../../model/views/views.ts';
@@ -31,10 +30,10 @@ export interface AppliedChanges {
   readonly changedResources: ReadonlySet<string>;
   /** Whether the configs or secrets that nodes get as files have changed (node-contents.ts). */
   readonly hasNewNodeContents: boolean;
-  readonly tasks: TaskChanges;
   /** Whether a replica was added, removed or moved, or has changed its role. */
   readonly groupChanged: boolean;
   readonly events: readonly NewEvent[];
+  readonly part: Changes['part'];
 }
 
 export class Changes {
@@ -48,14 +47,20 @@ export class Changes {
   readonly removedInstances: string[] = [];
   readonly removedServices: string[] = [];
   readonly changedResources = new Set<string>();
-  readonly tasks = new TaskChanges();
   hasNewNodeContents = false;
   capacityFreed = false;
   groupChanged = false;
   readonly events: NewEvent[] = [];
+  readonly #parts = new Map<new () => object, object>();
 
   constructor(actor?: string) {
     this.actor = actor;
+  }
+
+  /** Returns a feature's record of what the entry has changed. It is created on first use. */
+  part<Part extends object>(partClass: new () => Part): Part {
+    if (!this.#parts.has(partClass)) this.#parts.set(partClass, new partClass());
+    return this.#parts.get(partClass) as Part;
   }
 
   event(subject: string, message: string, level: 'info' | 'warning' = 'info'): void {

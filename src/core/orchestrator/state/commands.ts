@@ -3,9 +3,7 @@
  * the parent. Each entry contains the time of its proposal, because `apply` reads no clock.
  */
 
-import type { FeatureCommand } from '../../../features/orchestrator.ts';
-import type { BeginTask, TaskStep } from '../../../features/tasks/core/steps.ts';
-import type { TaskWork } from '../../../features/tasks/core/task-messages.ts';
+import { type FeatureCommand, ORCHESTRATOR_FEATURES } from '../../../features/orchestrator.ts';
 import { must } from '../../base/assert.ts';
 import type { AccessOrders } from '../../model/access.ts';
 import type { SentAssignment } from '../../model/messages/messages.ts';
@@ -13,7 +11,6 @@ import type { ContentsOrders } from '../../model/messages/node-contents.ts';
 import type { VolumeReport } from '../../model/messages/volume-ids.ts';
 import type { ClientRequest } from '../../model/requests.ts';
 import type { PublishedPort } from '../../model/spec/publish.ts';
-import type { ServiceSpec } from '../../model/spec/service.ts';
 import { readSpec, writeSpec } from '../../model/spec/stored-spec.ts';
 import type {
   CandidateFacts,
@@ -25,6 +22,8 @@ import type { ReplicaRecord } from '../../model/views/replicas.ts';
 import type { AuditFacts } from '../audit/apply-audited.ts';
 import type { CleanupStep } from '../children/cleanup.ts';
 import type { Addition, MigrationTarget, StopReason } from './records.ts';
+import { definitionOf } from '../requests/requests.ts';
+import type { ConvertSpec } from '../requests/definition.ts';
 
 /** One decision of the leader. `apply` checks again whether it still holds, and skips it if not. */
 export type Decision =
@@ -266,29 +265,16 @@ export function decodeCommand(text: string): LoggedCommand {
 }
 
 /** The command with each spec in it converted. */
-function withSpecs(
-  command: Exclude<Command, Decide>,
-  convert: (spec: ServiceSpec) => unknown,
-): object {
-  const convertWork = <W extends TaskWork>(work: W) => ({
-    ...work,
-    program: convert(work.program),
-  });
-  const convertStep = (step: TaskStep | BeginTask) =>
-    step.do === 'obey'
-      ? { ...step, orders: { ...step.orders, works: step.orders.works.map(convertWork) } }
-      : step;
+function withSpecs(command: Exclude<Command, Decide>, convert: ConvertSpec): object {
   if (command.type === 'parentDesired')
     return {
       ...command,
       set: command.set.map((assignment) => ({ ...assignment, spec: convert(assignment.spec) })),
     };
-  if (command.type === 'tasks') return { ...command, steps: command.steps.map(convertStep) };
-  if (command.type !== 'request') return command;
-  if (command.request.type === 'submitRuns') {
-    const works = command.request.works.map(convertWork);
-    return { ...command, request: { ...command.request, works } };
+  if (command.type === 'request') {
+    const request = definitionOf(command.request).withSpecs?.(command.request, convert);
+    return request ? { ...command, request } : command;
   }
-  if (command.request.type !== 'applyService') return command;
-  return { ...command, request: { ...command.request, spec: convert(command.request.spec) } };
+  const owner = ORCHESTRATOR_FEATURES.find(({ commands }) => command.type in commands);
+  return owner?.withSpecs?.(command, convert) ?? command;
 }

@@ -17,7 +17,7 @@
  *    a service with volumes.
  */
 
-import { FEATURE_STATE } from '../../../features/state.ts';
+import { FEATURE_STATE, FEATURE_QUERIES } from '../../../features/state.ts';
 import { DecisionChain } from '../../../services/scheduling/core/decision-chain.ts';
 import { assertVolumes, VolumeTable } from '../../../services/volumes/core/volumes.ts';
 import { AccessTable } from '../../access/access-table.ts';
@@ -42,12 +42,15 @@ import {
   type ServiceRecord,
 } from './records.ts';
 import type { StoredState } from './stored-state.ts';
+import type { StateQueries } from './queries.ts';
 
 /** The part of the replicated state that belongs to one feature. */
 export interface StatePart {
   toJSON(): unknown;
   /** Replaces the contents with a result of `toJSON`. Undefined empties the part. */
   restore(stored: unknown): void;
+  /** After a recovery: skips this many ids or versions, which the lost log may have used. */
+  skipNumbers?(count: number): void;
   /** Checks the part's invariants, in simulations and tests. */
   assert?(): void;
 }
@@ -94,6 +97,7 @@ export class OrchestratorState {
   decisions: DecisionChain;
   readonly audit: AuditTrail;
   readonly hash: Hash;
+  readonly queries: readonly StateQueries[] = FEATURE_QUERIES;
   readonly #parts = new Map<StatePartClass, StatePart>();
 
   // Indexes, which `restore` rebuilds.
@@ -114,6 +118,10 @@ export class OrchestratorState {
   /** Returns the state of a feature. Its class must be listed in `src/features/state.ts`. */
   part<Part extends StatePart>(partClass: StatePartClass<Part>): Part {
     return must(this.#parts.get(partClass), 'a listed part of the state') as Part;
+  }
+
+  get parts(): Iterable<StatePart> {
+    return this.#parts.values();
   }
 
   resource(kind: string, name: string): ResourceRecord | undefined {
@@ -370,7 +378,7 @@ function addTo<T>(index: Map<string, Set<T>>, key: string, one: T): void {
 
 /** Checks the `state/` invariants and the invariants of each part, for simulation and tests. */
 export function assertState(state: OrchestratorState): void {
-  for (const Part of Object.values(FEATURE_STATE)) state.part(Part).assert?.();
+  for (const part of state.parts) part.assert?.();
   assertVolumes(state);
   for (const instance of state.instances.values()) {
     const service = must(

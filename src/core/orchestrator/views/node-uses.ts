@@ -3,12 +3,12 @@
  * which a node is connected, so a new leader starts without history.
  */
 
-import { Formations } from '../../../features/micro-clouds/core/orchestrator/formations.ts';
 import { UseHistory } from '../../capacity/use-history.ts';
 import type { NodeUsageView, NodeUse } from '../../model/messages/node-use.ts';
 import { cleanupPolicyOf } from '../children/cleanup.ts';
 import type { ChangeFeed } from '../state/change-feed.ts';
 import type { OrchestratorState } from '../state/state.ts';
+import { managedClusterOf } from '../state/queries.ts';
 
 const RETENTION_MS = 86_400_000;
 
@@ -43,6 +43,6 @@ export class NodeUses {
 
   get retentionMs(): number {
     const { metrics } = cleanupPolicyOf(this.#state);
-    return metrics ?? this.#state.part(Formations).own?.retention ?? RETENTION_MS;
+    return metrics ?? managedClusterOf(this.#state)?.retention ?? RETENTION_MS;
   }
 }

@@ -1,6 +1,5 @@
 /** What the API shows of the state and the observations. Nothing here changes anything. */
 
-import { Formations } from '../../../features/micro-clouds/core/orchestrator/formations.ts';
 import type { PublishedPorts } from '../../../services/connections/core/published-ports.ts';
 import { isBoundToData } from '../../../services/volumes/core/shared-folders.ts';
 import { describeVolumes, WAITS_FOR_VOLUMES } from '../../../services/volumes/core/volumes.ts';
@@ -21,6 +20,7 @@ import type { InstanceRecord } from '../state/records.ts';
 import type { OrchestratorState } from '../state/state.ts';
 import type { NodeUses } from './node-uses.ts';
 import type { ReadingSums } from './reading-sums.ts';
+import { claimOn } from '../state/queries.ts';
 
 export interface ViewContext {
   readonly state: OrchestratorState;
@@ -234,7 +234,7 @@ export function childState(
   const member = must(state.children.get(name), `child ${name}`);
   const { isFree } = member.record;
   const link = observations.children.get(name);
-  if (isFree && state.part(Formations).holderOf(name)) return link?.session ? 'reserved' : 'used';
+  if (isFree && claimOn(state, name)?.isReserved) return link?.session ? 'reserved' : 'used';
   if (!link?.hasConnected) return 'expected';
   if (link.session === null || isSilent(link, nowMs))
     return !isFree && nowMs - link.lastHeardMs > SHOWN_LOST_AFTER_MS ? 'lost' : 'silent';

@@ -17,9 +17,9 @@ import type { Observations } from '../../../core/orchestrator/children/observati
 import type { ChildState, ResourceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import type { NodeUses } from '../../../core/orchestrator/views/node-uses.ts';
-import { Formations } from '../../micro-clouds/core/orchestrator/formations.ts';
 import { type AlertStep, AlertTable, type WatchedNode } from './alerts.ts';
 import type { StoredAlertSpec } from './schema.ts';
+import { claimOn } from '../../../core/orchestrator/state/queries.ts';
 
 /**
  * A firing alert is resolved only below this fraction of its threshold, so that it does not flap.
@@ -134,7 +134,7 @@ class AlertJudge {
     if (!this.#isSelected(child)) return QUIET;
     // The node works in a formed cluster, whose alerts watch it.
     const isAway = isFree && !observations.hasSession(name);
-    return isAway && state.part(Formations).holderOf(name) ? QUIET : verdict;
+    return isAway && claimOn(state, name)?.isReserved ? QUIET : verdict;
   }
 
   /** A cluster is selected if any of its nodes is. */

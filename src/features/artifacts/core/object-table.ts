@@ -61,7 +61,7 @@ export class ObjectTable implements StatePart {
     this.#objects.set(key, sharedWith?.length ? { ...object, sharedWith } : object);
   }
 
-  skipVersions(count: number): void {
+  skipNumbers(count: number): void {
     this.#lastVersion += count;
   }
 

@@ -4,10 +4,10 @@
  */
 
 import { ProgramObjects } from '../../../core/access/program-objects.ts';
-import { scopeOfInstance, scopeOfRun } from '../../../core/access/scopes.ts';
+import { scopeOfInstance } from '../../../core/access/scopes.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
-import { TaskQueue } from '../../tasks/core/task-queue.ts';
+import { featureProgramsOn } from '../../../core/orchestrator/state/queries.ts';
 
 /**
  * `id` is the id of an instance or a task attempt. Throws `not_found` if the child does not run it.
@@ -18,9 +18,7 @@ export function objectUsesOf(state: OrchestratorState, child: string, id: string
     const spec = state.services.get(instance.service)?.specs.get(instance.generation);
     if (spec) return new ProgramObjects(spec.objects, scopeOfInstance(id));
   }
-  const tasks = state.part(TaskQueue);
-  const leased = tasks.leases.of(child).parts.get(id);
-  if (leased)
-    return new ProgramObjects(tasks.workOf(leased.run).program.objects, scopeOfRun(leased.run.id));
+  const program = featureProgramsOn(state, child).find((one) => one.id === id);
+  if (program) return new ProgramObjects(program.spec.objects, program.scope);
   throw new CodedError('not_found', `instance or task ${id} on ${child}`);
 }

@@ -1,10 +1,8 @@
 /**
  * The blobs that an orchestrator needs: artifacts/keep-used-blobs in docs/adr/0030-artifacts.md.
  */
-import { type BlobReference, blobOf, contentsOf } from '../../../core/model/spec/artifact.ts';
+import { type BlobReference, contentsOf } from '../../../core/model/spec/artifact.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
-import { resultsOfPlaces } from '../../tasks/core/parent-reports.ts';
-import { TaskQueue } from '../../tasks/core/task-queue.ts';
 import { ObjectTable } from './object-table.ts';
 
 /** The blobs of the orchestrator's own artifacts and objects. Every replica holds them. */
@@ -26,9 +24,5 @@ export function* usedBlobs(state: OrchestratorState): Generator<BlobReference> {
   yield* namedBlobs(state);
   for (const { specs } of state.services.values())
     for (const { blobs = [] } of specs.values()) yield* blobs;
-  for (const { program } of state.part(TaskQueue).works()) yield* program.blobs ?? [];
-  // The parent has not fetched these output files yet.
-  for (const { isOfParent, parts } of state.part(TaskQueue).runs.values())
-    if (isOfParent)
-      for (const { outputs = [] } of resultsOfPlaces(parts)) yield* outputs.map(blobOf);
+  for (const feature of state.queries) yield* feature.blobsInUse?.(state) ?? [];
 }

@@ -7,7 +7,12 @@ import { NO_USE } from '../../../core/capacity/quota-use.ts';
 import type { RequestRefusal } from '../../../core/model/requests.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { checkGrowths } from '../../../core/quotas/check-growth.ts';
-import { countNodes } from '../../../core/quotas/namespace-use.ts';
+import { resourcesIn } from '../../../core/quotas/namespace-use.ts';
+import type { ResourceRecord } from '../../../core/orchestrator/state/records.ts';
+import { Formations } from './orchestrator/formations.ts';
+import type { ScalingPolicySpec } from './kinds/scaling-policy/schema.ts';
+import { isOpen } from './orchestrator/formation-records.ts';
+import { clustersOf, type TopologySpec } from './topology.ts';
 
 export function checkNodeQuota(
   state: OrchestratorState,
@@ -22,3 +27,41 @@ export function checkNodeQuota(
     },
   );
 }
+
+type NamedSpec = Pick<ResourceRecord, 'kind' | 'name' | 'spec'>;
+
+/**
+ * Counts the nodes of the namespace's topologies, as if the topologies and policies in `changed`
+ * were applied.
+ */
+export function countNodes(
+  state: OrchestratorState,
+  namespace: string,
+  changed: readonly NamedSpec[] = [],
+): number {
+  const formations = state.part(Formations);
+  const specsOf = <Spec>(kind: string) => {
+    const all = [...resourcesIn(state, kind, namespace), ...changed];
+    return new Map(all.flatMap((one) => (one.kind === kind ? [[one.name, one.spec as Spec]] : [])));
+  };
+  const policies = [...specsOf<ScalingPolicySpec>('ScalingPolicy').values()];
+  const countDeclared = (topology: string, declared: TopologySpec) =>
+    clustersOf(declared).reduce((sum, { cluster, region, spec }) => {
+      const path = `${topology}/${region}/${cluster}`;
+      const { count: present = 0 } = formations.plannedAt(path) ?? {};
+      const scaled = policies.flatMap((policy) => (policy.cluster === path ? policy.max : []));
+      const selected = spec.count === undefined ? 0 : Math.max(spec.count, present, ...scaled);
+      return sum + Object.keys(spec.nodes).length + selected;
+    }, 0);
+  let nodes = 0;
+  for (const [name, spec] of specsOf<TopologySpec>('Topology')) {
+    // A change that fails or is reverted returns to the previous topology.
+    const operation = formations.operationOf(name);
+    const before =
+      operation && isOpen(operation) ? operation.before : formations.goals.get(name)?.beforeCanary;
+    const specs = before ? [spec, before.resource.spec as TopologySpec] : [spec];
+    nodes += Math.max(...specs.map((one) => countDeclared(name, one)));
+  }
+  return nodes;
+}
+

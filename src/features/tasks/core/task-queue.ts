@@ -342,6 +342,10 @@ export class TaskQueue implements StatePart {
     one.part.child = undefined;
   }
 
+  skipNumbers(count: number): void {
+    this.nextRun += count;
+  }
+
   assert(): void {
     assertTasks(this);
   }

@@ -19,12 +19,11 @@ import type {
   ServiceSpec,
   SpecWithVariants,
 } from '../../../core/model/spec/service.ts';
-import { mayUse } from '../../../core/model/spec/sharing.ts';
+import { mayUse, type Shared } from '../../../core/model/spec/sharing.ts';
 import type { Variant } from '../../../core/model/spec/variant-schema.ts';
 import { plainSpecsOf } from '../../../core/model/spec/variants.ts';
 import { bootArtifactsOf, WITHOUT_BOOT_FILES } from '../../../core/model/spec/vm.ts';
 import type { ResourceRecord } from '../../../core/orchestrator/state/records.ts';
-import type { ArtifactSpec } from '../../../features/artifacts/core/kind/schema.ts';
 
 /** The configs, secrets and artifacts of an orchestrator, by kind and name. */
 interface Contents {
@@ -36,7 +35,7 @@ function contentsFor(state: Contents, namespace: string): Contents {
   return {
     resource(kind, name) {
       const found = state.resource(kind, name);
-      const shared = kind === 'Artifact' ? (found?.spec as ArtifactSpec | undefined) : undefined;
+      const shared = kind === 'Artifact' ? (found?.spec as Shared | undefined) : undefined;
       return mayUse(namespace, namespaceOf(name), shared) ? found : undefined;
     },
   };
@@ -214,7 +213,7 @@ function sealedSecretsOf(state: Contents, spec: ServiceSpec): ServiceSpec['seale
 }
 
 function artifactNamed(state: Contents, name: string): BlobReference | undefined {
-  const spec = state.resource('Artifact', name)?.spec as ArtifactSpec | undefined;
+  const spec = state.resource('Artifact', name)?.spec as BlobReference | undefined;
   return spec && contentsOf(spec);
 }
 

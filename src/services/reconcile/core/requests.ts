@@ -56,6 +56,7 @@ export const SERVICE_REQUESTS = {
         return growthOfService(state, name, replicas, withContents(state, spec, namespaceOf(name)));
       }),
     createsIn: ({ name }) => [namespaceOf(name)],
+    withSpecs: (request, convert) => ({ ...request, spec: convert(request.spec) }),
     apply: applyService,
   },
   deleteService: {

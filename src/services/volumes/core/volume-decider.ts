@@ -5,9 +5,9 @@ import type { ObservedChild } from '../../../core/orchestrator/children/observed
 import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
 import type { Decider } from '../../../core/orchestrator/rounds.ts';
 import type { Command } from '../../../core/orchestrator/state/commands.ts';
-import { Formations } from '../../../features/micro-clouds/core/orchestrator/formations.ts';
 import type { VolumeRecord } from './volume-id-table.ts';
 import { isNews } from './volume-ids.ts';
+import { claimOn } from '../../../core/orchestrator/state/queries.ts';
 
 /** No further child is added to a log entry once it has this many reports. */
 const REPORTS_PER_ENTRY = 1_000;
@@ -52,7 +52,7 @@ export class VolumeDecider implements Decider {
     const news: ChildVolumes[] = [];
     let count = 0;
     for (const [child, link] of observations.children) {
-      const hasLeft = state.part(Formations).clusterOf(child) !== undefined;
+      const hasLeft = claimOn(state, child)?.isMember === true;
       if (link.session === null && !hasLeft) continue;
       const reports = (hasLeft ? NONE : link.volumes) ?? NONE;
       const records = state.volumes.ids.of(child);

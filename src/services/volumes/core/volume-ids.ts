@@ -39,7 +39,6 @@ import type {
 } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import type { Demand } from '../../../core/placement/requirement.ts';
-import { Formations } from '../../../features/micro-clouds/core/orchestrator/formations.ts';
 import { assignmentOf, reviseAssignment } from '../../reconcile/core/services.ts';
 import { mergeReports, type VolumeRecord } from './volume-id-table.ts';
 import { servicesOf } from './volume-requests.ts';
@@ -50,6 +49,7 @@ import {
   ownerOf,
   WAITS_FOR_VOLUMES,
 } from './volumes.ts';
+import { claimOn } from '../../../core/orchestrator/state/queries.ts';
 
 /** A machine that joins may bring data. It reports its volumes as soon as it has connected. */
 const AFTER_JOIN_MS = 3_600_000;
@@ -80,7 +80,7 @@ function recordsAfter(
   child: string,
   reports: readonly VolumeReport[],
 ): readonly VolumeRecord[] {
-  return state.part(Formations).clusterOf(child)
+  return claimOn(state, child)?.isMember
     ? []
     : mergeReports(state.volumes.ids.of(child), reports);
 }

@@ -4,9 +4,9 @@ import { NO_USE } from '../../../../core/capacity/quota-use.ts';
 import { contentsRules } from '../../../../core/kinds/config/rules.ts';
 import type { ResourceRules } from '../../../../core/kinds/kind.ts';
 import { checkGrowth } from '../../../../core/quotas/check-growth.ts';
-import { bytesOf } from '../../../../core/quotas/namespace-use.ts';
 import { artifactLimits } from '../limits.ts';
 import type { ArtifactSpec } from './schema.ts';
+import { bytesOf } from '../queries.ts';
 
 /** Unlike configs and secrets, artifacts cannot be delivered to nodes as a whole. */
 type ForServices = ArtifactSpec & { readonly nodes?: undefined };

@@ -6,6 +6,7 @@ import { applyFormationStep } from './apply-formations.ts';
 import { applyOwnFormation } from './apply-own-formation.ts';
 import { FormationController } from './formation-controller.ts';
 import type { FormationStep } from './formation-steps.ts';
+import { applyCleanupStep, type FormationCleanupStep } from './cleanup.ts';
 
 export interface MicroCloudTypes {
   readonly command: /** Decisions about clusters that are formed from free nodes. */
@@ -14,6 +15,7 @@ export interface MicroCloudTypes {
     | { readonly type: 'ownFormation'; readonly formation: Formation };
   /** The names of the replicas that vote now. Their desired roles are in the state. */
   readonly input: { readonly type: 'votersChanged'; readonly voters: readonly string[] };
+  readonly cleanupStep: FormationCleanupStep;
   readonly effect: never;
   readonly init: {
     /** Set for the founder of a cluster of free nodes (ADR 0025). */
@@ -30,5 +32,6 @@ export const microClouds: OrchestratorFeature<MicroCloudTypes['command']> = {
     ownFormation: (state, { formation }, atMs, changes) =>
       applyOwnFormation({ state, atMs, changes }, formation),
   },
+  cleanUp: (state, step, atMs, changes) => applyCleanupStep({ state, atMs, changes }, step),
   createController: (context) => new FormationController(context),
 };

@@ -5,20 +5,23 @@
 import { isAllowed, type Principal } from '../../../../core/access/principal.ts';
 import { scopeOfVolume } from '../../../../core/access/scopes.ts';
 import { isEqual } from '../../../../core/base/equal.ts';
-import type { ClientRequest, RequestRefusal } from '../../../../core/model/requests.ts';
+import type { RequestRefusal } from '../../../../core/model/requests.ts';
 import type { OrchestratorState } from '../../../../core/orchestrator/state/state.ts';
 import type { TopologySpec } from '../topology.ts';
 import { Formations } from './formations.ts';
 
 const KIND = 'Topology';
 
-/** Returns null if the request may proceed. The refusal does not reveal the other namespace. */
+/**
+ * Returns null if the sender may dissolve the clusters of these topologies. The refusal does not
+ * reveal the other namespace.
+ */
 export function refuseForeignVolumes(
   state: OrchestratorState,
   principal: Principal,
-  request: ClientRequest,
+  dissolved: readonly string[],
 ): RequestRefusal | null {
-  const clusters = topologiesEndedBy(state, request).flatMap((name) =>
+  const clusters = dissolved.flatMap((name) =>
     state
       .part(Formations)
       .clustersOf(name)
@@ -36,21 +39,7 @@ export function refuseForeignVolumes(
   return { code: 'forbidden', what, details: [] };
 }
 
-function topologiesEndedBy(state: OrchestratorState, request: ClientRequest): string[] {
-  const recreates = ({ name, spec }: { readonly name: string; readonly spec: unknown }) =>
-    // The spec was already parsed with the schema of its kind.
-    (spec as TopologySpec).strategy.type === 'recreate' &&
-    !isEqual(state.resource(KIND, name)?.spec, spec);
-  switch (request.type) {
-    case 'dissolveTopology':
-      return [request.name];
-    case 'deleteResource':
-      return request.kind === KIND ? [request.name] : [];
-    case 'applyResource':
-      return request.kind === KIND && recreates(request) ? [request.name] : [];
-    case 'applyTopologies':
-      return request.items.filter(recreates).map(({ name }) => name);
-    default:
-      return [];
-  }
+/** Whether applying the spec dissolves the topology's current clusters. */
+export function recreatesClusters(state: OrchestratorState, name: string, spec: TopologySpec): boolean {
+  return spec.strategy.type === 'recreate' && !isEqual(state.resource(KIND, name)?.spec, spec);
 }

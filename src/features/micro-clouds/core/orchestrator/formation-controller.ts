@@ -19,6 +19,8 @@ import type { FormationStep } from './formation-steps.ts';
 import { Formations } from './formations.ts';
 import { LostMembers } from './lost-members.ts';
 import { ScalingWatch } from './scaling-watch.ts';
+import { decideCleanup, type FormationCleanupStep } from './cleanup.ts';
+import type { ClockProbation } from '../../../../core/base/deadlines.ts';
 
 /**
  * Caps the time counted between two checks, because the clock may have been adjusted or this
@@ -80,6 +82,10 @@ export class FormationController implements FeatureController {
   /** Called when the nodes' home has changed this cluster's formation. */
   desiredReceived({ formation }: DesiredMessage): void {
     if (formation) this.#received = formation;
+  }
+
+  findExpired(probation: ClockProbation): readonly FormationCleanupStep[] {
+    return decideCleanup(this.#context, this.#context.nowMs, probation);
   }
 
   get isAnyDue(): boolean {

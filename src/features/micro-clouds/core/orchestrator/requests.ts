@@ -24,6 +24,8 @@ import {
   reportFormationProblem,
   revertTopology,
 } from './formation-requests.ts';
+import { recreatesClusters, refuseForeignVolumes } from './foreign-volumes.ts';
+import type { TopologySpec } from '../topology.ts';
 
 export type MicroCloudRequest =
   /** Several topologies, which are changed together. */
@@ -79,6 +81,11 @@ export const MICRO_CLOUD_REQUESTS: RequestDefinitions<MicroCloudRequest> = {
     since: ({ items }) =>
       Math.max(1, ...items.map(({ spec }) => sinceOfResource('Topology', spec))),
     needs: ({ items }) => items.flatMap(needs),
+    refuseSender(state, sender, { items }) {
+      // The specs were parsed with the schema of their kind.
+      const recreated = items.filter(({ name, spec }) => recreatesClusters(state, name, spec as TopologySpec));
+      return refuseForeignVolumes(state, sender, recreated.map(({ name }) => name));
+    },
     audit: ({ items }) => items.map(({ name }) => auditResource('Topology', name)),
     quota: (state, { items }) =>
       checkNodeQuota(
@@ -115,6 +122,7 @@ export const MICRO_CLOUD_REQUESTS: RequestDefinitions<MicroCloudRequest> = {
   dissolveTopology: {
     since: 1,
     needs,
+    refuseSender: (state, sender, { name }) => refuseForeignVolumes(state, sender, [name]),
     audit: ({ isForced: force, name, stopsWork: stop }) => ({
       action: 'delete',
       subject: `topology/${name}`,

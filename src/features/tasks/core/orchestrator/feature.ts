@@ -1,5 +1,4 @@
 import type { OrchestratorFeature } from '../../../../core/orchestrator/feature.ts';
-import { quotaLookup } from '../../../../core/quotas/namespace-use.ts';
 import { ObjectTable } from '../../../artifacts/core/object-table.ts';
 import { queueRules } from '../kinds/queue/rules.ts';
 import { taskRules } from '../kinds/task/rules.ts';
@@ -10,6 +9,9 @@ import { TaskQueue } from '../task-queue.ts';
 import { TaskController } from './task-controller.ts';
 import { startFollowers, startScheduled } from './task-requests.ts';
 import type { NextStart } from './task-schedules.ts';
+import { quotaLookup } from './quota-lookup.ts';
+import { withPrograms } from './requests.ts';
+import { TaskChanges } from '../changes.ts';
 
 export interface TaskTypes {
   /** Leases and results of tasks. */
@@ -38,7 +40,7 @@ export const tasks: OrchestratorFeature<TaskTypes['command']> = {
     tasks(state, { steps }, atMs, changes) {
       const quotas = quotaLookup(state);
       const store = { name: state.name, objects: state.part(ObjectTable) };
-      const context = { queue: state.part(TaskQueue), atMs, changes: changes.tasks, store, quotas };
+      const context = { queue: state.part(TaskQueue), atMs, changes: changes.part(TaskChanges), store, quotas };
       for (const step of steps)
         if (step.do === 'begin') startScheduled(state, step.task, changes, atMs);
         else applyTaskStep(context, step);
@@ -46,5 +48,14 @@ export const tasks: OrchestratorFeature<TaskTypes['command']> = {
     },
   },
   fitPeerReport: fitResults,
+  withSpecs(command, convert) {
+    if (command.type !== 'tasks') return null;
+    const steps = command.steps.map((step) =>
+      step.do === 'obey'
+        ? { ...step, orders: { ...step.orders, works: withPrograms(step.orders.works, convert) } }
+        : step,
+    );
+    return { ...command, steps };
+  },
   createController: (context) => new TaskController(context),
 };

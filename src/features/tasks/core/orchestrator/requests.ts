@@ -3,9 +3,10 @@
 import { scopeOfRun } from '../../../../core/access/scopes.ts';
 import { namespaceOfId } from '../../../../core/base/namespaces.ts';
 import { sinceOfSpec } from '../../../../core/model/protocol-version.ts';
-import type { RequestDefinitions } from '../../../../core/orchestrator/requests/definition.ts';
+import type { RequestDefinitions, ConvertSpec } from '../../../../core/orchestrator/requests/definition.ts';
 import type { TaskWork } from '../task-messages.ts';
 import { cancelRun, findQueueRefusal, submitRuns } from './task-requests.ts';
+import { hostUsersOfRuns } from './host-users.ts';
 
 /** `id` is chosen by the client. If a run with that id exists, the request does nothing. */
 export interface RunRequest {
@@ -35,6 +36,8 @@ export const TASK_REQUESTS: RequestDefinitions<TaskRequest> = {
       subject: `run/${runs[0]?.id}`,
       details: { task: runs[0]?.name, runs: runs.length > 1 ? runs.length : undefined },
     }),
+    hostUsers: hostUsersOfRuns,
+    withSpecs: (request, convert) => ({ ...request, works: withPrograms(request.works, convert) }),
     quota: findQueueRefusal,
     createsIn: ({ runs }) => runs.map(({ id }) => namespaceOfId(id)),
     apply: submitRuns,
@@ -49,3 +52,8 @@ export const TASK_REQUESTS: RequestDefinitions<TaskRequest> = {
     apply: cancelRun,
   },
 };
+
+/** Copies of the works, each with its program converted. */
+export function withPrograms(works: readonly TaskWork[], convert: ConvertSpec): object[] {
+  return works.map((work) => ({ ...work, program: convert(work.program) }));
+}

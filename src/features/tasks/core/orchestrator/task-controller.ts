@@ -11,7 +11,6 @@ import type { OrchestratorContext } from '../../../../core/orchestrator/context.
 import type { FeatureController } from '../../../../core/orchestrator/feature.ts';
 import type { AppliedChanges } from '../../../../core/orchestrator/state/changes.ts';
 import type { Command } from '../../../../core/orchestrator/state/commands.ts';
-import { quotaLookup } from '../../../../core/quotas/namespace-use.ts';
 import type { FeatureInput } from '../../../orchestrator.ts';
 import { taskLimits } from '../limits.ts';
 import { planLeases, type TaskChild } from '../plan-leases.ts';
@@ -24,6 +23,8 @@ import { TaskQueue } from '../task-queue.ts';
 import { isGone, partsToGiveUp, placesOfRun, taskChildren } from './task-places.ts';
 import { TaskSchedules } from './task-schedules.ts';
 import { TaskSessions } from './task-sessions.ts';
+import { quotaLookup } from './quota-lookup.ts';
+import { TaskChanges } from '../changes.ts';
 
 /**
  * A child that finishes tasks quickly is leased as many in advance as it finished within this
@@ -79,7 +80,7 @@ export class TaskController implements FeatureController {
 
   entryApplied(changes: AppliedChanges): void {
     this.#isDirty = true;
-    this.#sessions.changed(changes.tasks);
+    this.#sessions.changed(changes.part(TaskChanges));
   }
 
   inputReceived(input: FeatureInput): void {

@@ -10,7 +10,7 @@ import {
 import { summaryOf } from '../../../../core/orchestrator/children/node-labels.ts';
 import type { OrchestratorContext } from '../../../../core/orchestrator/context.ts';
 import type { ViewContext } from '../../../../core/orchestrator/views/views.ts';
-import { quotaLookup, quotaOf } from '../../../../core/quotas/namespace-use.ts';
+import { quotaOf } from '../../../../core/quotas/namespace-use.ts';
 import { taskLimits } from '../limits.ts';
 import { meetsDemand, type TaskChild } from '../plan-leases.ts';
 import { attemptId, OWN_NODES, type RunPlaces, type TaskRun } from '../records.ts';
@@ -20,6 +20,7 @@ import type { TaskStep } from '../steps.ts';
 import { TaskQueue } from '../task-queue.ts';
 import { explainQuotaWait, quotaNamespaceOf } from '../task-quotas.ts';
 import { demandOf, type TaskDemand, type WaitingPart } from '../waiting-parts.ts';
+import { quotaLookup } from './quota-lookup.ts';
 
 /**
  * A part that a cluster cannot start within this time is returned, because it may start sooner

@@ -29,6 +29,7 @@ import { type DeclaredTask, workOf } from '../task.ts';
 import type { TaskWork } from '../task-messages.ts';
 import { type NewRun, TaskQueue } from '../task-queue.ts';
 import type { RunRequest } from './requests.ts';
+import { TaskChanges } from '../changes.ts';
 
 type Refusable<T> = Result<T, RequestRefusal>;
 
@@ -53,7 +54,7 @@ export const submitRuns: RequestHandler<'submitRuns'> = (state, { runs, works },
   }
   if (parts > taskLimits.taskRuns)
     return refuseRequest('limit_reached', `at most ${taskLimits.taskRuns} run parts can be queued`);
-  for (const run of prepared) tasks.add(run, atMs, changes.tasks);
+  for (const run of prepared) tasks.add(run, atMs, changes.part(TaskChanges));
   noteTasks(prepared, changes);
   return ok({ effect: 'created', name });
 };
@@ -63,13 +64,13 @@ export const cancelRun: RequestHandler<'cancelRun'> = (state, { id }, changes, a
   const run = state.part(TaskQueue).runs.get(id);
   if (!run) return refuseRequest('not_found', `run ${id}`);
   if (run.endedAtMs !== undefined) return ok({ effect: 'unchanged', name: id });
-  state.part(TaskQueue).cancel(run, atMs, changes.tasks);
+  state.part(TaskQueue).cancel(run, atMs, changes.part(TaskChanges));
   return ok({ effect: 'changed', name: id });
 };
 
 /** Starts the tasks that were waiting for the tasks that have just succeeded. */
 export function startFollowers(state: OrchestratorState, changes: Changes, atMs: number): void {
-  for (const succeeded of changes.tasks.succeeded)
+  for (const succeeded of changes.part(TaskChanges).succeeded)
     for (const record of state.resourcesOf('Task')) {
       const { after } = record.spec as DeclaredTask;
       if (state.part(TaskQueue).triggers.succeeded(record.name, after, succeeded))
@@ -93,7 +94,7 @@ export function startScheduled(
     changes.event(`task/${name}`, 'not started: its previous run has not finished', 'warning');
     return;
   }
-  for (const run of open) state.part(TaskQueue).cancel(run, atMs, changes.tasks);
+  for (const run of open) state.part(TaskQueue).cancel(run, atMs, changes.part(TaskChanges));
   startDeclared(state, name, changes, atMs);
 }
 
@@ -107,7 +108,7 @@ function startDeclared(
   const refusal = findQueueRefusal(state, { type: 'submitRuns', runs: [request], works: [] });
   const run = refusal ? refused(refusal) : prepareRun(state, request, []);
   if (run.ok && state.part(TaskQueue).open < taskLimits.taskRuns)
-    state.part(TaskQueue).add(run.value, atMs, changes.tasks);
+    state.part(TaskQueue).add(run.value, atMs, changes.part(TaskChanges));
   else
     changes.event(`task/${task}`, `not started: ${run.ok ? 'limit' : run.error.what}`, 'warning');
   changes.changedResources.add(`Task/${task}`);

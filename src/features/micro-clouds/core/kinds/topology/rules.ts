@@ -18,11 +18,17 @@ import {
   endOperation,
 } from '../../orchestrator/topology-operations.ts';
 import type { TopologySpec } from '../../topology.ts';
+import { recreatesClusters, refuseForeignVolumes } from '../../orchestrator/foreign-volumes.ts';
 
 const KIND = 'Topology';
 
 export const topologyRules: ResourceRules<TopologySpec> = {
   quota: (state, { name, spec }) => checkNodeQuota(state, [{ kind: 'Topology', name, spec }]),
+
+  refuseSender: (state, sender, name, spec) =>
+    spec === undefined || recreatesClusters(state, name, spec)
+      ? refuseForeignVolumes(state, sender, [name])
+      : null,
 
   apply: (state, declaration, atMs, changes) =>
     findRefusal(state, declaration) ?? change({ atMs, changes, state }, declaration),

@@ -13,11 +13,14 @@ import {
 import { taskLimits } from '../../limits.ts';
 import type { DeclaredTask } from '../../task.ts';
 import { TaskQueue } from '../../task-queue.ts';
+import { hostUsersOfTask } from '../../orchestrator/host-users.ts';
 
 const KIND = 'Task';
 const records = new KindRecords(KIND, taskLimits.tasks);
 
 export const taskRules: ResourceRules<DeclaredTask> = {
+  hostUsers: hostUsersOfTask,
+
   apply(state, declaration, atMs, changes) {
     const { name, spec } = declaration;
     const answer = records.check(state, declaration);

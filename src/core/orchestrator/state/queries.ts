@@ -1,0 +1,99 @@
+/**
+ * What the kernel's rules need to know about the state of features. `src/features/state.ts` lists
+ * the implementations. A query reads only the replicated state, so `apply` may use it.
+ */
+import type { HostAccess } from '../../access/host-access.ts';
+import type { Scope } from '../../access/principal.ts';
+import type { ObjectView } from '../../model/object.ts';
+import type { QuotaUse } from '../../model/quota.ts';
+import type { BlobReference } from '../../model/spec/artifact.ts';
+import type { ServiceSpec } from '../../model/spec/service.ts';
+import type { OrchestratorState } from './state.ts';
+
+export interface StateQueries {
+  /** The programs, other than services, that users have declared. */
+  declaredPrograms?(state: OrchestratorState): readonly DeclaredProgram[];
+  /** The programs, other than instances, that are assigned to the child. */
+  programsOn?(state: OrchestratorState, child: string): readonly AssignedProgram[];
+  /** The blobs that children or the parent may still fetch, and that must not be evicted. */
+  blobsInUse?(state: OrchestratorState): Iterable<BlobReference>;
+  /** The objects of all namespaces. */
+  objects?(state: OrchestratorState): Iterable<ObjectView>;
+  /** What the feature counts against the namespace's quota. */
+  useIn?(state: OrchestratorState, namespace: string): QuotaUse;
+  /** Unfinished work that prevents the deletion of the namespace, such as `run report-7`. */
+  workIn?(state: OrchestratorState, namespace: string): readonly string[];
+  /** Whether the feature is creating a cluster of this name, which may not have joined yet. */
+  createsCluster?(state: OrchestratorState, name: string): boolean;
+  /** Null if the feature has no claim on the free node. */
+  claimOn?(state: OrchestratorState, node: string): NodeClaim | null;
+  /** Null unless the feature has created this orchestrator's own cluster. */
+  managedCluster?(state: OrchestratorState): ManagedCluster | null;
+}
+
+export interface DeclaredProgram {
+  /** The kind as messages name it, such as `task`. */
+  readonly singular: string;
+  readonly name: string;
+  /** The configs, secrets and artifacts that the program uses, as `Config/web`. */
+  readonly resources: readonly string[];
+  readonly access: readonly HostAccess[];
+}
+
+export interface AssignedProgram {
+  /** The id by which the child knows the program. */
+  readonly id: string;
+  readonly scope: Scope;
+  readonly spec: Pick<ServiceSpec, 'blobs' | 'objects'>;
+}
+
+/** How a free node is involved in a cluster below this orchestrator. */
+export interface NodeClaim {
+  /** The node is a member, or is set aside to become one. */
+  readonly isReserved: boolean;
+  readonly isMember: boolean;
+  /** The node has left a cluster that still exists. */
+  readonly isFormerMember: boolean;
+}
+
+/** A cluster whose members are chosen by its parent rather than by an operator. */
+export interface ManagedCluster {
+  readonly members: readonly {
+    readonly name: string;
+    readonly publicKeyFingerprint: string;
+    readonly isVoter: boolean;
+  }[];
+  /** How long the cluster keeps the usage history of its nodes, in milliseconds. */
+  readonly retention?: number | undefined;
+}
+
+export function declaredPrograms(state: OrchestratorState): readonly DeclaredProgram[] {
+  return state.queries.flatMap((feature) => feature.declaredPrograms?.(state) ?? []);
+}
+
+export function featureProgramsOn(
+  state: OrchestratorState,
+  child: string,
+): readonly AssignedProgram[] {
+  return state.queries.flatMap((feature) => feature.programsOn?.(state, child) ?? []);
+}
+
+export function storedObjects(state: OrchestratorState): readonly ObjectView[] {
+  return state.queries.flatMap((feature) => [...(feature.objects?.(state) ?? [])]);
+}
+
+export function claimOn(state: OrchestratorState, node: string): NodeClaim | null {
+  for (const feature of state.queries) {
+    const claim = feature.claimOn?.(state, node);
+    if (claim) return claim;
+  }
+  return null;
+}
+
+export function managedClusterOf(state: OrchestratorState): ManagedCluster | null {
+  for (const feature of state.queries) {
+    const cluster = feature.managedCluster?.(state);
+    if (cluster) return cluster;
+  }
+  return null;
+}

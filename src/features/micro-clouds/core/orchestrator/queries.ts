@@ -1,0 +1,18 @@
+/** What the kernel's rules need to know about formed clusters. */
+import { NO_USE } from '../../../../core/capacity/quota-use.ts';
+import type { StateQueries } from '../../../../core/orchestrator/state/queries.ts';
+import { countNodes } from '../node-quota.ts';
+import { Formations } from './formations.ts';
+
+export const formationQueries: StateQueries = {
+  useIn: (state, namespace) => ({ ...NO_USE, nodes: countNodes(state, namespace) }),
+  createsCluster: (state, name) => state.part(Formations).clusters.has(name),
+  claimOn(state, node) {
+    const formations = state.part(Formations);
+    const isReserved = formations.holderOf(node) !== null;
+    const isMember = formations.clusterOf(node) !== undefined;
+    const isFormerMember = !isMember && formations.formationOf(node) !== null;
+    return isReserved || isFormerMember ? { isReserved, isMember, isFormerMember } : null;
+  },
+  managedCluster: (state) => state.part(Formations).own,
+};

@@ -1,0 +1,47 @@
+/** What the kernel's rules need to know about tasks and their runs. */
+import { scopeOfRun } from '../../../../core/access/scopes.ts';
+import { blobOf } from '../../../../core/model/spec/artifact.ts';
+import type { StateQueries } from '../../../../core/orchestrator/state/queries.ts';
+import { resourcesUsedBy } from '../../../../services/reconcile/core/contents.ts';
+import { hostAccessOfTask } from '../host-access.ts';
+import { resultsOfPlaces } from '../parent-reports.ts';
+import { type DeclaredTask, workOf } from '../task.ts';
+import { TaskQueue } from '../task-queue.ts';
+
+export const taskQueries: StateQueries = {
+  declaredPrograms: (state) =>
+    state.resourcesOf('Task').map(({ name, spec }) => ({
+      singular: 'task',
+      name,
+      // Parsed when it was applied.
+      resources: resourcesUsedBy(spec as DeclaredTask),
+      access: hostAccessOfTask(workOf(spec as DeclaredTask)),
+    })),
+
+  programsOn(state, child) {
+    const tasks = state.part(TaskQueue);
+    return [...tasks.leases.of(child).parts].map(([id, { run }]) => ({
+      id,
+      scope: scopeOfRun(run.id),
+      spec: tasks.workOf(run).program,
+    }));
+  },
+
+  *blobsInUse(state) {
+    const tasks = state.part(TaskQueue);
+    for (const { program } of tasks.works()) yield* program.blobs ?? [];
+    // The parent has not fetched these output files yet.
+    for (const { isOfParent, parts } of tasks.runs.values())
+      if (isOfParent)
+        for (const { outputs = [] } of resultsOfPlaces(parts)) yield* outputs.map(blobOf);
+  },
+
+  useIn: (state, namespace) => state.part(TaskQueue).leases.useOf(namespace),
+
+  workIn: (state, namespace) =>
+    [...state.part(TaskQueue).runs.values()].flatMap(({ endedAtMs, id }) => {
+      const scope = scopeOfRun(id);
+      const isInside = scope.level === 0 && scope.namespace === namespace;
+      return endedAtMs === undefined && isInside ? `run ${id}` : [];
+    }),
+};
