@@ -16,6 +16,7 @@ import type { ViewContext } from '../orchestrator/views/views.ts';
 import type { Impact } from './impact.ts';
 import type { Principal } from '../access/principal.ts';
 import type { HostUser } from '../access/host-access.ts';
+import { must } from '../base/assert.ts';
 
 /** The contents of a manifest, without the header. */
 export interface Declaration<Spec = unknown> {
@@ -128,5 +129,25 @@ export interface ResourceRules<Spec = unknown> {
   ): RequestRefusal | null;
   /** For kinds that declare programs: the programs that applying may start (ADR 0044). */
   hostUsers?(state: OrchestratorState, declaration: Declaration<Spec>): readonly HostUser[];
+  /** Needed only if the kind uses `viewsFromRules`. */
+  view?(record: ResourceRecord, context: ViewContext): ResourceView;
   delete(state: OrchestratorState, name: string, atMs: number, changes: Changes): RequestAnswer;
+}
+
+/**
+ * The `views` and `view` of a kind whose rules build its views. The command line and the dashboard
+ * load every kind but no rules, so this keeps the code of a feature's state out of them.
+ */
+export function viewsFromRules<View extends ResourceView>(
+  kind: string,
+): Pick<ResourceKind<unknown, View>, 'views' | 'view'> {
+  const viewOf = (record: ResourceRecord, context: ViewContext) =>
+    must(context.rules.get(kind)?.view?.(record, context), `a view of ${kind}`) as View;
+  return {
+    views: (context) => context.state.resourcesOf(kind).map((record) => viewOf(record, context)),
+    view(name, context) {
+      const record = context.state.resource(kind, name);
+      return record ? viewOf(record, context) : null;
+    },
+  };
 }

@@ -23,6 +23,7 @@ import { StepBudget } from './step-budget.ts';
 import { NodeUses } from './views/node-uses.ts';
 import { ReadingSums } from './views/reading-sums.ts';
 import type { ViewContext } from './views/views.ts';
+import { RULES } from '../kinds/rules.ts';
 
 /** How long an orchestrator gives its children to connect after it begins to observe. */
 const CONNECT_WITHIN_MS = 10_000;
@@ -154,7 +155,7 @@ export class OrchestratorContext {
 
   viewContext(nowMs: number, refusals: ViewContext['refusals']): ViewContext {
     const { local, observations, published, readings, state, uses } = this;
-    return { state, observations, published, uses, readings, refusals, local, nowMs };
+    return { state, observations, published, uses, readings, refusals, rules: RULES, local, nowMs };
   }
 
   emit(effect: OrchestratorEffect): void {

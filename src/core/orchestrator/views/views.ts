@@ -21,6 +21,7 @@ import type { OrchestratorState } from '../state/state.ts';
 import type { NodeUses } from './node-uses.ts';
 import type { ReadingSums } from './reading-sums.ts';
 import { claimOn } from '../state/queries.ts';
+import type { ResourceRules } from '../../kinds/kind.ts';
 
 export interface ViewContext {
   readonly state: OrchestratorState;
@@ -31,9 +32,11 @@ export interface ViewContext {
   readonly nowMs: number;
   /** For each unplaced instance, the reason why each candidate was rejected. */
   readonly refusals: ReadonlyMap<string, readonly RefusalView[]>;
+  /** By the name of the kind. */
+  readonly rules: ReadonlyMap<string, ResourceRules>;
   readonly local: OrchestratorContext['local'];
 }
-type InstanceContext = Omit<ViewContext, 'uses' | 'readings' | 'published' | 'local'>;
+type InstanceContext = Omit<ViewContext, 'uses' | 'readings' | 'published' | 'local' | 'rules'>;
 
 const LEAVING_REASON = {
   scaling: 'the service was scaled down',

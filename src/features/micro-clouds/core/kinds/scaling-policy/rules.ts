@@ -8,10 +8,13 @@ import { formationLimits } from '../../limits.ts';
 import { checkNodeQuota } from '../../node-quota.ts';
 import { clustersOf, type TopologySpec } from '../../topology.ts';
 import type { ScalingPolicySpec } from './schema.ts';
+import { scalingPolicyView } from './view.ts';
 
 const KIND = 'ScalingPolicy';
 
 export const scalingPolicyRules: ResourceRules<ScalingPolicySpec> = {
+  view: scalingPolicyView,
+
   quota: (state, { name, spec }) => checkNodeQuota(state, [{ kind: 'ScalingPolicy', name, spec }]),
 
   apply(state, { labels, name, spec }, atMs, changes) {

@@ -1,5 +1,4 @@
-import type { ResourceKind } from '../../../../../core/kinds/kind.ts';
-import { topologyView } from '../../orchestrator/formation-views.ts';
+import { type ResourceKind, viewsFromRules } from '../../../../../core/kinds/kind.ts';
 import type { TopologySpec } from '../../topology.ts';
 import { topologyColumns } from './columns.ts';
 import { type TopologyView, topologySchema, topologyViewSchema } from './schema.ts';
@@ -26,11 +25,6 @@ export const topologyKind: ResourceKind<TopologySpec, TopologyView> = {
     spec,
   }),
   deleteRequest: (name) => ({ type: 'deleteResource', kind: KIND, name }),
-  views: (context) =>
-    context.state.resourcesOf(KIND).map((record) => topologyView(record, context)),
-  view(name, context) {
-    const record = context.state.resource(KIND, name);
-    return record ? topologyView(record, context) : null;
-  },
+  ...viewsFromRules<TopologyView>(KIND),
   impact: () => [],
 };

@@ -19,10 +19,13 @@ import {
 } from '../../orchestrator/topology-operations.ts';
 import type { TopologySpec } from '../../topology.ts';
 import { recreatesClusters, refuseForeignVolumes } from '../../orchestrator/foreign-volumes.ts';
+import { topologyView } from '../../orchestrator/formation-views.ts';
 
 const KIND = 'Topology';
 
 export const topologyRules: ResourceRules<TopologySpec> = {
+  view: topologyView,
+
   quota: (state, { name, spec }) => checkNodeQuota(state, [{ kind: 'Topology', name, spec }]),
 
   refuseSender: (state, sender, name, spec) =>

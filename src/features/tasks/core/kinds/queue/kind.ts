@@ -1,9 +1,6 @@
-import type { ResourceKind } from '../../../../../core/kinds/kind.ts';
-import type { ResourceRecord } from '../../../../../core/orchestrator/state/records.ts';
-import type { OrchestratorState } from '../../../../../core/orchestrator/state/state.ts';
-import { TaskQueue } from '../../task-queue.ts';
-import { queueColumns } from './columns.ts';
-import { type QueueSpec, type QueueView, queueSchema, queueViewSchema } from './schema.ts';
+import {type ResourceKind, viewsFromRules} from '../../../../../core/kinds/kind.ts';
+import {queueColumns} from './columns.ts';
+import {type QueueSpec, type QueueView, queueSchema, queueViewSchema} from './schema.ts';
 
 const KIND = 'Queue';
 
@@ -27,20 +24,7 @@ export const queueKind: ResourceKind<QueueSpec, QueueView> = {
     spec,
   }),
   deleteRequest: (name) => ({ type: 'deleteResource', kind: KIND, name }),
-  views: ({ state }) => state.resourcesOf(KIND).map((record) => queueView(record, state)),
-  view(name, { state }) {
-    const record = state.resource(KIND, name);
-    return record ? queueView(record, state) : null;
-  },
+  ...viewsFromRules<QueueView>(KIND),
   impact: () => [],
 };
 
-function queueView(
-  { createdAtMs, labels, name, spec, updatedAtMs }: ResourceRecord,
-  state: OrchestratorState,
-): QueueView {
-  const tasks = state.part(TaskQueue);
-  const waiting = tasks.countWaitingIn(name);
-  // Parsed when it was applied.
-  return { name, labels, createdAtMs, updatedAtMs, waiting, spec: spec as QueueSpec };
-}

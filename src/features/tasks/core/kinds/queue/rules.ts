@@ -5,10 +5,13 @@ import { KindRecords } from '../../../../../core/kinds/records.ts';
 import { taskLimits } from '../../limits.ts';
 import { TaskQueue } from '../../task-queue.ts';
 import type { QueueSpec } from './schema.ts';
+import { queueView } from './view.ts';
 
 const records = new KindRecords('Queue', taskLimits.queues);
 
 export const queueRules: ResourceRules<QueueSpec> = {
+  view: queueView,
+
   apply(state, declaration, atMs, changes) {
     const answer = records.check(state, declaration);
     if (answer) return answer;

@@ -14,11 +14,14 @@ import { taskLimits } from '../../limits.ts';
 import type { DeclaredTask } from '../../task.ts';
 import { TaskQueue } from '../../task-queue.ts';
 import { hostUsersOfTask } from '../../orchestrator/host-users.ts';
+import { taskView } from './view.ts';
 
 const KIND = 'Task';
 const records = new KindRecords(KIND, taskLimits.tasks);
 
 export const taskRules: ResourceRules<DeclaredTask> = {
+  view: taskView,
+
   hostUsers: hostUsersOfTask,
 
   apply(state, declaration, atMs, changes) {

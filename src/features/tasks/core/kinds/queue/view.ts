@@ -1,0 +1,15 @@
+/** What users see of a Queue. */
+import type {ResourceRecord} from '../../../../../core/orchestrator/state/records.ts';
+import {TaskQueue} from '../../task-queue.ts';
+import {type QueueSpec, type QueueView} from './schema.ts';
+import type { ViewContext } from '../../../../../core/orchestrator/views/views.ts';
+
+export function queueView(
+  { createdAtMs, labels, name, spec, updatedAtMs }: ResourceRecord,
+  { state }: ViewContext,
+): QueueView {
+  const tasks = state.part(TaskQueue);
+  const waiting = tasks.countWaitingIn(name);
+  // Parsed when it was applied.
+  return { name, labels, createdAtMs, updatedAtMs, waiting, spec: spec as QueueSpec };
+}
