@@ -1,8 +1,8 @@
 /** The features in the core of an orchestrator. Their controllers decide in this order. */
 import { type AlertTypes, alerts } from './alerts/core/feature.ts';
+import { artifacts } from './artifacts/core/feature.ts';
 import { type MicroCloudTypes, microClouds } from './micro-clouds/core/orchestrator/feature.ts';
 import { type TaskTypes, tasks } from './tasks/core/orchestrator/feature.ts';
-import { artifacts } from './artifacts/core/feature.ts';
 
 export const ORCHESTRATOR_FEATURES = [microClouds, alerts, tasks, artifacts] as const;
 
@@ -17,4 +17,7 @@ export type FeatureInput = FeatureTypes[keyof FeatureTypes]['input'];
 export type FeatureEffect = FeatureTypes[keyof FeatureTypes]['effect'];
 /** The settings that features add to `OrchestratorInit`. All are optional. */
 export type FeatureInit = MicroCloudTypes['init'] & TaskTypes['init'];
-export type FeatureCleanupStep = Extract<FeatureTypes[keyof FeatureTypes], { cleanupStep: unknown }>['cleanupStep'];
+export type FeatureCleanupStep = Extract<
+  FeatureTypes[keyof FeatureTypes],
+  { cleanupStep: unknown }
+>['cleanupStep'];

@@ -1,13 +1,14 @@
 /** The replicated state of features, and their responses to the queries of the kernel. */
+
+import type { StateQueries } from '../core/orchestrator/state/queries.ts';
 import type { StatePartClass } from '../core/orchestrator/state/state.ts';
 import { AlertTable } from './alerts/core/alerts.ts';
 import { ObjectTable } from './artifacts/core/object-table.ts';
-import { Formations } from './micro-clouds/core/orchestrator/formations.ts';
-import { TaskQueue } from './tasks/core/task-queue.ts';
-import type { StateQueries } from '../core/orchestrator/state/queries.ts';
 import { artifactQueries } from './artifacts/core/queries.ts';
+import { Formations } from './micro-clouds/core/orchestrator/formations.ts';
 import { formationQueries } from './micro-clouds/core/orchestrator/queries.ts';
 import { taskQueries } from './tasks/core/orchestrator/queries.ts';
+import { TaskQueue } from './tasks/core/task-queue.ts';
 
 /** By their names in a snapshot. */
 export const FEATURE_STATE: Readonly<Record<string, StatePartClass>> = {
@@ -17,4 +18,8 @@ export const FEATURE_STATE: Readonly<Record<string, StatePartClass>> = {
   tasks: TaskQueue,
 };
 
-export const FEATURE_QUERIES: readonly StateQueries[] = [artifactQueries, formationQueries, taskQueries];
+export const FEATURE_QUERIES: readonly StateQueries[] = [
+  artifactQueries,
+  formationQueries,
+  taskQueries,
+];

@@ -137,4 +137,3 @@ export interface HostUser {
   readonly scope: Scope;
   readonly access: readonly HostAccess[];
 }
-

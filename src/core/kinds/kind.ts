@@ -5,7 +5,10 @@
  */
 
 import type * as z from 'zod/mini';
+import type { HostUser } from '../access/host-access.ts';
 import type { Permission } from '../access/permissions.ts';
+import type { Principal } from '../access/principal.ts';
+import { must } from '../base/assert.ts';
 import type { ClientRequest, RequestRefusal } from '../model/requests.ts';
 import type { SecretCipher } from '../model/spec/secrets.ts';
 import type { ResourceView } from '../model/views/views.ts';
@@ -14,9 +17,6 @@ import type { ResourceRecord } from '../orchestrator/state/records.ts';
 import type { OrchestratorState } from '../orchestrator/state/state.ts';
 import type { ViewContext } from '../orchestrator/views/views.ts';
 import type { Impact } from './impact.ts';
-import type { Principal } from '../access/principal.ts';
-import type { HostUser } from '../access/host-access.ts';
-import { must } from '../base/assert.ts';
 
 /** The contents of a manifest, without the header. */
 export interface Declaration<Spec = unknown> {

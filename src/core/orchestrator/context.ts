@@ -8,6 +8,7 @@ import { PublishedPorts } from '../../services/connections/core/published-ports.
 import { UserContext } from '../../services/self-organising/core/user-context.ts';
 import { LatestByOwner } from '../base/collections/latest-by-owner.ts';
 import { limits } from '../base/limits/limits.ts';
+import { RULES } from '../kinds/rules.ts';
 import type { Leadership } from '../model/messages/leadership.ts';
 import type { PlaceValues } from '../model/spec/templates.ts';
 import type { EventView } from '../model/views/views.ts';
@@ -23,7 +24,6 @@ import { StepBudget } from './step-budget.ts';
 import { NodeUses } from './views/node-uses.ts';
 import { ReadingSums } from './views/reading-sums.ts';
 import type { ViewContext } from './views/views.ts';
-import { RULES } from '../kinds/rules.ts';
 
 /** How long an orchestrator gives its children to connect after it begins to observe. */
 const CONNECT_WITHIN_MS = 10_000;

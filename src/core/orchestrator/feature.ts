@@ -2,18 +2,18 @@
  * How a feature plugs into the core of an orchestrator (ADR 0061). `src/features/orchestrator.ts`
  * lists the features, and `src/features/alerts/core/feature.ts` is a short example.
  */
-import type { FeatureInput, FeatureCleanupStep } from '../../features/orchestrator.ts';
+import type { FeatureCleanupStep, FeatureInput } from '../../features/orchestrator.ts';
+import type { ClockProbation } from '../base/deadlines.ts';
 import type { ResourceRules } from '../kinds/kind.ts';
 import type { FeatureFields } from '../model/messages/feature-fields.ts';
 import type { DesiredMessage, Hello, Report } from '../model/messages/messages.ts';
 import type { PeerReport } from '../model/messages/peer-report.ts';
 import type { OrchestratorContext } from './context.ts';
+import type { ConvertSpec } from './requests/definition.ts';
 import type { Decider } from './rounds.ts';
 import type { AppliedChanges, Changes } from './state/changes.ts';
-import type { OrchestratorState } from './state/state.ts';
 import type { Command } from './state/commands.ts';
-import type { ConvertSpec } from './requests/definition.ts';
-import type { ClockProbation } from '../base/deadlines.ts';
+import type { OrchestratorState } from './state/state.ts';
 
 /** `C` is the type of the log entries that the feature proposes. */
 export interface OrchestratorFeature<C extends { readonly type: string } = never> {

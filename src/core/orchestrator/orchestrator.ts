@@ -98,7 +98,9 @@ export class Orchestrator {
     this.#proposals = new ProposalTracker(context);
     this.#services = new ServiceDecider(context, this.#queue);
     this.#serviceRounds = new Rounds(this.#services, this.#proposals);
-    this.#features = ORCHESTRATOR_FEATURES.flatMap((feature) => feature.createController?.(context) ?? []);
+    this.#features = ORCHESTRATOR_FEATURES.flatMap(
+      (feature) => feature.createController?.(context) ?? [],
+    );
     const self = context.self ?? null;
     this.#parent = new ParentSession({ software: init.software, self, isOnDemand });
     const deciders = [

@@ -38,7 +38,8 @@ export function useOf(state: OrchestratorState, namespace: string): QuotaUse {
   let use = NO_USE;
   for (const service of servicesIn(state, namespace))
     use = addUse(use, useOfService(state, service));
-  for (const feature of state.queries) use = addUse(use, feature.useIn?.(state, namespace) ?? NO_USE);
+  for (const feature of state.queries)
+    use = addUse(use, feature.useIn?.(state, namespace) ?? NO_USE);
   return use;
 }
 
@@ -128,7 +129,11 @@ export function predecessorOf(
   return old?.leaving === null ? old : undefined;
 }
 
-export function resourcesIn(state: OrchestratorState, kind: string, namespace: string): ResourceRecord[] {
+export function resourcesIn(
+  state: OrchestratorState,
+  kind: string,
+  namespace: string,
+): ResourceRecord[] {
   return state.resourcesOf(kind).filter(({ name }) => namespaceOf(name) === namespace);
 }
 

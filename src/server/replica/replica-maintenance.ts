@@ -18,6 +18,7 @@ import {
 } from '../../core/model/messages/join.ts';
 import type { ReplicaPeer } from '../../core/model/views/replicas.ts';
 import type { Orchestrator } from '../../core/orchestrator/orchestrator.ts';
+import { managedClusterOf } from '../../core/orchestrator/state/queries.ts';
 import type { OrchestratorDriver } from '../../drivers/orchestrator/orchestrator-driver.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Logger } from '../../ports/logger.ts';
@@ -27,7 +28,6 @@ import type { ReplicaEvents } from '../orchestrator/replica-events.ts';
 import type { Subsystem } from '../subsystem.ts';
 import type { ReplicaIdentity } from './replica-identity.ts';
 import type { ReplicatedGroup } from './replicated-group.ts';
-import { managedClusterOf } from '../../core/orchestrator/state/queries.ts';
 
 const RETRY_MS = 1_000;
 

@@ -10,11 +10,11 @@ import { limits } from '../../base/limits/limits.ts';
 import { namespaceOf } from '../../base/namespaces.ts';
 import { ok, refused } from '../../base/result.ts';
 import { mayUse, type Shared } from '../../model/spec/sharing.ts';
+import { type DeclaredProgram, declaredPrograms } from '../../orchestrator/state/queries.ts';
 import type { ResourceRecord, ServiceRecord } from '../../orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../orchestrator/state/state.ts';
 import type { ResourceRules } from '../kind.ts';
 import type { ConfigSpec } from './schema.ts';
-import { type DeclaredProgram, declaredPrograms } from '../../orchestrator/state/queries.ts';
 
 type ForNodes = Pick<ConfigSpec, 'nodes'>;
 
@@ -90,7 +90,9 @@ export function contentsRules<Spec extends ForNodes>({
       };
       const users = [
         ...usersOf(state, resource).flatMap(({ key }) => describe(key, key)),
-        ...programsThatUse(state, resource).flatMap((one) => describe(one.name, `${one.singular} ${one.name}`)),
+        ...programsThatUse(state, resource).flatMap((one) =>
+          describe(one.name, `${one.singular} ${one.name}`),
+        ),
       ];
       if (users.length > 0)
         return refused({

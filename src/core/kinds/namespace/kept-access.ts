@@ -13,9 +13,9 @@ import { must } from '../../base/assert.ts';
 import { isEqual } from '../../base/equal.ts';
 import { namespaceOf } from '../../base/namespaces.ts';
 import type { Changes } from '../../orchestrator/state/changes.ts';
+import { declaredPrograms } from '../../orchestrator/state/queries.ts';
 import type { OrchestratorState } from '../../orchestrator/state/state.ts';
 import type { NamespaceSpec } from './schema.ts';
-import { declaredPrograms } from '../../orchestrator/state/queries.ts';
 
 /** Must be called before the namespace's new spec is stored. */
 export function warnOfKeptAccess(

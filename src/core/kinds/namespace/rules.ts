@@ -11,6 +11,7 @@ import { limits } from '../../base/limits/limits.ts';
 import { DEFAULT_NAMESPACE, namespaceOf, shortKey, shortName } from '../../base/namespaces.ts';
 import { SITES } from '../../model/spec/sharing.ts';
 import { refuseRequest } from '../../orchestrator/requests/request-handler.ts';
+import { storedObjects } from '../../orchestrator/state/queries.ts';
 import type { ResourceRecord } from '../../orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../orchestrator/state/state.ts';
 import { explainExcess, servicesIn } from '../../quotas/namespace-use.ts';
@@ -21,7 +22,6 @@ import { refuseBound } from '../role/rules.ts';
 import { bindingsOfNamespace } from '../role-binding/rules.ts';
 import { warnOfKeptAccess } from './kept-access.ts';
 import { DEFAULT_NAMESPACE_SPEC, type NamespaceSpec } from './schema.ts';
-import { storedObjects } from '../../orchestrator/state/queries.ts';
 
 const KIND = 'Namespace';
 const records = new KindRecords(KIND, limits.namespaces);

@@ -14,9 +14,9 @@ import type { TokenRecord } from '../../model/messages/membership.ts';
 import type { ClientRequest, RequestRefusal } from '../../model/requests.ts';
 import type { TokenRole } from '../../model/token.ts';
 import type { RequestOf } from '../requests/request-handler.ts';
+import { definitionOf } from '../requests/requests.ts';
 import type { OrchestratorState } from '../state/state.ts';
 import { accessIndexOf, bindingEntryOf } from './access-state.ts';
-import { definitionOf } from '../requests/requests.ts';
 
 type Rights = Pick<Grant, 'permissions' | 'namespaces'>;
 

@@ -9,22 +9,30 @@
  */
 
 import { rollbackTarget, specOf } from '../../../services/rollouts/core/versions.ts';
-import { beyondAllowance, describeHostAccess, HOST_PERMISSIONS, hostAccessIn, hostAccessOf, NODE_ACTION, type HostUser } from '../../access/host-access.ts';
+import {
+  beyondAllowance,
+  describeHostAccess,
+  HOST_PERMISSIONS,
+  type HostUser,
+  hostAccessIn,
+  hostAccessOf,
+  NODE_ACTION,
+} from '../../access/host-access.ts';
 import { isAllowed, type Principal, type Scope } from '../../access/principal.ts';
 import { scopeOfInstance, scopeOfName } from '../../access/scopes.ts';
 import { must } from '../../base/assert.ts';
 import { limits } from '../../base/limits/limits.ts';
-import { usersOf, programsThatUse } from '../../kinds/config/rules.ts';
+import { programsThatUse, usersOf } from '../../kinds/config/rules.ts';
 import type { ConfigSpec } from '../../kinds/config/schema.ts';
 import type { NamespaceSpec } from '../../kinds/namespace/schema.ts';
+import { RULES } from '../../kinds/rules.ts';
 import type { HostAllowance } from '../../model/host-allowance.ts';
 import type { ClientRequest, RequestRefusal } from '../../model/requests.ts';
 import type { ServiceSpec } from '../../model/spec/service.ts';
 import type { RequestOf } from '../requests/request-handler.ts';
+import { definitionOf } from '../requests/requests.ts';
 import type { ServiceRecord } from '../state/records.ts';
 import type { OrchestratorState } from '../state/state.ts';
-import { definitionOf } from '../requests/requests.ts';
-import { RULES } from '../../kinds/rules.ts';
 
 /** Returns null if the request may proceed. */
 export function refuseHostAccess(

@@ -5,12 +5,12 @@
 
 import { namespaceOf, namespaceOfKey, relativeKey } from '../../base/namespaces.ts';
 import { foreignReferences } from '../../kinds/references.ts';
+import { matchesPattern } from '../../model/object.ts';
 import type { ServiceSpec } from '../../model/spec/service.ts';
 import { mayUse } from '../../model/spec/sharing.ts';
+import { storedObjects } from '../state/queries.ts';
 import type { ServiceRecord } from '../state/records.ts';
 import type { OrchestratorState } from '../state/state.ts';
-import { storedObjects } from '../state/queries.ts';
-import { matchesPattern } from '../../model/object.ts';
 
 /** `user` is a namespace. */
 export function isSharedWith({ generation, service, specs }: ServiceRecord, user: string): boolean {
@@ -36,7 +36,8 @@ export function findUnshared(
     }
     if (named !== 'object') return [];
     const isShared = storedObjects(state).some(
-(one) => matchesPattern(name, one.key) && mayUse(user, namespaceOfKey(name), one));
+      (one) => matchesPattern(name, one.key) && mayUse(user, namespaceOfKey(name), one),
+    );
     return isShared ? [] : `object ${relativeKey(name, user)} that is shared with ${user}`;
   });
 }

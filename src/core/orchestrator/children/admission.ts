@@ -18,8 +18,8 @@ import type { ErrorCode } from '../../model/errors.ts';
 import type { ChildKind, ChildRecord, TokenRecord } from '../../model/messages/membership.ts';
 import { hasExpired, type TokenRole } from '../../model/token.ts';
 import type { ReplicaRecord, ReplicaRole } from '../../model/views/replicas.ts';
-import type { OrchestratorState } from '../state/state.ts';
 import { managedClusterOf } from '../state/queries.ts';
+import type { OrchestratorState } from '../state/state.ts';
 
 /** The tolerated clock skew between two machines. Certificates are backdated by this much. */
 export const CLOCK_SKEW_MAX_MS = 5 * 60_000;

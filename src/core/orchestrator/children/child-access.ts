@@ -11,8 +11,8 @@ import { scopeOfInstance } from '../../access/scopes.ts';
 import type { ObjectView } from '../../model/object.ts';
 import type { BlobReference } from '../../model/spec/artifact.ts';
 import { isSharedWithSites } from '../../model/spec/sharing.ts';
-import type { OrchestratorState } from '../state/state.ts';
 import { type AssignedProgram, featureProgramsOn } from '../state/queries.ts';
+import type { OrchestratorState } from '../state/state.ts';
 
 export function mayReadObject(
   state: OrchestratorState,
@@ -41,6 +41,10 @@ export function assignedBlobs(state: OrchestratorState, child: string): readonly
 function assignedPrograms(state: OrchestratorState, child: string): readonly AssignedProgram[] {
   const instances = state
     .instancesOn(child)
-    .map((instance) => ({ id: instance.id, spec: state.specOf(instance), scope: scopeOfInstance(instance.id) }));
+    .map((instance) => ({
+      id: instance.id,
+      spec: state.specOf(instance),
+      scope: scopeOfInstance(instance.id),
+    }));
   return [...instances, ...featureProgramsOn(state, child)];
 }

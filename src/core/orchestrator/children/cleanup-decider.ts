@@ -2,11 +2,11 @@
 
 import { ClockProbation } from '../../base/deadlines.ts';
 import type { OrchestratorContext } from '../context.ts';
+import type { FeatureController } from '../feature.ts';
 import type { ParentSession } from '../parent/parent-session.ts';
 import type { Decider } from '../rounds.ts';
 import type { Command } from '../state/commands.ts';
 import type { CleanupStep } from './cleanup.ts';
-import type { FeatureController } from '../feature.ts';
 
 const CHECK_MS = 60_000;
 
@@ -19,7 +19,11 @@ export class CleanupDecider implements Decider {
   #isDue = false;
   #checkedMs = 0;
 
-  constructor(context: OrchestratorContext, parent: ParentSession, features: readonly FeatureController[]) {
+  constructor(
+    context: OrchestratorContext,
+    parent: ParentSession,
+    features: readonly FeatureController[],
+  ) {
     this.#context = context;
     this.#parent = parent;
     this.#features = features;

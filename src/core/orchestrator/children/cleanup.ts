@@ -3,9 +3,9 @@
  * limits in limits.ts apply.
  */
 
+import type { FeatureCleanupStep } from '../../../features/orchestrator.ts';
 import { type CleanupSpec, POLICY_NAME } from '../../kinds/cleanup/schema.ts';
 import type { OrchestratorState } from '../state/state.ts';
-import type { FeatureCleanupStep } from '../../../features/orchestrator.ts';
 
 export type CleanupStep =
   | FeatureCleanupStep

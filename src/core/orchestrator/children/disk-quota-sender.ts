@@ -10,9 +10,9 @@ import { limits } from '../../base/limits/limits.ts';
 import type { NamespaceSpec } from '../../kinds/namespace/schema.ts';
 import { type DiskQuota, DiskQuotas } from '../../model/messages/disk-quotas.ts';
 import type { OrchestratorContext } from '../context.ts';
+import { featureProgramsOn } from '../state/queries.ts';
 import { withoutChanges } from './desired.ts';
 import type { ObservedChild } from './observed-child.ts';
-import { featureProgramsOn } from '../state/queries.ts';
 
 export class DiskQuotaSender {
   /** The quotas that the parent has sent. They are not replicated. */

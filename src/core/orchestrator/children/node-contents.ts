@@ -20,6 +20,7 @@ import type {
 import { parseSelector, type Selector } from '../../model/selector.ts';
 import { withClusterValues } from '../../model/spec/templates.ts';
 import type { OrchestratorContext } from '../context.ts';
+import { claimOn, managedClusterOf } from '../state/queries.ts';
 import type { ChildState, ResourceRecord } from '../state/records.ts';
 import type { OrchestratorState } from '../state/state.ts';
 import type { ViewContext } from '../views/views.ts';
@@ -27,7 +28,6 @@ import { type LabelledChild, maySelect } from './child-labels.ts';
 import { withoutChanges } from './desired.ts';
 import { summaryOf } from './node-labels.ts';
 import type { ObservedChild } from './observed-child.ts';
-import { claimOn, managedClusterOf } from '../state/queries.ts';
 
 export class NodeContentsSender {
   readonly #context: OrchestratorContext;

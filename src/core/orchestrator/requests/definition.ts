@@ -3,20 +3,24 @@
  * the audit record and the protocol version have no default, so a new request cannot bypass them.
  */
 
+import type { HostUser } from '../../access/host-access.ts';
 import type { Permission } from '../../access/permissions.ts';
-import type { Scope, Principal } from '../../access/principal.ts';
+import type { Principal, Scope } from '../../access/principal.ts';
 import type { RequestRefusal } from '../../model/requests.ts';
+import type { ServiceSpec } from '../../model/spec/service.ts';
 import type { Changes, RequestAnswer } from '../state/changes.ts';
 import type { OrchestratorState } from '../state/state.ts';
-import type { HostUser } from '../../access/host-access.ts';
-import type { ServiceSpec } from '../../model/spec/service.ts';
 export interface RequestDefinition<Request> {
   /** The protocol version that every replica needs in order to apply the request (ADR 0062). */
   readonly since: number | ((request: Request) => number);
   /** The permissions that the sender needs (ADR 0041). */
   needs(request: Request): readonly RequiredPermission[];
   /** For permissions that depend on the state: returns a refusal if the sender lacks one. */
-  refuseSender?(state: OrchestratorState, sender: Principal, request: Request): RequestRefusal | null;
+  refuseSender?(
+    state: OrchestratorState,
+    sender: Principal,
+    request: Request,
+  ): RequestRefusal | null;
   /** The programs, other than services, that the request starts (ADR 0044). */
   hostUsers?(state: OrchestratorState, request: Request): readonly HostUser[];
   /** Needed only if the request contains specs: returns a copy with each spec converted. */

@@ -18,7 +18,7 @@ export const RESOURCE_REQUESTS = {
     since: ({ kind, spec }) => sinceOfResource(kind, spec),
     needs,
     refuseSender: (state, sender, { kind, name, spec }) =>
- RULES.get(kind)?.refuseSender?.(state, sender, name, spec) ?? null,
+      RULES.get(kind)?.refuseSender?.(state, sender, name, spec) ?? null,
     audit: ({ kind, name }) => auditResource(kind, name),
     quota: (state, request) => RULES.get(request.kind)?.quota?.(state, request) ?? null,
     createsIn: ({ kind, name }) => (kind in REFERENCE_FIELDS ? [namespaceOf(name)] : []),
@@ -30,7 +30,7 @@ export const RESOURCE_REQUESTS = {
     since: ({ kind }) => kindOf(kind).since,
     needs,
     refuseSender: (state, sender, { kind, name }) =>
- RULES.get(kind)?.refuseSender?.(state, sender, name, undefined) ?? null,
+      RULES.get(kind)?.refuseSender?.(state, sender, name, undefined) ?? null,
     audit: (request) => auditAs(request.kind.toLowerCase(), 'delete')(request),
     quota: null,
     createsIn: null,

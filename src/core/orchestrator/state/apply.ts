@@ -23,6 +23,7 @@ import type { ClientRequest } from '../../model/requests.ts';
 import { clampReplicas, replicasOf } from '../../model/spec/replica-count.ts';
 import { changeOf, isSameProgram } from '../../model/spec/spec-change.ts';
 import { applyAudited } from '../audit/apply-audited.ts';
+import type { CleanupStep } from '../children/cleanup.ts';
 import type { CommandHandler, CommandHandlers } from '../feature.ts';
 import { applyRequest } from '../requests/requests.ts';
 import { applyRecovery, foundGroup } from './apply-replicas.ts';
@@ -31,7 +32,6 @@ import type { Command, LoggedCommand } from './commands.ts';
 import type { ServiceRecord } from './records.ts';
 import type { OrchestratorState } from './state.ts';
 import { stampVersions } from './version-stamps.ts';
-import type { CleanupStep } from '../children/cleanup.ts';
 
 const FEATURE_HANDLERS: CommandHandlers<FeatureCommand> = Object.assign(
   {},
@@ -111,7 +111,12 @@ function applyCommand(
   }
 }
 
-function applyCleanupStep(state: OrchestratorState, step: CleanupStep, atMs: number, changes: Changes): void {
+function applyCleanupStep(
+  state: OrchestratorState,
+  step: CleanupStep,
+  atMs: number,
+  changes: Changes,
+): void {
   if (step.do === 'setParentImages') state.parentImageRetentionMs = step.retentionMs;
   else for (const feature of ORCHESTRATOR_FEATURES) feature.cleanUp?.(state, step, atMs, changes);
 }

@@ -21,9 +21,9 @@ import type {
 import type { ReplicaRecord } from '../../model/views/replicas.ts';
 import type { AuditFacts } from '../audit/apply-audited.ts';
 import type { CleanupStep } from '../children/cleanup.ts';
-import type { Addition, MigrationTarget, StopReason } from './records.ts';
-import { definitionOf } from '../requests/requests.ts';
 import type { ConvertSpec } from '../requests/definition.ts';
+import { definitionOf } from '../requests/requests.ts';
+import type { Addition, MigrationTarget, StopReason } from './records.ts';
 
 /** One decision of the leader. `apply` checks again whether it still holds, and skips it if not. */
 export type Decision =

@@ -17,7 +17,7 @@
  *    a service with volumes.
  */
 
-import { FEATURE_STATE, FEATURE_QUERIES } from '../../../features/state.ts';
+import { FEATURE_QUERIES, FEATURE_STATE } from '../../../features/state.ts';
 import { DecisionChain } from '../../../services/scheduling/core/decision-chain.ts';
 import { assertVolumes, VolumeTable } from '../../../services/volumes/core/volumes.ts';
 import { AccessTable } from '../../access/access-table.ts';
@@ -31,6 +31,7 @@ import { readSpec, writeSpec } from '../../model/spec/stored-spec.ts';
 import type { ReplicaRecord } from '../../model/views/replicas.ts';
 import { AuditTrail } from '../audit/audit-trail.ts';
 import type { Hash } from './hash-chain.ts';
+import type { StateQueries } from './queries.ts';
 import {
   assignedVersion,
   type ChildState,
@@ -42,7 +43,6 @@ import {
   type ServiceRecord,
 } from './records.ts';
 import type { StoredState } from './stored-state.ts';
-import type { StateQueries } from './queries.ts';
 
 /** The part of the replicated state that belongs to one feature. */
 export interface StatePart {

@@ -7,8 +7,8 @@ import { UseHistory } from '../../capacity/use-history.ts';
 import type { NodeUsageView, NodeUse } from '../../model/messages/node-use.ts';
 import { cleanupPolicyOf } from '../children/cleanup.ts';
 import type { ChangeFeed } from '../state/change-feed.ts';
-import type { OrchestratorState } from '../state/state.ts';
 import { managedClusterOf } from '../state/queries.ts';
+import type { OrchestratorState } from '../state/state.ts';
 
 const RETENTION_MS = 86_400_000;
 

@@ -6,6 +6,7 @@ import { describeVolumes, WAITS_FOR_VOLUMES } from '../../../services/volumes/co
 import { nameOfUser } from '../../access/access-index.ts';
 import { must } from '../../base/assert.ts';
 import { parentKey } from '../../base/parent-key.ts';
+import type { ResourceRules } from '../../kinds/kind.ts';
 import type { InstanceState } from '../../model/instance-state.ts';
 import type { InstanceReport } from '../../model/messages/messages.ts';
 import { isForEachPlace } from '../../model/spec/replica-count.ts';
@@ -16,12 +17,11 @@ import { isSilent } from '../children/failure-detection.ts';
 import { summaryOf } from '../children/node-labels.ts';
 import type { Observations } from '../children/observations.ts';
 import type { OrchestratorContext } from '../context.ts';
+import { claimOn } from '../state/queries.ts';
 import type { InstanceRecord } from '../state/records.ts';
 import type { OrchestratorState } from '../state/state.ts';
 import type { NodeUses } from './node-uses.ts';
 import type { ReadingSums } from './reading-sums.ts';
-import { claimOn } from '../state/queries.ts';
-import type { ResourceRules } from '../../kinds/kind.ts';
 
 export interface ViewContext {
   readonly state: OrchestratorState;

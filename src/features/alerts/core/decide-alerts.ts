@@ -14,12 +14,12 @@ import {
 } from '../../../core/model/selector.ts';
 import { summaryOf } from '../../../core/orchestrator/children/node-labels.ts';
 import type { Observations } from '../../../core/orchestrator/children/observations.ts';
+import { claimOn } from '../../../core/orchestrator/state/queries.ts';
 import type { ChildState, ResourceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import type { NodeUses } from '../../../core/orchestrator/views/node-uses.ts';
 import { type AlertStep, AlertTable, type WatchedNode } from './alerts.ts';
 import type { StoredAlertSpec } from './schema.ts';
-import { claimOn } from '../../../core/orchestrator/state/queries.ts';
 
 /**
  * A firing alert is resolved only below this fraction of its threshold, so that it does not flap.

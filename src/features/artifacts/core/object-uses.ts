@@ -6,8 +6,8 @@
 import { ProgramObjects } from '../../../core/access/program-objects.ts';
 import { scopeOfInstance } from '../../../core/access/scopes.ts';
 import { CodedError } from '../../../core/model/errors.ts';
-import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { featureProgramsOn } from '../../../core/orchestrator/state/queries.ts';
+import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 
 /**
  * `id` is the id of an instance or a task attempt. Throws `not_found` if the child does not run it.

@@ -19,4 +19,3 @@ export const artifactQueries: StateQueries = {
 export function bytesOf({ folderBytes, spec }: Pick<ResourceRecord, 'folderBytes' | 'spec'>) {
   return folderBytes ?? (spec as BlobReference).bytes;
 }
-

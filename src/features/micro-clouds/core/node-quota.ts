@@ -5,13 +5,13 @@
 import { namespaceOf } from '../../../core/base/namespaces.ts';
 import { NO_USE } from '../../../core/capacity/quota-use.ts';
 import type { RequestRefusal } from '../../../core/model/requests.ts';
+import type { ResourceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { checkGrowths } from '../../../core/quotas/check-growth.ts';
 import { resourcesIn } from '../../../core/quotas/namespace-use.ts';
-import type { ResourceRecord } from '../../../core/orchestrator/state/records.ts';
-import { Formations } from './orchestrator/formations.ts';
 import type { ScalingPolicySpec } from './kinds/scaling-policy/schema.ts';
 import { isOpen } from './orchestrator/formation-records.ts';
+import { Formations } from './orchestrator/formations.ts';
 import { clustersOf, type TopologySpec } from './topology.ts';
 
 export function checkNodeQuota(
@@ -64,4 +64,3 @@ export function countNodes(
   }
   return nodes;
 }
-

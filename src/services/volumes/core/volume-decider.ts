@@ -5,9 +5,9 @@ import type { ObservedChild } from '../../../core/orchestrator/children/observed
 import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
 import type { Decider } from '../../../core/orchestrator/rounds.ts';
 import type { Command } from '../../../core/orchestrator/state/commands.ts';
+import { claimOn } from '../../../core/orchestrator/state/queries.ts';
 import type { VolumeRecord } from './volume-id-table.ts';
 import { isNews } from './volume-ids.ts';
-import { claimOn } from '../../../core/orchestrator/state/queries.ts';
 
 /** No further child is added to a log entry once it has this many reports. */
 const REPORTS_PER_ENTRY = 1_000;

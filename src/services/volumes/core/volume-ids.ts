@@ -32,6 +32,7 @@ import {
   refuseRequest,
 } from '../../../core/orchestrator/requests/request-handler.ts';
 import type { Changes } from '../../../core/orchestrator/state/changes.ts';
+import { claimOn } from '../../../core/orchestrator/state/queries.ts';
 import type {
   InstanceRecord,
   ServiceRecord,
@@ -49,7 +50,6 @@ import {
   ownerOf,
   WAITS_FOR_VOLUMES,
 } from './volumes.ts';
-import { claimOn } from '../../../core/orchestrator/state/queries.ts';
 
 /** A machine that joins may bring data. It reports its volumes as soon as it has connected. */
 const AFTER_JOIN_MS = 3_600_000;
@@ -80,9 +80,7 @@ function recordsAfter(
   child: string,
   reports: readonly VolumeReport[],
 ): readonly VolumeRecord[] {
-  return claimOn(state, child)?.isMember
-    ? []
-    : mergeReports(state.volumes.ids.of(child), reports);
+  return claimOn(state, child)?.isMember ? [] : mergeReports(state.volumes.ids.of(child), reports);
 }
 
 /** Whether `recordVolumes` would change the state. */

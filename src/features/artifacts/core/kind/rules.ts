@@ -5,8 +5,8 @@ import { contentsRules } from '../../../../core/kinds/config/rules.ts';
 import type { ResourceRules } from '../../../../core/kinds/kind.ts';
 import { checkGrowth } from '../../../../core/quotas/check-growth.ts';
 import { artifactLimits } from '../limits.ts';
-import type { ArtifactSpec } from './schema.ts';
 import { bytesOf } from '../queries.ts';
+import type { ArtifactSpec } from './schema.ts';
 
 /** Unlike configs and secrets, artifacts cannot be delivered to nodes as a whole. */
 type ForServices = ArtifactSpec & { readonly nodes?: undefined };

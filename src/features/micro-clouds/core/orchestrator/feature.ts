@@ -4,9 +4,9 @@ import { scalingPolicyRules } from '../kinds/scaling-policy/rules.ts';
 import { topologyRules } from '../kinds/topology/rules.ts';
 import { applyFormationStep } from './apply-formations.ts';
 import { applyOwnFormation } from './apply-own-formation.ts';
+import { applyCleanupStep, type FormationCleanupStep } from './cleanup.ts';
 import { FormationController } from './formation-controller.ts';
 import type { FormationStep } from './formation-steps.ts';
-import { applyCleanupStep, type FormationCleanupStep } from './cleanup.ts';
 
 export interface MicroCloudTypes {
   readonly command: /** Decisions about clusters that are formed from free nodes. */

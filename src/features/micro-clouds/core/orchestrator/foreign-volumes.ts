@@ -40,6 +40,10 @@ export function refuseForeignVolumes(
 }
 
 /** Whether applying the spec dissolves the topology's current clusters. */
-export function recreatesClusters(state: OrchestratorState, name: string, spec: TopologySpec): boolean {
+export function recreatesClusters(
+  state: OrchestratorState,
+  name: string,
+  spec: TopologySpec,
+): boolean {
   return spec.strategy.type === 'recreate' && !isEqual(state.resource(KIND, name)?.spec, spec);
 }

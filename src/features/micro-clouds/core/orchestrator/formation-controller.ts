@@ -3,6 +3,7 @@
  * itself. As for services (orchestrator/one-round-in-flight), one round is in flight at a time.
  */
 
+import type { ClockProbation } from '../../../../core/base/deadlines.ts';
 import { isEqual } from '../../../../core/base/equal.ts';
 import type { DesiredMessage } from '../../../../core/model/messages/messages.ts';
 import type { OrchestratorContext } from '../../../../core/orchestrator/context.ts';
@@ -11,6 +12,7 @@ import type { AppliedChanges } from '../../../../core/orchestrator/state/changes
 import type { Command } from '../../../../core/orchestrator/state/commands.ts';
 import type { FeatureInput } from '../../../orchestrator.ts';
 import { type Formation, isNewer } from '../formation.ts';
+import { decideCleanup, type FormationCleanupStep } from './cleanup.ts';
 import { decideFormations } from './decide-formations.ts';
 import { decideOwnFormation } from './decide-own-formation.ts';
 import { FormationProgress } from './formation-progress.ts';
@@ -19,8 +21,6 @@ import type { FormationStep } from './formation-steps.ts';
 import { Formations } from './formations.ts';
 import { LostMembers } from './lost-members.ts';
 import { ScalingWatch } from './scaling-watch.ts';
-import { decideCleanup, type FormationCleanupStep } from './cleanup.ts';
-import type { ClockProbation } from '../../../../core/base/deadlines.ts';
 
 /**
  * Caps the time counted between two checks, because the clock may have been adjusted or this

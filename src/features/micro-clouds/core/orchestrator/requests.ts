@@ -17,6 +17,8 @@ import {
 } from '../../../../core/orchestrator/requests/resources.ts';
 import { applyTopologies, dissolveTopology } from '../kinds/topology/rules.ts';
 import { checkNodeQuota } from '../node-quota.ts';
+import type { TopologySpec } from '../topology.ts';
+import { recreatesClusters, refuseForeignVolumes } from './foreign-volumes.ts';
 import {
   foundCluster,
   orphanTopology,
@@ -24,8 +26,6 @@ import {
   reportFormationProblem,
   revertTopology,
 } from './formation-requests.ts';
-import { recreatesClusters, refuseForeignVolumes } from './foreign-volumes.ts';
-import type { TopologySpec } from '../topology.ts';
 
 export type MicroCloudRequest =
   /** Several topologies, which are changed together. */
@@ -83,8 +83,14 @@ export const MICRO_CLOUD_REQUESTS: RequestDefinitions<MicroCloudRequest> = {
     needs: ({ items }) => items.flatMap(needs),
     refuseSender(state, sender, { items }) {
       // The specs were parsed with the schema of their kind.
-      const recreated = items.filter(({ name, spec }) => recreatesClusters(state, name, spec as TopologySpec));
-      return refuseForeignVolumes(state, sender, recreated.map(({ name }) => name));
+      const recreated = items.filter(({ name, spec }) =>
+        recreatesClusters(state, name, spec as TopologySpec),
+      );
+      return refuseForeignVolumes(
+        state,
+        sender,
+        recreated.map(({ name }) => name),
+      );
     },
     audit: ({ items }) => items.map(({ name }) => auditResource('Topology', name)),
     quota: (state, { items }) =>

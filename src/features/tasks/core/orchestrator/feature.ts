@@ -1,17 +1,17 @@
 import type { OrchestratorFeature } from '../../../../core/orchestrator/feature.ts';
 import { ObjectTable } from '../../../artifacts/core/object-table.ts';
+import { TaskChanges } from '../changes.ts';
 import { queueRules } from '../kinds/queue/rules.ts';
 import { taskRules } from '../kinds/task/rules.ts';
 import { applyTaskStep, type BeginTask, type TaskStep } from '../steps.ts';
 import type { TaskReport } from '../task-messages.ts';
-import { fitResults } from './peer-results.ts';
 import { TaskQueue } from '../task-queue.ts';
+import { fitResults } from './peer-results.ts';
+import { quotaLookup } from './quota-lookup.ts';
+import { withPrograms } from './requests.ts';
 import { TaskController } from './task-controller.ts';
 import { startFollowers, startScheduled } from './task-requests.ts';
 import type { NextStart } from './task-schedules.ts';
-import { quotaLookup } from './quota-lookup.ts';
-import { withPrograms } from './requests.ts';
-import { TaskChanges } from '../changes.ts';
 
 export interface TaskTypes {
   /** Leases and results of tasks. */
@@ -40,7 +40,13 @@ export const tasks: OrchestratorFeature<TaskTypes['command']> = {
     tasks(state, { steps }, atMs, changes) {
       const quotas = quotaLookup(state);
       const store = { name: state.name, objects: state.part(ObjectTable) };
-      const context = { queue: state.part(TaskQueue), atMs, changes: changes.part(TaskChanges), store, quotas };
+      const context = {
+        queue: state.part(TaskQueue),
+        atMs,
+        changes: changes.part(TaskChanges),
+        store,
+        quotas,
+      };
       for (const step of steps)
         if (step.do === 'begin') startScheduled(state, step.task, changes, atMs);
         else applyTaskStep(context, step);

@@ -14,7 +14,10 @@ export function hostUsersOfTask(
   return [ofTask(name, spec), ...ofTasks(state, followersOf(state, [name]))];
 }
 
-export function hostUsersOfRuns(state: OrchestratorState, { runs, works }: RequestOf<'submitRuns'>): HostUser[] {
+export function hostUsersOfRuns(
+  state: OrchestratorState,
+  { runs, works }: RequestOf<'submitRuns'>,
+): HostUser[] {
   const accessOfWorks = works.map(hostAccessOfTask);
   const adHoc = runs.flatMap(({ id, work }) => {
     const access = work === undefined ? [] : (accessOfWorks[work] ?? []);

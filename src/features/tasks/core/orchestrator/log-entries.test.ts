@@ -1,10 +1,14 @@
 import { expect, test } from 'vitest';
 import { writeSpec } from '../../../../core/model/spec/stored-spec.ts';
-import { type Command, decodeCommand, encodeCommand } from '../../../../core/orchestrator/state/commands.ts';
+import {
+  type Command,
+  decodeCommand,
+  encodeCommand,
+} from '../../../../core/orchestrator/state/commands.ts';
 import { taskSpecSchema, workOf } from '../task.ts';
 
 const work = workOf(taskSpecSchema.parse({ runtime: 'process', command: ['true'] }));
-const orders = { works: [work], start: [], stop: [], recorded: [] };
+const orders = { works: [{ ...work, number: 1 }], start: [], stop: [], recorded: [] };
 
 test.each<Command>([
   { type: 'request', request: { type: 'submitRuns', works: [work], runs: [] } },

@@ -25,4 +25,3 @@ export function quotaLookup(state: OrchestratorState): QuotaLookup {
     return { quota, use: addUse(rest, changing(namespace)) };
   };
 }
-

@@ -3,10 +3,13 @@
 import { scopeOfRun } from '../../../../core/access/scopes.ts';
 import { namespaceOfId } from '../../../../core/base/namespaces.ts';
 import { sinceOfSpec } from '../../../../core/model/protocol-version.ts';
-import type { RequestDefinitions, ConvertSpec } from '../../../../core/orchestrator/requests/definition.ts';
+import type {
+  ConvertSpec,
+  RequestDefinitions,
+} from '../../../../core/orchestrator/requests/definition.ts';
 import type { TaskWork } from '../task-messages.ts';
-import { cancelRun, findQueueRefusal, submitRuns } from './task-requests.ts';
 import { hostUsersOfRuns } from './host-users.ts';
+import { cancelRun, findQueueRefusal, submitRuns } from './task-requests.ts';
 
 /** `id` is chosen by the client. If a run with that id exists, the request does nothing. */
 export interface RunRequest {

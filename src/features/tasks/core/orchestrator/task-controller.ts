@@ -12,6 +12,7 @@ import type { FeatureController } from '../../../../core/orchestrator/feature.ts
 import type { AppliedChanges } from '../../../../core/orchestrator/state/changes.ts';
 import type { Command } from '../../../../core/orchestrator/state/commands.ts';
 import type { FeatureInput } from '../../../orchestrator.ts';
+import { TaskChanges } from '../changes.ts';
 import { taskLimits } from '../limits.ts';
 import { planLeases, type TaskChild } from '../plan-leases.ts';
 import { attemptId } from '../records.ts';
@@ -20,11 +21,10 @@ import type { BeginTask, TaskStep } from '../steps.ts';
 import { RETRY_PAUSE_MAX_MS } from '../steps.ts';
 import type { TaskReport } from '../task-messages.ts';
 import { TaskQueue } from '../task-queue.ts';
+import { quotaLookup } from './quota-lookup.ts';
 import { isGone, partsToGiveUp, placesOfRun, taskChildren } from './task-places.ts';
 import { TaskSchedules } from './task-schedules.ts';
 import { TaskSessions } from './task-sessions.ts';
-import { quotaLookup } from './quota-lookup.ts';
-import { TaskChanges } from '../changes.ts';
 
 /**
  * A child that finishes tasks quickly is leased as many in advance as it finished within this

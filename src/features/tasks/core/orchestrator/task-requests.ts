@@ -24,12 +24,12 @@ import {
   withContents,
 } from '../../../../services/reconcile/core/contents.ts';
 import { ObjectTable } from '../../../artifacts/core/object-table.ts';
+import { TaskChanges } from '../changes.ts';
 import { taskLimits } from '../limits.ts';
 import { type DeclaredTask, workOf } from '../task.ts';
 import type { TaskWork } from '../task-messages.ts';
 import { type NewRun, TaskQueue } from '../task-queue.ts';
 import type { RunRequest } from './requests.ts';
-import { TaskChanges } from '../changes.ts';
 
 type Refusable<T> = Result<T, RequestRefusal>;
 

@@ -1,7 +1,12 @@
-import {formatDuration} from '../../../../../core/base/duration.ts';
-import {type ResourceKind, viewsFromRules} from '../../../../../core/kinds/kind.ts';
-import {scalingPolicyColumns} from './columns.ts';
-import {type ScalingPolicySpec, type ScalingPolicyView, scalingPolicySchema, scalingPolicyViewSchema} from './schema.ts';
+import { formatDuration } from '../../../../../core/base/duration.ts';
+import { type ResourceKind, viewsFromRules } from '../../../../../core/kinds/kind.ts';
+import { scalingPolicyColumns } from './columns.ts';
+import {
+  type ScalingPolicySpec,
+  type ScalingPolicyView,
+  scalingPolicySchema,
+  scalingPolicyViewSchema,
+} from './schema.ts';
 
 const KIND = 'ScalingPolicy';
 

@@ -1,12 +1,12 @@
 /** What users see of a ScalingPolicy. */
-import {namespaceOf} from '../../../../../core/base/namespaces.ts';
-import {withRelativeNames} from '../../../../../core/kinds/references.ts';
-import type {ResourceRecord} from '../../../../../core/orchestrator/state/records.ts';
+import { namespaceOf } from '../../../../../core/base/namespaces.ts';
+import { withRelativeNames } from '../../../../../core/kinds/references.ts';
+import type { ResourceRecord } from '../../../../../core/orchestrator/state/records.ts';
 import type { ViewContext } from '../../../../../core/orchestrator/views/views.ts';
-import {Formations} from '../../orchestrator/formations.ts';
-import {type ScalingPolicySpec, type ScalingPolicyView} from './schema.ts';
-import {ScalingStatuses} from './status.ts';
+import { Formations } from '../../orchestrator/formations.ts';
 import { writtenPolicy } from './kind.ts';
+import type { ScalingPolicySpec, ScalingPolicyView } from './schema.ts';
+import { ScalingStatuses } from './status.ts';
 
 export function scalingPolicyView(
   { createdAtMs, labels, name, spec: stored, updatedAtMs }: ResourceRecord,
@@ -37,4 +37,3 @@ export function scalingPolicyView(
     spec: withRelativeNames('ScalingPolicy', writtenPolicy(spec), namespaceOf(name)),
   };
 }
-

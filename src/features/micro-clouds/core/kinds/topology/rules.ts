@@ -10,7 +10,9 @@ import type { RequestAnswer } from '../../../../../core/orchestrator/state/chang
 import type { OrchestratorState } from '../../../../../core/orchestrator/state/state.ts';
 import { formationLimits } from '../../limits.ts';
 import { checkNodeQuota } from '../../node-quota.ts';
+import { recreatesClusters, refuseForeignVolumes } from '../../orchestrator/foreign-volumes.ts';
 import { isOpen } from '../../orchestrator/formation-records.ts';
+import { topologyView } from '../../orchestrator/formation-views.ts';
 import { Formations } from '../../orchestrator/formations.ts';
 import {
   beginOperation,
@@ -18,8 +20,6 @@ import {
   endOperation,
 } from '../../orchestrator/topology-operations.ts';
 import type { TopologySpec } from '../../topology.ts';
-import { recreatesClusters, refuseForeignVolumes } from '../../orchestrator/foreign-volumes.ts';
-import { topologyView } from '../../orchestrator/formation-views.ts';
 
 const KIND = 'Topology';
 

@@ -1,6 +1,6 @@
-import {type ResourceKind, viewsFromRules} from '../../../../../core/kinds/kind.ts';
-import {queueColumns} from './columns.ts';
-import {type QueueSpec, type QueueView, queueSchema, queueViewSchema} from './schema.ts';
+import { type ResourceKind, viewsFromRules } from '../../../../../core/kinds/kind.ts';
+import { queueColumns } from './columns.ts';
+import { type QueueSpec, type QueueView, queueSchema, queueViewSchema } from './schema.ts';
 
 const KIND = 'Queue';
 
@@ -27,4 +27,3 @@ export const queueKind: ResourceKind<QueueSpec, QueueView> = {
   ...viewsFromRules<QueueView>(KIND),
   impact: () => [],
 };
-

@@ -1,8 +1,8 @@
 /** What users see of a Queue. */
-import type {ResourceRecord} from '../../../../../core/orchestrator/state/records.ts';
-import {TaskQueue} from '../../task-queue.ts';
-import {type QueueSpec, type QueueView} from './schema.ts';
+import type { ResourceRecord } from '../../../../../core/orchestrator/state/records.ts';
 import type { ViewContext } from '../../../../../core/orchestrator/views/views.ts';
+import { TaskQueue } from '../../task-queue.ts';
+import type { QueueSpec, QueueView } from './schema.ts';
 
 export function queueView(
   { createdAtMs, labels, name, spec, updatedAtMs }: ResourceRecord,

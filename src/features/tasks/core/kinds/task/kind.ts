@@ -1,9 +1,9 @@
-import {type ResourceKind, viewsFromRules} from '../../../../../core/kinds/kind.ts';
-import {sinceOfSpec} from '../../../../../core/model/protocol-version.ts';
-import type {DeclaredTask} from '../../task.ts';
-import {workOf} from '../../task.ts';
-import {taskColumns} from './columns.ts';
-import {type TaskView, taskSchema, taskViewSchema} from './schema.ts';
+import { type ResourceKind, viewsFromRules } from '../../../../../core/kinds/kind.ts';
+import { sinceOfSpec } from '../../../../../core/model/protocol-version.ts';
+import type { DeclaredTask } from '../../task.ts';
+import { workOf } from '../../task.ts';
+import { taskColumns } from './columns.ts';
+import { type TaskView, taskSchema, taskViewSchema } from './schema.ts';
 
 const KIND = 'Task';
 
@@ -31,4 +31,3 @@ export const taskKind: ResourceKind<DeclaredTask, TaskView> = {
   ...viewsFromRules<TaskView>(KIND),
   impact: () => [],
 };
-

@@ -11,9 +11,9 @@ import {
   missingContents,
 } from '../../../../../services/reconcile/core/contents.ts';
 import { taskLimits } from '../../limits.ts';
+import { hostUsersOfTask } from '../../orchestrator/host-users.ts';
 import type { DeclaredTask } from '../../task.ts';
 import { TaskQueue } from '../../task-queue.ts';
-import { hostUsersOfTask } from '../../orchestrator/host-users.ts';
 import { taskView } from './view.ts';
 
 const KIND = 'Task';

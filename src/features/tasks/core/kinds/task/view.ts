@@ -1,12 +1,12 @@
 /** What users see of a Task. */
-import {namespaceOf} from '../../../../../core/base/namespaces.ts';
-import {withRelativeNames} from '../../../../../core/kinds/references.ts';
-import type {ResourceRecord} from '../../../../../core/orchestrator/state/records.ts';
-import {runView} from '../../run-views.ts';
-import type {DeclaredTask} from '../../task.ts';
-import {TaskQueue} from '../../task-queue.ts';
-import {type TaskView} from './schema.ts';
+import { namespaceOf } from '../../../../../core/base/namespaces.ts';
+import { withRelativeNames } from '../../../../../core/kinds/references.ts';
+import type { ResourceRecord } from '../../../../../core/orchestrator/state/records.ts';
 import type { ViewContext } from '../../../../../core/orchestrator/views/views.ts';
+import { runView } from '../../run-views.ts';
+import type { DeclaredTask } from '../../task.ts';
+import { TaskQueue } from '../../task-queue.ts';
+import type { TaskView } from './schema.ts';
 
 export function taskView(
   { createdAtMs, labels, name, spec, updatedAtMs }: ResourceRecord,
