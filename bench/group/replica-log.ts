@@ -54,7 +54,7 @@ export async function startReplicaLog(
     port: config.peerPort,
     identity,
     request: (_, response) => response.writeHead(404).end(),
-    turnedAway: () => undefined,
+    onRefused: () => undefined,
   });
   server.onUpgrade('/peer', (request, socket, head) => {
     const peer = replicaPeerOf(socket);

@@ -62,7 +62,7 @@ declare module 'fastify' {
      */
     reachesClusters?: true;
     /** Set on a route that needs no token. */
-    access?: 'stranger' | 'certificate';
+    access?: 'unauthenticated' | 'certificate';
     /** Errors of this route, in addition to those of all routes. For the OpenAPI document. */
     errors?: readonly ErrorCode[];
   }

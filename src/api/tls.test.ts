@@ -60,7 +60,7 @@ beforeEach(async () => {
     port: 0,
     identity: await authority.makeServerIdentity(['localhost', '127.0.0.1'], Date.now()),
     request: rig.api.handler,
-    turnedAway: () => {},
+    onRefused: () => {},
   });
   await server.open();
 });

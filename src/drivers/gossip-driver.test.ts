@@ -108,7 +108,7 @@ it('members that get a new key one after the other stay alive', async () => {
   await Promise.all([hears(again, 'allKnown'), hears(a, 'memberAlive c', 2)]);
 });
 
-it('a stranger gets no answer, even to a datagram that a member has sent', async () => {
+it('a non-member gets no response, even to a datagram that a member has sent', async () => {
   const members = await listOf(['a', 'b']);
   const eavesdropper = createSocket('udp4');
   eavesdropper.bind(portOf(members, 'b'), HOST);
@@ -118,15 +118,15 @@ it('a stranger gets no answer, even to a datagram that a member has sent', async
   await stop(a);
   await new Promise<void>((resolve) => eavesdropper.close(resolve));
   const heard: Buffer[] = [];
-  const stranger = createSocket('udp4', (datagram) => heard.push(datagram));
-  sockets.push(stranger);
+  const outsider = createSocket('udp4', (datagram) => heard.push(datagram));
+  sockets.push(outsider);
   const b = await start('b', members);
   const problems = ['not a gossip datagram', 'is a replay'];
   await until(
-    'b refuses what the stranger repeats',
+    'b refuses what the outsider repeats',
     () => {
       for (const datagram of [ping, Buffer.from('hello')])
-        stranger.send(datagram, portOf(members, 'b'), HOST);
+        outsider.send(datagram, portOf(members, 'b'), HOST);
       return problems.every((problem) => b.problems.all.some((one) => one.includes(problem)));
     },
     10_000,

@@ -114,8 +114,8 @@ export function describeDatagramLink(
       const c = await start('c', all);
       const d = await start('d', all, [key(1, 7)]);
       await c.say(a, 'I am here');
-      for (const stranger of [c, d])
-        for (let time = 0; time < 10; time += 1) stranger.send(b, 'hi');
+      for (const outsider of [c, d])
+        for (let time = 0; time < 10; time += 1) outsider.send(b, 'hi');
       await converse(a, b, 'among members');
       expect(b.heard.all.filter((text) => !text.startsWith('a:'))).toEqual([]);
     });

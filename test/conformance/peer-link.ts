@@ -262,7 +262,7 @@ export function describePeerLink(
       ]);
       b.know(['r1', 'r2']);
       await Promise.all([b.disconnected('r3'), c.disconnected('r2')]);
-      c.send('r1', 'from a stranger');
+      c.send('r1', 'from a non-member');
       c.send('r2', 'from one who left');
       await converse(a, b, 'among us');
       b.know(REPLICAS);

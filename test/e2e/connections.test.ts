@@ -72,7 +72,7 @@ const clientOf = (service: string, ...addresses: string[]) => ({
   uses: [{ service }],
 });
 
-/** Whether a stranger on this machine can connect. */
+/** Whether an unrelated process on this machine can connect. */
 function isOpen(address: string, port: number): Promise<boolean> {
   const connect = ['bash', '-c', `: < /dev/tcp/${address}/${port}`];
   return run('setpriv', ['--reuid=70001', '--clear-groups', ...connect]).then(

@@ -263,8 +263,8 @@ spec:
   const read = async () => /(\d+) data data$/m.exec(await logs());
   const [, port] = await site.until('it has read twice', read, 10_000);
   expect(await engine.docker('ps', '--format', '{{.Ports}}')).toMatch(/^127\.0\.0\.1:\d+->/m);
-  const asStranger = `wget -O - http://$(ip route | awk '/default/ {print $3}'):${port}`;
-  await expect(engine.docker('run', '--rm', image, 'sh', '-c', asStranger)).rejects.toThrow(
+  const asOutsider = `wget -O - http://$(ip route | awk '/default/ {print $3}'):${port}`;
+  await expect(engine.docker('run', '--rm', image, 'sh', '-c', asOutsider)).rejects.toThrow(
     'Connection refused',
   );
   for (const service of ['client', 'db']) await site.remove('root', service);

@@ -4,10 +4,10 @@
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { type MemberAttack, memberAttempt } from './member-attacks.ts';
-import { type StrangerAttack, strangerAttempt } from './stranger-attacks.ts';
+import { type UnauthenticatedAttack, unauthenticatedAttempt } from './unauthenticated-attacks.ts';
 
 export interface AttackInit {
-  readonly attack: StrangerAttack | MemberAttack;
+  readonly attack: UnauthenticatedAttack | MemberAttack;
   readonly port: number;
   readonly seconds: number;
   /** Connections at a time. */
@@ -45,7 +45,7 @@ const run: AttackRun = {
     counts[what] = (counts[what] ?? 0) + 1;
   },
 };
-const attempt = strangerAttempt(run) ?? memberAttempt(run);
+const attempt = unauthenticatedAttempt(run) ?? memberAttempt(run);
 const one = async (index: number): Promise<void> => {
   // Thousands at the same moment keep this program itself busy, and what is attacked only after it.
   await delay(index);

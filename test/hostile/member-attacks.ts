@@ -10,7 +10,7 @@ import { dialOptions } from '../../src/adapters/tls/dial.ts';
 import { flipped, integerBetween, Prng } from '../../src/core/base/prng.ts';
 import { hello, report } from '../conformance/uplink.ts';
 import type { AttackRun } from './attacker.ts';
-import type { AttackAttempt } from './stranger-attacks.ts';
+import type { AttackAttempt } from './unauthenticated-attacks.ts';
 
 const attacks = {
   "others' topics": othersTopics,

@@ -28,7 +28,7 @@ export class BrokerPort {
       port,
       identity: await certificates.serverIdentity(),
       request: (_, response) => response.writeHead(404).end(),
-      turnedAway: () => undefined,
+      onRefused: () => undefined,
     });
     await server.open();
     const opened = new BrokerPort(server);

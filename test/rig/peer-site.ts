@@ -57,7 +57,7 @@ export class PeerSite {
       port: 0,
       identity: this.identityOf(id),
       request: (_, response) => response.writeHead(404).end(),
-      turnedAway: () => undefined,
+      onRefused: () => undefined,
     });
     const port: Port = { server, link: null };
     server.onUpgrade('/peer', (request, socket, head) => {

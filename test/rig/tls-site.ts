@@ -27,7 +27,7 @@ export class TlsSite {
   readonly tokens = new Map<string, TokenRecord>();
   readonly children = new Map<string, ChildRecord>();
   /** What a real orchestrator would log. */
-  readonly turnedAway: string[] = [];
+  readonly refusals: string[] = [];
   /** Of every request, as it came in: shows who said what too early. */
   readonly bodies: string[] = [];
   commits = 0;
@@ -85,7 +85,7 @@ export class TlsSite {
         port: 0,
         identity,
         request: (request, response) => void site.#answer(request, response),
-        turnedAway: (reason) => site.turnedAway.push(reason),
+        onRefused: (reason) => site.refusals.push(reason),
         ...(options.patience ? { patience: options.patience } : {}),
       });
     const site = new TlsSite(authority, server, options.skewMs ?? 0);

@@ -1,6 +1,7 @@
 /**
- * Strangers and hostile members against a deployment of real processes. Whatever they do, no link
- * is lost, no instance restarts, and an administrator is answered, also during the attack.
+ * Unauthenticated clients and hostile members against a deployment of real processes. Whatever they
+ * do, no link is lost, no instance restarts, and an administrator is answered, also during the
+ * attack.
  */
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { join } from 'node:path';
@@ -151,7 +152,7 @@ async function attack(
   return JSON.parse(run.lines.join('')) as Readonly<Record<string, number>>;
 }
 
-describe('strangers', () => {
+describe('unauthenticated clients', () => {
   test.each([
     ['join bodies', 8],
     ['join bodies', 100],
@@ -172,7 +173,7 @@ describe('strangers', () => {
     await attack('idle connections', 2_400, async () => {
       await site.until(
         'the port is full',
-        () => openConnections('local').size >= limits.strangers,
+        () => openConnections('local').size >= limits.unauthenticatedConnections,
         30_000,
       );
       await node.kill();

@@ -66,7 +66,7 @@ function usesLeft(text: string): Promise<number | null | undefined> {
     .then((tokens) => tokens.find((one) => one.id === id)?.usesLeft);
 }
 
-const turnedAway = (code: string, who: string) =>
+const wasRefused = (code: string, who: string) =>
   site.root.log.some(
     (line) =>
       line.msg === 'connection rejected' &&
@@ -155,7 +155,7 @@ describe('a token that is no good', () => {
       if (code)
         await site.until(
           `the root's log names ${code} for ${name}`,
-          () => turnedAway(code, name),
+          () => wasRefused(code, name),
           5_000,
         );
       expect(await members()).toEqual(before);
@@ -200,7 +200,7 @@ test('a name belongs to one key: a second machine of that name is refused, and t
   const stolen = await refusedUp('thief', 'root-1', text);
   expect(stolen.exitCode).toBe(4);
   expect(stolen.stderr).toContain('error: The name is taken: root-1');
-  await site.until('the root tells of it', () => turnedAway('name_taken', 'root-1'), 5_000);
+  await site.until('the root tells of it', () => wasRefused('name_taken', 'root-1'), 5_000);
   const asCluster = await askToJoin('root-1', await token('cluster'), { kind: 'cluster' });
   expect([asCluster.status, codeOf(asCluster)]).toEqual([409, 'name_taken']);
   expect(await usesLeft(text)).toBe(1);
@@ -215,7 +215,7 @@ test('a clock that is far off is refused before anything is signed or used up', 
     expect([answer.status, codeOf(answer)]).toEqual([400, 'clock_skew']);
     expect(answer.text).toContain('the time on skewed is 20');
   }
-  expect(turnedAway('clock_skew', 'skewed')).toBe(true);
+  expect(wasRefused('clock_skew', 'skewed')).toBe(true);
   expect(await usesLeft(text)).toBe(1);
   expect(await members()).not.toContain('skewed');
   expect((await askToJoin('skewed', text)).status).toBe(200);

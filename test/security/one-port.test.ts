@@ -75,7 +75,7 @@ test('without a certificate or token, the API offers only health, the CA and joi
   ]);
 });
 
-test('strangers get the files of the dashboard, and no other file', async () => {
+test('unauthenticated clients get the files of the dashboard, and no other file', async () => {
   const get = (path: string, headers = {}) =>
     rawRequest(`${context.server}${path}`, { caPem: context.caPem, headers });
   const page = await get('/');

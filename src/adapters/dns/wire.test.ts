@@ -1,4 +1,4 @@
-/** Questions come from strangers: whatever they send, reading it neither fails nor takes long. */
+/** Queries are unauthenticated: whatever they send, reading it neither fails nor takes long. */
 import { decode, encode, type Packet, RECURSION_DESIRED } from 'dns-packet';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';

@@ -17,11 +17,11 @@ import { EmbeddedBroker } from './embedded-broker.ts';
 import { MqttUplink } from './uplink.ts';
 
 let certificates: Certificates;
-let stranger: Certificates;
+let foreign: Certificates;
 let tls: DialOptions;
 
 beforeAll(async () => {
-  [certificates, stranger] = await Promise.all([Certificates.make(), Certificates.make()]);
+  [certificates, foreign] = await Promise.all([Certificates.make(), Certificates.make()]);
   tls = dialOptions(await certificates.childIdentity('n1'));
 });
 
@@ -143,7 +143,7 @@ it('connects to an unknown leader in a hint, because it has the same authority',
   const [follower, leader, impostor] = [
     await Replica.open(),
     await Replica.open(),
-    await Replica.open(stranger),
+    await Replica.open(foreign),
   ];
   follower.follow(leader);
   const { heard, addresses } = dial(addressesOf(follower.url));

@@ -67,8 +67,8 @@ it('reports that there is no orchestrator, and connects once there is one', asyn
 });
 
 it('reports that its certificate is refused', async () => {
-  const stranger = { ...(await theirs.child('n1')), ca: ours.caPem };
-  const { heard } = dial(() => stranger);
+  const foreign = { ...(await theirs.child('n1')), ca: ours.caPem };
+  const { heard } = dial(() => foreign);
   const [reason] = await heard.until(1);
   expect(reason).toMatch(
     /refused the link with HTTP status 4\d\d|refused this node's certificate|does not accept this certificate/,

@@ -135,14 +135,14 @@ describe('after a restart', () => {
   });
 
   it('does not adopt another process that has the same id', async () => {
-    const stranger = spawn('sleep', ['1000'], { stdio: 'ignore' });
+    const unrelated = spawn('sleep', ['1000'], { stdio: 'ignore' });
     try {
       await start('a-1', shell(PRINT_AND_SLEEP));
       const [pid = 0] = await printedPids('a-1');
       await runtime.close();
       await editRecord('a-1', (record) => ({
         ...record,
-        pid: stranger.pid,
+        pid: unrelated.pid,
         startTicks: Number(record.startTicks) - 1000,
         cgroups: [],
       }));
@@ -150,10 +150,10 @@ describe('after a restart', () => {
       expect(await runtime.list()).toMatchObject([{ id: 'a-1', running: false, exitCode: null }]);
       await runtime.stop('a-1', 100);
       await runtime.remove('a-1');
-      expect(runs(stranger.pid ?? 0)).toBe(true);
+      expect(runs(unrelated.pid ?? 0)).toBe(true);
       expect(runs(pid)).toBe(false);
     } finally {
-      stranger.kill('SIGKILL');
+      unrelated.kill('SIGKILL');
     }
   });
 

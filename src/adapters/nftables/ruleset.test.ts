@@ -69,9 +69,9 @@ it('leads an instance to the services that it uses, and closes ports for others'
     expect(await ask(machine, OWN, ADDRESS, 5432)).toBe('5001');
     expect(await ask(machine, OWN, ADDRESS, PORTS.service)).toBe('5001');
     expect(await ask(machine, OWN, '127.0.0.1', 5432)).toBe('5432');
-    const stranger = OWN + 1;
+    const otherUser = OWN + 1;
     for (const port of [5432, PORTS.service])
-      expect(await ask(machine, stranger, ADDRESS, port)).toBe('refused\n');
+      expect(await ask(machine, otherUser, ADDRESS, port)).toBe('refused\n');
 
     const reached = async (host: NetworkHost, uid: number) => {
       const ports = [PORTS.network, PORTS.node, PORTS.services];
@@ -79,7 +79,7 @@ it('leads an instance to the services that it uses, and closes ports for others'
       return answers.filter((answer) => answer !== 'refused\n').map(Number);
     };
     expect(await reached(machine, OWN)).toEqual([PORTS.network, PORTS.node, PORTS.services]);
-    expect(await reached(machine, stranger)).toEqual([PORTS.network, PORTS.node]);
+    expect(await reached(machine, otherUser)).toEqual([PORTS.network, PORTS.node]);
     expect(await reached(other, 0)).toEqual([PORTS.network]);
 
     await setRules([]);

@@ -109,12 +109,12 @@ function serviceRules(client: Client, { address, listener }: ServiceAddress): Ru
       ['guard_sent', `meta skuid != ${client.uid} ip daddr ${address} reject`],
     ];
   const { address: own } = client;
-  const stranger = own === null ? 'iifname "lo"' : `ip saddr != ${own}`;
+  const otherSource = own === null ? 'iifname "lo"' : `ip saddr != ${own}`;
   return [
     ['lead_container', own === null ? toListener : `ip saddr ${own} ${toListener}`],
     [
       'guard_received',
-      `${stranger} ip daddr ${host} ${PROTOCOLS} th dport ${port} ${TO_LISTENER} reject`,
+      `${otherSource} ip daddr ${host} ${PROTOCOLS} th dport ${port} ${TO_LISTENER} reject`,
     ],
   ];
 }

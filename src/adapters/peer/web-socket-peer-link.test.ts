@@ -117,11 +117,11 @@ describe('peer links over TLS WebSockets', () => {
     site = await PeerSite.open(identities);
     const { heard } = start('r1');
     const other = await (await Certificates.make()).replicaIdentity('node-r2', 'r2');
-    const strangers = [
+    const outsiders = [
       await certificates.childIdentity('n1'),
       { ...other, caPem: certificates.caPem },
     ];
-    for (const identity of strangers) {
+    for (const identity of outsiders) {
       const { said } = await dialRaw('r1', identity);
       await said.until(1, (text) => text.includes('401'));
     }

@@ -207,8 +207,8 @@ describe('joining', () => {
     await expect(call({ ...renew, trust: identity, body })).rejects.toMatchObject({
       code: 'invalid_request',
     });
-    const stranger = { caPem: identity.caPem };
-    await expect(call({ ...renew, trust: stranger, body })).rejects.toMatchObject({
+    const unauthenticated = { caPem: identity.caPem };
+    await expect(call({ ...renew, trust: unauthenticated, body })).rejects.toMatchObject({
       code: 'unauthenticated',
     });
   });
@@ -265,7 +265,7 @@ describe('joining', () => {
     const token = site.token({ expiresAtMs: 1 });
     const secret = token.split('.').at(-1);
     const refusal = await join({ token }).catch((error: Error) => error);
-    expect(JSON.stringify([refusal, String(refusal), site.turnedAway])).not.toContain(secret);
+    expect(JSON.stringify([refusal, String(refusal), site.refusals])).not.toContain(secret);
   });
 
   it('detects a parent that signs something else', async () => {

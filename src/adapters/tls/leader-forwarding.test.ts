@@ -46,7 +46,7 @@ async function open(id: string, request: RequestListener): Promise<LeaderAddress
     port: 0,
     identity,
     request,
-    turnedAway: () => undefined,
+    onRefused: () => undefined,
   });
   servers.push(server);
   await server.open();

@@ -12,9 +12,9 @@ import { peerOf, refuseUpgrade, SecureServer } from './secure-server.ts';
 const patience = {
   handshakeTimeoutMs: 30_000,
   requestTimeoutMs: 30_000,
-  strangers: 20,
-  strangersPerAddress: 3,
-  strangerGraceMs: 0,
+  unauthenticatedConnections: 20,
+  unauthenticatedPerAddress: 3,
+  unauthenticatedGraceMs: 0,
 };
 
 describe('the one TLS port', () => {
@@ -54,7 +54,7 @@ describe('the one TLS port', () => {
     const site = await open();
     await expect(dial(site, { maxVersion: 'TLSv1.2' })).rejects.toThrow(/version/i);
     await settled(() =>
-      expect(site.turnedAway).toEqual([expect.stringContaining('TLS handshake failed')]),
+      expect(site.refusals).toEqual([expect.stringContaining('TLS handshake failed')]),
     );
     const socket = await dial(site);
     expect(socket.getProtocol()).toBe('TLSv1.3');
@@ -139,18 +139,18 @@ describe('the one TLS port', () => {
       'message',
     )) as [Buffer];
     expect(greeting.toString()).toBe('n1');
-    const stranger = new WebSocket(url, {
+    const unauthenticated = new WebSocket(url, {
       agent: new Agent(dialOptions({ caPem: site.authority.caPem })),
     });
-    await expect(once(stranger, 'open')).rejects.toThrow('401');
+    await expect(once(unauthenticated, 'open')).rejects.toThrow('401');
     await site.server.close();
-    await settled(() => expect(site.server.strangers).toBe(0));
+    await settled(() => expect(site.server.unauthenticatedConnections).toBe(0));
   });
 
   it('disconnects a client that sends nothing (tls/limit-unauthenticated)', async () => {
     const site = await open({ patience: { ...patience, handshakeTimeoutMs: 200 } });
     await closed(connectPlain(site.server.port, '127.0.0.1'));
-    await settled(() => expect(site.server.strangers).toBe(0));
+    await settled(() => expect(site.server.unauthenticatedConnections).toBe(0));
   });
 
   it('does not count closed connections (tls/limit-unauthenticated)', async () => {
@@ -163,7 +163,7 @@ describe('the one TLS port', () => {
     await Promise.all(gone);
     // A later connection, which the server sees after the others.
     (await dial(site)).destroy();
-    await settled(() => expect(site.server.strangers).toBe(0));
+    await settled(() => expect(site.server.unauthenticatedConnections).toBe(0));
   });
 
   it('disconnects slow clients: no request, headers or a body without end (tls/limit-unauthenticated)', async () => {
@@ -182,25 +182,25 @@ describe('the one TLS port', () => {
     const body = setInterval(() => endless.write('x'), 20);
     expect(await readAll(endless)).toContain('too_slow');
     clearInterval(body);
-    await settled(() => expect(site.server.strangers).toBe(0));
+    await settled(() => expect(site.server.unauthenticatedConnections).toBe(0));
   });
 
-  it('limits the connections of strangers, but not those of children (tls/limit-unauthenticated)', async () => {
+  it('limits the connections of unauthenticated clients, but not those of children (tls/limit-unauthenticated)', async () => {
     const site = await open({ patience });
     const identity = await member(site);
     const members = [];
     for (let i = 0; i < 6; i++) members.push(await dial(site, dialOptions(identity)));
-    await settled(() => expect(site.server.strangers).toBe(0));
-    const strangers = [];
-    for (let i = 0; i < 3; i++) strangers.push(await dial(site));
-    const oldest = closed(strangers[0] as TLSSocket);
+    await settled(() => expect(site.server.unauthenticatedConnections).toBe(0));
+    const clients = [];
+    for (let i = 0; i < 3; i++) clients.push(await dial(site));
+    const oldest = closed(clients[0] as TLSSocket);
     const newest = await dial(site);
     await oldest;
-    expect(site.turnedAway).toContain('too many connections without a certificate or a token');
+    expect(site.refusals).toContain('too many connections without a certificate or a token');
     expect(await ask(newest, '/peer')).toContain('200 OK');
-    expect(site.server.strangers).toBe(3);
-    for (const socket of [...strangers, newest]) socket.destroy();
-    await settled(() => expect(site.server.strangers).toBe(0));
+    expect(site.server.unauthenticatedConnections).toBe(3);
+    for (const socket of [...clients, newest]) socket.destroy();
+    await settled(() => expect(site.server.unauthenticatedConnections).toBe(0));
     expect(await ask(members[0] as TLSSocket, '/peer')).toContain('"name":"n1"');
     for (const socket of members) socket.destroy();
   });
@@ -210,7 +210,7 @@ describe('the one TLS port', () => {
     const socket = await dial(site);
     socket.write('POST /endless HTTP/1.1\r\nHost: x\r\nContent-Length: 0\r\n\r\n'.repeat(500));
     await closed(socket);
-    expect(site.turnedAway).toEqual(['too many pipelined requests']);
+    expect(site.refusals).toEqual(['too many pipelined requests']);
     const patient = await dial(site);
     for (let i = 0; i < 20; i++) expect(await ask(patient, '/peer')).toContain('200 OK');
     patient.destroy();
@@ -237,7 +237,7 @@ describe('the one TLS port', () => {
         port,
         identity,
         request: () => undefined,
-        turnedAway: () => undefined,
+        onRefused: () => undefined,
       }).open();
     };
     await expect(second('127.0.0.1')).rejects.toMatchObject({ code: 'port_in_use' });

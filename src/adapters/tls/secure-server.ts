@@ -2,7 +2,7 @@
  * The HTTPS server for everything: REST API, joining, `/mqtt`, `/peer` and streams. Children have a
  * certificate, users have a bearer token, and a client that wants to join has neither. The
  * handshake therefore requests a certificate without requiring one, and routes identify the client
- * with `peerOf`. The code calls a client without a valid certificate or token a stranger.
+ * with `peerOf`.
  *
  *  - tls/no-resumption: Only TLS 1.3, without session resumption, so that every connection has its
  *    certificate checked.
@@ -48,7 +48,7 @@ export interface SecureServerOptions {
   /** Handles the upgrades at `DEBUG_PATH`, which come from users. */
   readonly debugUpgrade?: UpgradeHandler;
   /** Called, for logging, when a connection is refused before its first request. */
-  readonly turnedAway: (reason: string, address: string) => void;
+  readonly onRefused: (reason: string, address: string) => void;
   /** The limits for unauthenticated clients. The defaults are in `limits`. */
   readonly patience?: ServerLimits;
 }
@@ -56,9 +56,9 @@ export interface SecureServerOptions {
 export interface ServerLimits {
   readonly handshakeTimeoutMs: number;
   readonly requestTimeoutMs: number;
-  readonly strangers: number;
-  readonly strangersPerAddress: number;
-  readonly strangerGraceMs: number;
+  readonly unauthenticatedConnections: number;
+  readonly unauthenticatedPerAddress: number;
+  readonly unauthenticatedGraceMs: number;
 }
 
 export type UpgradeHandler = (request: IncomingMessage, socket: Duplex, head: Buffer) => void;
@@ -133,20 +133,20 @@ export class SecureServer {
   readonly #upgrades = new Map<string, UpgradeHandler>();
   /** All connections, including upgraded ones, so that `close` can close them. */
   readonly #sockets = new Set<Socket>();
-  readonly #strangers: FairLimit;
+  readonly #unauthenticatedConnections: FairLimit;
   readonly #admit = shareConnections(limits.connections);
   readonly #newConnections = new FairQueue(setImmediate);
 
   constructor(options: SecureServerOptions) {
     const patience = options.patience ?? limits;
     this.#options = options;
-    this.#strangers = new FairLimit(
-      patience.strangers,
-      patience.strangersPerAddress,
-      patience.strangerGraceMs,
+    this.#unauthenticatedConnections = new FairLimit(
+      patience.unauthenticatedConnections,
+      patience.unauthenticatedPerAddress,
+      patience.unauthenticatedGraceMs,
     );
     const pipelines = new PipelineLimit(({ remoteAddress = 'unknown' }) =>
-      options.turnedAway('too many pipelined requests', remoteAddress),
+      options.onRefused('too many pipelined requests', remoteAddress),
     );
     this.server = createServer(
       {
@@ -176,7 +176,7 @@ export class SecureServer {
     });
     this.server.prependListener('secureConnection', (socket) => this.#handshakeDone(socket));
     this.server.on('tlsClientError', (error, socket) => {
-      options.turnedAway(handshakeFailure(error), socket.remoteAddress ?? 'unknown');
+      options.onRefused(handshakeFailure(error), socket.remoteAddress ?? 'unknown');
       socket.destroy();
     });
     this.server.on('clientError', (error: NodeJS.ErrnoException, socket) =>
@@ -200,7 +200,7 @@ export class SecureServer {
       this.server.listen({ host, port, backlog: limits.acceptQueue }, () => {
         this.server.off('error', failed);
         this.server.on('error', (error) =>
-          this.#options.turnedAway(`accept failed: ${reasonOf(error)}`, 'unknown'),
+          this.#options.onRefused(`accept failed: ${reasonOf(error)}`, 'unknown'),
         );
         resolve();
       });
@@ -208,17 +208,17 @@ export class SecureServer {
   }
 
   /** The number of open connections from unauthenticated clients. */
-  get strangers(): number {
-    return this.#strangers.count;
+  get unauthenticatedConnections(): number {
+    return this.#unauthenticatedConnections.count;
   }
 
-  isStranger({ remoteAddress = 'unknown', remotePort = 0 }: Socket): boolean {
-    return this.#strangers.has(remoteAddress, remotePort);
+  isUnauthenticated({ remoteAddress = 'unknown', remotePort = 0 }: Socket): boolean {
+    return this.#unauthenticatedConnections.has(remoteAddress, remotePort);
   }
 
   /** Call this when the client has presented a valid certificate or token. */
   noteKnown({ remoteAddress = 'unknown', remotePort = 0 }: Socket): void {
-    this.#strangers.release(remoteAddress, remotePort);
+    this.#unauthenticatedConnections.release(remoteAddress, remotePort);
   }
 
   /** The port it listens on. */
@@ -257,10 +257,13 @@ export class SecureServer {
   #accepts(socket: Socket): boolean {
     const { remoteAddress: address = 'unknown', remotePort: port = 0 } = socket;
     const end = () => {
-      this.#options.turnedAway('too many connections without a certificate or a token', address);
+      this.#options.onRefused('too many connections without a certificate or a token', address);
       socket.destroy();
     };
-    if (!this.#admit(socket) || !this.#strangers.admit(address, port, performance.now(), end)) {
+    if (
+      !this.#admit(socket) ||
+      !this.#unauthenticatedConnections.admit(address, port, performance.now(), end)
+    ) {
       end();
       return false;
     }
@@ -268,7 +271,7 @@ export class SecureServer {
     socket.on('error', () => socket.destroy());
     socket.once('close', () => {
       this.#sockets.delete(socket);
-      this.#strangers.release(address, port);
+      this.#unauthenticatedConnections.release(address, port);
     });
     return true;
   }

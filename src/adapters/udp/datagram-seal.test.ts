@@ -56,7 +56,7 @@ describe('a sealed datagram', () => {
   });
 
   it('is refused if its sender is no member', () => {
-    expect(sealOf('b').open(sealed(sealOf('stranger'), 'b'))).toBe('its sender is not a member');
+    expect(sealOf('b').open(sealed(sealOf('outsider'), 'b'))).toBe('its sender is not a member');
   });
 
   it('is not larger than its limit', () => {

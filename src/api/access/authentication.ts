@@ -5,7 +5,7 @@
  *   permission: 'logs.read'  a user with this permission in at least one namespace
  *   permission: 'any'        any user; the permission depends on the request
  *   access: 'certificate'    a member; the route checks its certificate
- *   access: 'stranger'       no authentication
+ *   access: 'unauthenticated'       no authentication
  *
  * Unknown routes count as `any`, so that an unauthenticated client cannot find out which routes
  * exist. `UserBackend` then checks the namespace of everything that the route reads or changes.

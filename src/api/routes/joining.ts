@@ -22,7 +22,7 @@ export function joiningRoutes(api: Api, context: RouteContext, admission: JoinSe
         tags,
         response: { 200: caResponseSchema },
       },
-      config: { access: 'stranger' },
+      config: { access: 'unauthenticated' },
     },
     () => ({
       caPem: admission.caPem,
@@ -42,7 +42,7 @@ export function joiningRoutes(api: Api, context: RouteContext, admission: JoinSe
         response: { 200: joinResponseSchema },
       },
       config: {
-        access: 'stranger',
+        access: 'unauthenticated',
         errors: JOIN_ERRORS,
       },
     },

@@ -12,7 +12,7 @@ export function loginRoute(api: Api, { clientId, issuer }: OidcClient): void {
         tags: ['system'],
         response: { 200: oidcClientSchema },
       },
-      config: { access: 'stranger' },
+      config: { access: 'unauthenticated' },
     },
     () => ({ issuer, clientId }),
   );

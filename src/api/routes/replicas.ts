@@ -75,7 +75,7 @@ function joinRoute(api: Api, group: ReplicaGroup): void {
         response: { 200: replicaJoinResponseSchema },
       },
       config: {
-        access: 'stranger',
+        access: 'unauthenticated',
         errors: JOIN_ERRORS,
       },
     },

@@ -16,7 +16,7 @@ export function systemRoutes(api: Api, openApiDocument: () => unknown): void {
         tags,
         response: { 200: healthSchema },
       },
-      config: { access: 'stranger' },
+      config: { access: 'unauthenticated' },
     },
     () => ({ status: 'ok' as const }),
   );

@@ -28,8 +28,8 @@ export interface RouteRequest {
 export interface RouteCase {
   /** As the router has it: `GET /v1/services/:name`. */
   readonly route: string;
-  /** `members`: it needs a certificate. `strangers`: it needs nothing. */
-  readonly allowed: readonly UserName[] | 'members' | 'strangers';
+  /** `members`: it needs a certificate. `anyone`: it needs nothing. */
+  readonly allowed: readonly UserName[] | 'members' | 'anyone';
   request(subject: Subject): RouteRequest;
 }
 
@@ -254,7 +254,7 @@ const MACHINE_ROWS = [
     'GET /v1/login',
     'POST /v1/join',
     'POST /v1/replicas/join',
-  ].map((route) => row(route, 'strangers')),
+  ].map((route) => row(route, 'anyone')),
   ...[
     'POST /v1/renew',
     'GET /v1/formation',

@@ -114,7 +114,7 @@ async function tryRoute(user: UserName, send: SendRequest, { allowed, request }:
   const own = await send(request(isRead ? OWN : OWN_ABSENT));
   const answers = [own];
   const result = (problem?: string) => ({ answers, problem });
-  if (allowed === 'strangers') return result();
+  if (allowed === 'anyone') return result();
   if (allowed === 'members')
     return result(own.text.includes('certificate_refused') ? undefined : 'accepts a token');
   if (own.status === 500) return result('fails');

@@ -13,11 +13,11 @@ import { ERRORS, type ErrorCode } from '../../core/model/errors.ts';
 import { ApiTransport } from './transport.ts';
 
 let authority: Authority;
-let stranger: Authority;
+let foreign: Authority;
 const closing: (() => Promise<unknown>)[] = [];
 beforeAll(async () => {
   authority = new Authority(await makeAuthority(Date.now()));
-  stranger = new Authority(await makeAuthority(Date.now()));
+  foreign = new Authority(await makeAuthority(Date.now()));
 });
 afterEach(async () => {
   for (const close of closing.splice(0)) await close();
@@ -32,7 +32,7 @@ async function serve(
     port: 0,
     identity: identity ?? (await authority.makeServerIdentity([], Date.now())),
     request,
-    turnedAway: () => {},
+    onRefused: () => {},
   });
   await server.open();
   closing.push(() => server.close());
@@ -205,8 +205,8 @@ describe('one of several replicas', () => {
         ),
       );
     const impostor = await serve(
-      (_, response) => response.end(JSON.stringify({ caPem: stranger.caPem, nowMs: 0 })),
-      await stranger.makeServerIdentity([], Date.now()),
+      (_, response) => response.end(JSON.stringify({ caPem: foreign.caPem, nowMs: 0 })),
+      await foreign.makeServerIdentity([], Date.now()),
     );
     const gone = await serve(answer({}));
     await closing.at(-1)?.();
@@ -246,9 +246,9 @@ describe('the server', () => {
   it('is refused before the request if another CA has signed its certificate', async () => {
     const requests: IncomingMessage[] = [];
     const server = await serve((request) => void requests.push(request));
-    await expect(connect(server, { caPem: stranger.caPem }).json('GET', '/')).rejects.toMatchObject(
-      { code: 'wrong_ca' },
-    );
+    await expect(connect(server, { caPem: foreign.caPem }).json('GET', '/')).rejects.toMatchObject({
+      code: 'wrong_ca',
+    });
     expect(requests).toEqual([]);
   });
 
@@ -280,12 +280,12 @@ describe('the server', () => {
 
     // An attacker can send the true CA certificate, but has no certificate signed by it.
     heard.length = 0;
-    const impostor = await serve(listener, await stranger.makeServerIdentity([], Date.now()));
+    const impostor = await serve(listener, await foreign.makeServerIdentity([], Date.now()));
     await expect(
       connect(impostor, { token, caPem: null }).json('GET', '/v1/status'),
     ).rejects.toMatchObject({ code: 'wrong_ca' });
     expect(heard).toEqual([undefined]);
-    const other = `tdl1.${stranger.caFingerprint}.abcd.${'s'.repeat(43)}`;
+    const other = `tdl1.${foreign.caFingerprint}.abcd.${'s'.repeat(43)}`;
     await expect(
       connect(server, { token: other, caPem: null }).json('GET', '/v1/status'),
     ).rejects.toMatchObject({

@@ -63,7 +63,7 @@ export class ApiReplica {
       // Without host names: clients check the identity, not the address.
       identity: await authority.makeServerIdentity([], Date.now()),
       request: this.#listener(api),
-      turnedAway: () => {},
+      onRefused: () => {},
     });
     await this.#server.open();
     this.#port = this.#server.port;

@@ -42,7 +42,7 @@ export class OrchestratorListener implements Subsystem {
       identity: identity.replica,
       request: (request, response) => this.#handle(request, response),
       debugUpgrade: asRequest((request, response) => this.#handle(request, response)),
-      turnedAway: (reason, address) => rejections.add(reason, address),
+      onRefused: (reason, address) => rejections.add(reason, address),
     });
     serveUpgrades(this.server, components, profile.leadership ?? 'standing');
   }
@@ -70,7 +70,8 @@ export class OrchestratorListener implements Subsystem {
 
   #route(request: IncomingMessage, response: ServerResponse): void {
     const { socket } = request;
-    if (this.server.isStranger(socket) && this.#api.isKnown(request)) this.server.noteKnown(socket);
+    if (this.server.isUnauthenticated(socket) && this.#api.isKnown(request))
+      this.server.noteKnown(socket);
     if (PAGE_PATH.test(request.url ?? ''))
       servePage(request, response).catch(() => response.destroy());
     else this.#api.handle(request, response);

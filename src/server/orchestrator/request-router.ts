@@ -88,8 +88,8 @@ export class RequestRouter {
     this.#components = components;
     this.#leadership = leadership;
     this.#unknownSenders = new TokenBucket({
-      burst: limits.strangerWakes,
-      oneEachMs: limits.strangerWakeEachMs,
+      burst: limits.unauthenticatedWakes,
+      oneEachMs: limits.unauthenticatedWakeEachMs,
       nowMs: components.clock.elapsedMs(),
     });
   }

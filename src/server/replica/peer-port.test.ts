@@ -14,7 +14,7 @@ let clock: VirtualClock;
 let connections: NodeConnections;
 
 test.each([
-  ['of a stranger who says nothing', () => clock.advance(limits.handshakeTimeoutMs)],
+  ['of a client that sends nothing', () => clock.advance(limits.handshakeTimeoutMs)],
   ['when the node is stopping', () => connections.close()],
 ])('the port for other nodes closes a connection %s', async (_, end) => {
   const authority = new Authority(await makeAuthority(Date.now()));
@@ -38,12 +38,12 @@ test.each([
   const listener = createServer().listen(0, '127.0.0.1');
   await once(listener, 'listening');
   const { port } = listener.address() as AddressInfo;
-  const stranger = connect({ port, rejectUnauthorized: false }).resume();
+  const client = connect({ port, rejectUnauthorized: false }).resume();
   const [socket] = await once(listener, 'connection');
   await connections.servePeer(socket);
-  expect(stranger.destroyed).toBe(false);
+  expect(client.destroyed).toBe(false);
   end();
-  await once(stranger, 'close');
+  await once(client, 'close');
   listener.close();
 });
 

@@ -60,9 +60,9 @@ function checkCluster(
   if (folders.some((folder) => folder?.group !== group || folder.firstNumber !== firstNumber))
     return [`${name} consists of several clusters`];
   const children = [...group.leader.core.state.children.values()].map(({ record }) => record.name);
-  const strangers = children.filter((child) => !members.some((member) => member.name === child));
+  const outsiders = children.filter((child) => !members.some((member) => member.name === child));
   return [
-    ...strangers.map((child) => `${name} still has ${child}`),
+    ...outsiders.map((child) => `${name} still has ${child}`),
     ...checkInstances(name, group.leader),
   ];
 }

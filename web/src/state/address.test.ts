@@ -11,7 +11,7 @@ test.each([
   expect(parseAddress(fragment)).toEqual(address);
 });
 
-test('an address from a stranger leads to no other path of the API', () => {
+test('an untrusted address leads to no other path of the API', () => {
   expect(parseAddress('#/@%2e%2e/nodes/..')).toEqual({ clusters: ['-'], view: 'nodes', name: '-' });
   expect(parseAddress('#/nodes/%').name).toBe('%');
 });

@@ -249,7 +249,7 @@ describe('a named user', () => {
   });
 
   it('keeps its processes that do not belong to the instance', async () => {
-    const stranger = spawn(
+    const unrelated = spawn(
       'setpriv',
       ['--reuid=daemon', '--regid=daemon', '--clear-groups', 'sleep', '1000'],
       {
@@ -259,9 +259,9 @@ describe('a named user', () => {
     try {
       await start('a-1', 'exec sleep 1000', { user: 'daemon' });
       await runtime.remove('a-1');
-      expect(runs(stranger.pid ?? 0)).toBe(true);
+      expect(runs(unrelated.pid ?? 0)).toBe(true);
     } finally {
-      stranger.kill('SIGKILL');
+      unrelated.kill('SIGKILL');
     }
   });
 });

@@ -357,27 +357,27 @@ export const limits = {
   /** Time for a TLS handshake. Protects the server from unfinished connections. */
   handshakeTimeoutMs: 10_000,
   /** Connections without a valid certificate. Protects the connections of members. */
-  strangers: 2_048,
+  unauthenticatedConnections: 2_048,
   /**
    * Connections without a valid certificate from one address. Protects unauthenticated clients at
    * other addresses. A site behind one NAT can reconnect.
    */
-  strangersPerAddress: 256,
+  unauthenticatedPerAddress: 256,
   /**
    * Grace period during which a new connection without a valid certificate is not evicted by newer
    * ones. Protects legitimate clients, whose handshake and request take less time.
    */
-  strangerGraceMs: 2_000,
+  unauthenticatedGraceMs: 2_000,
   /**
    * Burst of on-demand elections that unauthenticated requests, such as join requests, can trigger.
    * Protects the replicas from needless elections. Further requests are refused.
    */
-  strangerWakes: 5,
+  unauthenticatedWakes: 5,
   /**
    * Time until unauthenticated requests can trigger one more election. Protects the replicas from
    * needless elections.
    */
-  strangerWakeEachMs: 10_000,
+  unauthenticatedWakeEachMs: 10_000,
   /** Pipelined requests on one connection that await a response. Protects the memory of the API. */
   pipelinedRequests: 8,
   /**

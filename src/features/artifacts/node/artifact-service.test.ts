@@ -64,7 +64,7 @@ test('says that the disk of another voter is full', async () => {
     host: '127.0.0.1',
     port: 0,
     identity,
-    turnedAway: () => undefined,
+    onRefused: () => undefined,
     request: (_, response) => {
       const error = { code: 'disk_full', message: 'The disk is full' };
       response.writeHead(507).end(JSON.stringify({ error }));

@@ -122,7 +122,7 @@ test('a program gets the address of its user first', async () => {
   expect(await text(user)).toMatch(/^shop undefined:\r\n\r\n\0\r\nQUIT\n.*hello$/s);
 });
 
-test('strangers disturb nobody', async () => {
+test('unauthenticated clients disturb nobody', async () => {
   const machine = new Machine();
   machine.publisher.publish([published({ host: 'shop.example.org' }), published({ port: 80 })]);
   const silent = await machine.user();

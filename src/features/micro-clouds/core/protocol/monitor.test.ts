@@ -90,7 +90,7 @@ test.each<[string, readonly Message[], string]>([
     ['home → cluster: formation', 'home → cluster: newer', 'home → cluster: formation'],
     'home → cluster: formation: home can send newer to n1 or can send newer to n2',
   ],
-  ['a stranger', ['n9 → cluster: join'], 'n9 → cluster: join: n9 does not take part'],
+  ['a non-participant', ['n9 → cluster: join'], 'n9 → cluster: join: n9 does not take part'],
 ])('names %s', (_name, messages, misfit) => {
   expect(firstMisfit(formationProtocol(['n1', 'n2']), messages)).toBe(misfit);
 });

@@ -26,10 +26,12 @@ const attacks = {
   'mutated requests': mutatedRequests,
   'mutated handshakes': mutatedHandshakes,
 };
-export type StrangerAttack = keyof typeof attacks;
+export type UnauthenticatedAttack = keyof typeof attacks;
 
-export function strangerAttempt(run: AttackRun): AttackAttempt | null {
-  return Object.hasOwn(attacks, run.attack) ? attacks[run.attack as StrangerAttack](run) : null;
+export function unauthenticatedAttempt(run: AttackRun): AttackAttempt | null {
+  return Object.hasOwn(attacks, run.attack)
+    ? attacks[run.attack as UnauthenticatedAttack](run)
+    : null;
 }
 
 const addressOf = (index: number) => `127.0.1.${1 + (index % ADDRESSES)}`;
