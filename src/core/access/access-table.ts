@@ -21,7 +21,7 @@ export class AccessTable {
     return this.#index;
   }
 
-  obey({ all, set, unset }: AccessOrders): void {
+  applyOrders({ all, set, unset }: AccessOrders): void {
     if (all) this.#inherited.clear();
     for (const id of unset) this.#inherited.delete(id);
     for (const entry of set) this.#inherited.set(idOfEntry(entry), entry);
@@ -33,6 +33,6 @@ export class AccessTable {
   }
 
   restore(inherited: readonly AccessEntry[] = []): void {
-    this.obey({ all: true, set: [...inherited], unset: [] });
+    this.applyOrders({ all: true, set: [...inherited], unset: [] });
   }
 }

@@ -20,7 +20,7 @@ describe('an orchestrator', () => {
     site.request(web());
     expect([site.on('n1').length, site.on('n2').length]).toEqual([1, 1]);
     expect(Object.values(site.states())).toEqual(['SCHEDULED_NODE', 'SCHEDULED_NODE']);
-    site.obey('n1', 'n2');
+    site.converge('n1', 'n2');
     expect(Object.values(site.states())).toEqual(['RUNNING', 'RUNNING']);
   });
 
@@ -47,14 +47,14 @@ describe('an orchestrator', () => {
     site.node('n2');
     site.request(web({ replicas: 1 }));
     const [first, second] = site.on('n1').length === 1 ? ['n1', 'n2'] : ['n2', 'n1'];
-    site.obey(first as string);
+    site.converge(first as string);
     site.pass(4_500, second as string);
     expect(site.states()).toMatchObject({ 'web-1': 'LOST', 'web-2': 'SCHEDULED_NODE' });
-    site.obey(second as string);
+    site.converge(second as string);
     site.hello(first as string, [reportOf('web-1', 'RUNNING')]);
     site.pass(500, second as string);
     expect(site.on(first as string)).toEqual([]);
-    site.obey(first as string, second as string);
+    site.converge(first as string, second as string);
     expect(site.states()).toEqual({ 'web-2': 'RUNNING' });
   });
 
@@ -63,7 +63,7 @@ describe('an orchestrator', () => {
     site.node('n1');
     site.node('n2');
     site.request(web({ replicas: 2 }));
-    site.obey('n1', 'n2');
+    site.converge('n1', 'n2');
     site.step({ type: 'childLinkClosed', child: 'n1' });
     site.pass(3_000, 'n2');
     site.hello('n1', [reportOf(site.on('n1')[0] as string, 'RUNNING')]);
@@ -76,7 +76,7 @@ describe('an orchestrator', () => {
       const site = new TestOrchestrator();
       site.node('n1');
       site.request(web({ replicas: 1 }));
-      site.obey('n1');
+      site.converge('n1');
       site.nowMs += gapMs;
       site.step({ type: 'timePassed' });
       site.pass(1_000, 'n1');
@@ -92,7 +92,7 @@ describe('an orchestrator', () => {
       const site = new TestOrchestrator();
       site.node('n1');
       site.request(web({ replicas: 1 }));
-      site.obey('n1');
+      site.converge('n1');
       site.node('n2');
       if (link === 'closed') site.step({ type: 'childLinkClosed', child: 'n1' });
       // One turn of the event loop: five seconds of other inputs, while the link of n1 is not read.
@@ -112,7 +112,7 @@ describe('an orchestrator', () => {
     const site = new TestOrchestrator();
     site.node('n1');
     site.request(web({ replicas: 1 }));
-    site.obey('n1');
+    site.converge('n1');
     const restarted = new Orchestrator(INIT);
     let nowMs = site.nowMs + 1_000;
     restarted.step(nowMs, {
@@ -159,14 +159,14 @@ describe('an orchestrator', () => {
     site.node('n1');
     site.node('n2');
     site.request(web());
-    site.obey('n1', 'n2');
+    site.converge('n1', 'n2');
     site.request(web({ env: { VERSION: '2' } }));
     expect(Object.values(site.states()).sort()).toEqual(['RUNNING', 'RUNNING', 'SCHEDULED_NODE']);
     const running = () =>
       [...site.core.state.instances.values()].filter((one) => site.states()[one.id] === 'RUNNING');
     for (let round = 0; round < 6; round++) {
       expect(running().length).toBeGreaterThanOrEqual(2);
-      site.obey('n1', 'n2');
+      site.converge('n1', 'n2');
       site.pass(10_000, 'n1', 'n2');
     }
     expect([...site.core.state.instances.values()].map((one) => one.generation)).toEqual([2, 2]);
@@ -178,7 +178,7 @@ describe('an orchestrator', () => {
     site.node('n1');
     site.node('n2');
     site.request(web());
-    site.obey('n1', 'n2');
+    site.converge('n1', 'n2');
     site.request(web({ env: { VERSION: 'broken' } }));
     const child = site.on('n1').includes('web-3') ? 'n1' : 'n2';
     for (let restarts = 0; restarts < 5; restarts++) {
@@ -194,11 +194,11 @@ describe('an orchestrator', () => {
     site.node('n1');
     site.node('n2');
     site.request(web({ replicas: 1, placement: { node: 'n1' } }));
-    site.obey('n1');
+    site.converge('n1');
     site.request({ type: 'migrateInstance', instance: 'web-1', node: 'n2' });
     expect(site.on('n2')).toEqual(['web-2']);
     expect(site.states()['web-1']).toBe('MIGRATING');
-    site.obey('n2');
+    site.converge('n2');
     expect(site.on('n1')).toEqual(['web-1']);
     site.pass(10_000, 'n1', 'n2');
     expect(site.on('n1')).toEqual([]);
@@ -215,7 +215,7 @@ describe('an orchestrator', () => {
       site.node('n2');
       site.request(web({ replicas: 1, update: { deadline: '10m' } }));
       const [from = '', to = ''] = site.on('n1').length > 0 ? ['n1', 'n2'] : ['n2', 'n1'];
-      site.obey(from);
+      site.converge(from);
       site.pass(11_000, 'n1', 'n2');
       site.request({ type: 'migrateInstance', instance: 'web-1' });
       site.report(to, [reportOf('web-2', 'STARTING', 'fetches its image')]);
@@ -224,7 +224,7 @@ describe('an orchestrator', () => {
       return { site, from, to };
     };
     const slow = moving();
-    slow.site.obey(slow.to);
+    slow.site.converge(slow.to);
     expect([slow.site.on(slow.from), slow.site.on(slow.to)]).toEqual([[], ['web-2']]);
 
     const { site, from, to } = moving();
@@ -254,13 +254,13 @@ describe('an orchestrator', () => {
     const site = new TestOrchestrator();
     site.node('n1');
     site.request(web({ replicas: 1 }));
-    site.obey('n1');
+    site.converge('n1');
     site.request({ type: 'deleteService', name: 'web' });
     const service = site.core.state.services.get('web');
     expect(service && serviceView(service, site.core.viewContext(site.nowMs)).phase).toBe(
       'STOPPING',
     );
-    site.obey('n1');
+    site.converge('n1');
     expect(site.core.state.services.size + site.core.state.instances.size).toBe(0);
   });
 
@@ -268,10 +268,10 @@ describe('an orchestrator', () => {
     const site = new TestOrchestrator();
     for (const name of ['n1', 'n2', 'n3']) site.node(name);
     site.request(web({ replicas: 3 }));
-    site.obey('n1', 'n2', 'n3');
+    site.converge('n1', 'n2', 'n3');
     site.request({ type: 'drainChild', child: 'n1', draining: true });
     for (let round = 0; round < 4; round++) {
-      site.obey('n1', 'n2', 'n3');
+      site.converge('n1', 'n2', 'n3');
       site.pass(10_000, 'n1', 'n2', 'n3');
     }
     expect(site.on('n1')).toEqual([]);
@@ -324,7 +324,7 @@ describe('an orchestrator', () => {
     const site = new TestOrchestrator();
     site.node('n1');
     site.request(web());
-    site.obey('n1');
+    site.converge('n1');
     site.pass(10_000, 'n1'); // then its version has worked
     const before = site.core.logPosition.index;
     site.pass(60_000, 'n1');
@@ -371,7 +371,7 @@ describe('the records of its decisions', () => {
     for (const name of ['n1', 'n2']) site.node(name);
     const settle = () => {
       for (let round = 0; round < 3; round += 1) {
-        site.obey('n1', 'n2');
+        site.converge('n1', 'n2');
         site.pass(10_000, 'n1', 'n2');
       }
     };
@@ -408,7 +408,7 @@ describe('the records of its decisions', () => {
     ]);
     expect(newest()).toMatchObject({ cause: 'refused', instance: first?.instance, request: null });
     expect(newest()?.seen?.rejected).toEqual({ excluded: 1 });
-    site.obey('n1', 'n2');
+    site.converge('n1', 'n2');
     site.pass(6_000, first?.choice ?? '');
     expect(newest()).toMatchObject({ cause: 'replace', replaces: first?.instance, request: null });
     expect(site.core.state.decisions.verify('e1')).toMatchObject({ ok: true, problem: null });
@@ -439,7 +439,7 @@ describe('a child that speaks of what is not its own', () => {
     site.request(web());
     const [own = ''] = site.on('n1');
     const [foreign = ''] = site.on('n2');
-    site.obey('n1', 'n2');
+    site.converge('n1', 'n2');
     const before = { states: site.states(), events: site.core.eventsAfter(0).length };
     const madeUp = Array.from({ length: 1_000 }, (_, index) =>
       reportOf(`made-up-${index}`, 'RUNNING'),

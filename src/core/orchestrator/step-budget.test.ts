@@ -16,10 +16,10 @@ it('places, replaces and deletes as with an unlimited step', () => {
   const [short, long] = [2, 1_000].map((recordsPerStep) => {
     const site = siteWith({ recordsPerStep });
     for (const name of ['a', 'b', 'c']) site.request(web({ replicas: 5 }, name));
-    site.obey(...NODES);
+    site.converge(...NODES);
     const placed = NODES.map((name) => site.on(name));
     site.request({ type: 'deleteService', name: 'b' });
-    site.obey(...NODES);
+    site.converge(...NODES);
     site.pass(6_000, ...NODES.slice(1));
     return { placed, left: NODES.slice(1).flatMap((name) => site.on(name)).length };
   });
@@ -45,7 +45,7 @@ it('ends for a service with more demands than there are cached rankings', () => 
   const site = siteWith({ recordsPerStep: 2 });
   const replicas = limits.placementRankings + 1;
   site.request(web({ replicas, resources: { cpu: 0.01, memory: '1Mi' } }));
-  site.obey(...NODES);
+  site.converge(...NODES);
   const targets = Array.from({ length: replicas }, (_, at) => `full${at}`);
   for (const node of targets) {
     site.node(node);
@@ -65,7 +65,7 @@ it('stops the instances of a large service in rounds, and forgets them all', () 
   site.request({ type: 'deleteService', name: 'web' });
   site.pass(500); // a large service pauses between its rounds
   expect(site.entries.length - before).toBe(3); // the request and two rounds
-  site.obey(...NODES);
+  site.converge(...NODES);
   site.pass(500);
   expect(site.core.state.services.size).toBe(0);
 });
@@ -77,7 +77,7 @@ it.each([
   const site = new TestOrchestrator();
   site.node('n1');
   site.request(web({ replicas: 256, resources: { cpu: 0.001, memory: '1Mi' } }));
-  site.obey('n1');
+  site.converge('n1');
   site.node('n2');
   const tick = () => {
     site.nowMs += 400;

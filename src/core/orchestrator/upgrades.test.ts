@@ -7,7 +7,7 @@ test('upgrade/restart-lease: the instances of a node that restarts are replaced 
   const site = new TestOrchestrator();
   site.node('a');
   site.request(web({ replicas: 1 }));
-  site.obey('a');
+  site.converge('a');
   site.node('b');
   site.step({ type: 'restartExpected', child: 'a' });
   site.step({ type: 'childLinkClosed', child: 'a' });

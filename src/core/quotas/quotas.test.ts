@@ -115,7 +115,7 @@ describe('services', () => {
     const site = new QuotaSite({ cpu: 0.6 }, 'n1');
     const settle = () => {
       for (let round = 0; round < 4; round++) {
-        site.obey('n1');
+        site.converge('n1');
         site.pass(6_000, 'n1');
       }
     };
@@ -139,14 +139,14 @@ describe('instances for each node', () => {
     const site = new QuotaSite({ instances: 2 }, 'n1', 'n2');
     site.request(perNode);
     site.node('n3');
-    site.obey('n1', 'n2');
+    site.converge('n1', 'n2');
     site.pass(500, 'n1', 'n2', 'n3');
     expect(site.on('n3')).toEqual([]);
     expect(site.reasonOf(WEB)).toBe(
       '1 instance is waiting for the quota of shop, instances: needs 1 more, 2 of 2 in use',
     );
     site.setQuota({ instances: 3 });
-    site.obey('n3');
+    site.converge('n3');
     expect([site.on('n3').length, site.reasonOf(WEB)]).toEqual([1, '']);
   });
 
@@ -158,10 +158,10 @@ describe('instances for each node', () => {
       site.request(perNode);
       site.node('n1');
       site.setQuota({ instances: 1 });
-      site.obey(...nodes);
+      site.converge(...nodes);
       site.request(web({ replicas: 'per-node', command: ['new'], update }, WEB));
       for (let round = 0; round < 6; round++) {
-        site.obey(...nodes);
+        site.converge(...nodes);
         site.pass(6_000, ...nodes);
       }
       const instances = [...site.core.state.instances.values()];
@@ -220,9 +220,9 @@ describe('instances for each node', () => {
     site.fromParent(assignment);
     site.step({ type: 'uplinkClosed' });
     for (const node of ['n2', 'n3']) site.node(node);
-    site.obey('n1');
+    site.converge('n1');
     site.pass(500, 'n1', 'n2', 'n3');
-    site.obey('n2');
+    site.converge('n2');
     expect(['n1', 'n2', 'n3'].map((node) => site.on(node).length)).toEqual([1, 1, 0]);
     expect(site.reasonOf(`parent:${assignment.id}`)).toBe(
       '1 instance is waiting for the quota at the parent',

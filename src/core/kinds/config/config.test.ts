@@ -17,7 +17,7 @@ function running(use: Record<string, unknown> = {}): TestOrchestrator {
   site.node('n1');
   site.request(config({ LEVEL: 'info', OWN: '2', 'app.conf': 'a' }));
   site.request(using(use));
-  site.obey('n1');
+  site.converge('n1');
   return site;
 }
 
@@ -110,7 +110,7 @@ describe('a config', () => {
       error: { code: 'conflict', what: expect.stringContaining('web') },
     });
     site.request({ type: 'deleteService', name: 'web' });
-    site.obey('n1');
+    site.converge('n1');
     expect(site.request(deletion)).toMatchObject({ value: { effect: 'deleted' } });
     expect(site.request(using())).toMatchObject({
       error: { code: 'conflict', what: expect.stringContaining('settings') },

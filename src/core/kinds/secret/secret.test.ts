@@ -28,7 +28,7 @@ function running(use: Record<string, unknown> = {}): TestOrchestrator {
   site.node('n1');
   site.request(secret({ PASSWORD: 'tiger', OWN: '2', 'key.pem': 'k' }));
   site.request(using(use));
-  site.obey('n1');
+  site.converge('n1');
   return site;
 }
 
@@ -114,7 +114,7 @@ describe('a secret', () => {
       error: { code: 'conflict', what: 'secret db is used by web' },
     });
     site.request({ type: 'deleteService', name: 'web' });
-    site.obey('n1');
+    site.converge('n1');
     expect(site.request(deletion)).toMatchObject({ value: { effect: 'deleted' } });
     expect(site.request(using())).toMatchObject({
       error: { code: 'conflict', what: expect.stringContaining('secret db') },
@@ -135,7 +135,7 @@ describe('a secret', () => {
       password: 'tiger',
     });
     const before = specOn(site, 'web-2') ?? expect.fail('a spec');
-    site.obey('n1');
+    site.converge('n1');
     site.request(secret({ username: 'ada', password: 'lion' }, 'hub'));
     expect(contentsOn(site, 'web-2').imageLogin).toMatchObject({ password: 'lion' });
     expect(changeOf(before, specOn(site, 'web-2') ?? before)).toBe('settings');

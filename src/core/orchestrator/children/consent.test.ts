@@ -10,7 +10,7 @@ function siteWith(spec: Record<string, unknown>, ...others: string[]): TestOrche
   const site = new TestOrchestrator();
   site.node('n1');
   site.request(web(spec, 'db'));
-  site.obey('n1');
+  site.converge('n1');
   for (const name of others) site.node(name);
   return site;
 }
@@ -24,7 +24,7 @@ test('removing a node names its volumes, also those of a deleted service', () =>
   expect(refuseDataLoss(site.core.state, 'n1')).toMatchObject(refusal);
   expect(refuseDataLoss(site.core.state, 'n2')).toBeNull();
   site.request({ type: 'deleteService', name: 'db' });
-  site.obey('n1');
+  site.converge('n1');
   expect(refuseDataLoss(site.core.state, 'n1')).toMatchObject(refusal);
 });
 

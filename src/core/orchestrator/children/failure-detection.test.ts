@@ -76,11 +76,11 @@ describe('an orchestrator with many children', () => {
     const apply = () => site.request(web({ replicas: 1, disconnect: { lostAfter: '5s' } }));
     expect(intervalsOf(site, apply)).toEqual([1_000]);
     const name = nodeOf(site, 'web-1');
-    site.obey(name);
+    site.converge(name);
     // The instance may run until the node has reported its end.
     const remove = () => site.request({ type: 'deleteService', name: 'web' });
     expect(intervalsOf(site, remove)).toEqual([1_000]);
-    site.obey(name);
+    site.converge(name);
     expect(intervalsOf(site, () => site.report(name))).toEqual([2_000]);
   });
 

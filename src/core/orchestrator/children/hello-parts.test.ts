@@ -60,7 +60,7 @@ test('a large hello comes in parts, and counts when it is complete (child-sessio
   const root = new TestOrchestrator();
   root.cluster('garching', ['n1']);
   root.request(web({ replicas: 1 }));
-  root.obey('garching');
+  root.converge('garching');
   const version = must(root.versions.get('garching'), 'a version');
   const child = new UplinkSession('cluster', 'test');
   const last = reportOf('web-1', 'STARTING');

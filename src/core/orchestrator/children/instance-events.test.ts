@@ -17,7 +17,7 @@ function startSite(spec: Record<string, unknown> = {}): TestOrchestrator {
 
 function settle(site: TestOrchestrator): void {
   for (let round = 0; round < 30; round += 1) {
-    site.obey(...NODES);
+    site.converge(...NODES);
     site.pass(500, ...NODES);
   }
 }
@@ -74,7 +74,7 @@ describe('an instance that has to stop', () => {
     const broken = { replicas: 1, command: ['new'], update };
     site.request(web(broken), undefined, 'token ann');
     site.stage(...NODES);
-    site.obey(...NODES);
+    site.converge(...NODES);
     const node = site.view('web-2').child ?? '';
     site.report(node, [{ ...reportOf('web-2', 'FAILED', 'exited with code 1'), restarts: 9 }]);
     settle(site);

@@ -9,7 +9,7 @@ function startSite(nodes: number, spec: Record<string, unknown> = {}) {
   const names = Array.from({ length: nodes }, (_, at) => `n${at}`);
   for (const name of names) site.node(name);
   site.request(web({ replicas: nodes, placement: { policy: 'spread' }, ...spec }));
-  site.obey(...names);
+  site.converge(...names);
   return { site, names };
 }
 

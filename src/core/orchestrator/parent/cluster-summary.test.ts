@@ -29,7 +29,7 @@ test.each([
     site.saidToParent.length = 0;
     for (const name of nodes) {
       site.report(name, [], [], { summary: summary(name, { changed: 'yes' }) });
-      site.obey(name);
+      site.converge(name);
     }
     expect(summaries()).toHaveLength(atOnce);
     expect(site.saidToParent.length).toBeLessThanOrEqual(2 * atOnce);

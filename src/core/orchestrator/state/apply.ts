@@ -98,7 +98,7 @@ function applyCommand(
       changes.hasNewNodeContents = true;
       return;
     case 'parentAccess':
-      state.access.obey(command);
+      state.access.applyOrders(command);
       return;
     case 'parentPublished':
       state.parentPublished = command.ports;

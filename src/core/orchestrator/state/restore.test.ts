@@ -15,7 +15,7 @@ function backedUp(): TestOrchestrator {
   root.node('n1');
   root.request(service('a'));
   root.request(service('b'));
-  root.obey('n1');
+  root.converge('n1');
   return root;
 }
 

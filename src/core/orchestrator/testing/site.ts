@@ -288,7 +288,7 @@ export class TestOrchestrator {
   }
 
   /** Every node does what it was told: what is wanted is staged or runs, the rest is gone. */
-  obey(...names: readonly string[]): void {
+  converge(...names: readonly string[]): void {
     for (const name of names) {
       const wanted = [...(this.told.get(name)?.keys() ?? [])];
       const known = [

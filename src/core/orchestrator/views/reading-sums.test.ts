@@ -72,13 +72,13 @@ test('a service is the sum of its instances, and a child cannot report those of 
   const site = new TestOrchestrator();
   for (const name of ['n1', 'n2']) site.node(name);
   site.request(web());
-  site.obey('n1', 'n2');
+  site.converge('n1', 'n2');
   reportInstances(site, 'n1', [...site.on('n1'), ...site.on('n2'), 'invented-1']);
   reportInstances(site, 'n2');
   site.pass(3_000, 'n1', 'n2');
   expect(lastOf(site, WEB)).toMatchObject({ cpuMilli: 60, totalCpuMilli: 200 });
   site.request({ type: 'deleteService', name: 'web' });
-  site.obey('n1', 'n2');
+  site.converge('n1', 'n2');
   expect(seriesOf(site, WEB).cpuMilli).toEqual([]);
 });
 
@@ -89,7 +89,7 @@ test("a cluster reports its sum, and the use of the parent's instances by their 
   const site = new TestOrchestrator();
   site.node('n1');
   site.fromParent(...must(root.told.get('garching'), 'assignments').values());
-  site.obey('n1');
+  site.converge('n1');
   site.report('n1', [], [], { use: { cpu: 50, memory: 25, disk: 70 } });
   reportInstances(site, 'n1');
   site.pass(5_000, 'n1');

@@ -211,7 +211,7 @@ export class NodeTasks {
         for (const found of input.found) this.#restore(found);
         return;
       case 'ordersReceived':
-        this.#obey(nowMs, input.orders);
+        this.#applyOrders(nowMs, input.orders);
         return;
       case 'started': {
         const task = this.#active.get(input.id);
@@ -254,7 +254,7 @@ export class NodeTasks {
     if (!isRunning) this.#ended(note.startedMs, id, found);
   }
 
-  #obey(nowMs: number, { recorded, start, stop, works }: TaskOrders): void {
+  #applyOrders(nowMs: number, { recorded, start, stop, works }: TaskOrders): void {
     for (const { env, id, name, work: number } of start) {
       const work = works.find((one) => one.number === number);
       if (!work || this.#reports.has(id)) continue;

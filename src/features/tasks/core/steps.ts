@@ -91,7 +91,7 @@ export function applyTaskStep(context: TaskStepContext, step: TaskStep): void {
       return;
     }
     case 'obey':
-      obey(context, step.orders);
+      applyOrders(context, step.orders);
       return;
     default:
       unreachable(step);
@@ -119,7 +119,7 @@ function place(context: TaskStepContext, run: TaskRun, where: RunPlaces): void {
 }
 
 /** An attempt of the parent is a run here. */
-function obey(
+function applyOrders(
   { atMs, changes, queue }: TaskStepContext,
   { recorded, start, stop, works }: TaskOrders,
 ): void {

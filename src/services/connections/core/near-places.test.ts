@@ -112,11 +112,11 @@ it('gives the whole group to one cluster with room for all of it', () => {
 it('replaces an instance near the others that still run', () => {
   const site = siteWith('n1', 'n2', 'n3');
   apply(site, web(near('db', 'node'), 'shop'), web({ replicas: 2 }, 'db'));
-  site.obey('n1', 'n2', 'n3');
+  site.converge('n1', 'n2', 'n3');
   const [place] = placesOf(site, 'shop');
   const others = ['n1', 'n2', 'n3'].filter((node) => node !== place);
   site.pass(120_000, ...others);
-  site.obey(...others);
+  site.converge(...others);
   site.pass(5_000, ...others);
   const [, successor] = placesOf(site, 'shop');
   expect(others).toContain(successor);
@@ -126,7 +126,7 @@ it('replaces an instance near the others that still run', () => {
 it('moves a group together when its node is drained', () => {
   const site = siteWith('n1', 'n2');
   apply(site, web(near('b', 'node'), 'a'), web(near('a', 'node'), 'b'));
-  site.obey('n1', 'n2');
+  site.converge('n1', 'n2');
   const from = placesOf(site, 'a')[0] ?? '';
   site.request({ type: 'drainChild', child: from, draining: true });
   const to = from === 'n1' ? 'n2' : 'n1';
@@ -166,11 +166,11 @@ it.each([
   const site = siteWith('n1', 'n2', 'n3');
   apply(site, web(near('db', 'node'), 'shop'), web(alone(cpu(amount)), 'db'));
   const [place] = placesOf(site, 'shop');
-  site.obey('n1', 'n2', 'n3');
+  site.converge('n1', 'n2', 'n3');
   apply(site, web(alone({ ...cpu(amount), env: { LEVEL: '2' } }), 'db'));
   for (let round = 0; round < 30; round += 1) {
     site.pass(1_000, 'n1', 'n2', 'n3');
-    site.obey('n1', 'n2', 'n3');
+    site.converge('n1', 'n2', 'n3');
   }
   expect(site.core.state.instancesOf('db')).toMatchObject([{ generation: 2, child: place }]);
 });
@@ -185,14 +185,14 @@ it('tells a cluster what an instance replaces, so that it starts near the same u
   const root = new TestOrchestrator();
   root.cluster('site', ['n1', 'n2']);
   apply(root, web(near('db', 'node'), 'shop'), web(alone(), 'db'));
-  root.obey('site');
+  root.converge('site');
   apply(root, web(alone({ env: { LEVEL: '2' } }), 'db'));
   const [old, shop, successor] = root.told.get('site')?.values() ?? [];
   expect([old?.service, shop?.service, successor?.replaces]).toEqual(['db', 'shop', old?.id]);
 
   const site = siteWith('n1', 'n2', 'n3');
   site.fromParent(...[shop, old].flatMap((one) => one ?? []));
-  site.obey('n1', 'n2', 'n3');
+  site.converge('n1', 'n2', 'n3');
   site.fromParent(...[shop, old, successor].flatMap((one) => one ?? []));
   const [place] = placesOf(site, `parent:${shop?.id}`);
   expect(placesOf(site, `parent:${successor?.id}`)).toEqual([place]);

@@ -30,7 +30,7 @@ function siteWithMachine(): TestOrchestrator {
   site.request({ type: 'applyResource', kind: 'Artifact', name: 'linux', labels: {}, spec: blob });
   site.request({ type: 'applyService', name: 'vm', labels: {}, spec });
   site.request({ type: 'cordonChild', child: 'n2', cordoned: false });
-  site.obey(...NODES);
+  site.converge(...NODES);
   site.pass(20_000, ...NODES);
   return site;
 }
@@ -89,7 +89,7 @@ test('the source gets its order when the target waits, and stops when the target
   expect(orderOf(site, 'n2', 'vm-2')).toBeUndefined();
   expect(site.view('vm-1').ready).toBe(true);
   expect(migrate(site, 'n1', false)).toMatchObject({ error: { code: 'conflict' } });
-  site.obey('n2');
+  site.converge('n2');
   expect([site.on('n1'), site.on('n2')]).toEqual([[], ['vm-2']]);
   expect(site.view('vm-2').migration).toMatchObject({ phase: 'resumed', pauseMs: 80 });
 });
@@ -156,7 +156,7 @@ test('reconcile/ready-before-stop: an update waits for the end of a live migrati
   target(site, 'resumed');
   expect(Object.keys(site.states())).toEqual(['vm-1', 'vm-2']);
   expect(site.on('n2')).toEqual(['vm-2']);
-  site.obey('n2');
+  site.converge('n2');
   expect(site.core.state.successorOf('vm-2')).toMatchObject({ generation: 2 });
 });
 
@@ -211,7 +211,7 @@ function clusterWith(...orders: readonly (MigrationOrder | undefined)[]): TestOr
   for (const migration of orders) {
     site.nowMs += 1;
     site.fromParent({ id: 'vm-1', service: 'vm', spec: sent, ...(migration && { migration }) });
-    site.obey(...NODES);
+    site.converge(...NODES);
   }
   site.request({ type: 'cordonChild', child: 'n2', cordoned: false });
   return site;

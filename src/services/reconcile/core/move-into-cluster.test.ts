@@ -5,12 +5,12 @@ import { TestOrchestrator, web } from '../../../core/orchestrator/testing/site.t
 function moveIntoCluster(site: TestOrchestrator): void {
   site.node('n1');
   site.request(web({ replicas: 1 }));
-  site.obey('n1');
+  site.converge('n1');
   site.cluster('milan', ['a', 'b']);
   site.pass(20_000, 'n1', 'milan');
   site.request({ type: 'migrateInstance', instance: 'web-1', cluster: 'milan', node: 'a' });
   expect(site.told.get('milan')?.get('web-2')?.spec.placement.node).toBe('a');
-  site.obey('milan');
+  site.converge('milan');
   expect(site.on('n1')).toEqual([]);
 }
 
@@ -22,7 +22,7 @@ test('after a move to one of its nodes, a cluster can drain this node', () => {
   for (const assignment of root.saidToChildren.flatMap(({ set }) => set)) {
     if (assignment.id !== 'web-2') continue;
     milan.fromParent(assignment);
-    milan.obey('a', 'b');
+    milan.converge('a', 'b');
   }
   expect([milan.on('a'), milan.on('b')]).toEqual([['web-2.1'], []]);
   milan.request({ type: 'drainChild', child: 'a', draining: true });

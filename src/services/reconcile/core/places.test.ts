@@ -46,7 +46,7 @@ describe('replicas: per-node', () => {
     const site = new TestOrchestrator();
     for (const node of ['n1', 'n2', 'n3']) site.node(node);
     site.request(web({ replicas: 'per-node' }));
-    site.obey('n1', 'n2', 'n3');
+    site.converge('n1', 'n2', 'n3');
     site.request({ type: 'drainChild', child: 'n1', draining: true });
     site.pass(20_000, 'n1', 'n2');
     expect(countsOn(site, 'n1', 'n2', 'n3')).toEqual([0, 1, 1]);
@@ -59,12 +59,12 @@ describe('replicas: per-node', () => {
     const site = new TestOrchestrator();
     for (const node of ['n1', 'n2']) site.node(node);
     site.request(web({ replicas: 1 }));
-    site.obey('n1', 'n2');
+    site.converge('n1', 'n2');
     site.request(web({ replicas: 'per-node' }));
-    site.obey('n1', 'n2');
+    site.converge('n1', 'n2');
     expect(Object.keys(site.states())).toEqual(['web-1', 'web-2']);
     site.request(web({ replicas: 1 }));
-    site.obey('n1', 'n2');
+    site.converge('n1', 'n2');
     expect(Object.keys(site.states())).toEqual(['web-1']);
   });
 
@@ -73,10 +73,10 @@ describe('replicas: per-node', () => {
     const nodes = ['n1', 'n2'];
     for (const node of nodes) site.node(node);
     site.request(web({ replicas: 'per-node' }));
-    site.obey(...nodes);
+    site.converge(...nodes);
     site.request(web({ replicas: 'per-node', env: { VERSION: '2' } }));
     for (let step = 0; step < 3; step += 1) {
-      site.obey(...nodes);
+      site.converge(...nodes);
       site.pass(10_000, ...nodes);
     }
     expect(Object.keys(site.states())).toEqual(['web-3', 'web-4']);
@@ -99,7 +99,7 @@ test('the instance of a cluster stays while its nodes connect after a restart', 
   const site = new TestOrchestrator();
   site.cluster('a', ['a1']);
   site.request(web({ replicas: 'per-node' }));
-  site.obey('a');
+  site.converge('a');
   const summary = mergeSummaries([]);
   site.report('a', [], [], { summary: { ...summary, isIncomplete: true } });
   site.pass(1_000, 'a');
@@ -124,7 +124,7 @@ describe('replicas: per-cluster', () => {
     const site = new TestOrchestrator();
     for (const node of ['n1', 'n2']) site.node(node);
     site.request(web({ replicas: 'per-cluster' }));
-    site.obey('n1', 'n2');
+    site.converge('n1', 'n2');
     const [lost = '', other = ''] = site.on('n1').length > 0 ? ['n1', 'n2'] : ['n2', 'n1'];
     site.pass(10_000, other);
     expect(countsOn(site, lost, other)).toEqual([1, 1]);
@@ -146,7 +146,7 @@ describe('an update of clusters', () => {
     const site = new TestOrchestrator();
     for (const name of clusters) site.cluster(name, ['x']);
     site.request(version('1'));
-    site.obey(...clusters);
+    site.converge(...clusters);
     site.pass(11_000, ...clusters);
     site.request(version('2'));
     begin(site, 'a');
@@ -159,7 +159,7 @@ describe('an update of clusters', () => {
     expect(viewOf(site).reason).toBe('0 of 3 have the new version; not yet: a, b, c; a: no answer');
     site.pass(11_000, ...clusters);
     expect(versionsOf(site)).toEqual(['2', '1', '1']);
-    site.obey('a');
+    site.converge('a');
     site.pass(10_000, ...clusters);
     expect(versionsOf(site)).toEqual(['2', '2', '1']);
     expect(Object.keys(site.states())).toHaveLength(3);
@@ -172,7 +172,7 @@ describe('an update of clusters', () => {
       for (const name of clusters) {
         begin(site, name);
         site.pass(2_000, ...clusters);
-        site.obey(name);
+        site.converge(name);
         site.pass(11_000, ...clusters);
       }
     };
@@ -183,10 +183,10 @@ describe('an update of clusters', () => {
 
   test('passes over one that is offline, which follows later', () => {
     const site = updating();
-    site.obey('a');
+    site.converge('a');
     site.pass(20_000, 'a', 'c');
     expect(versionsOf(site)).toEqual(['2', '1', '2']);
-    site.obey('c');
+    site.converge('c');
     site.pass(11_000, 'a', 'c');
     expect(viewOf(site)).toMatchObject({
       phase: 'UPDATING',
@@ -227,13 +227,13 @@ test('a restart reaches clusters, one after the other', () => {
   const clusters = ['a', 'b'];
   for (const name of clusters) site.cluster(name, ['x']);
   site.request(web({ replicas: 'per-cluster' }));
-  site.obey(...clusters);
+  site.converge(...clusters);
   site.pass(11_000, ...clusters);
   site.request({ type: 'restartService', name: 'web' });
   const restarts = () =>
     clusters.map((name) => site.told.get(name)?.values().next().value?.restart);
   expect(restarts()).toEqual([2, undefined]);
-  site.obey('a');
+  site.converge('a');
   site.pass(11_000, ...clusters);
   expect(restarts()).toEqual([2, 2]);
 });
@@ -248,9 +248,9 @@ test('a cluster replaces its instances when the parent restarts them', () => {
     update: { provenAfter: '0s' },
   });
   site.fromParent({ id: 'web-7', service: 'web', spec });
-  site.obey('n1');
+  site.converge('n1');
   site.fromParent({ id: 'web-7', service: 'web', spec, restart: 2 });
-  for (let step = 0; step < 3; step += 1) site.obey('n1');
+  for (let step = 0; step < 3; step += 1) site.converge('n1');
   expect(Object.keys(site.states())).toEqual(['web-7.2']);
   site.fromParent({ id: 'web-7', service: 'web', spec, restart: 2 });
   expect(Object.keys(site.states())).toEqual(['web-7.2']);
@@ -265,11 +265,11 @@ test('the output of an assignment is that of the newest instance that runs', () 
   };
   const read = () => instanceToRead('web-7', site.core.viewContext(site.nowMs))?.id;
   assign('1');
-  site.obey('n1');
+  site.converge('n1');
   assign('2');
   expect(site.on('n1')).toEqual(['web-7.1', 'web-7.2']);
   expect(read()).toBe('web-7.1');
-  site.obey('n1');
+  site.converge('n1');
   expect(read()).toBe('web-7.2');
 });
 
@@ -283,12 +283,12 @@ test('a cluster runs an assignment for each place on all of its nodes', () => {
   });
   site.fromParent({ id: 'web-7', service: 'web', spec });
   expect(countsOn(site, 'n1', 'n2')).toEqual([1, 1]);
-  site.obey('n1');
+  site.converge('n1');
   expect(site.reportToParent('web-7')).toMatchObject({
     state: 'STARTING',
     reason: expect.stringContaining('1 of 2 instances are ready'),
   });
-  site.obey('n2');
+  site.converge('n2');
   expect(site.reportToParent('web-7')?.state).toBe('RUNNING');
 });
 
@@ -300,7 +300,7 @@ describe('the reason that a site reports for a per-node service', () => {
     for (const node of nodes) site.node(node);
     const spec = { runtime: 'process', command: ['web'], replicas: 'per-node' };
     site.fromParent({ id: 'web-7', service: 'web', spec: serviceSpecSchema.parse(spec) });
-    site.obey(...nodes);
+    site.converge(...nodes);
     return site;
   }
 

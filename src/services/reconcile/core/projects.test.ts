@@ -23,7 +23,7 @@ function siteWith(...requests: readonly ClientRequest[]): TestOrchestrator {
   site.node('n1');
   for (const request of requests) {
     expect(site.request(request)).toMatchObject({ ok: true });
-    site.obey('n1');
+    site.converge('n1');
   }
   return site;
 }
@@ -64,7 +64,7 @@ test('a retained volume stays with its project until it is deleted', () => {
   expect(site.request(db('blog', withVolume('posts')))).toMatchObject({ ok: true });
   expect(site.request(db('blog', withVolume('data')))).toMatchObject(refusal);
   site.request(DELETE);
-  site.obey('n1');
+  site.converge('n1');
   expect(site.request(db('blog', withVolume('data')))).toMatchObject(refusal);
   site.request({ type: 'deleteVolume', owner: 'db', name: 'data', child: 'n1' });
   expect(site.request(db('blog', withVolume('data')))).toMatchObject({ ok: true });

@@ -26,7 +26,7 @@ test.each(['node', 'cluster'].flatMap((kind) => CHANGES.map((row) => [kind, ...r
     else site.cluster('child', ['n1']);
     site.report('child', [], [], { summary: idle });
     site.request(web({ replicas: 1, resources: { devices } }));
-    site.obey('child');
+    site.converge('child');
     site.report('child', [], [], { summary: busy });
     expect(site.states()).toEqual({ 'web-1': 'RUNNING' });
 

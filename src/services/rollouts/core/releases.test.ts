@@ -22,12 +22,12 @@ class Release {
   /** The nodes start and stop what they are told, except instances of `broken` versions. */
   run(ms: number, ...broken: readonly number[]): void {
     for (let passed = 0; passed < ms; passed += 500) {
-      for (const node of NODES) this.#obey(node, broken);
+      for (const node of NODES) this.#converge(node, broken);
       this.site.pass(500, ...NODES);
     }
   }
 
-  #obey(node: string, broken: readonly number[]): void {
+  #converge(node: string, broken: readonly number[]): void {
     const { site } = this;
     const wanted = site.on(node);
     const link = site.core.viewContext(site.nowMs).observations.children.get(node);

@@ -14,7 +14,7 @@ function running(
   const site = new TestOrchestrator();
   for (const node of nodes.length > 0 ? nodes : ['n1']) site.node(node);
   site.request(web({ replicas, ...more }));
-  site.obey(...site.told.keys());
+  site.converge(...site.told.keys());
   expect(Object.values(site.states())).toEqual(Array(replicas).fill('RUNNING'));
   return site;
 }
@@ -46,7 +46,7 @@ describe('applying a service again', () => {
     // What the node said before stays true, and no other instance comes.
     expect(site.states()).toEqual({ 'web-1': 'RUNNING' });
     expect(site.told.get('n1')?.get('web-1')?.spec).toMatchObject(settingsOf(settings));
-    site.obey('n1');
+    site.converge('n1');
     site.pass(5_000, 'n1');
     expect(site.states()).toEqual({ 'web-1': 'RUNNING' });
   });
@@ -75,8 +75,8 @@ describe('an update whose new instance has room only where the old one is', () =
     expect(site.activeOn('n1')).toEqual(['web-1']);
     site.stage('n1');
     expect(site.activeOn('n1')).toEqual([]);
-    site.obey('n1');
-    site.obey('n1');
+    site.converge('n1');
+    site.converge('n1');
     expect(site.states()).toEqual({ 'web-2': 'RUNNING' });
   });
 
@@ -98,7 +98,7 @@ describe('an update whose new instance has room only where the old one is', () =
     site.pass(1_000, 'n1', 'n2');
     const [kept] = site.on(freed === 'n1' ? 'n2' : 'n1');
     expect(kept).toMatch(/^web-[12]$/);
-    site.obey(freed);
+    site.converge(freed);
     expect(site.on(freed)).toEqual(['web-3']);
     expect(site.on(freed === 'n1' ? 'n2' : 'n1')).toEqual([kept]);
   });
@@ -130,7 +130,7 @@ describe('an update whose new instance has room only where the old one is', () =
     const updated = site.activeOn('n1').length === 0 ? 'n1' : 'n2';
     const other = updated === 'n1' ? 'n2' : 'n1';
     site.report(updated, [], ['web-1', 'web-2']);
-    site.obey(updated);
+    site.converge(updated);
     site.pass(9_500, 'n1', 'n2');
     site.step({ type: 'childLinkClosed', child: updated });
     site.pass(2_000, other);
@@ -172,7 +172,7 @@ describe('an update whose new instance has room only where the old one is', () =
       const site = new TestOrchestrator();
       site.cluster('site', ['a']);
       site.request(web({ replicas: 1, ...port }));
-      site.obey('site');
+      site.converge('site');
       site.request(web({ replicas: 1, ...port, env: { VERSION: '2' } }));
       site.report('site', [reportOf('web-2', 'REFUSED', kept ? reason : `${NO_ROOM}: ${reason}`)]);
       site.stage('site');

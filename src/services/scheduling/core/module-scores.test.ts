@@ -181,7 +181,7 @@ test('reconcile/ready-before-stop: an update stops no instance while the module 
   const site = new Site();
   site.request(web({ replicas: 1 }));
   site.answerAll(scoring({ n1: 1 }));
-  site.obey('n1');
+  site.converge('n1');
   site.request(web({ replicas: 1, command: ['new'] }));
   expect(site.on('n1')).toEqual(['web-1']);
   site.answerAll(scoring({}));
@@ -196,7 +196,7 @@ test('a service is MIGRATING already while the module is asked, so --wait does n
   const site = new Site();
   site.request(web({ replicas: 1 }));
   site.answerAll(scoring({ n1: 1 }));
-  site.obey('n1');
+  site.converge('n1');
   site.request({ type: 'migrateInstance', instance: 'web-1' });
   const context = site.core.viewContext(site.nowMs);
   expect(serviceView(must(context.state.services.get('web'), 'web'), context).phase).toBe(

@@ -14,7 +14,7 @@ function survey(site: TestOrchestrator, service?: string) {
 
 function settle(site: TestOrchestrator): void {
   for (let round = 0; round < 3; round += 1) {
-    site.obey('n1');
+    site.converge('n1');
     site.pass(15_000, 'n1');
   }
 }
@@ -60,7 +60,7 @@ test('an instance on a dead node does not keep the others from moving', () => {
   const site = new TestOrchestrator();
   site.node('n2');
   site.request(web({ replicas: 1 }));
-  site.obey('n2');
+  site.converge('n2');
   site.node('n1');
   site.step({ type: 'childLinkClosed', child: 'n2' });
   settle(site);

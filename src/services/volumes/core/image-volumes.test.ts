@@ -15,7 +15,7 @@ function siteWith(nodes: readonly string[], more: object = {}): TestOrchestrator
   site.runtimes = ['container'];
   site.node('n1');
   site.request(db('db:1', more));
-  site.obey('n1');
+  site.converge('n1');
   for (const name of nodes.slice(1)) site.node(name);
   return site;
 }
@@ -32,7 +32,7 @@ function settle(site: TestOrchestrator, nodes: readonly string[]): number {
   for (let step = 0; step < 12; step += 1) {
     const told = nodes.flatMap((name) => [...(site.told.get(name)?.values() ?? [])]);
     most = Math.max(most, told.filter((one) => !one.isStaging).length);
-    site.obey(...nodes);
+    site.converge(...nodes);
     site.pass(3_000, ...nodes);
   }
   return most;
@@ -65,7 +65,7 @@ test('a successor that started before the report does not replace the instance w
   const site = siteWith(NODES);
   site.request(db('db:2'));
   expect(site.on('n2')).toEqual(['db-2']);
-  site.obey(...NODES);
+  site.converge(...NODES);
   reportVolume(site);
   expect([site.on('n1'), site.on('n2')]).toEqual([['db-1'], []]);
   settle(site, NODES);

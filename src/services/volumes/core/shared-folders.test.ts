@@ -30,7 +30,7 @@ function siteWith(...requests: readonly ClientRequest[]): TestOrchestrator {
   site.runtimes = ['container'];
   for (const name of NODES) site.node(name);
   for (const request of requests) site.request(request);
-  site.obey(...NODES);
+  site.converge(...NODES);
   return site;
 }
 
@@ -51,15 +51,15 @@ test.each<[string, ClientRequest]>([
   site.pass(11_000, ...NODES);
   site.request(service('db', ['/srv/db'], { image: 'b' }));
   site.stage(home);
-  site.obey(...NODES);
-  site.obey(...NODES);
+  site.converge(...NODES);
+  site.converge(...NODES);
   site.pass(11_000, ...NODES);
   const before = site.on(home);
   expect(site.request(request)).toMatchObject({ ok: true });
   site.stage(home);
   site.pass(5_000, ...NODES);
   expect(NODES.flatMap((name) => site.activeOn(name))).toEqual([]);
-  site.obey(...NODES);
+  site.converge(...NODES);
   expect(childrenOf(site)).toEqual([home]);
   expect(site.on(home)).not.toEqual(before);
 });
@@ -142,7 +142,7 @@ test('a deleted service returns to its folder until the operator releases the no
   const release = { type: 'deleteVolume', owner: 'db', name: 'host-folders', child: home } as const;
   expect(site.request(release)).toMatchObject({ error: { code: 'conflict' } });
   site.request({ type: 'deleteService', name: 'db' });
-  site.obey(...NODES);
+  site.converge(...NODES);
   site.request({ type: 'cordonChild', child: home, cordoned: true });
   site.request(service('db', ['/srv/db']));
   expect(childrenOf(site)).toEqual([null]);

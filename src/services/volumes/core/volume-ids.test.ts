@@ -35,7 +35,7 @@ function used(): TestOrchestrator {
   const site = new TestOrchestrator();
   site.node('n1');
   site.request(db());
-  site.obey('n1');
+  site.converge('n1');
   report(site, 'n1', data(X, 'present'));
   return site;
 }
@@ -74,7 +74,7 @@ test('the loss of host folders can be accepted, and no other node expects them',
   const mounts = [{ source: '/srv/db', target: '/db' }];
   const spec = serviceSpecSchema.parse({ runtime: 'container', image: 'db', mounts });
   site.request({ type: 'applyService', name: 'db', labels: {}, spec });
-  site.obey('n1');
+  site.converge('n1');
   report(site, 'n1', data(X, 'missing', 'db/host-folders'));
   expect(problems(site)).toEqual(['n1 missing']);
   expect(knownAt(site, 'n1')).toEqual([undefined]);
@@ -142,9 +142,9 @@ test('volumes/adopt-only-on-join: a service that is placed at such a volume gets
   const site = claimedLate();
   site.request(db({ placement: { node: 'n2' } }));
   expect(problems(site)).toEqual(['n2 ok']);
-  site.obey('n2');
+  site.converge('n2');
   site.request(db());
-  site.obey('n1', 'n2');
+  site.converge('n1', 'n2');
   expect(site.on('n2')).toEqual(['db-2']);
 });
 
@@ -153,14 +153,14 @@ test('an unknown volume does not take a service away from the data that it has u
   site.node('n2');
   report(site, 'n2', data(Y, 'present'));
   site.request(db({ env: { VERSION: '2' } }));
-  site.obey('n1', 'n2');
+  site.converge('n1', 'n2');
   expect(site.on('n1')).toEqual(['db-2']);
 });
 
 test('a report from before a deletion does not bring the volume back', () => {
   const site = used();
   site.request({ type: 'deleteService', name: 'db' });
-  site.obey('n1');
+  site.converge('n1');
   site.request({ type: 'deleteVolume', owner: 'db', name: 'data', child: 'n1' });
   report(site, 'n1', data(X, 'present'));
   expect(problems(site)).toEqual([]);
@@ -243,7 +243,7 @@ describe('containers without a declared volume', () => {
   test('a stateless service from the backup still fails over', () => {
     const site = twoNodes();
     site.request(container('web'));
-    site.obey('n1', 'n2');
+    site.converge('n1', 'n2');
     const [home = '', other = ''] = site.on('n1').length > 0 ? ['n1', 'n2'] : ['n2', 'n1'];
     site.step({ type: 'childLinkClosed', child: home });
     restore(site);

@@ -12,7 +12,7 @@ function siteWith(more: Record<string, unknown> = {}): TestOrchestrator {
   const site = new TestOrchestrator();
   for (const name of NODES) site.node(name);
   site.request(db(more));
-  site.obey(...NODES);
+  site.converge(...NODES);
   return site;
 }
 const NODES = ['n1', 'n2', 'n3'];
@@ -39,7 +39,7 @@ test('an update ends the old instance before the new one starts on the same node
   site.stage(home);
   site.pass(5_000, ...NODES); // the old one still stops
   expect(NODES.flatMap((name) => site.activeOn(name))).toEqual([]);
-  site.obey(...NODES);
+  site.converge(...NODES);
   expect(site.activeOn(home)).toEqual(['db-2']);
   expect(site.core.state.volumes.size).toBe(1);
   expect(places(site)).toEqual({ 'db-2': home });
@@ -59,7 +59,7 @@ test('a lost node is waited for', () => {
   expect(places(site)).toEqual({ 'db-1': home });
   site.hello(home, [reportOf('db-1', 'RUNNING')]);
   site.stage(home);
-  site.obey(home);
+  site.converge(home);
   site.pass(1_000, ...NODES);
   expect(places(site)).toEqual({ 'db-2': home });
 });
@@ -80,7 +80,7 @@ test('a deleted service finds its volumes when it is applied again', () => {
   const site = siteWith();
   const [home, others] = homeOf(site);
   site.request({ type: 'deleteService', name: 'db' });
-  site.obey(...NODES);
+  site.converge(...NODES);
   expect(volumeViews(site.core.state)).toEqual([
     { name: 'db/data', child: home, instance: null, createdAtMs: site.nowMs },
   ]);
@@ -101,11 +101,11 @@ test('each instance has a node of its own, and an update keeps the last data in 
   const site = siteWith({ replicas: 4 });
   expect(Object.values(places(site)).toSorted()).toEqual(['n1', 'n2', 'n3', null]);
   site.request({ type: 'scaleService', name: 'db', replicas: 1 });
-  site.obey(...NODES);
+  site.converge(...NODES);
   const [home] = homeOf(site);
   site.request(db({ env: { VERSION: '2' } }));
   site.stage(home);
-  site.obey(...NODES);
+  site.converge(...NODES);
   expect(Object.values(places(site))).toEqual([home]);
   site.request({ type: 'scaleService', name: 'db', replicas: 3 });
   expect(Object.values(places(site)).toSorted()).toEqual(NODES);
@@ -131,7 +131,7 @@ test('a node that refuses its first instance has no data, a later refusal change
   site.report(first, [reportOf('db-1', 'REFUSED', 'no such program')]);
   const [second] = homeOf(site);
   expect(others).toContain(second);
-  site.obey(...NODES);
+  site.converge(...NODES);
   site.report(second, [reportOf('db-1', 'REFUSED', 'no such program')]);
   expect(site.view('db-1')).toMatchObject({
     child: null,
@@ -150,7 +150,7 @@ test('a volume is deleted only if nothing needs it, and a removed node takes its
     },
   });
   site.request({ type: 'deleteService', name: 'db' });
-  site.obey(...NODES);
+  site.converge(...NODES);
   expect(site.request(deletion)).toMatchObject({ value: { effect: 'deleted' } });
   expect(site.request(deletion)).toMatchObject({ error: { code: 'not_found' } });
   site.request(db());
@@ -165,7 +165,7 @@ test('no instance starts with a volume whose deletion has begun (state/exclusive
   const begin = { type: 'beginVolumeDeletion', ...volume } as const;
   expect(site.request(begin)).toMatchObject({ error: { code: 'conflict' } });
   site.request({ type: 'deleteService', name: 'db' });
-  site.obey(...NODES);
+  site.converge(...NODES);
   expect(site.request(begin)).toMatchObject({ ok: true });
   site.request(db());
   expect(site.view('db-2')).toMatchObject({
@@ -175,7 +175,7 @@ test('no instance starts with a volume whose deletion has begun (state/exclusive
   // The user repeats the command after a failure.
   expect(site.request(begin)).toMatchObject({ ok: true });
   expect(site.request({ type: 'deleteVolume', ...volume })).toMatchObject({ ok: true });
-  site.obey(...NODES);
+  site.converge(...NODES);
   expect(site.view('db-2')).toMatchObject({ state: 'RUNNING' });
 });
 
@@ -183,12 +183,12 @@ test('a cluster keeps the volumes of its parent on their nodes, apart from its o
   const site = siteWith();
   const { spec } = assignment('db-7', { volumes: [{ name: 'data', path: 'data' }] });
   site.fromParent({ id: 'db-7', service: 'db', spec });
-  site.obey(...NODES);
+  site.converge(...NODES);
   const { 'db-7.2': kept } = places(site);
   site.fromParent();
-  site.obey(...NODES);
+  site.converge(...NODES);
   site.fromParent({ id: 'db-9', service: 'db', spec });
-  site.obey(...NODES);
+  site.converge(...NODES);
   expect(places(site)).toMatchObject({ 'db-9.3': kept });
   expect(volumeViews(site.core.state).map(({ name }) => name)).toEqual(['db/data', 'db.1/data']);
 });

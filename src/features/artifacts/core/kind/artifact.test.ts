@@ -18,7 +18,7 @@ test('a service needs its artifact, and gets new instances when it changes', () 
   expect(site.request(using)).toMatchObject({ error: { code: 'conflict' } });
   site.request(artifact('a'));
   site.request(using);
-  site.obey('n1');
+  site.converge('n1');
   const blobsOn = (id: string) => site.told.get('n1')?.get(id)?.spec.blobs;
   const blob = { name: 'model', path: 'model.bin', bytes: 3, folder: false };
   expect(blobsOn('web-1')).toEqual([{ ...blob, sha256: hashOf('a') }]);

@@ -37,7 +37,7 @@ class TaskSite extends TestOrchestrator {
   }
 
   /** It is a cluster, and its parent sends these orders. */
-  obeyParent(orders: Partial<TaskOrders>): void {
+  receiveParentOrders(orders: Partial<TaskOrders>): void {
     const tasks = { works: [], start: [], stop: [], recorded: [], ...orders };
     const version = { epoch: 'p', from: 1, to: 1, more: false, set: [], unset: [] };
     const message = { type: 'desired', session: 'up', heartbeatMs: 1_000, tasks } as const;
@@ -369,17 +369,17 @@ describe('the tasks of a parent', () => {
 
   it('run on a node, and their results go up until the parent has recorded them', () => {
     const site = cluster('n1');
-    site.obeyParent(lease('a.0.1', { parallel: 5 }));
+    site.receiveParentOrders(lease('a.0.1', { parallel: 5 }));
     expect(site.leased()).toEqual(['a.0.1.0.1']);
     site.result('n1', 'a.0.1.0.1', { output: 'x' });
     expect(site.reportedTask('a.0.1')).toMatchObject({ outcome: 'succeeded', node: 'n1' });
-    site.obeyParent({ recorded: ['a.0.1'] });
+    site.receiveParentOrders({ recorded: ['a.0.1'] });
     expect(site.core.state.part(TaskQueue).runs.size).toBe(0);
   });
 
   it('are repeated by the cluster, also without the parent', () => {
     const site = cluster('n1');
-    site.obeyParent(lease('a.0.1', { retries: 1, retryAfter: 0 }));
+    site.receiveParentOrders(lease('a.0.1', { retries: 1, retryAfter: 0 }));
     site.step({ type: 'uplinkClosed' });
     site.result('n1', 'a.0.1.0.1', { outcome: 'failed', exitCode: 1 });
     site.pass(500, 'n1');
@@ -390,7 +390,7 @@ describe('the tasks of a parent', () => {
 
   it('for each node have a result from each', () => {
     const site = cluster('n1', 'n2');
-    site.obeyParent(lease('a.0.1', { parallel: 'per-node' }));
+    site.receiveParentOrders(lease('a.0.1', { parallel: 'per-node' }));
     site.result('n1', 'a.0.1.0.1');
     site.result('n2', 'a.0.1.1.1', { outcome: 'failed', exitCode: 4 });
     expect(site.reportedTask('a.0.1')).toMatchObject({
@@ -402,10 +402,10 @@ describe('the tasks of a parent', () => {
 
   it('go back to it if no node can run them, or not soon', () => {
     const site = cluster('n1');
-    site.obeyParent(lease('a.0.1', { select: 'gpu' }));
+    site.receiveParentOrders(lease('a.0.1', { select: 'gpu' }));
     expect(site.reportedTask('a.0.1')).toMatchObject({ outcome: 'refused' });
     site.submit('own', { resources: { cpu: 1 } });
-    site.obeyParent(lease('b.0.1'));
+    site.receiveParentOrders(lease('b.0.1'));
     site.pass(9_000, 'n1');
     expect(site.reportedTask('b.0.1')).toBeUndefined();
     site.pass(2_000, 'n1');
