@@ -84,7 +84,7 @@ async function measure(
   deployment: Deployment,
   kind: string,
   node: string,
-  startOther?: () => Promise<OtherWay>,
+  startOther?: () => Promise<Alternative>,
 ): Promise<readonly (readonly number[])[]> {
   const other = await startOther?.();
   try {
@@ -198,12 +198,12 @@ async function measureDelayed(): Promise<readonly Figure[]> {
   }
 }
 
-interface OtherWay {
+interface Alternative {
   readonly port: number;
   readonly children: readonly ChildProcess[];
 }
 
-async function startHaproxy({ directory }: Deployment, to: number): Promise<OtherWay> {
+async function startHaproxy({ directory }: Deployment, to: number): Promise<Alternative> {
   const port = await freePort();
   const config = join(directory, 'haproxy.cfg');
   await writeFile(
@@ -222,7 +222,7 @@ listen db
 }
 
 /** One connection from each end to a server between them, as nodes dial their orchestrator. */
-async function startSsh({ directory }: Deployment, to: number): Promise<OtherWay> {
+async function startSsh({ directory }: Deployment, to: number): Promise<Alternative> {
   const [server, middle, port] = [await freePort(), await freePort(), await freePort()];
   const key = join(directory, 'key');
   await run('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', key]);

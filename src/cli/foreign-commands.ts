@@ -102,31 +102,31 @@ function forChildren(kind: string): Record<string, string> {
 }
 
 /** `words`: `ps`, or `node ls`. */
-export function commandElsewhere(words: string): string | undefined {
+export function translateCommand(words: string): string | undefined {
   return lookUp(ELSEWHERE, words) ?? lookUp(BELOW_COMMAND, words);
 }
 
-/** Like `commandElsewhere`, but for a mistyped word. */
-export function nearCommandElsewhere(word: string): string | undefined {
+/** Like `translateCommand`, but for a mistyped word. */
+export function translateSimilarCommand(word: string): string | undefined {
   return lookUp(ELSEWHERE, nearest(word, Object.keys(ELSEWHERE)) ?? '');
 }
 
 const USE_JQ = "use -o json with jq, for example: jq -r '.items[].name'";
 
 /** Matched against the string that the parser quotes in its error. */
-const OPTIONS_ELSEWHERE: readonly (readonly [RegExp, string])[] = [
+const FOREIGN_OPTIONS: readonly (readonly [RegExp, string])[] = [
   [/^--sort-by/, "pipe the table through sort, or use -o json with jq '.items | sort_by(.name)'"],
   [/^(jsonpath|go-template|custom-columns|--format)/, USE_JQ],
   [/^--wait=false$/, 'use --no-wait for delete; other commands wait only with --wait'],
 ];
 
 /** `error`: the message of the parser about an unknown option or value. */
-export function optionElsewhere(error: string): string | undefined {
+export function translateOption(error: string): string | undefined {
   const [, quoted = ''] = /(?:unknown option|' argument) '([^']*)'/.exec(error) ?? [];
-  return OPTIONS_ELSEWHERE.find(([pattern]) => pattern.test(quoted))?.[1];
+  return FOREIGN_OPTIONS.find(([pattern]) => pattern.test(quoted))?.[1];
 }
 
-const KINDS_ELSEWHERE: Readonly<Record<string, string>> = {
+const FOREIGN_KINDS: Readonly<Record<string, string>> = {
   pod: 'instances',
   po: 'instances',
   container: 'instances',
@@ -148,8 +148,8 @@ const KINDS_ELSEWHERE: Readonly<Record<string, string>> = {
 };
 
 /** The Tendril kind that corresponds to a kind of another tool. */
-export function kindElsewhere(word: string): string | undefined {
-  return lookUp(KINDS_ELSEWHERE, word.toLowerCase().replace(/s$/, ''));
+export function translateKind(word: string): string | undefined {
+  return lookUp(FOREIGN_KINDS, word.toLowerCase().replace(/s$/, ''));
 }
 
 function lookUp(table: Readonly<Record<string, string>>, key: string): string | undefined {

@@ -6,7 +6,7 @@ import { must } from '../core/base/assert.ts';
 import { nearest } from '../core/base/nearest.ts';
 import type { ResourceKind } from '../core/kinds/kind.ts';
 import { kindNamed, KINDS as RESOURCE_KINDS } from '../core/kinds/registry.ts';
-import { kindElsewhere } from './foreign-commands.ts';
+import { translateKind } from './foreign-commands.ts';
 
 /** All kinds that `tendril get` lists: the kinds of resources first. */
 export const KINDS: readonly string[] = [
@@ -60,7 +60,7 @@ export function kindNames(kinds: readonly KindName[] = KINDS): string {
 export function parseKind(text: string, kinds: readonly KindName[] = KINDS): KindName {
   const found = findKind(text, kinds);
   if (found) return found;
-  const here = kindElsewhere(text);
+  const here = translateKind(text);
   const near = here ?? nearest(text.toLowerCase(), kinds.map(pluralOf));
   const help = here
     ? `Tendril calls them ${here}: tendril get ${here}`

@@ -7,7 +7,7 @@ import { nearest } from '../core/base/nearest.ts';
 import { CodedError } from '../core/model/errors.ts';
 import { COMMANDS, type CommandEntry, GROUPS, HELP_GROUP } from './command-list.ts';
 import { EXIT_CODES, Exit, exitCodeOf } from './exit-codes.ts';
-import { commandElsewhere, nearCommandElsewhere, optionElsewhere } from './foreign-commands.ts';
+import { translateCommand, translateOption, translateSimilarCommand } from './foreign-commands.ts';
 import { durationOption } from './options.ts';
 import { reportError } from './report-error.ts';
 import type { Shell } from './shell.ts';
@@ -107,7 +107,7 @@ function programWithFlags(shell: Shell): Command {
       getOutHasColors: () => false,
       getErrHasColors: () => false,
       outputError: (text, write) => {
-        const advice = optionElsewhere(text);
+        const advice = translateOption(text);
         write(`${text.trimEnd()}\n${advice === undefined ? '' : `  ${advice}\n`}`);
       },
     })
@@ -169,10 +169,10 @@ const DRASTIC = new Set(['up', 'upgrade', 'recover', 'delete', 'remove', 'revoke
 function addHints(command: Command): void {
   if (command.commands.length > 0)
     command.on('command:*', ([word = '']: string[]) => {
-      const elsewhere = commandElsewhere(command.parent ? `${command.name()} ${word}` : word);
+      const elsewhere = translateCommand(command.parent ? `${command.name()} ${word}` : word);
       const names = command.commands.map((sub) => sub.name()).filter((name) => !DRASTIC.has(name));
       const near = word === 'ls' && names.includes('list') ? 'list' : nearest(word, names);
-      const mistyped = command.parent || near ? undefined : nearCommandElsewhere(word);
+      const mistyped = command.parent || near ? undefined : translateSimilarCommand(word);
       const hint = elsewhere ?? mistyped ?? `${fullName(command)} --help`;
       const meant =
         elsewhere === undefined && near !== undefined ? `(Did you mean ${near}?)\n` : '';

@@ -15,8 +15,8 @@ import { DEFAULT_NAMESPACE, FULL_NAME_PATTERN, fullName } from '../../core/base/
 import type { Destination, ServiceDirectory } from '../../core/model/spec/self-organising.ts';
 import { locateUser, type UserPositions } from '../../ports/user-positions.ts';
 import {
-  type AskingUser,
   chooseDestination,
+  type QueryingUser,
 } from '../../services/self-organising/core/choose-destination.ts';
 import {
   addressRecords,
@@ -38,7 +38,7 @@ export interface ZoneServices {
    * Locates the instances of a known service. May start an instance for this user and wait for it.
    * Rejects if this replica cannot tell where they are.
    */
-  directoryFor(service: string, user: AskingUser): Promise<ServiceDirectory>;
+  directoryFor(service: string, user: QueryingUser): Promise<ServiceDirectory>;
 }
 
 export interface DnsZoneComponents {

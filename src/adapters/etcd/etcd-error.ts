@@ -8,7 +8,7 @@ import {
 } from '../../core/base/certificate-verdicts.ts';
 import { CodedError } from '../../core/model/errors.ts';
 
-export type EtcdTrouble =
+export type EtcdErrorKind =
   /**
    * etcd is unreachable, does not respond, or has no leader. A retry may succeed. The request may
    * have been executed.
@@ -25,16 +25,16 @@ export type EtcdTrouble =
 
 export class EtcdError extends Error {
   override readonly name = 'EtcdError';
-  readonly trouble: EtcdTrouble;
+  readonly kind: EtcdErrorKind;
 
-  constructor(trouble: EtcdTrouble, message: string, cause?: unknown) {
+  constructor(kind: EtcdErrorKind, message: string, cause?: unknown) {
     super(message, { cause });
-    this.trouble = trouble;
+    this.kind = kind;
   }
 }
 
-export function isTrouble(error: unknown, trouble: EtcdTrouble): error is EtcdError {
-  return error instanceof EtcdError && error.trouble === trouble;
+export function isEtcdError(error: unknown, kind: EtcdErrorKind): error is EtcdError {
+  return error instanceof EtcdError && error.kind === kind;
 }
 
 /**
@@ -47,8 +47,8 @@ export function isExpected(error: unknown): error is EtcdError | CodedError {
 /** Whether etcd responded and did not execute the request. */
 export function isRefusal(error: unknown): boolean {
   return (
-    isTrouble(error, 'full') ||
-    isTrouble(error, 'tokenGone') ||
+    isEtcdError(error, 'full') ||
+    isEtcdError(error, 'tokenGone') ||
     (error instanceof CodedError && error.code === 'etcd_refused')
   );
 }
@@ -60,7 +60,7 @@ export function isFatal(error: unknown): error is CodedError {
   );
 }
 
-const TROUBLES: readonly (readonly [RegExp, EtcdTrouble])[] = [
+const ERROR_KINDS: readonly (readonly [RegExp, EtcdErrorKind])[] = [
   [/required revision has been compacted/, 'compacted'],
   [/requested lease not found/, 'leaseGone'],
   [/database space exceeded/, 'full'],
@@ -80,7 +80,7 @@ export function answeredError(
   code: number | undefined,
   message: string,
 ): EtcdError | CodedError {
-  const known = TROUBLES.find(([pattern]) => pattern.test(message))?.[1];
+  const known = ERROR_KINDS.find(([pattern]) => pattern.test(message))?.[1];
   if (known !== undefined) return new EtcdError(known, `${host}: ${message}`);
   if (code === 7 || code === 16 || REFUSALS.test(message))
     return new CodedError('etcd_refused', `${host} says "${message.replace(/^etcdserver: /, '')}"`);

@@ -18,7 +18,7 @@ import { CodedError } from '../../core/model/errors.ts';
 import { BodyTooLarge, createAgent, readBody, sendRequest } from '../../io/http-client.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { EtcdEndpoint } from './address.ts';
-import { answeredError, connectionError, EtcdError, isTrouble } from './etcd-error.ts';
+import { answeredError, connectionError, EtcdError, isEtcdError } from './etcd-error.ts';
 
 export interface EtcdAccess {
   readonly endpoints: readonly EtcdEndpoint[];
@@ -140,7 +140,7 @@ export class EtcdGateway {
         error instanceof Error && 'code' in error
           ? connectionError(nameOf(endpoint), error)
           : error;
-      if (isTrouble(failure, 'tokenGone')) this.#token = null;
+      if (isEtcdError(failure, 'tokenGone')) this.#token = null;
       this.#changeMemberAfter(failure, endpoint);
       throw failure;
     }
@@ -165,7 +165,8 @@ export class EtcdGateway {
   /** Switches to the next member, unless etcd responded or another request has already switched. */
   #changeMemberAfter(error: unknown, endpoint: EtcdEndpoint): void {
     const isAnswer =
-      !isTrouble(error, 'away') && !(error instanceof CodedError && error.code !== 'etcd_refused');
+      !isEtcdError(error, 'away') &&
+      !(error instanceof CodedError && error.code !== 'etcd_refused');
     if (!isAnswer && this.#member === endpoint)
       this.#current = (this.#current + 1) % this.#access.endpoints.length;
   }
@@ -185,7 +186,7 @@ export class EtcdGateway {
         signal,
       );
     } catch (error) {
-      if (!isTrouble(error, 'tokenGone')) throw error;
+      if (!isEtcdError(error, 'tokenGone')) throw error;
       this.#token = null;
       return await this.#exchange(
         endpoint,

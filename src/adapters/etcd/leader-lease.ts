@@ -7,7 +7,7 @@
 import { sleep } from '../../async/sleep.ts';
 import { limits } from '../../core/base/limits/limits.ts';
 import type { Clock } from '../../ports/clock.ts';
-import { isExpected, isTrouble } from './etcd-error.ts';
+import { isEtcdError, isExpected } from './etcd-error.ts';
 import { retryDelayMs } from './retry-delay.ts';
 import { type LeaderCandidate, type LogLeader, readLeader, type StoredLog } from './stored-log.ts';
 
@@ -135,7 +135,7 @@ export class LeaderLease {
         else this.end('the lease expired');
       } catch (error) {
         if (!isExpected(error)) throw error;
-        if (isTrouble(error, 'leaseGone')) this.end('the lease expired');
+        if (isEtcdError(error, 'leaseGone')) this.end('the lease expired');
         failures += 1;
       }
     }

@@ -8,7 +8,7 @@ import { limits } from '../../core/base/limits/limits.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { LogEntry } from '../../ports/log.ts';
-import { isTrouble } from './etcd-error.ts';
+import { isEtcdError } from './etcd-error.ts';
 import type { KeyChange, Page } from './map.ts';
 import { type Append, RecordReader } from './records.ts';
 import {
@@ -81,7 +81,7 @@ export class EtcdReplica {
         }
       } catch (error) {
         // The history was compacted during the read, so there is a newer state to read.
-        if (!isTrouble(error, 'compacted')) throw error;
+        if (!isEtcdError(error, 'compacted')) throw error;
       }
     }
   }
@@ -113,7 +113,7 @@ export class EtcdReplica {
         },
       );
     } catch (error) {
-      if (!isTrouble(error, 'compacted')) throw error;
+      if (!isEtcdError(error, 'compacted')) throw error;
     } finally {
       over.abort();
       await checking;

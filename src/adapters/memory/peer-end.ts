@@ -2,8 +2,8 @@
 import { assert } from '../../core/base/assert.ts';
 import { backOffMs } from '../../core/base/back-off.ts';
 import { limits } from '../../core/base/limits/limits.ts';
+import { DialRoute } from '../../core/raft/dial-route.ts';
 import type { Membership, ReplicaId } from '../../core/raft/membership.ts';
-import { NextWay } from '../../core/raft/next-way.ts';
 import type { PeerLink, PeerListener } from '../../ports/peer-link.ts';
 import type { PeerNetwork, PeerNetworkConnection } from './peer-link.ts';
 
@@ -23,7 +23,7 @@ export class PeerEnd implements PeerLink {
    */
   readonly #failures = new Map<ReplicaId, number>();
   readonly #dialling = new Set<ReplicaId>();
-  readonly #ways = new Map<ReplicaId, NextWay>();
+  readonly #dialRoutes = new Map<ReplicaId, DialRoute>();
   /** Connections whose end has not been reported to the listener yet. */
   readonly #unreported = new Map<PeerNetworkConnection, ReplicaId>();
 
@@ -93,7 +93,7 @@ export class PeerEnd implements PeerLink {
     this.#unreported.delete(connection);
     this.#network.hangUp(this, connection);
     this.#listener?.disconnected(peer);
-    this.#ways.get(peer)?.lost(this.#network.components.clock.elapsedMs());
+    this.#dialRoutes.get(peer)?.lost(this.#network.components.clock.elapsedMs());
     this.#dialAgain(peer);
   }
 
@@ -115,10 +115,10 @@ export class PeerEnd implements PeerLink {
     if (!this.wants(peer) || this.#dialling.has(peer)) return;
     this.#dialling.add(peer);
     const { clock } = this.#network.components;
-    const way = this.#ways.get(peer) ?? new NextWay(clock.elapsedMs());
-    this.#ways.set(peer, way);
+    const route = this.#dialRoutes.get(peer) ?? new DialRoute(clock.elapsedMs());
+    this.#dialRoutes.set(peer, route);
     clock.startTimer(pauseMs, () => {
-      const via = way.take(clock.elapsedMs(), this.#network.relaysOf(this, peer));
+      const via = route.take(clock.elapsedMs(), this.#network.relaysOf(this, peer));
       this.#network.dial(this, peer, via, (isConnected) => {
         this.#dialling.delete(peer);
         if (!isConnected) this.#dialAgain(peer);

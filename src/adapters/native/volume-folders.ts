@@ -11,7 +11,7 @@ import { limits } from '../../core/base/limits/limits.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type { Assignment } from '../../core/model/messages/messages.ts';
 import {
-  describeWayOut,
+  describeRemedy,
   limitFolders,
   VOLUME_ID_PATTERN,
   type VolumeReport,
@@ -149,7 +149,7 @@ export class FileVolumeFolders implements VolumeFolders {
     const verdict = checkVolume(await this.#inspect(volume, used), used?.id ?? null, known);
     if (verdict.action !== 'wait') return verdict.action === 'create';
     const problem = `volumes/${volume} in the data directory ${verdict.problem}`;
-    throw new CodedError('volume_missing', `${problem}; ${describeWayOut(service, name)}`);
+    throw new CodedError('volume_missing', `${problem}; ${describeRemedy(service, name)}`);
   }
 
   /** volumes/no-empty-host-folder. Rejects with `volume_missing`. */
@@ -158,7 +158,7 @@ export class FileVolumeFolders implements VolumeFolders {
     if (!used || isLossAccepted(used, assignment)) return;
     const [problem] = await this.#inspectHostFolders(volume, writableFoldersOf(assignment.spec));
     if (problem === undefined) return;
-    const wayOut = describeWayOut(assignment.service, HOST_FOLDERS);
+    const wayOut = describeRemedy(assignment.service, HOST_FOLDERS);
     throw new CodedError('volume_missing', `${problem}; ${wayOut}`);
   }
 

@@ -1,7 +1,7 @@
 /** What a `WebSocketPeerLink` knows of one other replica. */
 import type { WebSocket } from 'ws';
+import { DialRoute } from '../../core/raft/dial-route.ts';
 import type { Replica, ReplicaId } from '../../core/raft/membership.ts';
-import { NextWay } from '../../core/raft/next-way.ts';
 import type { DialRank } from './dial-rank.ts';
 import type { PeerSocket } from './peer-socket.ts';
 
@@ -20,7 +20,7 @@ export interface PeerState {
   /** Whether the peer dialled `socket` and dials streams back. */
   dialsBack: boolean;
   connectedAtMs: number;
-  readonly nextWay: NextWay;
+  readonly dialRoute: DialRoute;
   dial: Dial | null;
   cancelPause: () => void;
   failures: number;
@@ -37,7 +37,7 @@ export function newPeer(replica: Replica, nowMs: number): PeerState {
     relay: null,
     dialsBack: false,
     connectedAtMs: 0,
-    nextWay: new NextWay(nowMs),
+    dialRoute: new DialRoute(nowMs),
     dial: null,
     cancelPause: () => undefined,
     failures: 0,

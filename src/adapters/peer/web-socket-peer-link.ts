@@ -285,7 +285,7 @@ export class WebSocketPeerLink implements PeerLink {
     const nowMs = this.#components.clock.elapsedMs();
     const lastedMs = nowMs - peer.connectedAtMs;
     peer.socket = null;
-    peer.nextWay.lost(nowMs - silentMs);
+    peer.dialRoute.lost(nowMs - silentMs);
     peer.failures = lastedMs >= LASTING_MS ? 0 : peer.failures;
     this.#notify((listener) => listener.disconnected(peer.replica.id));
     this.#failed(peer, reason);
@@ -374,7 +374,7 @@ export class WebSocketPeerLink implements PeerLink {
   }
 
   #nextRelay(peer: PeerState): Replica | null {
-    const relay = peer.nextWay.take(this.#components.clock.elapsedMs(), this.#relays);
+    const relay = peer.dialRoute.take(this.#components.clock.elapsedMs(), this.#relays);
     return relay === null ? null : (this.#peers.get(relay)?.replica ?? null);
   }
 

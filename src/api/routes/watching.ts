@@ -64,7 +64,7 @@ export function watchRoutes(api: Api, context: RouteContext): void {
       const { backend } = request;
       const kinds = request.query.kind ?? new Set(WATCH_KINDS.filter((kind) => kind !== 'event'));
       const signal = streams.enter(reply);
-      const stream = new EventStream(reply, signal, presentState(backend, kinds), context);
+      const stream = new EventStream(reply, signal, currentState(backend, kinds), context);
       follow(backend, signal, (change) => {
         const kind = kindOf(change);
         if (kinds.has(kind)) stream.put(`${kind}/${change.name}`, changeMessage(change));
@@ -84,7 +84,7 @@ function follow(
 }
 
 /** Reads the names immediately, but builds each view only when it is sent. Later changes follow. */
-function presentState(backend: UserBackend, kinds: ReadonlySet<string>): Iterable<OutgoingEvent> {
+function currentState(backend: UserBackend, kinds: ReadonlySet<string>): Iterable<OutgoingEvent> {
   const { listings } = backend;
   const resources = KINDS.filter(({ singular }) => kinds.has(singular)).map((kind) => ({
     kind: kind.singular,

@@ -7,7 +7,7 @@ import { projectOf } from '../../core/model/spec/project.ts';
 import { HOST_FOLDERS } from '../../core/model/spec/volume.ts';
 import type { ApiClient } from '../api/api-client.ts';
 import { chooseNamespace, withClient } from '../connect.ts';
-import { kindElsewhere } from '../foreign-commands.ts';
+import { translateKind } from '../foreign-commands.ts';
 import {
   findKind,
   KINDS,
@@ -139,7 +139,7 @@ const INSTEAD: Readonly<Record<string, string>> = {
 };
 
 function checkDeletable(written = ''): void {
-  const kind = findKind(kindElsewhere(written) ?? written, KINDS) ?? '';
+  const kind = findKind(translateKind(written) ?? written, KINDS) ?? '';
   const instead = INSTEAD[kind];
   if (instead !== undefined)
     throw new CodedError('invalid_request', `cannot delete ${pluralOf(kind)}: ${instead}`);

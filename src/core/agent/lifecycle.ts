@@ -32,7 +32,7 @@ import { HealthChecks } from './health.ts';
 import { applyChangesInPlace } from './in-place-changes.ts';
 import type { InstanceOnNode } from './instance-on-node.ts';
 import type { ParentAbsence } from './parent-absence.ts';
-import { countFailures, restartPauseMs } from './restart.ts';
+import { countFailures, restartBackOffMs } from './restart.ts';
 import { InstanceStaging } from './staging.ts';
 
 /** The grace period for strays, whose service and `stopGrace` are unknown. */
@@ -351,7 +351,7 @@ export class InstanceLifecycle {
     const { restart } = instance.assignment.spec;
     const ranMs = instance.state === 'RUNNING' ? nowMs - instance.startedAtMs : 0;
     instance.failures = countFailures(instance.failures, ranMs, restart);
-    instance.pauseMs = restartPauseMs(instance.failures, restart, this.#components.random);
+    instance.pauseMs = restartBackOffMs(instance.failures, restart, this.#components.random);
     instance.nextStartAtMs = nowMs + instance.pauseMs;
     const endpoints = [...(instance.health?.endpoints ?? instance.endpoints)];
     instance.setState('FAILED', nowMs, { reason, exitCode, endpoints });

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { countFailures, type RestartPolicy, restartPauseMs } from './restart.ts';
+import { countFailures, type RestartPolicy, restartBackOffMs } from './restart.ts';
 
 const pauses = (policy: RestartPolicy) =>
-  [1, 2, 3, 4, 5, 6, 100].map((failures) => restartPauseMs(failures, policy, { next: () => 0 }));
+  [1, 2, 3, 4, 5, 6, 100].map((failures) => restartBackOffMs(failures, policy, { next: () => 0 }));
 
 test('the first restart has no pause, then the pause doubles up to its limit', () => {
   expect(pauses({ backoff: 1_000, maxBackoff: 5_000, resetAfter: 0 })).toEqual([

@@ -26,7 +26,7 @@ export function countFailures(
  * random, so that instances that failed together do not restart together. `limits` sets a minimum
  * for both settings.
  */
-export function restartPauseMs(failures: number, policy: RestartPolicy, random: Random): number {
+export function restartBackOffMs(failures: number, policy: RestartPolicy, random: Random): number {
   if (failures <= 1) return 0;
   const backoffMs = Math.max(policy.backoff, limits.restartBackoffMinMs);
   const maxBackoffMs = Math.max(policy.maxBackoff, limits.restartMaxBackoffMinMs);

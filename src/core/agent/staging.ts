@@ -8,7 +8,7 @@
 import type { AgentInput } from './contract.ts';
 import type { InstanceOnNode } from './instance-on-node.ts';
 import type { LifecycleComponents } from './lifecycle.ts';
-import { restartPauseMs } from './restart.ts';
+import { restartBackOffMs } from './restart.ts';
 
 export class InstanceStaging {
   readonly #components: LifecycleComponents;
@@ -50,7 +50,7 @@ export class InstanceStaging {
     } else if (failure.cause === 'node') desired.refuse(instance, failure.reason);
     else {
       instance.failures += 1;
-      instance.pauseMs = restartPauseMs(instance.failures, assignment.spec.restart, random);
+      instance.pauseMs = restartBackOffMs(instance.failures, assignment.spec.restart, random);
       instance.nextStartAtMs = nowMs + instance.pauseMs;
       // Only FAILED counts towards a rollback, which a bad link must not cause.
       const state = failure.cause === 'link' ? 'SCHEDULED_NODE' : 'FAILED';

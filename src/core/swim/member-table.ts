@@ -21,11 +21,11 @@ import {
   VOUCHED,
 } from './member-state.ts';
 import type { MemberUpdate } from './messages.ts';
-import type { News } from './news.ts';
 import type { Suspicions } from './suspicions.ts';
+import type { UpdateQueue } from './update-queue.ts';
 
 export interface MemberTableComponents {
-  readonly news: News;
+  readonly updateQueue: UpdateQueue;
   readonly health: LocalHealth;
   readonly suspicions: Suspicions;
   readonly emit: (verdict: Verdict) => void;
@@ -100,7 +100,7 @@ export class MemberTable {
   }
 
   #open(list: MemberList): void {
-    const { news, suspicions } = this.#components;
+    const { updateQueue, suspicions } = this.#components;
     this.#list = list;
     this.#self = must(list.numberOf(this.#init.name), 'this member in the list');
     this.#states = new Uint32Array(list.size);
@@ -109,7 +109,7 @@ export class MemberTable {
     this.#presentCount = 0;
     this.#isAllKnownSaid = false;
     this.#newSuspects = [];
-    news.reset(list.size);
+    updateQueue.reset(list.size);
     suspicions.reset(list.size);
   }
 
@@ -188,7 +188,7 @@ export class MemberTable {
 
   #say(own: number): void {
     this.#states[this.#self] = own;
-    this.#components.news.add({ member: this.#self, state: own, witness: null });
+    this.#components.updateQueue.add({ member: this.#self, state: own, witness: null });
   }
 
   /**
@@ -205,13 +205,13 @@ export class MemberTable {
   }
 
   #confirm(member: number, witness: number | null): void {
-    const { news, suspicions } = this.#components;
+    const { updateQueue, suspicions } = this.#components;
     if (witness !== null && suspicions.addWitness(member, witness))
-      news.add({ member, state: this.stateOf(member), witness });
+      updateQueue.add({ member, state: this.stateOf(member), witness });
   }
 
   #change(member: number, state: number, witness: number | null): void {
-    const { news, suspicions } = this.#components;
+    const { updateQueue, suspicions } = this.#components;
     const isDoubted = hasStatus(state, SUSPECTED) || hasStatus(state, DEAD);
     if (isDoubted && this.#vouched.has(this.#list.nameOf(member))) {
       this.#change(member, stateOf(incarnationOf(state), VOUCHED), null);
@@ -227,7 +227,7 @@ export class MemberTable {
       if (witness !== null) suspicions.addWitness(member, witness);
       if (witness !== this.#self) this.#newSuspects.push(member);
     }
-    if (isNews) news.add({ member, state, witness });
+    if (isNews) updateQueue.add({ member, state, witness });
   }
 
   #set(member: number, state: number): void {

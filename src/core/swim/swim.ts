@@ -8,7 +8,7 @@
  *   member-table.ts     what is known of each member, and which news to believe
  *   probes.ts           direct and indirect pings
  *   suspicions.ts       the time to refute a suspicion
- *   news.ts             updates that spread with other messages
+ *   update-queue.ts             updates that spread with other messages
  *   table-exchange.ts   anti-entropy, and the proof that each member knows all
  *   local-health.ts     how well this member itself hears
  *
@@ -29,24 +29,24 @@ import { LocalHealth } from './local-health.ts';
 import { hasStatus, SUSPECTED, UNKNOWN } from './member-state.ts';
 import { MemberTable } from './member-table.ts';
 import type { SwimMessage, SwimMessageType, TablePart } from './messages.ts';
-import { News } from './news.ts';
 import { Probes } from './probes.ts';
 import { Suspicions } from './suspicions.ts';
 import { TableExchange } from './table-exchange.ts';
-import { ACK_TIMEOUT_MS, LEAVE_RECEIVERS, NEWS_INTERVAL_MS, NEWS_RECEIVERS } from './timing.ts';
+import { ACK_TIMEOUT_MS, GOSSIP_FAN_OUT, GOSSIP_INTERVAL_MS, LEAVE_RECEIVERS } from './timing.ts';
+import { UpdateQueue } from './update-queue.ts';
 
 /** An input that is this late shows that the process was paused. */
 const PAUSE_MIN_MS = 200;
 
 export class Swim {
   readonly #init: SwimInit;
-  readonly #news = new News();
+  readonly #updateQueue = new UpdateQueue();
   readonly #table: MemberTable;
   readonly #probes: Probes;
   readonly #exchange: TableExchange;
   readonly #suspicions: Suspicions;
   #effects: SwimEffect[] = [];
-  #nextNewsAtMs = 0;
+  #nextGossipAtMs = 0;
   /**
    * The total time for which this process was paused. The parts of the protocol do not see this
    * time pass.
@@ -61,7 +61,7 @@ export class Swim {
     this.#suspicions = new Suspicions(health, init.hasLifeguard);
     this.#table = new MemberTable(
       {
-        news: this.#news,
+        updateQueue: this.#updateQueue,
         health,
         suspicions: this.#suspicions,
         emit: (verdict) => this.#effects.push(verdict),
@@ -90,8 +90,8 @@ export class Swim {
   /** When the next timeout is due. */
   nextWakeMs(): number {
     if (this.#hasLeft) return Number.POSITIVE_INFINITY;
-    const newsAtMs = this.#news.isEmpty ? Number.POSITIVE_INFINITY : this.#nextNewsAtMs;
-    const nextMs = Math.min(this.#probes.nextMs(), this.#suspicions.nextEndMs(), newsAtMs);
+    const gossipAtMs = this.#updateQueue.isEmpty ? Number.POSITIVE_INFINITY : this.#nextGossipAtMs;
+    const nextMs = Math.min(this.#probes.nextMs(), this.#suspicions.nextEndMs(), gossipAtMs);
     return nextMs + this.#pausedMs;
   }
 
@@ -133,9 +133,9 @@ export class Swim {
     const { nowMs } = this.#table;
     this.#probes.advance();
     this.#table.advance();
-    if (this.#news.isEmpty || this.#nextNewsAtMs > nowMs) return;
-    this.#nextNewsAtMs = nowMs + NEWS_INTERVAL_MS;
-    this.#sendNews(NEWS_RECEIVERS);
+    if (this.#updateQueue.isEmpty || this.#nextGossipAtMs > nowMs) return;
+    this.#nextGossipAtMs = nowMs + GOSSIP_INTERVAL_MS;
+    this.#sendGossip(GOSSIP_FAN_OUT);
   }
 
   #messageReceived(from: string, message: SwimMessage): void {
@@ -174,11 +174,11 @@ export class Swim {
 
   #leave(): void {
     this.#table.leave();
-    this.#sendNews(LEAVE_RECEIVERS);
+    this.#sendGossip(LEAVE_RECEIVERS);
     this.#hasLeft = true;
   }
 
-  #sendNews(receivers: number): void {
+  #sendGossip(receivers: number): void {
     const chosen = new Set<number>();
     for (let count = 0; count < receivers; count += 1) {
       const member = this.#probes.randomMember(chosen);
@@ -211,7 +211,10 @@ export class Swim {
         sender: stateOf(self),
         receiver: isTold ? receiver : UNKNOWN,
         // A table with one bit for every member fills the datagram, so no updates are added.
-        updates: table?.type === 'known' || this.#news.isEmpty ? [] : this.#news.take(stateOf),
+        updates:
+          table?.type === 'known' || this.#updateQueue.isEmpty
+            ? []
+            : this.#updateQueue.take(stateOf),
         table,
       },
     });

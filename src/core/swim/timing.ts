@@ -25,8 +25,8 @@ export const UNCONFIRMED_FACTOR = 6;
 /** The confirmations after which a suspicion takes no longer than `SUSPICION_MS`. */
 export const CONFIRMATIONS = 3;
 /** The interval between two messages with the same updates. */
-export const NEWS_INTERVAL_MS = 100;
+export const GOSSIP_INTERVAL_MS = 100;
 /** The number of members that receive each message with updates. */
-export const NEWS_RECEIVERS = 3;
+export const GOSSIP_FAN_OUT = 3;
 /** The number of members that a leaving member notifies. It cannot repeat the message later. */
 export const LEAVE_RECEIVERS = 9;

@@ -84,14 +84,14 @@ export class GossipCheckers {
     if (verdict.type === 'memberAlive') return;
     this.deaths += 1;
     const member = this.#world.machine(verdict.member);
-    if (this.#world.knobs.lossRate > LOSS_RATE_MAX || !this.#isWell(machine)) return;
-    if (this.#isWell(member))
+    if (this.#world.knobs.lossRate > LOSS_RATE_MAX || !this.#isHealthy(machine)) return;
+    if (this.#isHealthy(member))
       throw new SimulationFailure(`${machine.name} takes ${member.name} for dead, which is well`);
     const vouch = this.#vouches.get(member);
     const nowMs = this.#world.clock.nowMs();
     const hasSpread =
       vouch && nowMs - vouch.sinceMs > SPREAD_MS && nowMs - this.#listChangedAtMs > LIST_CHANGE_MS;
-    if (member.isUp && hasSpread && this.#isWell(vouch.witness))
+    if (member.isUp && hasSpread && this.#isHealthy(vouch.witness))
       throw new SimulationFailure(
         `${machine.name} takes ${member.name} for dead, although ${vouch.witness.name} vouches for it`,
       );
@@ -123,7 +123,7 @@ export class GossipCheckers {
     return beliefs;
   }
 
-  #isWell(machine: GossipMachine): boolean {
+  #isHealthy(machine: GossipMachine): boolean {
     if (!machine.isUp || (this.#present.get(machine) ?? 0) > 0) return false;
     const recoveredAtMs = this.#recoveredAtMs.get(machine) ?? 0;
     const sinceMs = Math.max(recoveredAtMs, this.#beliefsOf(machine).sinceMs);

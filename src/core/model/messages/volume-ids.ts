@@ -59,6 +59,6 @@ export const knownVolumesSchema = z
  * Tells a user what to do about a missing volume. `service` is the service's name at the
  * orchestrator where it was declared.
  */
-export function describeWayOut(service: string, name: string): string {
+export function describeRemedy(service: string, name: string): string {
   return `restore the data, or accept the loss: tendril volume accept-loss ${service}/${name}`;
 }

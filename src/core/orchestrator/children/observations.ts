@@ -27,9 +27,9 @@ import { newObservedChild, type ObservedChild } from './observed-child.ts';
  * The initial back-off before a child is offered an instance again that it has refused. It doubles
  * with each refusal.
  */
-const REFUSAL_PAUSE_MS = 1_000;
+const REFUSAL_BACK_OFF_MS = 1_000;
 /** The maximum back-off if the child has reported a change since its refusal. */
-const REFUSAL_PAUSE_MAX_MS = 60_000;
+const REFUSAL_BACK_OFF_MAX_MS = 60_000;
 /**
  * The maximum back-off if the child has reported no change. Retrying still helps, because no
  * summary shows that a missing program has been installed, but each attempt is written to disk, so
@@ -236,8 +236,8 @@ export class Observations {
     const before = byChild.get(child);
     if (before?.since === since) return;
     const count = (before?.count ?? 0) + 1;
-    const pauseMs = backOffMs(count - 1, REFUSAL_PAUSE_MS, UNCHANGED_PAUSE_MAX_MS);
-    const ignoreChangesUntilMs = nowMs + Math.min(pauseMs, REFUSAL_PAUSE_MAX_MS);
+    const pauseMs = backOffMs(count - 1, REFUSAL_BACK_OFF_MS, UNCHANGED_PAUSE_MAX_MS);
+    const ignoreChangesUntilMs = nowMs + Math.min(pauseMs, REFUSAL_BACK_OFF_MAX_MS);
     byChild.set(child, { reason, since, count, untilMs: nowMs + pauseMs, ignoreChangesUntilMs });
     this.#refusals.set(id, byChild);
   }

@@ -338,14 +338,14 @@ function stateOfDeferred(
 ): Omit<PlacesReport, 'endpoints' | 'restarts'> {
   const child = waiting.child ?? (waiting.place || kept.find((one) => one.child)?.child);
   const own = stateOf(waiting, context);
-  const isChildAway = child && !isAvailable(context, child);
+  const isChildOffline = child && !isAvailable(context, child);
   const isRunning = kept.some((one) => context.observations.isReady(one));
   const isLost =
     kept.every((one) => one.lost || one.child === null) && kept.some((one) => one.lost);
   const isUpdating = !isPresent(waiting) || isUpdatingCopies(waiting, context.observations);
   return {
     state: isRunning ? 'RUNNING' : isLost ? 'LOST' : own.state === 'FAILED' ? 'FAILED' : 'STARTING',
-    reason: reportedReason(isChildAway ? explainUnavailable(context, child) : own.reason),
+    reason: reportedReason(isChildOffline ? explainUnavailable(context, child) : own.reason),
     isDeferred: true,
     ...(isUpdating ? { updateFailures: 0 } : {}),
   };

@@ -1,12 +1,12 @@
 import { describe, expect, test } from 'vitest';
-import { type PresentCluster, planTopology } from './plan-topology.ts';
+import { type ExistingCluster, planTopology } from './plan-topology.ts';
 import type { PoolMember } from './pool-member.ts';
 import { freeNode } from './testing.ts';
 import { topologySpecSchema } from './topology.ts';
 
 type Regions = Readonly<Record<string, Readonly<Record<string, unknown>>>>;
 
-function plan(regions: Regions, pool: readonly PoolMember[], present: PresentCluster[] = []) {
+function plan(regions: Regions, pool: readonly PoolMember[], present: ExistingCluster[] = []) {
   const spec = topologySpecSchema.parse({ regions });
   return planTopology({ name: 'milan', spec, present }, pool);
 }

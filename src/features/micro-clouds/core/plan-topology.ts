@@ -37,7 +37,7 @@ export interface PlannedCluster {
 }
 
 /** A cluster that the topology has already. */
-export interface PresentCluster {
+export interface ExistingCluster {
   readonly name: string;
   readonly region: string;
   readonly cluster: string;
@@ -54,7 +54,7 @@ export interface Selection {
 export interface TopologyToPlan {
   readonly name: string;
   readonly spec: Pick<TopologySpec, 'regions'>;
-  readonly present: readonly PresentCluster[];
+  readonly present: readonly ExistingCluster[];
   /** The names of the clusters of other topologies. */
   readonly takenNames?: readonly string[];
   /** Replaces the `count` of clusters. */
@@ -147,9 +147,9 @@ function placeOf({ cluster, region }: Pick<PlacedCluster, 'region' | 'cluster'>)
 }
 
 function takeFirst(
-  clusters: PresentCluster[],
-  isWanted: (cluster: PresentCluster) => boolean,
-): PresentCluster | undefined {
+  clusters: ExistingCluster[],
+  isWanted: (cluster: ExistingCluster) => boolean,
+): ExistingCluster | undefined {
   const at = clusters.findIndex(isWanted);
   return at < 0 ? undefined : clusters.splice(at, 1)[0];
 }

@@ -22,7 +22,7 @@ interface NamespaceShare<Line extends PartLine> extends HeapItem {
   nextRun: number;
 }
 
-export class FairLines<Line extends PartLine> {
+export class FairShareQueue<Line extends PartLine> {
   readonly #leases: Leases;
   readonly #byNamespace = new Map<string, NamespaceShare<Line>>();
   /** The shares that have lines. */

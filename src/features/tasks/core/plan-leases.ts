@@ -7,7 +7,7 @@ import { must } from '../../../core/base/assert.ts';
 import { add, fits, loadOf, subtract, ZERO } from '../../../core/capacity/vectors.ts';
 import { type ResourceVector, UNCLEAR } from '../../../core/model/messages/summary.ts';
 import { type LabelledChild, mayMatch } from '../../../core/orchestrator/children/child-labels.ts';
-import { FairLines, type PartLine } from './fair-share.ts';
+import { FairShareQueue, type PartLine } from './fair-share.ts';
 import { attemptId, OWN_NODES } from './records.ts';
 import type { TaskStep } from './steps.ts';
 import type { TaskQueue } from './task-queue.ts';
@@ -64,7 +64,7 @@ export function planLeases(
   const freed = freedBy(queue, before);
   const rooms = children.map((child) => roomOf(queue, child, freed.get(child.name) ?? ZERO));
   const byName = new Map(rooms.map((room) => [room.child.name, room]));
-  const lines = new FairLines(linesOf(queue), queue.leases);
+  const lines = new FairShareQueue(linesOf(queue), queue.leases);
   const planned = new PlannedUse(quotas);
   let comparisons = 0;
   let count = 0;

@@ -52,7 +52,7 @@ export interface TaskStepContext {
 
 /** Keeps a task that crashes its nodes from being retried forever. */
 const INTERRUPTIONS_MAX = 10;
-export const RETRY_PAUSE_MAX_MS = 3_600_000;
+export const RETRY_BACK_OFF_MAX_MS = 3_600_000;
 
 export function applyTaskStep(context: TaskStepContext, step: TaskStep): void {
   const { changes, queue } = context;
@@ -213,7 +213,7 @@ function failed(context: TaskStepContext, one: PartOfRun, child: string, report:
   part.failures = failures;
   if (failures > retries)
     end(context, one, report.outcome === 'timedOut' ? 'TIMED_OUT' : 'FAILED', child, report);
-  else queue.pause(one, atMs + backOffMs(failures - 1, retryAfter, RETRY_PAUSE_MAX_MS), changes);
+  else queue.pause(one, atMs + backOffMs(failures - 1, retryAfter, RETRY_BACK_OFF_MAX_MS), changes);
 }
 
 function interrupted(context: TaskStepContext, one: PartOfRun, reason: string): void {

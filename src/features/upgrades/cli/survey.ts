@@ -8,12 +8,12 @@ import type { OrchestratorTree } from '../core/schedule.ts';
 import type { UpgradeClient } from './upgrade-client.ts';
 
 /** Called with the path of a node or cluster that is skipped because it cannot be reached. */
-export type PassOver = (path: ClusterPath, reason: string) => void;
+export type OnSkipped = (path: ClusterPath, reason: string) => void;
 
 export async function survey(
   client: Pick<UpgradeClient, 'members'>,
   path: ClusterPath,
-  passOver: PassOver,
+  onSkipped: OnSkipped,
 ): Promise<OrchestratorTree> {
   const { clusters, nodes, replicas } = await client.members(path);
   // The names become parts of routes. With `../`, a cluster could send the requests of an admin to
@@ -22,7 +22,7 @@ export async function survey(
   if (!isValid || !clusters.every(({ name }) => isClusterPath([...path, name].join('/'))))
     throw new CodedError('unreachable', 'the cluster lists a name that is too long or not valid');
   const isOnline = (name: string, isThere: boolean, reason = 'it is offline'): boolean => {
-    if (!isThere) passOver([...path, name], reason);
+    if (!isThere) onSkipped([...path, name], reason);
     return isThere;
   };
   const replicaNames = new Set(replicas.map(({ name }) => name));
@@ -35,10 +35,10 @@ export async function survey(
   for (const cluster of clusters) {
     if (!isOnline(cluster.name, isConnected(cluster), 'the whole cluster is offline')) continue;
     try {
-      below.push(await survey(client, [...path, cluster.name], passOver));
+      below.push(await survey(client, [...path, cluster.name], onSkipped));
     } catch (error) {
       if (!(error instanceof CodedError)) throw error;
-      passOver([...path, cluster.name], error.message);
+      onSkipped([...path, cluster.name], error.message);
     }
   }
   return { path, workers: workers.map(({ name }) => name), replicas: online, clusters: below };

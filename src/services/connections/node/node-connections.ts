@@ -202,14 +202,14 @@ export class NodeConnections {
         secure.once('close', () => this.#tickets.delete(ticket));
         serveTunnel(secure, (one) => {
           if (one.headers[PEER] === undefined) this.#join(grant, one);
-          else this.#offerDirectWay(grant, ticket, one);
+          else this.#offerDirectRoute(grant, ticket, one);
         });
       },
       () => undefined, // it has closed the stream
     );
   }
 
-  #offerDirectWay(grant: SessionGrant, ticket: string, request: StreamRequest): void {
+  #offerDirectRoute(grant: SessionGrant, ticket: string, request: StreamRequest): void {
     const url = this.#components.peerUrl();
     if (url === null) {
       request.refuse(

@@ -69,7 +69,7 @@ export class TargetSession {
     if (this.#isEnded) throw new CodedError('unreachable', 'the session has ended');
     const relayed = await this.#relayed.get();
     const { stream } = await relayed.open(headersOf(port));
-    this.#findDirectWay(relayed).catch(() => undefined); // the present way works
+    this.#findDirectRoute(relayed).catch(() => undefined); // the present way works
     return stream;
   }
 
@@ -120,7 +120,7 @@ export class TargetSession {
    * Asks the other node where it accepts direct connections from this one. Rejects if it accepts
    * none.
    */
-  async #findDirectWay(relayed: Tunnel): Promise<void> {
+  async #findDirectRoute(relayed: Tunnel): Promise<void> {
     const nowMs = this.#components.clock.elapsedMs();
     if (nowMs - this.#directTriedMs < DIRECT_RETRY_MS) return;
     this.#directTriedMs = nowMs;

@@ -108,7 +108,7 @@ function endWaiting(plan: ServicePlan): void {
   for (const instance of plan.waitingForUsers) {
     if (service.deleting && !service.isUnused) plan.stop(instance, 'deleting');
     else if (plan.isDraining(instance)) plan.stop(instance, 'migrating');
-    else if (!plan.hasPresentVersion(instance)) plan.stop(instance, 'updating');
+    else if (!plan.hasCurrentVersion(instance)) plan.stop(instance, 'updating');
   }
 }
 

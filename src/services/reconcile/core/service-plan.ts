@@ -149,7 +149,7 @@ export class ServicePlan {
   /** Whether an update waits for the instance. */
   isUpdatable(instance: InstanceRecord): boolean {
     return (
-      this.isHere(instance) && canProgress(this.context, instance, this.hasPresentVersion(instance))
+      this.isHere(instance) && canProgress(this.context, instance, this.hasCurrentVersion(instance))
     );
   }
 
@@ -186,7 +186,7 @@ export class ServicePlan {
   }
 
   /** Whether the instance has the current version, or will have it after this round. */
-  hasPresentVersion({ id, generation }: InstanceRecord): boolean {
+  hasCurrentVersion({ id, generation }: InstanceRecord): boolean {
     return generation === this.service.generation || this.adopted.has(id);
   }
 
@@ -246,7 +246,7 @@ export class ServicePlan {
   byUsefulness(): InstanceRecord[] {
     const rank = (instance: InstanceRecord) =>
       (instance.child === null ? 0 : this.isReady(instance) ? 2 : 1) * 2 +
-      (this.hasPresentVersion(instance) ? 1 : 0);
+      (this.hasCurrentVersion(instance) ? 1 : 0);
     return this.kept.toSorted(
       (a, b) => rank(b) - rank(a) || a.createdAtMs - b.createdAtMs || (a.id < b.id ? -1 : 1),
     );
@@ -380,7 +380,7 @@ export class ServicePlan {
   #generationFor(replaces: InstanceRecord | null): number {
     const { generation } = this.service;
     if (!this.isCanaryWaiting) return generation;
-    const old = replaces ?? this.kept.find((one) => !this.hasPresentVersion(one));
+    const old = replaces ?? this.kept.find((one) => !this.hasCurrentVersion(one));
     return old?.generation ?? generation;
   }
 

@@ -51,7 +51,7 @@ function mayStopFirst(plan: ServicePlan, successor: InstanceRecord, old: Instanc
   return !state.instancesAlike(plan.service.key).some(
     (one) =>
       one.leaving !== null &&
-      !(one.leaving === 'idle' && plan.hasPresentVersion(one)) && // it may wait long for its users
+      !(one.leaving === 'idle' && plan.hasCurrentVersion(one)) && // it may wait long for its users
       !state.successorOf(one.id)?.isStaging &&
       tryPlaceOf(successor, one, false).fits,
   );
@@ -72,7 +72,7 @@ export function advanceStaging(plan: ServicePlan): void {
     if (plan.stopped.has(instance.id)) continue;
     const old = plan.find(instance.replaces ?? '');
     if (old && plan.isHere(old) && old.generation !== instance.generation) {
-      if (!plan.hasPresentVersion(instance)) plan.dropSuccessorOf(old);
+      if (!plan.hasCurrentVersion(instance)) plan.dropSuccessorOf(old);
       else if (isRecreateDue && isStaged(plan, instance)) stopPredecessor(plan, old);
     } else if (mayActivate && !mustWait(plan, instance))
       plan.decisions.push({ do: 'activate', instance: instance.id });
@@ -80,7 +80,7 @@ export function advanceStaging(plan: ServicePlan): void {
 }
 
 function isStaged(plan: ServicePlan, instance: InstanceRecord | undefined): boolean {
-  if (!instance || !plan.hasPresentVersion(instance) || !plan.mayReport(instance)) return false;
+  if (!instance || !plan.hasCurrentVersion(instance) || !plan.mayReport(instance)) return false;
   return plan.context.observations.reportOf(instance)?.isStaged === true;
 }
 

@@ -59,7 +59,7 @@ export function refusePlacelessVersion(plan: ServicePlan): boolean {
   const { context, decisions, kept, service, spec } = plan;
   if (!isForEachPlace(spec) || presentVersion(service)?.outcome !== 'open') return false;
   const isMoved = (one: InstanceRecord) =>
-    !plan.hasPresentVersion(one) && !isSamePlace(context.state.specOf(one), spec);
+    !plan.hasCurrentVersion(one) && !isSamePlace(context.state.specOf(one), spec);
   const to = returnTarget(plan);
   if (to === undefined || !kept.some(isMoved)) return false;
   const places = [...context.placesOf(spec).values()];
@@ -85,7 +85,7 @@ function hasHeldUp({ context, service, spec }: ServicePlan, instance: InstanceRe
 function returnTarget(plan: ServicePlan): number | undefined {
   const { kept, service } = plan;
   const isOfEarlier = (instance: InstanceRecord) =>
-    !plan.hasPresentVersion(instance) &&
+    !plan.hasCurrentVersion(instance) &&
     plan.isReady(instance) &&
     versionOf(service, instance.generation)?.outcome === 'open';
   return lastWorking(service)?.generation ?? kept.findLast(isOfEarlier)?.generation;
@@ -142,7 +142,7 @@ export function adoptSameProgram(plan: ServicePlan): void {
   for (const id of plan.adopted) {
     const successor = plan.successors.get(id);
     const instance = plan.find(id);
-    if (instance && successor && !plan.hasPresentVersion(successor)) plan.dropSuccessorOf(instance);
+    if (instance && successor && !plan.hasCurrentVersion(successor)) plan.dropSuccessorOf(instance);
   }
 }
 
@@ -154,7 +154,7 @@ export function finishReplacements(plan: ServicePlan): void {
     if (plan.lost.has(oldId)) continue;
     const isUpdate = old.generation !== successor.generation;
     // A newer version has been applied in the meantime, or the service was rolled back.
-    if (isUpdate && !plan.hasPresentVersion(successor)) continue;
+    if (isUpdate && !plan.hasCurrentVersion(successor)) continue;
     const hasToLeave = old.move !== null || plan.isDraining(old);
     if (isUpdate && plan.isCanaryWaiting && !hasToLeave) continue;
     if (plan.isReady(old) && !plan.isProven(successor)) continue; // reconcile/prove-version-first
@@ -163,7 +163,7 @@ export function finishReplacements(plan: ServicePlan): void {
 }
 
 function stopReasonOf(plan: ServicePlan, old: InstanceRecord): StopReason {
-  if (!plan.hasPresentVersion(old)) return 'updating';
+  if (!plan.hasCurrentVersion(old)) return 'updating';
   return old.move !== null || plan.isDraining(old) ? 'migrating' : 'replaced';
 }
 
@@ -177,7 +177,7 @@ export function recreatedInstances(plan: ServicePlan): readonly InstanceRecord[]
   if (plan.spec.update.strategy !== 'recreate') return [];
   return plan.context.state
     .instancesOf(plan.service.key)
-    .filter((one) => !plan.hasPresentVersion(one) && plan.mayReport(one))
+    .filter((one) => !plan.hasCurrentVersion(one) && plan.mayReport(one))
     .filter((one) => !one.isStaging && !isOfCluster(plan, one));
 }
 
@@ -188,7 +188,7 @@ export function updateOutdated(plan: ServicePlan): void {
   const turnOf = (one: InstanceRecord) =>
     one.replaces !== null && plan.find(one.replaces) ? 2 : Number(plan.isReady(one));
   const outdated = plan.kept
-    .filter((one) => !plan.hasPresentVersion(one) && plan.isUpdatable(one))
+    .filter((one) => !plan.hasCurrentVersion(one) && plan.isUpdatable(one))
     .filter((one) => !one.isStaging && !isInLiveMove(plan, one))
     .toSorted((a, b) => turnOf(a) - turnOf(b));
   if (outdated.length === 0) return;
@@ -208,7 +208,7 @@ export function updateOutdated(plan: ServicePlan): void {
     const successor = successors.get(instance.id);
     // While a canary is waiting, instances still move with the version that they have.
     const keepsSuccessor =
-      successor !== undefined && (plan.hasPresentVersion(successor) || plan.isCanaryWaiting);
+      successor !== undefined && (plan.hasCurrentVersion(successor) || plan.isCanaryWaiting);
     if (successor && !keepsSuccessor) plan.withdraw(successor, 'surplus');
     if (keepsSuccessor || plan.replacedNow.has(instance.id)) continue;
     if (slots <= 0 && spec.update.strategy !== 'recreate') continue;
@@ -235,14 +235,14 @@ function isOfCluster(plan: ServicePlan, instance: InstanceRecord): boolean {
 
 /** How many more instances may be replaced now. */
 function slotsOf(plan: ServicePlan): number {
-  const present = plan.kept.filter((one) => plan.hasPresentVersion(one) && plan.isUpdatable(one));
+  const present = plan.kept.filter((one) => plan.hasCurrentVersion(one) && plan.isUpdatable(one));
   if (plan.isCanaryWaiting) return 1 - present.length - plan.created;
   const underWay = present.filter((one) => !plan.isProven(one)).length;
   // The place of a staging instance of an earlier update is empty once its predecessor stops.
   const { length: gaps } = plan.kept.filter(
     (one) =>
       one.isStaging &&
-      !plan.hasPresentVersion(one) &&
+      !plan.hasCurrentVersion(one) &&
       plan.isUpdatable(one) &&
       !plan.isSuccessor(one),
   );

@@ -15,7 +15,7 @@ import { distanceKm } from '../../../core/capacity/geo.ts';
 import type { Destination, ServiceDirectory } from '../../../core/model/spec/self-organising.ts';
 import type { Position } from '../../../core/model/spec/service.ts';
 
-export interface AskingUser {
+export interface QueryingUser {
   readonly address: string;
   /** Null if the position is unknown. */
   readonly position: Position | null;
@@ -30,7 +30,7 @@ export interface ChosenDestination {
 /** Null if there is no destination, or none that `isSuitable`. */
 export function chooseDestination(
   directory: ServiceDirectory,
-  user: AskingUser,
+  user: QueryingUser,
   isSuitable: (destination: Destination) => boolean = () => true,
 ): ChosenDestination | null {
   const network = networkOf(user.address) ?? user.address;
@@ -70,7 +70,7 @@ function reachableDestinations(
 /** Among the replicas of one orchestrator, the first is known to work. */
 function nearestPublished(
   published: readonly Destination[],
-  user: AskingUser,
+  user: QueryingUser,
 ): ChosenDestination | null {
   const destination = minBy(published, ({ position }) =>
     user.position && position ? distanceKm(user.position, position) : Number.MAX_VALUE,
@@ -119,7 +119,7 @@ function fastest(
 
 function nearest(
   destinations: readonly Destination[],
-  { position }: AskingUser,
+  { position }: QueryingUser,
   network: string,
 ): ChosenDestination | null {
   if (position === null) return null;
@@ -140,7 +140,7 @@ function nearest(
 
 function any(
   destinations: readonly Destination[],
-  { position }: AskingUser,
+  { position }: QueryingUser,
   network: string,
 ): ChosenDestination | null {
   const destination = sameForNetwork(destinations, network);

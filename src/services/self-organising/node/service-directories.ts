@@ -22,7 +22,7 @@ import type { OrchestratorApi } from '../../../server/orchestrator/orchestrator-
 import { knownLeader } from '../../../server/orchestrator/request-router.ts';
 import type { ReplicaIdentity } from '../../../server/replica/replica-identity.ts';
 import type { ReplicatedGroup } from '../../../server/replica/replicated-group.ts';
-import type { AskingUser } from '../core/choose-destination.ts';
+import type { QueryingUser } from '../core/choose-destination.ts';
 
 /** A directory is used for this long before it is read again. */
 const FRESH_MS = 1_000;
@@ -81,7 +81,7 @@ export class ServiceDirectories {
    * Starts an instance near the user if the service has stopped for lack of users. If too many
    * queries are already waiting for the service, this one gets the last directory immediately.
    */
-  async directoryFor(service: string, user: AskingUser): Promise<ServiceDirectory> {
+  async directoryFor(service: string, user: QueryingUser): Promise<ServiceDirectory> {
     const waiting = this.#waiting.get(service) ?? 0;
     if (waiting >= limits.dnsWaitingPerService) {
       const known = this.#known.get(service);
@@ -98,7 +98,7 @@ export class ServiceDirectories {
     }
   }
 
-  async #latestOrFirst(service: string, user: AskingUser): Promise<ServiceDirectory> {
+  async #latestOrFirst(service: string, user: QueryingUser): Promise<ServiceDirectory> {
     const directory = await this.#latest(service);
     // A published port starts the instance itself.
     if (directory.destinations.length > 0 || !directory.startsOnDemand || directory.published)

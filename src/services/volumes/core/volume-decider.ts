@@ -33,23 +33,23 @@ export class VolumeDecider implements Decider {
 
   /** With on-demand leadership, another replica may have recorded the reports in the meantime. */
   get isAnyDue(): boolean {
-    return this.#isDue && this.#findNews().length > 0;
+    return this.#isDue && this.#findChanges().length > 0;
   }
 
   decide(): Command | null {
     if (!this.#isDue) return null;
     this.#isDue = false;
-    const children = this.#findNews();
+    const children = this.#findChanges();
     return children.length > 0 ? { type: 'volumesReported', children } : null;
   }
 
   recheck(): void {
-    this.#isDue = this.#findNews().length > 0;
+    this.#isDue = this.#findChanges().length > 0;
   }
 
-  #findNews(): readonly ChildVolumes[] {
+  #findChanges(): readonly ChildVolumes[] {
     const { observations, state } = this.#context;
-    const news: ChildVolumes[] = [];
+    const changes: ChildVolumes[] = [];
     let count = 0;
     for (const [child, link] of observations.children) {
       const hasLeft = claimOn(state, child)?.isMember === true;
@@ -59,11 +59,11 @@ export class VolumeDecider implements Decider {
       const agreed = this.#agreed.get(link);
       if (agreed?.reports === reports && agreed.records === records) continue;
       if (isNews(state, child, reports)) {
-        news.push({ child, reports });
+        changes.push({ child, reports });
         count += 1 + reports.length;
       } else this.#agreed.set(link, { reports, records });
       if (count >= REPORTS_PER_ENTRY) break;
     }
-    return news;
+    return changes;
   }
 }

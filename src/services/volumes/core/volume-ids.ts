@@ -11,7 +11,7 @@ import { isEqual } from '../../../core/base/equal.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { ok } from '../../../core/base/result.ts';
 import {
-  describeWayOut,
+  describeRemedy,
   type KnownVolume,
   type VolumeReport,
 } from '../../../core/model/messages/volume-ids.ts';
@@ -344,7 +344,7 @@ export function findAwaitedVolumes(
 ): RefusalView | null {
   const [absent] = findAbsent(state, service);
   if (absent !== undefined) {
-    const wayOut = describeWayOut(service.service, absent);
+    const wayOut = describeRemedy(service.service, absent);
     const detail = `had its volume ${absent}, but no node has it now; ${wayOut}`;
     return { child: state.name, kind: WAITS_FOR_VOLUMES, detail };
   }

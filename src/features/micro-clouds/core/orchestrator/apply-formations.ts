@@ -86,7 +86,7 @@ const HANDLERS: { readonly [T in FormationStep['do']]: StepHandler<T> } = {
     forgetInOthers(formations, formation);
     if (before) removeFormerChild(context, name);
     note(context, topology, `cluster/${name}`, `is founded by ${founder}`);
-    tellMembers(context, name);
+    notifyMembers(context, name);
   },
 
   changeMembers(context, { cluster: head, members, seenNumber, url }) {
@@ -267,7 +267,7 @@ function change(
   forgetInOthers(formations, formation);
   const message = describeChange(before.formation.members, members);
   note(context, before.topology, `cluster/${name}`, message);
-  tellMembers(context, name);
+  notifyMembers(context, name);
 }
 
 function formerOf(
@@ -329,7 +329,7 @@ function removeFormerChild({ atMs, changes, state }: ChangeContext, name: string
 }
 
 /** The pool nodes and the cluster itself must be notified of the new formation. */
-export function tellMembers(
+export function notifyMembers(
   { changes, state }: Pick<ChangeContext, 'changes' | 'state'>,
   cluster: string,
 ): void {

@@ -7,7 +7,7 @@ import type { PlannedCluster } from '../plan-topology.ts';
 import type { OperationRecord } from './formation-records.ts';
 import type { FormationStep } from './formation-steps.ts';
 import { Formations, type NodeHolder } from './formations.ts';
-import { operationLimitsOf, RETRY_PAUSE_MAX_MS, whyInQueue } from './operation-queues.ts';
+import { operationLimitsOf, RETRY_BACK_OFF_MAX_MS, whyInQueue } from './operation-queues.ts';
 import { type PlanContext, planOperation } from './plan-operation.ts';
 
 /**
@@ -69,8 +69,8 @@ function giveUp(
     if (times >= limit) return { do: 'failOperation', operation: id, reason };
     const pauseMs =
       delay === 'linear'
-        ? Math.min(first * (times + 1), RETRY_PAUSE_MAX_MS)
-        : backOffMs(times, first, RETRY_PAUSE_MAX_MS);
+        ? Math.min(first * (times + 1), RETRY_BACK_OFF_MAX_MS)
+        : backOffMs(times, first, RETRY_BACK_OFF_MAX_MS);
     return { do: 'postponeOperation', operation: id, reason, pauseMs };
   });
 }

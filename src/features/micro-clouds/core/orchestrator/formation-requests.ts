@@ -10,7 +10,7 @@ import {
   refuseRequest,
 } from '../../../../core/orchestrator/requests/request-handler.ts';
 import type { OperationAction } from '../operation.ts';
-import { tellMembers } from './apply-formations.ts';
+import { notifyMembers } from './apply-formations.ts';
 import { isOpen } from './formation-records.ts';
 import { Formations } from './formations.ts';
 import { beginOperation, type ChangeContext, note } from './topology-operations.ts';
@@ -45,7 +45,7 @@ export const foundCluster: RequestHandler<'foundCluster'> = (
   const record = { name, kind: 'cluster', publicKeyFingerprint, joinedAtMs: atMs } as const;
   if (!known) addChild(state, { ...record, joinedWith: '' }, changes);
   note({ atMs, changes, state }, cluster.topology, `cluster/${name}`, `can be joined at ${url}`);
-  tellMembers({ changes, state }, name);
+  notifyMembers({ changes, state }, name);
   return ok({ effect: 'created', name });
 };
 

@@ -19,7 +19,7 @@ export function operationLimitsOf(state: OrchestratorState, queue: string): Oper
 }
 
 /** The maximum back-off before an operation is retried. */
-export const RETRY_PAUSE_MAX_MS = 3_600_000;
+export const RETRY_BACK_OFF_MAX_MS = 3_600_000;
 
 /** Why a queued operation cannot start now, or null if it can. */
 export function whyInQueue(
@@ -27,7 +27,7 @@ export function whyInQueue(
   { action, postponed, queue }: OperationRecord,
   nowMs: number,
 ): string | null {
-  if (postponed && isPending(postponed.untilMs, nowMs, 2 * RETRY_PAUSE_MAX_MS))
+  if (postponed && isPending(postponed.untilMs, nowMs, 2 * RETRY_BACK_OFF_MAX_MS))
     return postponed.reason;
   if (action === 'dissolve') return null;
   const { maxWorkers } = operationLimitsOf(state, queue);
@@ -53,6 +53,6 @@ function tokensOf(state: OrchestratorState, queue: string, nowMs: number): numbe
     tokens: capacity,
     atMs: nowMs,
   };
-  const passedMs = isPending(atMs, nowMs, RETRY_PAUSE_MAX_MS) ? 0 : Math.abs(nowMs - atMs);
+  const passedMs = isPending(atMs, nowMs, RETRY_BACK_OFF_MAX_MS) ? 0 : Math.abs(nowMs - atMs);
   return Math.min(capacity, tokens + passedMs / Math.max(1, fillInterval));
 }

@@ -5,8 +5,8 @@ import type { OrchestratorState } from '../../../../core/orchestrator/state/stat
 import { memberNamed } from '../formation.ts';
 import type { ScalingPolicySpec } from '../kinds/scaling-policy/schema.ts';
 import {
+  type ExistingCluster,
   type PlannedCluster,
-  type PresentCluster,
   planTopology,
   type TopologyToPlan,
 } from '../plan-topology.ts';
@@ -48,7 +48,7 @@ export function planOperation(
       name: topology,
       spec: { regions: canariesOf(spec) },
       areCanaries: true,
-      present: presentClusters(before.clusters),
+      present: existingClusters(before.clusters),
       takenNames: namesOfOthers(context, topology),
       selectionOf: selectionIn(context.state, { action, topology }),
     },
@@ -74,7 +74,7 @@ export function planWhole(
     name: topology,
     spec,
     holders,
-    present: [...presentClusters(own), ...presentClusters(moved)],
+    present: [...existingClusters(own), ...existingClusters(moved)],
     takenNames: namesOfOthers(context, topology),
     selectionOf: selectionIn(state, operation),
     // The other clusters stay as they are.
@@ -149,7 +149,7 @@ function selectionIn(
 }
 
 /** Canaries come first, because they replace the clusters beside which they were formed. */
-function presentClusters(clusters: readonly PlannedCluster[]): readonly PresentCluster[] {
+function existingClusters(clusters: readonly PlannedCluster[]): readonly ExistingCluster[] {
   return clusters.toReversed().map(({ cluster, members, name, region }) => {
     return { name, region, cluster, nodes: members.map(({ node }) => node) };
   });

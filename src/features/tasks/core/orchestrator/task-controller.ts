@@ -18,7 +18,7 @@ import { planLeases, type TaskChild } from '../plan-leases.ts';
 import { attemptId } from '../records.ts';
 import { firstThatFit } from '../result-size.ts';
 import type { BeginTask, TaskStep } from '../steps.ts';
-import { RETRY_PAUSE_MAX_MS } from '../steps.ts';
+import { RETRY_BACK_OFF_MAX_MS } from '../steps.ts';
 import type { TaskReport } from '../task-messages.ts';
 import { TaskQueue } from '../task-queue.ts';
 import { quotaLookup } from './quota-lookup.ts';
@@ -158,7 +158,7 @@ export class TaskController implements FeatureController {
   #pausesThatEnd(): TaskStep[] {
     const { nowMs, state } = this.#context;
     const attempts = [...state.part(TaskQueue).paused.values()]
-      .filter(({ part }) => !isPending(part.pausedUntilMs ?? 0, nowMs, 2 * RETRY_PAUSE_MAX_MS))
+      .filter(({ part }) => !isPending(part.pausedUntilMs ?? 0, nowMs, 2 * RETRY_BACK_OFF_MAX_MS))
       .map((one) => attemptId(one))
       .slice(0, taskLimits.taskLeases);
     return attempts.length > 0 ? [{ do: 'resume', attempts }] : [];

@@ -122,7 +122,7 @@ function prepareRun(
   const { id, name, parameters = {} } = request;
   if (request.work !== undefined) {
     const work = must(works[request.work], 'a work');
-    return withPresentContents(state, { id, name, work });
+    return withCurrentContents(state, { id, name, work });
   }
   const record = state.resource('Task', name);
   if (!record) return refuse('not_found', `task ${name}`);
@@ -135,7 +135,7 @@ function prepareRun(
     if (value === null) return refuse('conflict', `task ${name} needs the parameter ${key}`);
     env[key] = value;
   }
-  return withPresentContents(state, { id, name, isDeclared: true, work: workOfTask(record), env });
+  return withCurrentContents(state, { id, name, isDeclared: true, work: workOfTask(record), env });
 }
 
 const declaredWorks = new WeakMap<ResourceRecord, TaskWork>();
@@ -148,7 +148,7 @@ function workOfTask(record: ResourceRecord): TaskWork {
   return work;
 }
 
-function withPresentContents(state: OrchestratorState, run: NewRun): Refusable<NewRun> {
+function withCurrentContents(state: OrchestratorState, run: NewRun): Refusable<NewRun> {
   const { program } = run.work;
   const namespace = namespaceOfId(run.id);
   const missing = missingContents(state, program, namespace);

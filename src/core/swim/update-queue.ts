@@ -17,7 +17,7 @@ interface SpreadingUpdate {
   sent: number;
 }
 
-export class News {
+export class UpdateQueue {
   /** The updates by member and witness, with the most recently sent ones last. */
   readonly #updates = new Map<number, SpreadingUpdate>();
   #messages = MORE_MESSAGES;

@@ -11,7 +11,7 @@ import type { ReplicaId } from './membership.ts';
  */
 const DIRECT_ONLY_MS = 2_000;
 
-export class NextWay {
+export class DialRoute {
   #lostAtMs: number;
   #turn = 0;
 
