@@ -28,10 +28,10 @@ import type {
   StageRequest,
   StartRequest,
 } from '../ports/runtime.ts';
+import { checkCapacity } from './capacity.ts';
 import { SimulationFailure } from './kernel/failure.ts';
 import type { ProcessLifetime } from './kernel/machine-clock.ts';
 import type { Trace } from './kernel/trace.ts';
-import { checkRoom } from './room.ts';
 import { TaskPrograms } from './task-programs.ts';
 
 export interface HostComponents {
@@ -96,8 +96,8 @@ export class Host {
   constructor(components: HostComponents, init: HostInit) {
     this.#components = components;
     this.init = init;
-    const checkStart = ({ assignment }: StartRequest): void => this.#checkRoom(assignment);
-    this.tasks = new TaskPrograms({ ...components, checkRoom: checkStart }, init.name);
+    const checkStart = ({ assignment }: StartRequest): void => this.#checkCapacity(assignment);
+    this.tasks = new TaskPrograms({ ...components, checkCapacity: checkStart }, init.name);
   }
 
   get name(): string {
@@ -283,14 +283,14 @@ export class Host {
           `${id} and ${other.id} on ${this.name} share port ${port.port}`,
         );
     }
-    this.#checkRoom(assignment);
+    this.#checkCapacity(assignment);
   }
 
-  #checkRoom(assignment: Assignment): void {
+  #checkCapacity(assignment: Assignment): void {
     const { name, total } = this.init;
     const instances = [...this.instances.values()].filter(({ isRunning }) => isRunning);
     const running = instances.map((one) => one.assignment);
-    checkRoom(assignment, { name, total, reserved: this.tasks.reserved(), running });
+    checkCapacity(assignment, { name, total, reserved: this.tasks.reserved(), running });
   }
 }
 

@@ -16,7 +16,7 @@ export interface TaskProgramsComponents {
   readonly random: Random;
   readonly trace: Trace;
   /** Checks that the program fits on the machine. */
-  readonly checkRoom: (request: StartRequest) => void;
+  readonly checkCapacity: (request: StartRequest) => void;
 }
 
 interface TaskProgram {
@@ -115,10 +115,10 @@ export class TaskPrograms {
   }
 
   #start(request: StartRequest): void {
-    const { checkRoom, clock, trace } = this.#components;
+    const { checkCapacity, clock, trace } = this.#components;
     const { id, spec } = request.assignment;
     if (this.#programs.get(id)?.isRunning) return;
-    checkRoom(request);
+    checkCapacity(request);
     const program: TaskProgram = { request, isRunning: true, exitCode: null };
     this.#programs.set(id, program);
     trace.add(this.#machine, `runs ${id}`);

@@ -264,7 +264,7 @@ describe('a log whose etcd is full', () => {
     expect(reason).toContain('space exceeded');
     expect(filled.fates.get(number)).toBe('never');
     expect(filled.leads).toBe(true);
-    await at.etcd.makeRoom();
+    await at.etcd.freeUpSpace();
     other.propose(1_000, bytes('again'));
     await filled.until(({ texts }) => texts.includes('again'));
     expect(filled.failure).toBeNull();

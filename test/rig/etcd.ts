@@ -137,7 +137,7 @@ export class Etcd {
   }
 
   /** As docs/how-to/etcd.md says to do when it is full. */
-  async makeRoom(): Promise<void> {
+  async freeUpSpace(): Promise<void> {
     const [{ Status }] = JSON.parse(
       await this.control(['endpoint', 'status', '--write-out', 'json']),
     );

@@ -64,7 +64,7 @@ export class DiskReserve {
   /** Fills the reserve, or releases what a start needs on a full disk. Never rejects. */
   async open(): Promise<void> {
     await this.#refill();
-    await this.makeRoom(this.#logBytes() + START_BYTES);
+    await this.freeUpSpace(this.#logBytes() + START_BYTES);
   }
 
   start(): void {
@@ -81,7 +81,7 @@ export class DiskReserve {
    * Call this before writing `bytes` bytes (disk/release-minimum). Never rejects, because the write
    * itself reports a full disk.
    */
-  async makeRoom(bytes: number): Promise<void> {
+  async freeUpSpace(bytes: number): Promise<void> {
     const neededBytes = bytes + WRITE_MARGIN_BYTES;
     if (this.#freeBytes() >= neededBytes) return;
     const count = Math.ceil(neededBytes / PIECE_BYTES);

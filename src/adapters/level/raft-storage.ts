@@ -58,7 +58,7 @@ interface PendingWrite {
 
 export class LevelRaftStorage implements RaftStorage {
   readonly #directory: string;
-  readonly #makeRoom: ((bytes: number) => Promise<void>) | undefined;
+  readonly #freeUpSpace: ((bytes: number) => Promise<void>) | undefined;
   #database: LogDatabase | null = null;
   #ended: CodedError | null = null;
   #firstIndex = 1;
@@ -72,10 +72,10 @@ export class LevelRaftStorage implements RaftStorage {
 
   /**
    * The log needs a directory of its own, which is created in its parent if it is missing.
-   * `makeRoom` is awaited before each write, with the size of the write.
+   * `freeUpSpace` is awaited before each write, with the size of the write.
    */
-  constructor(directory: string, makeRoom?: (bytes: number) => Promise<void>) {
-    this.#makeRoom = makeRoom;
+  constructor(directory: string, freeUpSpace?: (bytes: number) => Promise<void>) {
+    this.#freeUpSpace = freeUpSpace;
     this.#directory = directory;
   }
 
@@ -301,7 +301,7 @@ export class LevelRaftStorage implements RaftStorage {
   async #commit(operations: readonly Operation[]): Promise<void> {
     let bytes = 0;
     for (const one of operations) bytes += one.key.length + ('value' in one ? one.value.length : 0);
-    await this.#makeRoom?.(bytes);
+    await this.#freeUpSpace?.(bytes);
     const batch = this.#open().batch();
     for (const operation of operations) {
       if (operation.type === 'put') batch.put(operation.key, operation.value);

@@ -97,7 +97,7 @@ export class DiskPressure implements DiskVerdict {
     this.#baselineMs = nowMs;
     this.#unlimitedFreeBytes = space.freeBytes;
     for (const id of stopped)
-      this.stops.set(id, `stopped because the disk is nearly full; ${this.#describeRoom()}`);
+      this.stops.set(id, `stopped because the disk is nearly full; ${this.#describeCapacity()}`);
   }
 
   /** Given the free space and all workloads, returns the ids of the workloads to measure now. */
@@ -212,7 +212,7 @@ export class DiskPressure implements DiskVerdict {
     if (!worst?.use) return;
     const limit = furthest ? `above ${describeLimit(worst.workload)}` : 'and has no resources.disk';
     const use = `it uses ${roundBytes(worst.use.bytes)}, ${limit}`;
-    const reason = `stopped because the disk is nearly full: ${use}; ${this.#describeRoom()}`;
+    const reason = `stopped because the disk is nearly full: ${use}; ${this.#describeCapacity()}`;
     this.stops.set(worst.workload.id, reason);
     // The disk stays low, so another workload is stopped only for what it writes from now on.
     this.#advanceBaselines(nowMs);
@@ -228,7 +228,7 @@ export class DiskPressure implements DiskVerdict {
     }
   }
 
-  #describeRoom(): string {
+  #describeCapacity(): string {
     return `it can run again when ${roundBytes(2 * lowBytesOf(this.#space))} is free`;
   }
 }

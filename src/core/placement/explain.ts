@@ -48,7 +48,7 @@ export function matchesPlacement(demand: Demand, candidate: Candidate): boolean 
 }
 
 /** Whether stopping another instance could lift the refusal. */
-export function isLackOfRoom({ kind }: Pick<RefusalView, 'kind'>): boolean {
+export function isLackOfCapacity({ kind }: Pick<RefusalView, 'kind'>): boolean {
   return kind === 'resources' || kind === 'devices' || kind === 'host_port';
 }
 

@@ -41,7 +41,7 @@ export function evaluate(demand: Demand, candidate: Candidate): Fit | PlacementR
   const possible: SummaryGroup[] = [];
   let isAnyFree = false;
   for (const group of candidate.summary.groups) {
-    if (!hasRoom(demand, group)) continue;
+    if (!hasCapacity(demand, group)) continue;
     isAnyFree = true;
     const answer = groupCertainty(demand, group, candidate);
     if (answer === YES) certain.push(group);
@@ -52,7 +52,7 @@ export function evaluate(demand: Demand, candidate: Candidate): Fit | PlacementR
   return isAnyFree ? 'combination' : 'resources';
 }
 
-function hasRoom(demand: Demand, group: SummaryGroup): boolean {
+function hasCapacity(demand: Demand, group: SummaryGroup): boolean {
   for (const point of group.points) if (fits(demand.need, point.free)) return true;
   return false;
 }

@@ -306,7 +306,7 @@ export class AgentDriver {
     if (this.#isClosed) return;
     if (!this.#inputs.take(input)) return;
     this.#sleep();
-    if (input.type === 'instanceRemoved') this.tasks.roomChanged();
+    if (input.type === 'instanceRemoved') this.tasks.capacityChanged();
   }
 
   /** Failures after `close` are ignored, because the next start finishes what is left. */

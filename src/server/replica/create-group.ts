@@ -17,7 +17,7 @@ export interface GroupComponents {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly store: Store;
-  readonly reserve: Pick<DiskReserve, 'makeRoom'>;
+  readonly reserve: Pick<DiskReserve, 'freeUpSpace'>;
   readonly identity: Pick<ReplicaIdentity, 'replica' | 'authority'>;
   readonly core: Pick<Orchestrator, 'state' | 'peerReport'>;
   readonly events: ReplicaEvents;

@@ -226,7 +226,9 @@ export class RaftGroup implements ReplicatedGroup {
       {
         clock,
         random: systemRandom,
-        storage: new LevelRaftStorage(join(directory, 'log'), (bytes) => reserve.makeRoom(bytes)),
+        storage: new LevelRaftStorage(join(directory, 'log'), (bytes) =>
+          reserve.freeUpSpace(bytes),
+        ),
         link: this.#link,
         frames: { encode: encodeFrame, decode: decodeFrame },
         attachment: () =>

@@ -227,7 +227,7 @@ function possibleNodes(
         .filter(({ parent }) => isUsable(children.get(parent?.child ?? '')));
     })
     .filter(({ parent }) => nodeName === null || parent?.child === nodeName)
-    .filter((node) => hasRoom(node, spec) && !hasSameVolumes(node, service, spec))
+    .filter((node) => hasCapacity(node, spec) && !hasSameVolumes(node, service, spec))
     .map(({ name }) => name);
 }
 
@@ -239,7 +239,7 @@ function hasSameVolumes({ host }: NodeMachine, service: ServiceRecord, spec: Ser
   );
 }
 
-function hasRoom({ init, host }: NodeMachine, spec: ServiceSpec): boolean {
+function hasCapacity({ init, host }: NodeMachine, spec: ServiceSpec): boolean {
   const { labels, architecture } = spec.placement;
   const usedPorts = [...host.instances.values()].flatMap(({ assignment }) =>
     assignment.spec.ports.map(({ hostPort }) => hostPort),

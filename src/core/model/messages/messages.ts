@@ -135,7 +135,7 @@ export type InstanceReport = z.output<typeof instanceReportSchema>;
  * The prefix of the reason that a cluster gives when it refuses an instance only because its
  * suitable nodes lack capacity.
  */
-export const NO_ROOM = 'no capacity';
+export const NO_CAPACITY = 'no capacity';
 
 /**
  * Makes a reason valid for a report: one line of limited length. Otherwise the parent would refuse

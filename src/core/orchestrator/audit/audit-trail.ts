@@ -65,8 +65,8 @@ export class AuditTrail {
   }
 
   append(wanted: string, content: AuditContent, epoch: string): void {
-    const hasRoom = this.#chains.has(wanted) || this.#chains.size < limits.auditChains;
-    this.#newest = hasRoom ? wanted : SHARED_CHAIN;
+    const hasCapacity = this.#chains.has(wanted) || this.#chains.size < limits.auditChains;
+    this.#newest = hasCapacity ? wanted : SHARED_CHAIN;
     this.#count += 1;
     const chain = this.#chainNamed(this.#newest, epoch);
     const sealed = chain.links.append((link, before) =>

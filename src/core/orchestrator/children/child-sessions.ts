@@ -133,7 +133,7 @@ export class ChildSessions {
       feed.serviceChanged(instance.service);
       feed.instanceChanged(instance.id);
     }
-    observations.roomChanged(name, nowMs);
+    observations.capacityChanged(name, nowMs);
     feed.capacityFreed();
     this.#context.addEvent({ level: 'info', subject: `${kind}/${name}`, message: 'connected' });
     feed.childChanged(name);
@@ -165,7 +165,7 @@ export class ChildSessions {
       noticeDockerRules(this.#context, member, summary, report.summary);
       noticeRestoredFirewall(this.#context, member, summary, report.summary);
       if (summary === null || !isSameExceptLoad(summary, report.summary))
-        observations.roomChanged(name, nowMs);
+        observations.capacityChanged(name, nowMs);
       feed.capacityFreed();
       feed.childChanged(name);
     }

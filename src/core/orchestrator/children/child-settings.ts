@@ -61,7 +61,7 @@ function newLabels(
   if (link.sentLabels === labels || record.kind !== 'node') return null;
   link.sentLabels = labels;
   // The node may have refused a service because of a missing label.
-  context.observations.roomChanged(record.name, context.nowMs);
+  context.observations.capacityChanged(record.name, context.nowMs);
   return labels ?? {};
 }
 

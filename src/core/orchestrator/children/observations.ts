@@ -256,7 +256,7 @@ export class Observations {
   }
 
   /** The free resources of the child have changed, so it may accept what it has refused. */
-  roomChanged(child: string, nowMs: number): void {
+  capacityChanged(child: string, nowMs: number): void {
     for (const byChild of this.#refusals.values()) {
       const refusal = byChild.get(child);
       if (refusal)

@@ -27,11 +27,11 @@ import { must } from '../../base/assert.ts';
 import { isEqual } from '../../base/equal.ts';
 import { limits } from '../../base/limits/limits.ts';
 import type { InstanceState } from '../../model/instance-state.ts';
-import { type InstanceReport, NO_ROOM, reportedReason } from '../../model/messages/messages.ts';
+import { type InstanceReport, NO_CAPACITY, reportedReason } from '../../model/messages/messages.ts';
 import type { ContentsReport } from '../../model/messages/node-contents.ts';
 import { isForEachPlace } from '../../model/spec/replica-count.ts';
 import type { ServiceSpec } from '../../model/spec/service.ts';
-import { isLackOfRoom } from '../../placement/explain.ts';
+import { isLackOfCapacity } from '../../placement/explain.ts';
 import type { Candidate } from '../../placement/requirement.ts';
 import { copiesOf } from '../../quotas/allowed-copies.ts';
 import type { ChildStatus } from '../../uplink/uplink-session.ts';
@@ -401,8 +401,8 @@ function upwardReport(
     return { ...blank, state: 'SCHEDULED_CLUSTER', reason: reportedReason(best?.reason ?? '') };
   if (best.state === 'REQUESTED' || best.state === 'REFUSED') {
     const refusals = context.refusals.get(best.instance.id);
-    const lacksRoom = refusals?.some(isLackOfRoom) ?? false;
-    const reason = reportedReason(lacksRoom ? `${NO_ROOM}: ${best.reason}` : best.reason);
+    const lacksCapacity = refusals?.some(isLackOfCapacity) ?? false;
+    const reason = reportedReason(lacksCapacity ? `${NO_CAPACITY}: ${best.reason}` : best.reason);
     // If the instance's volumes are here, no other child of the parent can run it.
     const mayRefuse = settled && refusals?.[0]?.kind !== WAITS_FOR_VOLUMES;
     return { ...blank, state: refusals && mayRefuse ? 'REFUSED' : 'SCHEDULED_CLUSTER', reason };

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { makeRoom } from './eviction.ts';
+import { freeUpSpace } from './eviction.ts';
 
 const LIMITS = { blobCacheBytes: 120, diskReserveBytes: 10, blobKeptMs: 5 };
 /** The second one is the oldest. */
@@ -24,11 +24,11 @@ test.each([
   ['nothing if all of it would not be enough', 200, 10, LIMITS, null],
 ])('removes %s', (_, neededBytes, freeBytes, limits, removed) => {
   const space = { stored, isUsed, freeBytes, nowMs: 100 };
-  expect(makeRoom(neededBytes, space, limits)?.map(({ hash }) => hash) ?? null).toEqual(removed);
+  expect(freeUpSpace(neededBytes, space, limits)?.map(({ hash }) => hash) ?? null).toEqual(removed);
 });
 
 test('keeps a blob for a while after its last use', () => {
   const space = { stored, isUsed, freeBytes: 0, nowMs: 22 };
-  expect(makeRoom(30, space, LIMITS)).toMatchObject([{ hash: 'old' }]);
-  expect(makeRoom(31, space, LIMITS)).toBeNull();
+  expect(freeUpSpace(30, space, LIMITS)).toMatchObject([{ hash: 'old' }]);
+  expect(freeUpSpace(31, space, LIMITS)).toBeNull();
 });

@@ -28,7 +28,7 @@ export interface SpaceLimits {
 }
 
 /** Returns null if there is not enough space even after removing everything unused. */
-export function makeRoom(
+export function freeUpSpace(
   neededBytes: number,
   { freeBytes, isUsed, nowMs, stored }: DiskSpace,
   { blobCacheBytes, blobKeptMs, diskReserveBytes }: SpaceLimits,

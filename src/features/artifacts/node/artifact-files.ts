@@ -81,8 +81,8 @@ export class ArtifactFiles implements ArtifactPlacer {
     try {
       await this.cache.obtain(blob);
       if (!isFolder) return this.#store.pathOf(sha256);
-      const makeRoom = (folders: number) => this.cache.makeRoom(folders * limits.blockBytes);
-      return await this.#store.linkFolder(sha256, await this.cache.filesOf(blob), makeRoom);
+      const freeUpSpace = (folders: number) => this.cache.freeUpSpace(folders * limits.blockBytes);
+      return await this.#store.linkFolder(sha256, await this.cache.filesOf(blob), freeUpSpace);
     } catch (error) {
       if (!(error instanceof CodedError)) throw error;
       throw new CodedError('artifact_unavailable', `${name}: ${error.message}`, [], error);

@@ -24,7 +24,7 @@ import {
 import { sha256 as hashOf } from '../../../drivers/sha256.ts';
 import type { BlobDraft, BlobStore } from '../../../ports/blob-store.ts';
 import type { Clock } from '../../../ports/clock.ts';
-import { makeRoom, type SpaceLimits, type StoredBlob } from '../core/eviction.ts';
+import { freeUpSpace, type SpaceLimits, type StoredBlob } from '../core/eviction.ts';
 import { artifactLimits } from '../core/limits.ts';
 import { BlobFetch } from './blob-fetch.ts';
 
@@ -165,8 +165,8 @@ export class BlobCache {
   }
 
   /** Frees space for data that is written beside the blobs. Rejects with `disk_full`. */
-  makeRoom(bytes: number): Promise<void> {
-    return this.#spaceChecks.run(() => this.#makeRoom(bytes, 0));
+  freeUpSpace(bytes: number): Promise<void> {
+    return this.#spaceChecks.run(() => this.#freeUpSpace(bytes, 0));
   }
 
   async #obtain(blob: BlobReference): Promise<void> {
@@ -255,7 +255,7 @@ export class BlobCache {
       this.#openDrafts.set(name, () => 0);
       try {
         await this.#spaceChecks.run(async () => {
-          await this.#makeRoom(diskBytesOf(bytes, this.#limits.blockBytes), draft.bytes);
+          await this.#freeUpSpace(diskBytesOf(bytes, this.#limits.blockBytes), draft.bytes);
           this.#openDrafts.set(name, () => bytes - draft.bytes);
         });
         return await action(draft);
@@ -268,7 +268,7 @@ export class BlobCache {
   }
 
   /** `storedBytes` is how much of the blob is already stored. */
-  async #makeRoom(blobBytes: number, storedBytes: number): Promise<void> {
+  async #freeUpSpace(blobBytes: number, storedBytes: number): Promise<void> {
     const { clock, store } = this.#components;
     const { blobCacheBytes, diskReserveBytes } = this.#limits;
     const freeBytes = await store.freeBytes();
@@ -287,7 +287,7 @@ export class BlobCache {
       bytes: diskBytesOf(blob.bytes, this.#limits.blockBytes),
     }));
     const space = { freeBytes, isUsed, nowMs: clock.nowMs(), stored };
-    const removed = makeRoom(neededBytes, space, this.#limits);
+    const removed = freeUpSpace(neededBytes, space, this.#limits);
     if (removed === null)
       throw new CodedError(
         'disk_full',

@@ -84,7 +84,7 @@ export type NodeTaskEffect =
 /** A task that cannot start within this time is returned, because it may start sooner elsewhere. */
 const RETURN_AFTER_MS = 2_000;
 /** Capacity that tasks have not used for this long is released to services. */
-const ROOM_KEPT_MS = 1_000;
+const RESERVATION_MS = 1_000;
 
 const NO_TENANTS: readonly Tenant[] = [];
 
@@ -196,7 +196,7 @@ export class NodeTasks {
   nextWakeMs(): number {
     let wakeMs = fits(this.room, this.#used)
       ? Number.POSITIVE_INFINITY
-      : this.#periodSinceMs + ROOM_KEPT_MS;
+      : this.#periodSinceMs + RESERVATION_MS;
     for (const { sinceMs } of this.#waiting.values())
       wakeMs = Math.min(wakeMs, sinceMs + RETURN_AFTER_MS);
     for (const { hasExited, note, stopping } of this.#active.values())
@@ -391,7 +391,7 @@ export class NodeTasks {
 
   #noteUse(nowMs: number): void {
     this.#nextPeak = largestOf(this.#nextPeak, this.#used);
-    if (nowMs - this.#periodSinceMs < ROOM_KEPT_MS && nowMs >= this.#periodSinceMs) return;
+    if (nowMs - this.#periodSinceMs < RESERVATION_MS && nowMs >= this.#periodSinceMs) return;
     this.#periodSinceMs = nowMs;
     this.#peak = this.#nextPeak;
     this.#nextPeak = this.#used;

@@ -26,12 +26,12 @@ export interface TaskChild extends LabelledChild {
 }
 
 /** Once a part has waited this long, smaller parts may no longer overtake it. */
-const ROOM_KEPT_AFTER_MS = 60_000;
+const RESERVE_AFTER_MS = 60_000;
 /** Bounds the time of one round, in comparisons of a demand with a child. */
 const COMPARISONS_MAX = 100_000;
 
 /** A child's free capacity, minus what this round leases to it. */
-interface Room {
+interface FreeCapacity {
   readonly child: TaskChild;
   /** The child's total capacity for tasks. */
   readonly all: ResourceVector;
@@ -44,9 +44,9 @@ interface Room {
 interface Line extends PartLine {
   readonly rest: Iterator<WaitingPart>;
   /** The children that meet the demand and may have capacity. Null until determined. */
-  rooms: Room[] | null;
+  rooms: FreeCapacity[] | null;
   /** The children that are full, but may be leased a part in advance. */
-  readonly full: Room[];
+  readonly full: FreeCapacity[];
   /** The child whose turn it is. */
   turn: number;
 }
@@ -62,7 +62,9 @@ export function planLeases(
   { most, nowMs, quotas }: { most: number; nowMs: number; quotas: QuotaLookup },
 ): TaskStep[] {
   const freed = freedBy(queue, before);
-  const rooms = children.map((child) => roomOf(queue, child, freed.get(child.name) ?? ZERO));
+  const rooms = children.map((child) =>
+    freeCapacityOf(queue, child, freed.get(child.name) ?? ZERO),
+  );
   const byName = new Map(rooms.map((room) => [room.child.name, room]));
   const lines = new FairShareQueue(linesOf(queue), queue.leases);
   const planned = new PlannedUse(quotas);
@@ -77,7 +79,7 @@ export function planLeases(
     }
     if (!leaseFirst(line)) {
       // The remaining parts of this line do not fit either.
-      if (nowMs - line.first.run.createdAtMs > ROOM_KEPT_AFTER_MS) keepRoom(line.first, byName);
+      if (nowMs - line.first.run.createdAtMs > RESERVE_AFTER_MS) reserveChild(line.first, byName);
       continue;
     }
     planned.add(line.first, line.first.demand.need);
@@ -109,7 +111,7 @@ function freedBy(
   return freed;
 }
 
-function roomOf(queue: TaskQueue, child: TaskChild, freed: ResourceVector): Room {
+function freeCapacityOf(queue: TaskQueue, child: TaskChild, freed: ResourceVector): FreeCapacity {
   const { free, taskRoom = ZERO } = child.summary;
   const all = add(free, taskRoom);
   const { need, parts } = queue.leases.of(child.name);
@@ -125,9 +127,9 @@ function roomOf(queue: TaskQueue, child: TaskChild, freed: ResourceVector): Room
 
 function roomsFor(
   demand: TaskDemand,
-  rooms: readonly Room[],
-  byName: ReadonlyMap<string, Room>,
-): Room[] {
+  rooms: readonly FreeCapacity[],
+  byName: ReadonlyMap<string, FreeCapacity>,
+): FreeCapacity[] {
   const { place, refusedBy = [] } = demand;
   const possible = place ? [byName.get(place) ?? []].flat() : rooms;
   const open = possible.filter(({ child }) => !refusedBy.includes(child.name));
@@ -175,12 +177,12 @@ function leaseFirst(line: Line): boolean {
   return true;
 }
 
-function leaseTo({ attempts }: Room, part: WaitingPart): void {
+function leaseTo({ attempts }: FreeCapacity, part: WaitingPart): void {
   attempts.push(attemptId(part, part.part.attempt + 1));
 }
 
 /** This part has waited too long: reserve a child for it. */
-function keepRoom({ demand }: WaitingPart, rooms: ReadonlyMap<string, Room>): void {
+function reserveChild({ demand }: WaitingPart, rooms: ReadonlyMap<string, FreeCapacity>): void {
   const able = [...rooms.values()].find(
     ({ all, child }) =>
       fits(demand.need, all) &&

@@ -190,7 +190,7 @@ export class TaskDriver {
   }
 
   /** Call this when services may have freed capacity. */
-  roomChanged(): void {
+  capacityChanged(): void {
     if (this.#core.isAnyWaiting) this.#take({ type: 'timePassed' });
   }
 

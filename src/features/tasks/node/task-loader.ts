@@ -71,8 +71,8 @@ export class TaskLoader {
   }
 
   /** Call this when services may have freed capacity. */
-  roomChanged(): void {
-    this.#driver?.roomChanged();
+  capacityChanged(): void {
+    this.#driver?.capacityChanged();
   }
 
   /** Returns null if the node does not have this task's output. */

@@ -43,7 +43,7 @@ export interface NearPlace {
   /**
    * Whether the instance waits for capacity near its users, because its predecessor can free some.
    */
-  readonly waitsForRoom?: boolean | undefined;
+  readonly waitsForCapacity?: boolean | undefined;
 }
 
 export interface NearRequest {
@@ -59,7 +59,7 @@ export interface NearRequest {
  * After this time, a new version starts elsewhere, even though that is too far from the services
  * that use it.
  */
-const WAITS_FOR_ROOM_MS = 30_000;
+const CAPACITY_WAIT_MS = 30_000;
 
 /** The refusal for those instances of a large group that exceed its limit. */
 const IN_NEXT_ROUND: RefusalView = {
@@ -177,12 +177,12 @@ export class NearPlaces {
       .instancesAlike(service.key)
       .some((one) => isReplaced(one) && one.lost);
     const { createdAtMs = this.#nowMs } = this.#state.instances.get(instance) ?? {};
-    const waitsForRoom =
+    const waitsForCapacity =
       isReplacement &&
       !isLost &&
       spec.update.order === undefined &&
-      Math.abs(this.#nowMs - createdAtMs) < WAITS_FOR_ROOM_MS;
-    return { distantFromUsers, waitsForRoom };
+      Math.abs(this.#nowMs - createdAtMs) < CAPACITY_WAIT_MS;
+    return { distantFromUsers, waitsForCapacity };
   }
 
   #usingServices(): readonly ServiceRecord[] {

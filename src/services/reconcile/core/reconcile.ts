@@ -256,7 +256,7 @@ function matchCount(plan: ServicePlan): void {
   const counted = plan.kept.filter((instance) => doesCount(plan, instance));
   const have = counted.length;
   if (have < wanted && isRecreating(plan)) return;
-  makeRoom(plan, wanted);
+  enforceMaximum(plan, wanted);
   for (
     let missing = wanted - have - stillStopping(plan);
     missing > 0 && plan.mayPlaceMore;
@@ -281,7 +281,7 @@ function matchCount(plan: ServicePlan): void {
  * Instances that are waiting for their last user must not push the count above `max`
  * (self-organising/at-most-max).
  */
-function makeRoom(plan: ServicePlan, wanted: number): void {
+function enforceMaximum(plan: ServicePlan, wanted: number): void {
   const { max = Number.POSITIVE_INFINITY } = plan.spec.selfOrganising ?? {};
   while (wanted + plan.waitingForUsers.length > max) if (!plan.endWaiting('surplus')) return;
 }

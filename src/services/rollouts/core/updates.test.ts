@@ -1,7 +1,7 @@
 /** What a changed service does to the instances that run, and what ends a move. */
 import { describe, expect, test } from 'vitest';
 import { must } from '../../../core/base/assert.ts';
-import { NO_ROOM } from '../../../core/model/messages/messages.ts';
+import { NO_CAPACITY } from '../../../core/model/messages/messages.ts';
 import { reportOf, TestOrchestrator, web } from '../../../core/orchestrator/testing/site.ts';
 import { instanceView } from '../../../core/orchestrator/views/views.ts';
 import { serviceView } from '../../reconcile/core/service-views.ts';
@@ -174,7 +174,9 @@ describe('an update whose new instance has room only where the old one is', () =
       site.request(web({ replicas: 1, ...port }));
       site.converge('site');
       site.request(web({ replicas: 1, ...port, env: { VERSION: '2' } }));
-      site.report('site', [reportOf('web-2', 'REFUSED', kept ? reason : `${NO_ROOM}: ${reason}`)]);
+      site.report('site', [
+        reportOf('web-2', 'REFUSED', kept ? reason : `${NO_CAPACITY}: ${reason}`),
+      ]);
       site.stage('site');
       site.pass(500, 'site');
       expect(site.on('site').includes('web-1')).toBe(kept);

@@ -9,7 +9,7 @@
 import { ok, type Result, refused } from '../../../core/base/result.ts';
 import { release } from '../../../core/capacity/reserve.ts';
 import { requirementOf } from '../../../core/capacity/vectors.ts';
-import { NO_ROOM } from '../../../core/model/messages/messages.ts';
+import { NO_CAPACITY } from '../../../core/model/messages/messages.ts';
 import { OWN_NODES } from '../../../core/model/spec/replica-count.ts';
 import type { PlacementPolicyName, ServiceSpec } from '../../../core/model/spec/service.ts';
 import type { PlacementFacts } from '../../../core/model/views/decisions.ts';
@@ -24,7 +24,7 @@ import type {
 import { nameWithOwner } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { StepBudget } from '../../../core/orchestrator/step-budget.ts';
-import { isLackOfRoom, suitsAvailableNode } from '../../../core/placement/explain.ts';
+import { isLackOfCapacity, suitsAvailableNode } from '../../../core/placement/explain.ts';
 import { POLICIES } from '../../../core/placement/policies.ts';
 import { type RankedChoice, Ranking } from '../../../core/placement/ranking.ts';
 import type { Candidate } from '../../../core/placement/requirement.ts';
@@ -194,7 +194,7 @@ export class Placer {
     }
     if (distantFromUsers && distantFromUsers.size > 0) {
       const found = this.#findOnce(demanded, request, new Map([...distantFromUsers, ...exclude]));
-      if (found.ok || near.value.waitsForRoom) return found;
+      if (found.ok || near.value.waitsForCapacity) return found;
     }
     if (place !== undefined || request.addition?.near || this.module)
       return this.#findOnce(demanded, { ...request, place }, exclude);
@@ -281,7 +281,8 @@ export class Placer {
     if (!this.#near.isNear(successor.service, candidate))
       exclude.set(name, 'is not near the services that it uses');
     for (const { child, reason } of this.#observed.refusalsOf(successor.id, this.#nowMs)) {
-      const wasBesideOld = kind === 'cluster' && reason.startsWith(NO_ROOM) && !successor.isStaging;
+      const wasBesideOld =
+        kind === 'cluster' && reason.startsWith(NO_CAPACITY) && !successor.isStaging;
       if (!wasBesideOld) exclude.set(child, `refused it: ${reason}`);
     }
     const oldSpec = this.#state.specOf(old);
@@ -295,7 +296,7 @@ export class Placer {
     const found = chooseByPolicy(demanded, [{ ...candidate, usedHostPorts, summary }], exclude);
     if (found.ok) return ok(found.value.facts);
     const mayFit =
-      found.error.every(isLackOfRoom) && suitsAvailableNode(demanded.demand, candidate);
+      found.error.every(isLackOfCapacity) && suitsAvailableNode(demanded.demand, candidate);
     return kind === 'cluster' && mayFit ? ok(undefined) : found;
   }
 

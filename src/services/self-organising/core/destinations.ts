@@ -26,15 +26,15 @@ export interface MeasuredInstance {
   readonly grid: CapacityGrid | null;
 }
 
-export interface DestinationWithRoom extends Destination {
-  readonly hasRoom: boolean;
+export interface DestinationWithCapacity extends Destination {
+  readonly hasCapacity: boolean;
 }
 
 export function destinationsOf(
   instance: InstanceRecord,
   spec: ServiceSpec,
   observations: Observations,
-): readonly DestinationWithRoom[] {
+): readonly DestinationWithCapacity[] {
   const report = observations.isReady(instance) ? observations.reportOf(instance) : null;
   if (!report) return [];
   const { grid, overload } = report.usage ?? {};
@@ -45,9 +45,9 @@ export function destinationsOf(
   if (!endpoint) return [];
   const { address, port } = endpoint;
   const position = positionOfInstance(instance, observations);
-  const hasRoom = overload === undefined;
+  const hasCapacity = overload === undefined;
   return [
-    { instance: instance.id, address, port, ports, ...(position ? { position } : {}), hasRoom },
+    { instance: instance.id, address, port, ports, ...(position ? { position } : {}), hasCapacity },
   ];
 }
 
@@ -76,17 +76,17 @@ function portsOf(endpoints: readonly Endpoint[], spec: ServiceSpec): Destination
 export function destinationsInGrid(
   grid: CapacityGrid | null,
   instance?: string,
-): readonly DestinationWithRoom[] {
+): readonly DestinationWithCapacity[] {
   return (grid?.cells ?? []).map(({ best }) => ({
     instance: instance ?? `${best.address}:${best.port}`,
     address: best.address,
     port: best.port,
     position: best.position,
-    hasRoom: hasRoom(best),
+    hasCapacity: hasCapacity(best),
   }));
 }
 
-export function hasRoom({ freeCpu }: GridCell['best']): boolean {
+export function hasCapacity({ freeCpu }: GridCell['best']): boolean {
   return freeCpu >= MIN_FREE_CPU;
 }
 

@@ -35,7 +35,7 @@ import {
   searchRadiusKm,
 } from './better-destination.ts';
 import {
-  type DestinationWithRoom,
+  type DestinationWithCapacity,
   destinationsInGrid,
   destinationsOf,
   positionOfInstance,
@@ -57,7 +57,7 @@ interface InstanceWithUsers {
   readonly position: Position;
 }
 
-type MeasuredDestination = DestinationWithRoom & LocatedDestination;
+type MeasuredDestination = DestinationWithCapacity & LocatedDestination;
 
 export function organiseForUsers(plan: ServicePlan): void {
   const rules = plan.spec.selfOrganising;
@@ -80,7 +80,7 @@ class UserPlan {
   readonly #unserved = new Map<string, UsersOfNetwork>();
   /** The networks whose users move in this round. */
   readonly #movedNow = new Set<string>();
-  #destinations: readonly DestinationWithRoom[] | null = null;
+  #destinations: readonly DestinationWithCapacity[] | null = null;
   #moves: ReadonlyMap<string, readonly UserMove[]> | null = null;
   #hasAdded = false;
   #hasNeeds = false;
@@ -218,7 +218,7 @@ class UserPlan {
   #move(
     { instance }: InstanceWithUsers,
     group: UserGroup,
-    to: DestinationWithRoom,
+    to: DestinationWithCapacity,
     why: string,
   ): void {
     const { networks } = group;
@@ -242,13 +242,13 @@ class UserPlan {
     for (const { atMs, from } of this.#movesOf(networks))
       if (this.#isWithin(NOT_BACK_MS, atMs)) excluded.add(from);
     return this.#allDestinations().flatMap((destination) => {
-      const { hasRoom, instance, position } = destination;
-      if (!hasRoom || !position || excluded.has(instance)) return [];
+      const { hasCapacity, instance, position } = destination;
+      if (!hasCapacity || !position || excluded.has(instance)) return [];
       return { ...destination, position, measuredMs: this.#measuredMs(instance, networks) };
     });
   }
 
-  #allDestinations(): readonly DestinationWithRoom[] {
+  #allDestinations(): readonly DestinationWithCapacity[] {
     const { context, kept, service } = this.#plan;
     this.#destinations ??= [
       ...kept

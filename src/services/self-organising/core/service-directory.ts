@@ -10,7 +10,7 @@ import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts'
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
 import { instancesOfOwnSite, isSite, staysInSite } from '../../connections/core/site-scope.ts';
 import {
-  type DestinationWithRoom,
+  type DestinationWithCapacity,
   destinationsInGrid,
   destinationsOf,
   positionOfInstance,
@@ -42,8 +42,8 @@ export function serviceDirectory(
   const reports = instances
     .filter((one) => observations.isReady(one))
     .flatMap((one) => observations.reportOf(one) ?? []);
-  const moves = new Map<string, DestinationWithRoom>();
-  const movesInside = new Map<string, DestinationWithRoom>();
+  const moves = new Map<string, DestinationWithCapacity>();
+  const movesInside = new Map<string, DestinationWithCapacity>();
   for (const { id, usage } of reports)
     for (const { address, network, port } of usage?.moves ?? []) {
       const destination = findOrAdd(destinations, { address, port });
@@ -60,7 +60,7 @@ export function serviceDirectory(
   const mayEnd = own?.specs.get(own.generation)?.selfOrganising?.min === 0;
   return {
     service: name,
-    destinations: destinations.map(({ hasRoom, ...destination }) => destination),
+    destinations: destinations.map(({ hasCapacity, ...destination }) => destination),
     ...(published.length > 0 && { published }),
     ...(isLocal && { staysInSite: true }),
     moves: [...moves].map(([network, destination]) => ({
@@ -95,7 +95,7 @@ function isMeasured({ generation, specs }: ServiceRecord): boolean {
 
 function roundTripsIn(
   { id, usage }: InstanceReport,
-  destinations: readonly DestinationWithRoom[],
+  destinations: readonly DestinationWithCapacity[],
   users: UserContext,
 ): ServiceDirectory['measured'] {
   const possible = destinationsAt(id, destinations);
@@ -111,16 +111,16 @@ function roundTripsIn(
 /** An instance of a cluster can have several destinations. */
 function destinationsAt(
   instance: string,
-  destinations: readonly DestinationWithRoom[],
-): readonly DestinationWithRoom[] {
+  destinations: readonly DestinationWithCapacity[],
+): readonly DestinationWithCapacity[] {
   return destinations.filter((destination) => destination.instance === instance);
 }
 
 function nearestTo(
   network: string,
-  destinations: readonly DestinationWithRoom[],
+  destinations: readonly DestinationWithCapacity[],
   { positionOf }: UserContext,
-): DestinationWithRoom | null {
+): DestinationWithCapacity | null {
   const user = positionOf(network);
   return minBy(destinations, ({ position }) =>
     user && position ? distanceKm(user, position) : Number.MAX_VALUE,
@@ -129,14 +129,14 @@ function nearestTo(
 
 /** A cluster has moved users to this address, which its grid may not show. */
 function findOrAdd(
-  destinations: DestinationWithRoom[],
+  destinations: DestinationWithCapacity[],
   { address, port }: Pick<Destination, 'address' | 'port'>,
-): DestinationWithRoom {
+): DestinationWithCapacity {
   const found = destinations.find(
     (destination) => destination.address === address && destination.port === port,
   );
   if (found) return found;
-  const added = { instance: `${address}:${port}`, address, port, hasRoom: true };
+  const added = { instance: `${address}:${port}`, address, port, hasCapacity: true };
   destinations.push(added);
   return added;
 }

@@ -13,7 +13,7 @@ import type { DesiredMessage } from '../../../core/model/messages/messages.ts';
 import type { CapacityGrid } from '../../../core/model/spec/self-organising.ts';
 import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
 import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
-import { gridOfInstance, hasRoom } from './destinations.ts';
+import { gridOfInstance, hasCapacity } from './destinations.ts';
 
 /**
  * Loads change constantly. As long as the same destinations have capacity, the siblings need no
@@ -113,7 +113,7 @@ export class SiblingGrids {
   #describeDestinations({ child, id }: InstanceRecord, grid = NO_CELLS): string {
     const session = this.#context.observations.children.get(child ?? '')?.session;
     const cells = grid.cells.map(
-      ({ best, column, instances, row }) => `${row},${column},${instances},${hasRoom(best)}`,
+      ({ best, column, instances, row }) => `${row},${column},${instances},${hasCapacity(best)}`,
     );
     return [id, session, ...cells].join();
   }

@@ -126,12 +126,12 @@ export class FileBlobStore implements BlobStore {
 
   /**
    * Creates a folder with links to these files, which must be stored here, and returns its path.
-   * `makeRoom` is awaited with the number of subfolders before they are created.
+   * `freeUpSpace` is awaited with the number of subfolders before they are created.
    */
   linkFolder(
     hash: string,
     files: readonly FolderFile[],
-    makeRoom: (folders: number) => Promise<void>,
+    freeUpSpace: (folders: number) => Promise<void>,
   ): Promise<string> {
     const folder = `${this.pathOf(hash)}.folder`;
     return this.#folders.run(hash, async () => {
@@ -140,7 +140,7 @@ export class FileBlobStore implements BlobStore {
       const subfolders = subfoldersOf(files);
       try {
         await rm(draft, WHOLE);
-        if (subfolders.size > 0) await makeRoom(subfolders.size);
+        if (subfolders.size > 0) await freeUpSpace(subfolders.size);
         for (const path of ['', ...subfolders]) await makeReadable(join(draft, path));
         for (const { path, sha256 } of files)
           await linkOrCopy(this.pathOf(sha256), join(draft, path));

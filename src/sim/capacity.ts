@@ -5,15 +5,15 @@ import type { ResourceVector } from '../core/model/messages/summary.ts';
 import { hasState, volumeOwner } from '../core/model/spec/volume.ts';
 import { SimulationFailure } from './kernel/failure.ts';
 
-interface Room {
+interface MachineCapacity {
   readonly name: string;
   readonly total: ResourceVector;
   readonly reserved: ResourceVector;
   readonly running: readonly Assignment[];
 }
 
-export function checkRoom({ id, service, spec }: Assignment, room: Room): void {
-  const { name, reserved, running, total } = room;
+export function checkCapacity({ id, service, spec }: Assignment, capacity: MachineCapacity): void {
+  const { name, reserved, running, total } = capacity;
   const others = running.filter((one) => one.id !== id);
   const rival = others.find(
     (one) =>
