@@ -11,7 +11,7 @@ import { cumulativeShares, linePlot, type Series } from './plot/plot.ts';
 import { roundUp } from './plot/scale.ts';
 import type { PlotColour } from './plot/svg.ts';
 import {
-  type AnswerTimes,
+  type ResponseTimes,
   type TimedAddition,
   timeAddition,
   timeMigration,
@@ -42,8 +42,8 @@ const SLOW_MS = 75;
 
 interface TreeTimes {
   readonly tree: SwitchTree;
-  readonly migrations: readonly AnswerTimes[];
-  readonly replications: readonly AnswerTimes[];
+  readonly migrations: readonly ResponseTimes[];
+  readonly replications: readonly ResponseTimes[];
 }
 
 export const trees: Bench = {
@@ -57,8 +57,8 @@ export const trees: Bench = {
 
 /** Users move only once in a while. So a small tree is started several times. */
 async function measureTree(tree: SwitchTree, { logProgress }: BenchContext): Promise<TreeTimes> {
-  const migrations: AnswerTimes[] = [];
-  const replications: AnswerTimes[] = [];
+  const migrations: ResponseTimes[] = [];
+  const replications: ResponseTimes[] = [];
   for (let start = 1; migrations.length < MIGRATIONS; start += 1) {
     const random = new Prng(start);
     const machines = placeRandomly('machine', tree, random);
@@ -87,7 +87,7 @@ async function measureMigrations(
   experiment: Experiment,
   users: readonly PlacedHost[],
   machines: number,
-): Promise<readonly AnswerTimes[]> {
+): Promise<readonly ResponseTimes[]> {
   const service = 'httpd';
   await experiment.apply(service, machines, rulesFor(machines));
   for (const { name } of users) await experiment.startUser(name, service);
@@ -106,7 +106,7 @@ async function measureReplication(
   experiment: Experiment,
   names: Omit<TimedAddition, 'need' | 'from'>,
   machines: number,
-): Promise<AnswerTimes> {
+): Promise<ResponseTimes> {
   const { deployment } = experiment;
   const { service, to, user } = names;
   await deployment.api(ROOT).cordon('node', to, true);
@@ -149,7 +149,7 @@ function figuresOf({ migrations, replications, tree }: TreeTimes): readonly Figu
 
 function timeFigures(
   name: string,
-  times: readonly AnswerTimes[],
+  times: readonly ResponseTimes[],
   thesis: Percentiles,
   goals: { readonly median: number; readonly p99: number },
 ): readonly Figure[] {

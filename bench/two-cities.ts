@@ -6,7 +6,7 @@
 import { type Bench, figure } from './bench.ts';
 import { cumulativeShares, linePlot } from './plot/plot.ts';
 import { roundUp } from './plot/scale.ts';
-import { type AnswerTimes, timeAddition } from './users/decision-times.ts';
+import { type ResponseTimes, timeAddition } from './users/decision-times.ts';
 import { type Experiment, ROOT, withExperiment } from './users/experiment.ts';
 
 const POTSDAM = [
@@ -34,7 +34,7 @@ const VINEIO = [
 ] as const;
 const TITLE = 'A slow user in Munich: time to the decision for a new instance there';
 
-interface CitiesRun extends AnswerTimes {
+interface CitiesRun extends ResponseTimes {
   /** Other instances that the user got before the new one. */
   readonly uselessMoves: number;
 }

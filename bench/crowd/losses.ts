@@ -22,7 +22,7 @@ export async function loseMachines(seed: number): Promise<Losses> {
   await applyGame(world, INSTANCES, { min: INSTANCES, max: 2 * INSTANCES });
   const { random, users } = world;
   for (let n = 0; n < USERS; n += 1)
-    users.add(SERVICE, positionAt(random.next() * CITY_KM, random.next() * 5)).nextQuestionMs = // They do not all ask DNS in the same second.
+    users.add(SERVICE, positionAt(random.next() * CITY_KM, random.next() * 5)).nextQueryMs = // They do not all ask DNS in the same second.
       world.clock.nowMs() + random.next() * 5_000;
   await world.run(30_000);
   const serving = new Set(

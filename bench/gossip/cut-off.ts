@@ -8,7 +8,7 @@ import { Network, type NetworkHost } from '../../test/rig/network.ts';
 import { monotonicMs } from '../monotonic-clock.ts';
 import { measureIdle, valuesOf } from '../process-usage.ts';
 import { Subprocess } from '../subprocess/subprocess.ts';
-import type { GossipMemberSettings, VerdictQuestion } from './member.ts';
+import type { GossipMemberSettings, VerdictQuery } from './member.ts';
 import { isSerfPossible, SerfAgent } from './serf-agent.ts';
 
 const PORT = 7443;
@@ -137,6 +137,6 @@ async function latest(
   return Math.max(...times.map((time) => time ?? 0));
 }
 
-function timeOf(member: Subprocess, question: VerdictQuestion): Promise<number> {
+function timeOf(member: Subprocess, question: VerdictQuery): Promise<number> {
   return member.call('timeOf', question);
 }

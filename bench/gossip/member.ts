@@ -17,7 +17,7 @@ export interface GossipMemberSettings {
   readonly members: readonly GossipMember[];
 }
 
-export interface VerdictQuestion {
+export interface VerdictQuery {
   readonly type: Verdict['type'];
   /** Null for `allKnown`. */
   readonly member: string | null;
@@ -50,7 +50,7 @@ export function runGossipMember(): void {
       await driver.start();
     },
     /** Resolves with the time of the first such verdict, as soon as there is one. */
-    async timeOf({ type, member, afterMs }: VerdictQuestion) {
+    async timeOf({ type, member, afterMs }: VerdictQuery) {
       const [first] = await verdicts.until(
         1,
         ({ verdict, atMs }) =>

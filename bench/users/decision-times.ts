@@ -12,7 +12,7 @@ import { type Experiment, ROOT } from './experiment.ts';
 /** Users are slow, or their machine is overloaded. */
 type Need = 'latency' | 'overload';
 
-export interface AnswerTimes {
+export interface ResponseTimes {
   /** The machine where the need was measured. */
   readonly from: string;
   readonly decidedMs: number;
@@ -27,7 +27,7 @@ export async function timeMigration(
   experiment: Experiment,
   user: string,
   delayMs: number,
-): Promise<AnswerTimes> {
+): Promise<ResponseTimes> {
   const slow = await experiment.untilServed(user, () => true);
   await experiment.network.setDelay(user, slow, delayMs);
   await experiment.untilServed(user, (machine) => machine !== slow);
@@ -52,7 +52,7 @@ export interface TimedAddition {
 export async function timeAddition(
   experiment: Experiment,
   { from, need, service, to, user }: TimedAddition,
-): Promise<AnswerTimes> {
+): Promise<ResponseTimes> {
   await experiment.untilServed(user, (machine) => machine === to);
   const records = await experiment.deployment.api(ROOT).decisions(DECISIONS_READ);
   const isAddition = (record: { readonly service: string; readonly cause: string }) =>
@@ -71,7 +71,7 @@ interface DecidedNeed {
 async function timesOf(
   experiment: Experiment,
   { decidedAtMs, from, need, user }: DecidedNeed,
-): Promise<AnswerTimes> {
+): Promise<ResponseTimes> {
   const network = networkOf(experiment.user(user).host.address);
   const isNeed = ({ networks, resource }: LogLine) =>
     need === 'overload'

@@ -4,7 +4,7 @@ import { REPLICAS_HEADER } from '../core/model/messages/leadership.ts';
 import { validate } from '../core/model/validation.ts';
 import type { DecisionRecord } from '../core/model/views/decisions.ts';
 import {
-  applyAnswerSchema,
+  applyResponseSchema,
   errorBodySchema,
   instanceListSchema,
   nodeListSchema,
@@ -210,7 +210,7 @@ describe('apply', () => {
   test('a dry run shows changes and makes none', async () => {
     const resources = [service('fresh')];
     const dry = await call(rig, '/v1/apply?dryRun=true', { body: { resources } });
-    expect(validate(applyAnswerSchema, dry.json).ok).toBe(true);
+    expect(validate(applyResponseSchema, dry.json).ok).toBe(true);
     expect(dry.json.items[0]).toMatchObject({
       name: 'fresh',
       effect: 'created',

@@ -118,7 +118,7 @@ export async function createApi(
     return503OnClosing: false,
     // The name of a node can have several levels, and is URL-encoded.
     routerOptions: { maxParamLength: 1024 },
-    frameworkErrors: (error, request, reply) => answerError(context, error, request, reply),
+    frameworkErrors: (error, request, reply) => respondWithError(context, error, request, reply),
   }).withTypeProvider<ZodTypeProvider>();
 
   const routes: string[] = [];
@@ -127,7 +127,7 @@ export async function createApi(
   addPieceParser(app);
   addHooks(app, context, senders);
   addRateLimits(app, components);
-  app.setErrorHandler((error, request, reply) => answerError(context, error, request, reply));
+  app.setErrorHandler((error, request, reply) => respondWithError(context, error, request, reply));
   app.setNotFoundHandler(refuseUnknownRoute);
 
   addRoutes(app, context);
@@ -281,7 +281,7 @@ function addHooks(
   });
 }
 
-function answerError(
+function respondWithError(
   context: RouteContext,
   error: unknown,
   request: FastifyRequest,

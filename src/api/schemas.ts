@@ -355,7 +355,7 @@ export const applyResultSchema = z.strictObject({
   warning: z.optional(z.string()),
 });
 export type ApplyResult = z.output<typeof applyResultSchema>;
-export const applyAnswerSchema = list(applyResultSchema);
+export const applyResponseSchema = list(applyResultSchema);
 
 export const serviceListSchema = page(serviceViewSchema);
 export const versionListSchema = list(versionViewSchema);
@@ -371,13 +371,13 @@ export const nodeListSchema = z.extend(page(childViewSchema), {
   unanswered: z.array(z.strictObject({ cluster: z.string(), reason: z.string() })),
 });
 export type NodeList = z.output<typeof nodeListSchema>;
-export const poolAnswerSchema = z.strictObject({
+export const poolResponseSchema = z.strictObject({
   items: z.array(freeNodeViewSchema),
   /** If no node matches, the closest match and the conditions that it does not meet. */
   nearest: z.nullable(z.strictObject({ ...freeNodeViewSchema.shape, lacks: z.array(z.string()) })),
   unanswered: nodeListSchema.shape.unanswered,
 });
-export type PoolAnswer = z.output<typeof poolAnswerSchema>;
+export type PoolAnswer = z.output<typeof poolResponseSchema>;
 
 /** Names of the schemas in the OpenAPI document. */
 const NAMES: readonly (readonly [string, z.core.$ZodType])[] = [
@@ -400,7 +400,7 @@ const NAMES: readonly (readonly [string, z.core.$ZodType])[] = [
   ['CreatedToken', createdTokenSchema],
   ['NodeList', nodeListSchema],
   ['FreeNode', freeNodeViewSchema],
-  ['PoolAnswer', poolAnswerSchema],
+  ['PoolAnswer', poolResponseSchema],
   ['Error', errorBodySchema],
   ['CaResponse', caResponseSchema],
   ['JoinRequest', joinRequestSchema],

@@ -18,9 +18,9 @@ import { isClusterPath } from './context/cluster-path.ts';
  */
 const CLUSTERS_AT_ONCE = 24;
 /** The default, unless the user gives `--request-timeout`. */
-const ANSWER_TIMEOUT_MS = 5_000;
+const RESPONSE_TIMEOUT_MS = 5_000;
 
-export interface ClusterAnswers<T> {
+export interface ClusterResponses<T> {
   /** The responses by cluster path. The orchestrator's own response has an empty path. */
   readonly answers: readonly { readonly cluster: string; readonly answer: T }[];
   readonly unanswered: readonly { readonly cluster: string; readonly reason: string }[];
@@ -30,8 +30,8 @@ export interface ClusterAnswers<T> {
 export async function askAllClusters<T>(
   client: ApiClient,
   ask: (client: ApiClient) => Promise<T>,
-  timeoutMs = ANSWER_TIMEOUT_MS,
-): Promise<ClusterAnswers<T>> {
+  timeoutMs = RESPONSE_TIMEOUT_MS,
+): Promise<ClusterResponses<T>> {
   const answers: { cluster: string; answer: T }[] = [];
   const unanswered: { cluster: string; reason: string }[] = [];
   const waiting: string[] = [];

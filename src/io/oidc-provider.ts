@@ -57,9 +57,9 @@ async function send(url: string, form: Readonly<Record<string, string>> | undefi
       ...(form && { 'content-type': 'application/x-www-form-urlencoded' }),
     },
     body: form && new URLSearchParams(form).toString(),
-    signal: AbortSignal.timeout(limits.oidcAnswerMs),
+    signal: AbortSignal.timeout(limits.oidcResponseMs),
   });
-  const body = await readBody(response, limits.oidcAnswerBytes);
+  const body = await readBody(response, limits.oidcResponseBytes);
   return { status: response.statusCode, text: body.toString() };
 }
 

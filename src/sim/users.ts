@@ -37,7 +37,7 @@ export class User {
   position: Position;
   /** The last answer of DNS. */
   destination: { readonly node: NodeMachine | undefined; readonly port: number } | null = null;
-  nextQuestionMs = 0;
+  nextQueryMs = 0;
   /** The name servers that have not answered in a row. */
   silentServers = 0;
   /** Of the last request. Null: no instance has answered. */
@@ -90,7 +90,7 @@ export class SimulatedUsers {
     this.#directories.clear();
     this.#requests = new Map();
     for (const user of this.all) {
-      if (clock.nowMs() >= user.nextQuestionMs) this.#ask(user);
+      if (clock.nowMs() >= user.nextQueryMs) this.#ask(user);
       user.latencyMs = this.#request(user);
     }
     clock.startTimer(REQUEST_EACH_MS, () => this.#secondPassed());
@@ -110,7 +110,7 @@ export class SimulatedUsers {
       if (!chosen) continue;
       const { address, port } = chosen.destination;
       user.destination = { node: nodeAt(address), port };
-      user.nextQuestionMs = clock.nowMs() + TTL_MS;
+      user.nextQueryMs = clock.nowMs() + TTL_MS;
       break;
     }
     user.silentServers = 0;

@@ -25,14 +25,14 @@ export function memberAttempt(run: AttackRun): AttackAttempt {
   return attacks[run.attack as MemberAttack](run);
 }
 
-const ANSWER_MS = 500;
+const RESPONSE_MS = 500;
 const NAME = 'mallory';
 
 /** A connection to the broker that has sent `packets`, and counts what comes back. */
 async function send(
   run: AttackRun,
   packets: readonly Uint8Array[],
-  stayMs = ANSWER_MS,
+  stayMs = RESPONSE_MS,
 ): Promise<WebSocket> {
   if (!run.identity) throw new Error('a member has a certificate');
   const socket = new WebSocket(`wss://127.0.0.1:${run.port}/mqtt`, ['mqtt'], {
@@ -215,7 +215,7 @@ function heldStreams(run: AttackRun): AttackAttempt {
       .then(() => {
         isOpen = false;
       });
-    while (!run.isOver() && isOpen) await Promise.race([closed, delay(ANSWER_MS)]);
+    while (!run.isOver() && isOpen) await Promise.race([closed, delay(RESPONSE_MS)]);
     sent.destroy();
   };
 }

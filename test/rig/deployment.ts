@@ -41,7 +41,7 @@ import { until } from './until.ts';
 const NOWHERE = 'https://127.0.0.1:9';
 
 /** On a busy machine, any command may print this. */
-const SLOW_ANSWER = /^waiting: \S+ has not responded yet\n/gm;
+const SLOW_RESPONSE = /^waiting: \S+ has not responded yet\n/gm;
 
 export interface DeploymentOptions {
   /** Nodes by cluster: `{garching: 3}` has the nodes garching-1 to garching-3. */
@@ -354,7 +354,7 @@ export class Deployment {
           resolve({
             exitCode: error === null ? 0 : typeof error.code === 'number' ? error.code : -1,
             stdout,
-            stderr: stderr.replace(SLOW_ANSWER, ''),
+            stderr: stderr.replace(SLOW_RESPONSE, ''),
           });
         },
       );

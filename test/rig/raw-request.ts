@@ -15,7 +15,7 @@ export interface RawRequest {
   readonly identity?: { readonly certificatePem: string; readonly keyPem: string };
 }
 
-export interface RawAnswer {
+export interface RawResponse {
   readonly status: number;
   readonly type: string;
   readonly headers: IncomingHttpHeaders;
@@ -23,9 +23,9 @@ export interface RawAnswer {
   readonly text: string;
 }
 
-const ANSWER_BYTES = 4 * 2 ** 20;
+const RESPONSE_BYTES = 4 * 2 ** 20;
 
-export function rawRequest(url: string, init: RawRequest): Promise<RawAnswer> {
+export function rawRequest(url: string, init: RawRequest): Promise<RawResponse> {
   return new Promise((resolve, reject) => {
     const sent = httpsRequest(
       url,
@@ -53,7 +53,7 @@ export function rawRequest(url: string, init: RawRequest): Promise<RawAnswer> {
         response.setEncoding('utf8');
         response.on('data', (part: string) => {
           text += part;
-          if (type.startsWith('text/event-stream') || text.length > ANSWER_BYTES) done();
+          if (type.startsWith('text/event-stream') || text.length > RESPONSE_BYTES) done();
         });
         response.on('end', done);
         response.on('error', reject);
@@ -65,6 +65,6 @@ export function rawRequest(url: string, init: RawRequest): Promise<RawAnswer> {
 }
 
 /** The code of an error answer; empty when it is none. */
-export function codeOf({ text }: RawAnswer): string {
+export function codeOf({ text }: RawResponse): string {
   return /"code": ?"([a-z_]+)"/.exec(text)?.[1] ?? '';
 }

@@ -4,7 +4,7 @@
  */
 import { randomUUID } from 'node:crypto';
 import * as z from 'zod/mini';
-import { applyAnswerSchema } from '../../src/api/schemas.ts';
+import { applyResponseSchema } from '../../src/api/schemas.ts';
 import { Exchange } from '../../src/cli/api/exchange.ts';
 import { Failure } from '../../src/cli/api/failures.ts';
 import type { OrchestratorTarget } from '../../src/cli/context/target.ts';
@@ -37,7 +37,7 @@ export class ReplicaClient {
       headers: { 'idempotency-key': key },
     };
     const { items } = z.parse(
-      applyAnswerSchema,
+      applyResponseSchema,
       await this.#ask('POST', '/v1/apply', options, answerMs),
     );
     const [item] = items;

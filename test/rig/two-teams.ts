@@ -25,7 +25,7 @@ while True:
   time.sleep(0.2)
 `;
 
-import { applyAnswerSchema } from '../../src/api/schemas.ts';
+import { applyResponseSchema } from '../../src/api/schemas.ts';
 import { namespaceKind } from '../../src/core/kinds/namespace/kind.ts';
 import { secretKind } from '../../src/core/kinds/secret/kind.ts';
 
@@ -112,7 +112,7 @@ export async function applyAt(
 ): Promise<string> {
   const body = { resources: [{ apiVersion: 'tendril/v1', kind, metadata, spec }] };
   const answer = await api.transport.json('POST', '/v1/apply', { body });
-  const { effect, error } = must(applyAnswerSchema.parse(answer).items[0], 'a result');
+  const { effect, error } = must(applyResponseSchema.parse(answer).items[0], 'a result');
   return error?.message ?? effect;
 }
 

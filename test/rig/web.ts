@@ -17,13 +17,15 @@ export const WEB_SPEC = {
   resources: { cpu: 0.1, memory: '128Mi' },
 } satisfies ProcessSpec;
 
-export interface WebAnswer {
+export interface WebResponse {
   readonly instance: string;
   readonly version: string;
 }
 
 /** null when it does not answer. */
-export function askWeb({ endpoints }: Pick<InstanceView, 'endpoints'>): Promise<WebAnswer | null> {
+export function askWeb({
+  endpoints,
+}: Pick<InstanceView, 'endpoints'>): Promise<WebResponse | null> {
   const [endpoint] = endpoints;
   if (!endpoint) return Promise.resolve(null);
   return new Promise((resolve) => {
@@ -34,7 +36,7 @@ export function askWeb({ endpoints }: Pick<InstanceView, 'endpoints'>): Promise<
         text += chunk;
       });
       response
-        .on('end', () => resolve(JSON.parse(text) as WebAnswer))
+        .on('end', () => resolve(JSON.parse(text) as WebResponse))
         .on('error', () => resolve(null));
     });
     asking.on('timeout', () => asking.destroy()).on('error', () => resolve(null));
@@ -46,7 +48,7 @@ export function askWeb({ endpoints }: Pick<InstanceView, 'endpoints'>): Promise<
  * Sends requests from the first answer until `stop`, and records every answer and every failure.
  */
 export class WebUser {
-  readonly answers: WebAnswer[] = [];
+  readonly answers: WebResponse[] = [];
   readonly gaps: string[] = [];
   readonly #deployment: Deployment;
   readonly #orchestrator: string;
@@ -81,7 +83,7 @@ export class WebUser {
   }
 
   /** At its last known address. */
-  async #askKnown(): Promise<WebAnswer | null> {
+  async #askKnown(): Promise<WebResponse | null> {
     for (const instance of this.#known) {
       const answer = await askWeb(instance);
       if (answer) return answer;
@@ -89,7 +91,7 @@ export class WebUser {
     return null;
   }
 
-  async #askFresh(): Promise<WebAnswer | null> {
+  async #askFresh(): Promise<WebResponse | null> {
     this.#known = await this.#deployment.api(this.#orchestrator).instances(this.#service);
     return this.#askKnown();
   }

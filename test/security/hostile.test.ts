@@ -21,7 +21,7 @@ import { rawRequest } from '../rig/raw-request.ts';
 import { series } from '../rig/series.ts';
 
 /** Tells a blocked orchestrator from a busy machine. */
-const ANSWER_MS = 15_000;
+const RESPONSE_MS = 15_000;
 const WORKERS = ['root-1', 'root-2'];
 const SECONDS = series(1, 20);
 
@@ -147,7 +147,7 @@ async function attack(
     run.process.kill();
   }
   expect(await ended).toEqual({ exitCode: 0, stderr: '' });
-  expect(Math.max(longestMs, await askAsAdmin())).toBeLessThan(ANSWER_MS);
+  expect(Math.max(longestMs, await askAsAdmin())).toBeLessThan(RESPONSE_MS);
   expect(untouched()).toEqual(before);
   return JSON.parse(run.lines.join('')) as Readonly<Record<string, number>>;
 }
@@ -181,7 +181,7 @@ describe('unauthenticated clients', () => {
       await site.until(
         'root-2 has its link again',
         () => linksOf(node.pid).length === 1,
-        ANSWER_MS,
+        RESPONSE_MS,
       );
       before = untouched();
     });

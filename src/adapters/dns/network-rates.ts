@@ -18,8 +18,8 @@ export class NetworkRates {
     const bucket =
       this.#buckets.get(network) ??
       new TokenBucket({
-        burst: limits.dnsQuestionsPerNetwork,
-        oneEachMs: limits.dnsQuestionPerNetworkMs,
+        burst: limits.dnsQueriesPerNetwork,
+        oneEachMs: limits.dnsQueryPerNetworkMs,
         nowMs,
       });
     this.#buckets.delete(network);

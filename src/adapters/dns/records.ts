@@ -1,7 +1,7 @@
 /** Builds the records and responses of the zone. */
 import type { Answer, RecordType } from 'dns-packet';
 import { addressBytes, addressText } from '../../core/base/networks.ts';
-import type { DnsAnswer, Rcode } from './wire.ts';
+import type { DnsResponse, Rcode } from './wire.ts';
 
 /** The longest time for which a cached response can point to an instance that has exited. */
 const TTL_SECONDS = 5;
@@ -16,10 +16,10 @@ export interface NameServer {
   readonly host: string;
 }
 
-export type DnsRecords = Pick<DnsAnswer, 'answers' | 'additionals'>;
+export type DnsRecords = Pick<DnsResponse, 'answers' | 'additionals'>;
 
 /** A response without records. */
-export function emptyAnswer(rcode: Rcode): DnsAnswer {
+export function emptyResponse(rcode: Rcode): DnsResponse {
   return { rcode, answers: [], authorities: [], additionals: [], isForNetwork: false };
 }
 

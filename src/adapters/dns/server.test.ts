@@ -9,9 +9,9 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import { limits } from '../../core/base/limits/limits.ts';
 import type { Clock } from '../../ports/clock.ts';
 import { VirtualClock } from '../memory/clock.ts';
-import { emptyAnswer } from './records.ts';
+import { emptyResponse } from './records.ts';
 import { DnsServer } from './server.ts';
-import type { DnsAnswer } from './wire.ts';
+import type { DnsResponse } from './wire.ts';
 
 const HOST = '127.0.0.1';
 /** Node.js has no raw sockets. Arguments: the address, the port, and the content in hex. */
@@ -28,12 +28,12 @@ let server: DnsServer;
 let port = 0;
 let client: UdpSocket;
 let problems: string[];
-let answerOf: (name: string) => Promise<DnsAnswer>;
+let answerOf: (name: string) => Promise<DnsResponse>;
 
 beforeEach(async () => {
   clock = new VirtualClock();
   problems = [];
-  answerOf = () => Promise.resolve(emptyAnswer('NXDOMAIN'));
+  answerOf = () => Promise.resolve(emptyResponse('NXDOMAIN'));
   const zone = { answer: ({ name }: { readonly name: string }) => answerOf(name) };
   const onProblem = (problem: string) => void problems.push(problem);
   server = new DnsServer({ clock: clock as Clock, zone, onProblem }, { host: HOST, port: 0 });
@@ -68,7 +68,7 @@ test.each([
   ['a port in use', HOST, 'port_in_use'],
   ['an address of another machine', '192.0.2.1', 'cannot_listen'],
 ])('%s is refused with a reason', async (_, host, code) => {
-  const zone = { answer: () => emptyAnswer('REFUSED') };
+  const zone = { answer: () => emptyResponse('REFUSED') };
   const second = new DnsServer({ clock, zone, onProblem: () => undefined }, { host, port });
   await expect(second.open()).rejects.toMatchObject({ code });
 });
@@ -77,7 +77,7 @@ test('an answer that fails is SERVFAIL, and the next one comes', async () => {
   answerOf = (name) =>
     name === NAME
       ? Promise.reject(new Error('no leader'))
-      : Promise.resolve(emptyAnswer('REFUSED'));
+      : Promise.resolve(emptyResponse('REFUSED'));
   ask(1);
   expect((await received()).flags).toBe(2);
   expect(problems).toEqual(['cannot answer a DNS query: Error: no leader']);
@@ -94,7 +94,7 @@ test('a question from port 0 is ignored, because no answer can reach it', async 
 
 test('an answer that comes after the server has closed is dropped', async () => {
   const events = new EventEmitter();
-  const answered = once(events, 'answer').then(() => emptyAnswer('NXDOMAIN'));
+  const answered = once(events, 'answer').then(() => emptyResponse('NXDOMAIN'));
   const answer = () => {
     events.emit('question');
     return answered;
@@ -121,7 +121,7 @@ test('a network that asks too much has to use TCP, and then gets no answer', asy
       else answers.push(isCut);
     }),
   );
-  const count = limits.dnsQuestionsPerNetwork;
+  const count = limits.dnsQueriesPerNetwork;
   // The socket of the server has room for some hundred packets, so they come in small groups.
   for (let id = 0; id < 3 * count; id++) {
     ask(id);
@@ -135,7 +135,7 @@ test('a network that asks too much has to use TCP, and then gets no answer', asy
 });
 
 test('a flood from one network leaves the shared limit to the others', async () => {
-  for (let id = 0; id < 2 * limits.dnsQuestions; id++) {
+  for (let id = 0; id < 2 * limits.dnsQueries; id++) {
     ask(id);
     if (id % 20 === 19) await new Promise((resolve) => setImmediate(resolve));
   }

@@ -15,8 +15,14 @@ import { TokenBucket } from '../../core/base/token-bucket.ts';
 import { listenError } from '../../core/model/listen-error.ts';
 import type { Clock } from '../../ports/clock.ts';
 import { NetworkRates } from './network-rates.ts';
-import { emptyAnswer } from './records.ts';
-import { type DnsAnswer, type DnsQuery, readQuery, truncatedAnswer, writeAnswer } from './wire.ts';
+import { emptyResponse } from './records.ts';
+import {
+  type DnsQuery,
+  type DnsResponse,
+  readQuery,
+  truncatedResponse,
+  writeResponse,
+} from './wire.ts';
 import type { DnsZone } from './zone.ts';
 
 export interface DnsServerComponents {
@@ -55,8 +61,8 @@ export class DnsServer {
     this.#components = components;
     this.#init = init;
     const total = {
-      burst: limits.dnsQuestions,
-      oneEachMs: limits.dnsQuestionMs,
+      burst: limits.dnsQueries,
+      oneEachMs: limits.dnsQueryMs,
       nowMs: components.clock.elapsedMs(),
     };
     this.#allDatagrams = new TokenBucket(total);
@@ -113,7 +119,7 @@ export class DnsServer {
       return;
     }
     this.#components.onProblem('too many DNS queries from this network', address);
-    send(truncatedAnswer(bytes));
+    send(truncatedResponse(bytes));
   }
 
   /** Returns null if no response should be sent. */
@@ -127,19 +133,19 @@ export class DnsServer {
     if (this.#waiting >= limits.dnsWaiting) return null;
     this.#waiting += 1;
     try {
-      return writeAnswer(read.value, await this.#answerOf(read.value, sender), options);
+      return writeResponse(read.value, await this.#answerOf(read.value, sender), options);
     } finally {
       this.#waiting -= 1;
     }
   }
 
-  async #answerOf({ question, edns }: DnsQuery, sender: string): Promise<DnsAnswer> {
-    if (edns && edns.version !== 0) return emptyAnswer('BADVERS');
+  async #answerOf({ question, edns }: DnsQuery, sender: string): Promise<DnsResponse> {
+    if (edns && edns.version !== 0) return emptyResponse('BADVERS');
     try {
       return await this.#components.zone.answer(question, edns?.subnet?.address || sender);
     } catch (error) {
       this.#components.onProblem(`cannot answer a DNS query: ${String(error)}`, sender);
-      return emptyAnswer('SERVFAIL');
+      return emptyResponse('SERVFAIL');
     }
   }
 
@@ -192,7 +198,7 @@ async function* messagesOf(socket: Socket): AsyncGenerator<Buffer> {
     rest = Buffer.concat([rest, chunk]);
     while (rest.length >= 2) {
       const end = 2 + rest.readUInt16BE(0);
-      if (end > 2 + limits.dnsQuestionBytes) return;
+      if (end > 2 + limits.dnsQueryBytes) return;
       if (rest.length < end) break;
       yield rest.subarray(2, end);
       rest = rest.subarray(end);

@@ -2,8 +2,8 @@
 import { decode, encode, type Packet, RECURSION_DESIRED } from 'dns-packet';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { emptyAnswer } from './records.ts';
-import { type DnsAnswer, RCODES, readQuery, truncatedAnswer, writeAnswer } from './wire.ts';
+import { emptyResponse } from './records.ts';
+import { type DnsResponse, RCODES, readQuery, truncatedResponse, writeResponse } from './wire.ts';
 
 const QUESTION = { type: 'A', name: 'web.edge.example.org', class: 'IN' } as const;
 
@@ -82,10 +82,10 @@ describe('a malformed packet', () => {
       fc.property(fc.oneof(anything, damaged), (bytes) => {
         const read = readQuery(bytes);
         if (read.ok) {
-          const answer = writeAnswer(read.value, emptyAnswer('REFUSED'), { isDatagram: true });
+          const answer = writeResponse(read.value, emptyResponse('REFUSED'), { isDatagram: true });
           expect(decode(answer).id).toBe(bytes.readUInt16BE(0));
         } else if (read.error) expect(read.error.length).toBeLessThanOrEqual(bytes.length);
-        const sent = truncatedAnswer(bytes);
+        const sent = truncatedResponse(bytes);
         if (sent) expect(codeFor(sent)).toBeNull();
       }),
       { numRuns: 2_000 },
@@ -111,8 +111,8 @@ describe('the network of a user', () => {
 });
 
 describe('an answer', () => {
-  const found = (count: number): DnsAnswer => ({
-    ...emptyAnswer('NOERROR'),
+  const found = (count: number): DnsResponse => ({
+    ...emptyResponse('NOERROR'),
     answers: Array.from({ length: count }, (_, at) => ({
       type: 'A',
       name: QUESTION.name,
@@ -121,20 +121,20 @@ describe('an answer', () => {
     })),
     isForNetwork: true,
   });
-  const write = (bytes: Buffer, answer: DnsAnswer, isDatagram = true) => {
+  const write = (bytes: Buffer, answer: DnsResponse, isDatagram = true) => {
     const read = readQuery(bytes);
     if (!read.ok) throw new Error('a valid question');
-    return writeAnswer(read.value, answer, { isDatagram });
+    return writeResponse(read.value, answer, { isDatagram });
   };
 
   test('says for which users it is', () => {
-    const scopeOf = (answer: DnsAnswer) => {
+    const scopeOf = (answer: DnsResponse) => {
       const [record] =
         decode(write(withSubnet(0, 1, 20, 0, 203, 0, 112), answer)).additionals ?? [];
       return record?.type === 'OPT' ? [...(record.options[0]?.data ?? [])] : null;
     };
     expect(scopeOf(found(1))).toEqual([0, 1, 20, 24, 203, 0, 112]);
-    expect(scopeOf(emptyAnswer('NXDOMAIN'))).toEqual([0, 1, 20, 0, 203, 0, 112]);
+    expect(scopeOf(emptyResponse('NXDOMAIN'))).toEqual([0, 1, 20, 0, 203, 0, 112]);
   });
 
   test.each([

@@ -64,7 +64,7 @@ export interface DnsQuery {
   } | null;
 }
 
-export interface DnsAnswer {
+export interface DnsResponse {
   readonly rcode: Rcode;
   readonly answers: readonly Answer[];
   readonly authorities: readonly Answer[];
@@ -77,8 +77,8 @@ export interface DnsAnswer {
 export function readQuery(bytes: Buffer): Result<DnsQuery, Buffer | null> {
   // Responding to a response could start an endless loop.
   if (!isQuery(bytes)) return refused(null);
-  if (((bytes.readUInt8(2) >> 3) & 15) !== 0) return refused(errorAnswer(bytes, 'NOTIMP'));
-  const malformed = refused(errorAnswer(bytes, 'FORMERR'));
+  if (((bytes.readUInt8(2) >> 3) & 15) !== 0) return refused(errorResponse(bytes, 'NOTIMP'));
+  const malformed = refused(errorResponse(bytes, 'FORMERR'));
   // Check the section counts first, because the decoder allocates memory based on them.
   const [questions = 0, answers = 0, authorities = 0, additionals = 0] = [4, 6, 8, 10].map((at) =>
     bytes.readUInt16BE(at),
@@ -95,7 +95,7 @@ export function readQuery(bytes: Buffer): Result<DnsQuery, Buffer | null> {
     (one): one is OptAnswer => one.type === 'OPT',
   );
   if (!question || !NAME.test(question.name) || optRecords.length > 1) return malformed;
-  if (question.class !== 'IN') return refused(errorAnswer(bytes, 'REFUSED'));
+  if (question.class !== 'IN') return refused(errorResponse(bytes, 'REFUSED'));
   const edns = optRecords[0] ? readEdns(optRecords[0]) : null;
   if (edns === 'malformed') return malformed;
   const { id = 0, flag_rd: isRecursionDesired } = packet;
@@ -104,12 +104,12 @@ export function readQuery(bytes: Buffer): Result<DnsQuery, Buffer | null> {
 
 /** Whether the message is a query rather than a response, and has a valid size. */
 function isQuery(bytes: Buffer): boolean {
-  const isSized = bytes.length >= HEADER_BYTES && bytes.length <= limits.dnsQuestionBytes;
+  const isSized = bytes.length >= HEADER_BYTES && bytes.length <= limits.dnsQueryBytes;
   return isSized && (bytes.readUInt8(2) & 0x80) === 0;
 }
 
 /** Returns the same message, marked as a truncated response. Null if it is not a query. */
-export function truncatedAnswer(bytes: Buffer): Buffer | null {
+export function truncatedResponse(bytes: Buffer): Buffer | null {
   if (!isQuery(bytes)) return null;
   const answer = Buffer.from(bytes);
   answer.writeUInt8(bytes.readUInt8(2) | 0x82, 2);
@@ -117,7 +117,7 @@ export function truncatedAnswer(bytes: Buffer): Buffer | null {
 }
 
 /** A header without any section. */
-function errorAnswer(query: Buffer, rcode: Rcode): Buffer {
+function errorResponse(query: Buffer, rcode: Rcode): Buffer {
   const answer = Buffer.alloc(HEADER_BYTES);
   query.copy(answer, 0, 0, 3);
   answer.writeUInt8(0x80 | (query.readUInt8(2) & 0x79), 2); // keeps the opcode and RD
@@ -152,24 +152,24 @@ function readSubnet(option: Buffer): ClientSubnet | 'malformed' {
 }
 
 /** With `isDatagram`, a response that is too long is truncated, and the client retries over TCP. */
-export function writeAnswer(
+export function writeResponse(
   query: DnsQuery,
-  answer: DnsAnswer,
+  answer: DnsResponse,
   { isDatagram }: { readonly isDatagram: boolean },
 ): Buffer {
   const { datagramBytes = PLAIN_DATAGRAM_BYTES } = query.edns ?? {};
-  const whole = encodeAnswer(query, answer, 0);
+  const whole = encodeResponse(query, answer, 0);
   const largest = isDatagram
     ? Math.min(limits.dnsDatagramBytes, Math.max(PLAIN_DATAGRAM_BYTES, datagramBytes))
     : 0xffff;
   if (whole.length <= largest) return whole;
   const nothing = { answers: [], authorities: [], additionals: [] };
-  return encodeAnswer(query, { ...answer, ...nothing }, TRUNCATED_RESPONSE);
+  return encodeResponse(query, { ...answer, ...nothing }, TRUNCATED_RESPONSE);
 }
 
-function encodeAnswer(
+function encodeResponse(
   { id, question, isRecursionDesired, edns }: DnsQuery,
-  { rcode, answers, authorities, additionals, isForNetwork }: DnsAnswer,
+  { rcode, answers, authorities, additionals, isForNetwork }: DnsResponse,
   truncation: number,
 ): Buffer {
   const code = RCODES[rcode];

@@ -22,13 +22,13 @@ import {
   addressRecords,
   authorityRecord,
   type DnsRecords,
-  emptyAnswer,
+  emptyResponse,
   type NameServer,
   portRecords,
   SERVER_TTL_SECONDS,
   serverRecords,
 } from './records.ts';
-import type { DnsAnswer } from './wire.ts';
+import type { DnsResponse } from './wire.ts';
 
 export interface ZoneServices {
   isKnown(service: string): boolean;
@@ -63,11 +63,11 @@ export class DnsZone {
    * `user`: the address of the client, or of the user on whose behalf a resolver asks. Rejects when
    * `directoryFor` does.
    */
-  answer(question: Question, user: string): Promise<DnsAnswer> | DnsAnswer {
+  answer(question: Question, user: string): Promise<DnsResponse> | DnsResponse {
     const { type } = question;
     const name = question.name.toLowerCase();
     const isOurs = name === this.#name || name.endsWith(`.${this.#name}`);
-    if (!isOurs || type === 'AXFR' || type === 'IXFR') return emptyAnswer('REFUSED');
+    if (!isOurs || type === 'AXFR' || type === 'IXFR') return emptyResponse('REFUSED');
     const labels = name.slice(0, -this.#name.length).split('.').filter(Boolean);
     if (labels.length === 0) return this.#aboutZone(type);
     const { below, service } = this.#findService(labels);
@@ -81,7 +81,7 @@ export class DnsZone {
       // Resolvers ask for `ns.ZONE` and `NAMESPACE.ZONE` on their way to longer names.
       if (below === '' && (service === 'ns' || this.#components.services.hasNamespace(service)))
         return this.#found([]);
-      return this.#components.hasParent() ? emptyAnswer('SERVFAIL') : this.#notFound();
+      return this.#components.hasParent() ? emptyResponse('SERVFAIL') : this.#notFound();
     }
     const recordsOf = this.#recordsOf(question, service, below);
     return recordsOf ? this.#forUser(service, user, recordsOf) : this.#found([]);
@@ -99,9 +99,10 @@ export class DnsZone {
     return { service: labels.at(-1) ?? '', below: labels.slice(0, -1).join('.') };
   }
 
-  #aboutZone(type: RecordType): DnsAnswer {
+  #aboutZone(type: RecordType): DnsResponse {
     const servers = this.#components.nameServers();
-    if (type === 'NS') return { ...emptyAnswer('NOERROR'), ...serverRecords(this.#name, servers) };
+    if (type === 'NS')
+      return { ...emptyResponse('NOERROR'), ...serverRecords(this.#name, servers) };
     return this.#found(type === 'SOA' ? [authorityRecord(this.#name, servers)] : []);
   }
 
@@ -136,29 +137,29 @@ export class DnsZone {
     service: string,
     address: string,
     recordsOf: (destination: Destination) => DnsRecords,
-  ): Promise<DnsAnswer> {
+  ): Promise<DnsResponse> {
     const user = locateUser(address, this.#components.positions);
     const directory = await this.#components.services.directoryFor(service, user);
     // Resolvers would cache an empty response. After SERVFAIL they try the zone's next server,
     // which for a per-site service would return the instance of another site.
     if (directory.destinations.length === 0 && !directory.published && !directory.staysInSite)
-      return emptyAnswer('SERVFAIL');
+      return emptyResponse('SERVFAIL');
     const hasRecords = (destination: Destination) => recordsOf(destination).answers.length > 0;
     const chosen = chooseDestination(directory, user, hasRecords);
     return chosen
-      ? { ...emptyAnswer('NOERROR'), ...recordsOf(chosen.destination), isForNetwork: true }
+      ? { ...emptyResponse('NOERROR'), ...recordsOf(chosen.destination), isForNetwork: true }
       : this.#found([]);
   }
 
-  #notFound(): DnsAnswer {
+  #notFound(): DnsResponse {
     return { ...this.#found([]), rcode: 'NXDOMAIN' };
   }
 
   /** An empty `answers` means that the name exists but has no records of this type. */
-  #found(answers: readonly Answer[]): DnsAnswer {
+  #found(answers: readonly Answer[]): DnsResponse {
     const authority = () => authorityRecord(this.#name, this.#components.nameServers());
     return {
-      ...emptyAnswer('NOERROR'),
+      ...emptyResponse('NOERROR'),
       answers,
       authorities: answers.length === 0 ? [authority()] : [],
     };

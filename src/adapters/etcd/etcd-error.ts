@@ -75,7 +75,7 @@ const ERROR_KINDS: readonly (readonly [RegExp, EtcdErrorKind])[] = [
 const REFUSALS = /user name|permission denied|authentication|password|auth user|common name/i;
 
 /** Converts an error response. `code` is the gRPC status code. */
-export function answeredError(
+export function toResponseError(
   host: string,
   code: number | undefined,
   message: string,

@@ -18,7 +18,7 @@ import { CodedError } from '../../core/model/errors.ts';
 import { BodyTooLarge, createAgent, readBody, sendRequest } from '../../io/http-client.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { EtcdEndpoint } from './address.ts';
-import { answeredError, connectionError, EtcdError, isEtcdError } from './etcd-error.ts';
+import { connectionError, EtcdError, isEtcdError, toResponseError } from './etcd-error.ts';
 
 export interface EtcdAccess {
   readonly endpoints: readonly EtcdEndpoint[];
@@ -164,10 +164,10 @@ export class EtcdGateway {
 
   /** Switches to the next member, unless etcd responded or another request has already switched. */
   #changeMemberAfter(error: unknown, endpoint: EtcdEndpoint): void {
-    const isAnswer =
+    const isResponse =
       !isEtcdError(error, 'away') &&
       !(error instanceof CodedError && error.code !== 'etcd_refused');
-    if (!isAnswer && this.#member === endpoint)
+    if (!isResponse && this.#member === endpoint)
       this.#current = (this.#current + 1) % this.#access.endpoints.length;
   }
 
@@ -293,8 +293,8 @@ function resultOf(endpoint: EtcdEndpoint, response: IncomingMessage, text: strin
   if (failure?.success) {
     const { error, code } = failure.data;
     throw typeof error === 'string'
-      ? answeredError(nameOf(endpoint), code, error)
-      : answeredError(nameOf(endpoint), error.grpc_code, error.message);
+      ? toResponseError(nameOf(endpoint), code, error)
+      : toResponseError(nameOf(endpoint), error.grpc_code, error.message);
   }
   if (response.statusCode === 200 && answer !== undefined) return answer;
   if (response.statusCode === 503)

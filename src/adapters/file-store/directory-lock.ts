@@ -32,7 +32,7 @@ const HELD = 'held';
  * A process that is suspended by a signal accepts connections but does not respond. It counts as
  * holding the lock.
  */
-const ANSWER_TIMEOUT_MS = 1_000;
+const RESPONSE_TIMEOUT_MS = 1_000;
 const PAUSE_MS = 20;
 
 export function isLockFile(name: string): boolean {
@@ -164,7 +164,7 @@ async function ask(place: string, name: string): Promise<OtherClaim | null> {
     connection.setEncoding('utf8').on('data', (part) => {
       text += part;
     });
-    connection.setTimeout(ANSWER_TIMEOUT_MS, () => {
+    connection.setTimeout(RESPONSE_TIMEOUT_MS, () => {
       resolve(HELD);
       connection.destroy();
     });

@@ -24,7 +24,7 @@ const PROTOCOL = 'tendril-peer-relay';
 const ACCEPTED = `HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: ${PROTOCOL}\r\n\r\n`;
 const CONNECT_TIMEOUT_MS = 5_000;
 /** Longer, because the relay has to connect first. */
-const ANSWER_TIMEOUT_MS = 8_000;
+const RESPONSE_TIMEOUT_MS = 8_000;
 /**
  * If a machine is lost, the link is closed on both sides (peer-socket/tcp-keep-alive in
  * peer-socket.ts).
@@ -42,7 +42,7 @@ export async function openRelayed({ url, tls }: RelayAddress, to: ReplicaId): Pr
     to: new URL(RELAY_PATH + to, url),
     headers: { connection: 'Upgrade', upgrade: PROTOCOL },
     tls,
-    idleTimeoutMs: ANSWER_TIMEOUT_MS,
+    idleTimeoutMs: RESPONSE_TIMEOUT_MS,
   });
   if (isUpgrade(response)) return response.socket;
   response.destroy();

@@ -40,7 +40,7 @@ interface Shell {
   /** Resolves with the reason when the shell has exited. */
   readonly ended: Promise<string>;
   /** Called with complete lines. */
-  onAnswer(lines: string): void;
+  onResponse(lines: string): void;
 }
 
 export class SocketLister {
@@ -64,7 +64,7 @@ export class SocketLister {
       this.#shell ??= this.#start();
       const shell = this.#shell;
       const answered = new Promise<null>((resolve) => {
-        shell.onAnswer = (lines) => {
+        shell.onResponse = (lines) => {
           onFound(readConnections(lines));
           // An empty line ends the response.
           if (lines === '\n' || lines.endsWith('\n\n')) resolve(null);
@@ -102,7 +102,7 @@ export class SocketLister {
         child.once('error', ({ message }) => resolve(message));
         child.once('close', () => resolve(problem || 'ss exited'));
       }),
-      onAnswer: () => undefined,
+      onResponse: () => undefined,
     };
     // If only the shell was killed, the long-running `ss` would keep these streams open.
     child.once('exit', (_, signal) => {
@@ -110,7 +110,7 @@ export class SocketLister {
     });
     // The shell may exit before it has read a request.
     child.stdin.on('error', () => undefined);
-    onLines(child.stdout, (lines) => shell.onAnswer(lines));
+    onLines(child.stdout, (lines) => shell.onResponse(lines));
     onLines(child.stderr, (lines) => {
       problem ||= lines.trim();
     });

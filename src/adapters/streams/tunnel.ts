@@ -52,7 +52,7 @@ export class Tunnel {
   readonly #flow: FlowControl;
   /** Streams that are still waiting for a response. */
   readonly #opening = new Set<Duplex>();
-  #answerTimer: NodeJS.Timeout | null = null;
+  #responseTimer: NodeJS.Timeout | null = null;
   #resets = { count: 0, atMs: 0 };
 
   /** `connection`: a connection on which the other end has called `serveTunnel`. */
@@ -159,16 +159,16 @@ export class Tunnel {
    * tunnel. Existing streams continue, because the link may come back.
    */
   #endIfSilent(): void {
-    if (this.#answerTimer !== null) return;
+    if (this.#responseTimer !== null) return;
     const before = this.#flow.receivedBytes;
     this.#flow.probe();
-    this.#answerTimer = setTimeout(() => {
-      this.#answerTimer = null;
+    this.#responseTimer = setTimeout(() => {
+      this.#responseTimer = null;
       if (this.#flow.receivedBytes > before) return;
       for (const stream of this.#opening)
         stream.destroy(new Error('the other end of the link is not responding'));
       this.end();
-    }, limits.tunnelAnswerMs).unref();
+    }, limits.tunnelResponseMs).unref();
   }
 }
 

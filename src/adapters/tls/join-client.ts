@@ -86,7 +86,7 @@ export async function joinParent(input: JoinInput): Promise<JoinResponse> {
     },
     body.token,
   );
-  const response = readAnswer(joinResponseSchema, answer);
+  const response = readResponse(joinResponseSchema, answer);
   checkIssued({ caPem, keyPem, certificatePem: response.certificatePem }, name, kind);
   return { ...response, caPem };
 }
@@ -115,7 +115,7 @@ export async function joinGroup({
     },
     body.token,
   );
-  const response = readAnswer(replicaJoinResponseSchema, answer);
+  const response = readResponse(replicaJoinResponseSchema, answer);
   checkIssued({ caPem, keyPem, certificatePem: response.nodeCertificatePem }, request.name, 'node');
   if (replicaOf(new X509Certificate(response.certificatePem).subjectAltName)?.id !== request.id)
     throw new CodedError(
@@ -163,7 +163,7 @@ async function fetchAuthority(
   nowMs: number,
 ): Promise<string> {
   const expected = pin.caFingerprint ?? fingerprintIn(pin.token);
-  const server = readAnswer(
+  const server = readResponse(
     caResponseSchema,
     await callPatiently({ url, method: 'GET', path: '/v1/ca', trust: null }, pin.token),
   );
@@ -194,13 +194,13 @@ export async function renewAtParent(url: string, identity: ChildIdentity): Promi
   const answer = await call({ url, method: 'POST', path: '/v1/renew', trust: identity, body });
   const renewed = {
     ...identity,
-    certificatePem: readAnswer(renewResponseSchema, answer).certificatePem,
+    certificatePem: readResponse(renewResponseSchema, answer).certificatePem,
   };
   checkIssued(renewed, child.name, child.kind);
   return renewed;
 }
 
-function readAnswer<T extends z.core.$ZodType>(schema: T, answer: unknown): z.output<T> {
+function readResponse<T extends z.core.$ZodType>(schema: T, answer: unknown): z.output<T> {
   const parsed = z.safeParse(schema, answer);
   if (!parsed.success)
     throw new CodedError('unreachable', 'the server is not a tendril orchestrator');

@@ -32,7 +32,7 @@ const HOP_BY_HOP = new Set([
 ]);
 const HOPS_MAX = 2;
 /** The longest time until a valid response begins. A leader change aborts the request earlier. */
-const ANSWER_TIMEOUT_MS = 35_000;
+const RESPONSE_TIMEOUT_MS = 35_000;
 
 export interface LeaderAddress {
   readonly id: ReplicaId;
@@ -86,7 +86,7 @@ export class LeaderForwarding {
       tls: dialReplicaOptions(this.#identity(), leader.id),
       agent: this.#agentTo(leader.id, dialUrl),
       signal: closed.signal,
-      idleTimeoutMs: ANSWER_TIMEOUT_MS,
+      idleTimeoutMs: RESPONSE_TIMEOUT_MS,
     })
       .then((answer) => {
         if (isUpgrade(answer)) return completeUpgrade(request, answer);

@@ -20,9 +20,9 @@ import { type Api, idempotencyKey } from '../context.ts';
 import { errorBody, refusalError } from '../errors.ts';
 import {
   type ApplyResult,
-  applyAnswerSchema,
   applyBodySchema,
   applyQuerySchema,
+  applyResponseSchema,
 } from '../schemas.ts';
 
 export function applyRoutes(api: Api): void {
@@ -38,7 +38,7 @@ export function applyRoutes(api: Api): void {
         tags: ['services'],
         querystring: applyQuerySchema,
         body: applyBodySchema,
-        response: { 200: applyAnswerSchema },
+        response: { 200: applyResponseSchema },
       },
       config: { permission: 'any', errors: ['invalid_manifest', 'unknown_kind', 'other_project'] },
     },

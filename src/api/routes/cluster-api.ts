@@ -21,7 +21,7 @@ import { superviseWebSocket } from '../web-sockets.ts';
  * The cluster may take long to begin its response, because it receives a body over a slow link or
  * waits up to 30 s for a run to finish. A client that gives up earlier aborts the call.
  */
-const ANSWER_TIMEOUT_MS = 60_000;
+const RESPONSE_TIMEOUT_MS = 60_000;
 
 /** Excludes the token and hop-by-hop headers (RFC 9110, 7.6.1). */
 const FORWARDED_REQUEST_HEADERS = [
@@ -31,7 +31,7 @@ const FORWARDED_REQUEST_HEADERS = [
   'idempotency-key',
   'last-event-id',
 ] as const;
-const FORWARDED_ANSWER_HEADERS = [
+const FORWARDED_RESPONSE_HEADERS = [
   'content-type',
   'content-length',
   // The dashboard computes ages with the clock of the cluster.
@@ -76,7 +76,7 @@ export function clusterApiRoutes(api: Api, context: RouteContext): void {
         const streaming = isDebug
           ? superviseWebSocket(context, reply)
           : context.streams.enter(reply);
-        const { signal, settle } = callSignal(reply, context.clock, ANSWER_TIMEOUT_MS);
+        const { signal, settle } = callSignal(reply, context.clock, RESPONSE_TIMEOUT_MS);
         const answer = await request.backend
           .callCluster({
             child: name,
@@ -97,7 +97,7 @@ export function clusterApiRoutes(api: Api, context: RouteContext): void {
         await sendStream(
           reply,
           answer.statusCode ?? 502,
-          pickHeaders(answer.headers, FORWARDED_ANSWER_HEADERS),
+          pickHeaders(answer.headers, FORWARDED_RESPONSE_HEADERS),
           answer,
           streaming,
         );

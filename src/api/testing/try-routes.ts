@@ -25,11 +25,11 @@ export const OTHER: Subject = { namespace: 'team-b', name: 'walnut' };
 const OWN_ABSENT: Subject = { ...OWN, name: 'spare' };
 const OTHER_ABSENT: Subject = { ...OTHER, name: 'absent' };
 
-export interface RouteAnswer {
+export interface RouteResponse {
   readonly status: number;
   readonly text: string;
 }
-export type SendRequest = (request: RouteRequest) => Promise<RouteAnswer>;
+export type SendRequest = (request: RouteRequest) => Promise<RouteResponse>;
 
 /** `through`: the clusters on the way to the orchestrator. */
 export function senderOfRequests(
@@ -54,7 +54,7 @@ export function senderOfRequests(
   };
 }
 
-async function readUntilSynced(incoming: IncomingMessage): Promise<RouteAnswer> {
+async function readUntilSynced(incoming: IncomingMessage): Promise<RouteResponse> {
   let text = '';
   for await (const chunk of incoming.setEncoding('utf8')) {
     text += chunk;
@@ -134,7 +134,7 @@ async function tryRoute(user: UserName, send: SendRequest, { allowed, request }:
 }
 
 /** A refusal repeats the namespace of its request. */
-function isLeak(user: UserName, { status, text }: RouteAnswer): boolean {
+function isLeak(user: UserName, { status, text }: RouteResponse): boolean {
   const hidden = user === 'provider' || user === 'unbound' ? [OWN, OTHER] : [OTHER];
   return hidden.some(
     ({ name, namespace }) => text.includes(name) || (status !== 403 && text.includes(namespace)),

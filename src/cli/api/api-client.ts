@@ -4,7 +4,7 @@ import type * as z from 'zod/mini';
 import {
   type ApplyOutcome,
   type ApplyResult,
-  applyAnswerSchema,
+  applyResponseSchema,
   chainVerdictSchema,
   clusterListSchema,
   decisionListSchema,
@@ -18,7 +18,7 @@ import {
   outcomeSchema,
   type PoolAnswer,
   page,
-  poolAnswerSchema,
+  poolResponseSchema,
   serviceListSchema,
   tokenListSchema,
   versionListSchema,
@@ -149,7 +149,7 @@ export class ApiClient {
   ): Promise<readonly ApplyResult[]> {
     const path = options.dryRun ? '/v1/apply?dryRun=true' : '/v1/apply';
     const body = { resources: resources.map(encodeResource) };
-    return (await this.#write(applyAnswerSchema, 'POST', path, body)).items;
+    return (await this.#write(applyResponseSchema, 'POST', path, body)).items;
   }
 
   deleteService(name: string): Promise<ApplyOutcome> {
@@ -238,7 +238,7 @@ export class ApiClient {
       ...(limit === undefined ? {} : { limit: String(limit) }),
       ...(all ? { recursive: 'true' } : {}),
     });
-    return this.#get(poolAnswerSchema, `/v1/pool?${query}`);
+    return this.#get(poolResponseSchema, `/v1/pool?${query}`);
   }
 
   async clusters(): Promise<readonly ChildView[]> {

@@ -71,9 +71,9 @@ const PAUSE_MAX_MS = 1_000;
 const QUIET_MS = 1_000;
 const CONNECT_TIMEOUT_MS = 5_000;
 /** A write may wait for an election, and a stream for a node that has to open a connection. */
-const ANSWER_TIMEOUT_MS = 30_000;
+const RESPONSE_TIMEOUT_MS = 30_000;
 /** The timeout is shorter with several replicas, because a silent replica may have lost power. */
-const ANSWER_TIMEOUT_OF_SEVERAL_MS = 5_000;
+const FAILOVER_TIMEOUT_MS = 5_000;
 
 /** The error codes that replicas return while there is no leader. */
 const LEADERLESS: readonly ErrorCode[] = ['not_leading', 'no_quorum'];
@@ -207,7 +207,7 @@ export class ApiTransport {
         return body;
       },
       retryMs: this.#options.retryMs ?? RETRY_MS,
-      answerMs: isOneOfSeveral ? ANSWER_TIMEOUT_OF_SEVERAL_MS : ANSWER_TIMEOUT_MS,
+      answerMs: isOneOfSeveral ? FAILOVER_TIMEOUT_MS : RESPONSE_TIMEOUT_MS,
       waitMs,
       retriesUnreachable: false,
       // A write gets `unavailable` if its leader lost the leadership before the commit.
@@ -232,7 +232,7 @@ export class ApiTransport {
           return this.#exchange.open(server, 'GET', route, { headers: { accept } }, timeouts);
         },
         retryMs: again ? STREAM_RETRY_MS : (this.#options.retryMs ?? RETRY_MS),
-        answerMs: ANSWER_TIMEOUT_MS,
+        answerMs: RESPONSE_TIMEOUT_MS,
         retriesUnreachable: again,
         temporary: again ? [...LEADERLESS, 'unavailable', 'unreachable'] : LEADERLESS,
       });
@@ -266,7 +266,7 @@ export class ApiTransport {
         return answer.once('close', checkWhileQuiet(this.#exchange, server, answer));
       },
       retryMs: this.#options.retryMs ?? RETRY_MS,
-      answerMs: ANSWER_TIMEOUT_MS,
+      answerMs: RESPONSE_TIMEOUT_MS,
       retriesUnreachable: false,
       temporary: isRead ? LEADERLESS : [...LEADERLESS, 'unavailable'],
     });
@@ -281,7 +281,7 @@ export class ApiTransport {
           throw error instanceof Failure && error.kind === 'lost' ? error.error : error;
         }),
       retryMs: this.#options.retryMs ?? RETRY_MS,
-      answerMs: ANSWER_TIMEOUT_MS,
+      answerMs: RESPONSE_TIMEOUT_MS,
       retriesUnreachable: false,
       temporary: LEADERLESS,
     });

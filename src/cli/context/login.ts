@@ -38,7 +38,7 @@ const deviceCodeSchema = z.object({
 });
 const token = boundedString(limits.oidcTokenLength);
 const tokensSchema = z.object({ id_token: token, refresh_token: z.optional(token) });
-const tokenAnswerSchema = z.union([refusalSchema, tokensSchema], 'expected an id_token');
+const tokenResponseSchema = z.union([refusalSchema, tokensSchema], 'expected an id_token');
 
 type Login = Pick<Context, 'login' | 'token'>;
 
@@ -62,7 +62,7 @@ export async function signIn(shell: Shell, client: OidcClient): Promise<Login> {
     await delay(pauseS * 1000, undefined, { signal: shell.interrupted }).catch(() => {
       throw new Exit('interrupted');
     });
-    const answer = await askProvider(tokenAnswerSchema, provider.token_endpoint, poll);
+    const answer = await askProvider(tokenResponseSchema, provider.token_endpoint, poll);
     if (!('error' in answer))
       return { token: answer.id_token, login: { ...client, refreshToken: answer.refresh_token } };
     if (answer.error === 'slow_down') pauseS += POLL_S;
@@ -100,7 +100,7 @@ async function renew(place: ConfigPlace, { caPem, name }: Context): Promise<stri
     if (remainingMs(token) > RENEW_BEFORE_MS) return token;
     if (login?.refreshToken === undefined) throw new CodedError('login_refused', 'it has expired');
     const { token_endpoint: url } = await discoverProvider(login.issuer);
-    const answer = await askProvider(tokenAnswerSchema, url, {
+    const answer = await askProvider(tokenResponseSchema, url, {
       client_id: login.clientId,
       grant_type: 'refresh_token',
       refresh_token: login.refreshToken,

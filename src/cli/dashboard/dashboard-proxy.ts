@@ -16,7 +16,7 @@ import { BrowserAccess, checkOrigin } from './browser-access.ts';
 
 const REQUEST_HEADERS = ['accept', 'content-type', 'idempotency-key', 'last-event-id'];
 /** The page reads the orchestrator's time from `date`. */
-const ANSWER_HEADERS = ['content-type', 'date'];
+const RESPONSE_HEADERS = ['content-type', 'date'];
 /** A response may contain the output of a service, so no browser may store or execute it. */
 const OWN_HEADERS = { 'cache-control': 'no-store', 'x-content-type-options': 'nosniff' };
 
@@ -85,7 +85,7 @@ export class DashboardProxy {
       headers: pickHeaders(request.headers, REQUEST_HEADERS),
       body: body.length === 0 ? undefined : body,
     });
-    const headers = { ...pickHeaders(answer.headers, ANSWER_HEADERS), ...OWN_HEADERS };
+    const headers = { ...pickHeaders(answer.headers, RESPONSE_HEADERS), ...OWN_HEADERS };
     response.writeHead(answer.statusCode ?? 200, headers).flushHeaders();
     await pipeline(answer, response);
   }

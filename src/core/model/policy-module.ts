@@ -35,7 +35,7 @@ export interface PolicyCandidate {
   readonly instances: number;
 }
 
-export interface PolicyQuestion {
+export interface PolicyQuery {
   readonly service: PolicyService;
   /** Sorted by name. */
   readonly candidates: readonly PolicyCandidate[];

@@ -5,7 +5,7 @@ import type { Random } from '../base/prng.ts';
 import type { Leadership } from '../model/messages/leadership.ts';
 import type { DesiredMessage, DownMessage, UpMessage } from '../model/messages/messages.ts';
 import type { PeerReport } from '../model/messages/peer-report.ts';
-import type { PolicyAnswer, PolicyQuestion } from '../model/policy-module.ts';
+import type { PolicyAnswer, PolicyQuery } from '../model/policy-module.ts';
 import type { ClientRequest } from '../model/requests.ts';
 import type { PortFailure } from '../model/spec/publish.ts';
 import type { PlacementPolicyName, Position } from '../model/spec/service.ts';
@@ -89,7 +89,7 @@ export type OrchestratorEffect =
       readonly name: string;
     }
   | { readonly type: 'featureEffect'; readonly effect: FeatureEffect }
-  | { readonly type: 'askPolicyModule'; readonly question: PolicyQuestion }
+  | { readonly type: 'askPolicyModule'; readonly question: PolicyQuery }
   /** Makes this replica's node announce by gossip whether another member is alive. */
   | { readonly type: 'vouch'; readonly member: string; readonly isAlive: boolean }
   | { readonly type: 'happened'; readonly event: EventView };

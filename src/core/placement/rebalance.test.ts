@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { must } from '../base/assert.ts';
 import { chance, integerBetween, Prng, pick } from '../base/prng.ts';
-import type { PolicyQuestion, PolicyScores } from '../model/policy-module.ts';
+import type { PolicyQuery, PolicyScores } from '../model/policy-module.ts';
 import { PLACEMENT_POLICIES, type PlacementPolicyName } from '../model/spec/service.ts';
 import type { RebalanceMove } from '../model/views/rebalance.ts';
 import { evaluate } from './filter.ts';
@@ -10,7 +10,7 @@ import { type Candidate, demandOf } from './requirement.ts';
 import { reserveDemand } from './scoring.ts';
 import { cluster, node, wanting } from './testing/candidates.ts';
 
-type TestModule = (question: PolicyQuestion) => PolicyScores;
+type TestModule = (question: PolicyQuery) => PolicyScores;
 
 interface TestSite {
   /** With nothing on them. */
@@ -166,7 +166,7 @@ test('on random sites, a plan keeps the `rebalance/` invariants, and a second pl
     moved += moves.length;
     expect([seed, end, plan(after(site, moves)).moves]).toEqual([seed, 'balanced', []]);
     expect(new Set(moves.map(({ instance }) => instance)).size).toBe(moves.length);
-    const accepted = site.module?.({} as PolicyQuestion);
+    const accepted = site.module?.({} as PolicyQuery);
     expect(moves.filter(({ to }) => accepted?.has(to) === false)).toEqual([]);
     const budget = integerBetween(random, 1, 4);
     const first = plan(site, budget).moves;

@@ -22,12 +22,12 @@ import { freeFraction } from '../capacity/load.ts';
 import { release } from '../capacity/reserve.ts';
 import { add } from '../capacity/vectors.ts';
 import type { SummaryGroup } from '../model/messages/summary.ts';
-import type { PolicyQuestion, PolicyScores, PolicyService } from '../model/policy-module.ts';
+import type { PolicyQuery, PolicyScores, PolicyService } from '../model/policy-module.ts';
 import type { PlacementPolicyName } from '../model/spec/service.ts';
 import type { RebalanceMove, RebalancePlan } from '../model/views/rebalance.ts';
 import { evaluate } from './filter.ts';
 import { POLICIES } from './policies.ts';
-import { questionOf } from './policy-question.ts';
+import { buildPolicyQuery } from './policy-query.ts';
 import type { Candidate, Demand } from './requirement.ts';
 import { reserveDemand } from './scoring.ts';
 
@@ -47,7 +47,7 @@ export interface RebalanceInput {
 }
 
 /** Yields queries for the policy module, and resumes with its scores. */
-type Asking<T> = Generator<PolicyQuestion, T, PolicyScores>;
+type Asking<T> = Generator<PolicyQuery, T, PolicyScores>;
 
 /** Smaller score differences are rounding errors. */
 const LEAST_GAIN = 1e-9;
@@ -161,7 +161,7 @@ class Rebalancer {
     });
     if (others.length === 0) return null;
     const all = [present, ...others].map(({ candidate }) => candidate);
-    const scores = this.#input.hasModule ? yield questionOf(service, all) : null;
+    const scores = this.#input.hasModule ? yield buildPolicyQuery(service, all) : null;
     const rankOf = ({ candidate }: Contender): number => {
       const score = scores ? scores.get(candidate.name) : 0;
       if (score === undefined) return Number.NEGATIVE_INFINITY;

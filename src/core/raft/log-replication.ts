@@ -234,9 +234,9 @@ export class LogReplication {
       progress.roundTrip.measured(nowMs - message.sentAtMs, electionTimeout.maxRoundTripMs);
     if (success) {
       // While probing, the response to a heartbeat does not answer the probe.
-      const isAnswer =
+      const isResponse =
         progress.state !== 'probe' || previousIndex === progress.next - 1 || index > progress.match;
-      if (isAnswer && index <= log.lastIndex) progress.acknowledged(index, nowMs);
+      if (isResponse && index <= log.lastIndex) progress.acknowledged(index, nowMs);
       if (progress.match >= commit) progress.isCatchingUp = false;
     } else if (
       // Otherwise the rejection is stale: the leader has moved on to an earlier or a later index

@@ -4,7 +4,7 @@ import type { Logger } from '../../ports/logger.ts';
 import type { Uplink } from '../../ports/uplink.ts';
 
 /** The longest that a starting node waits for the orchestrator's first response. */
-const FIRST_ANSWER_MS = 2_000;
+const FIRST_RESPONSE_MS = 2_000;
 
 export interface RefusalAwareUplink {
   /** Wraps the uplink to log refusals before its listener is called. */
@@ -20,7 +20,7 @@ export function observeRefusals(
   const { clock, logger } = components;
   let wasRefused = false;
   let answered: (isRefused: boolean) => void = () => {};
-  const firstAnswer = new Promise<boolean>((resolve) => {
+  const firstResponse = new Promise<boolean>((resolve) => {
     answered = resolve;
   });
   return {
@@ -52,8 +52,8 @@ export function observeRefusals(
       close: () => uplink.close(),
     },
     async isRefused() {
-      const cancel = clock.startTimer(FIRST_ANSWER_MS, () => answered(false));
-      const isRefused = await firstAnswer;
+      const cancel = clock.startTimer(FIRST_RESPONSE_MS, () => answered(false));
+      const isRefused = await firstResponse;
       cancel();
       return isRefused;
     },

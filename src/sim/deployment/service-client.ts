@@ -59,9 +59,9 @@ export class ServiceClient {
     const request = this.#nextRequest();
     const key = `${this.#name}-${++this.#number}`;
     this.#world.clock.startTimer(integerBetween(this.#random, 0, 2 * pauseMs), () => {
-      const recordAnswer = this.#record(request);
+      const recordResponse = this.#record(request);
       this.#send(request, key, (answer) => {
-        recordAnswer(answer);
+        recordResponse(answer);
         if (answer.ok) this.#acknowledge(request);
         this.#left -= 1;
         this.answered += 1;

@@ -12,7 +12,7 @@ import type { GroupWorld } from './group-world.ts';
 import type { GroupReplicaMachine } from './replica-machine.ts';
 
 /** How long it waits for an answer before it tries another replica. */
-const ANSWER_TIMEOUT_MS = 10_000;
+const RESPONSE_TIMEOUT_MS = 10_000;
 const RETRY_MS = 300;
 
 export class GroupClient {
@@ -59,7 +59,7 @@ export class GroupClient {
         if (!isOver) attempt(pick(this.#random, replicas));
         isOver = true;
       };
-      clock.startTimer(ANSWER_TIMEOUT_MS, retry);
+      clock.startTimer(RESPONSE_TIMEOUT_MS, retry);
       const isLost = first === null && chance(this.#random, 0.05);
       this.#world.ask(replica, { request, key, by: [] }, (answer) => {
         if (isDone || isLost) return;

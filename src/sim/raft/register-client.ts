@@ -10,7 +10,7 @@ import type { RegisterChange, RegisterHistory, RegisterProposal } from './regist
 
 const REGISTERS = ['a', 'b'] as const;
 /** How long a client waits for an answer before it tries another replica. */
-const ANSWER_TIMEOUT_MS = [300, 2_000] as const;
+const RESPONSE_TIMEOUT_MS = [300, 2_000] as const;
 
 export interface ClientInit {
   readonly name: string;
@@ -95,7 +95,7 @@ export class RegisterClient {
       isKnown && this.#next !== null
         ? this.#next
         : pick(this.#random, [...this.#world.machines.keys()]);
-    const [minMs, maxMs] = ANSWER_TIMEOUT_MS;
+    const [minMs, maxMs] = RESPONSE_TIMEOUT_MS;
     this.#world.clock.startTimer(integerBetween(this.#random, minMs, maxMs), () => {
       if (!end()) return;
       this.#next = null;

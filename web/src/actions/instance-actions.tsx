@@ -2,7 +2,7 @@
 import { useId, useState } from 'preact/hooks';
 import { namespaceOfId } from '../../../src/core/base/namespaces.ts';
 import type { InstanceView } from '../../../src/core/model/views/views.ts';
-import { useAllNodes } from '../api/use-answer.ts';
+import { useAllNodes } from '../api/use-polling.ts';
 import { children, services } from '../state/live.ts';
 import { may } from '../state/user.ts';
 import { ActionDialog, type Closable, DialogButton } from './action-dialog.tsx';

@@ -3,7 +3,7 @@ import './usage.css';
 import { useEffect, useMemo, useState } from 'preact/hooks';
 import { readableBytes, readableCpu } from '../../../src/cli/output/amounts.ts';
 import type { ReadingsView } from '../../../src/core/model/views/readings-view.ts';
-import { useAnswer } from '../api/use-answer.ts';
+import { usePolling } from '../api/use-polling.ts';
 import { Section } from '../components/page.tsx';
 import { Empty } from '../components/states.tsx';
 import { useSize } from '../components/use-size.ts';
@@ -29,7 +29,7 @@ const EVERY_MS = 10_000;
 
 /** `path`: such as `/v1/readings/nodes/n2`. */
 export function Usage({ path }: { readonly path: string }) {
-  const { value, error } = useAnswer<ReadingsView>(path, EVERY_MS);
+  const { value, error } = usePolling<ReadingsView>(path, EVERY_MS);
   const [hours, setHours] = useState(1);
   const buttons = HOURS.map((one) => (
     <button

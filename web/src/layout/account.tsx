@@ -1,7 +1,7 @@
 /** In the top bar: who is signed in, and the choice of a namespace. */
 import { scopeOfName } from '../../../src/core/access/scopes.ts';
 import type { NamespaceView } from '../../../src/core/kinds/namespace/schema.ts';
-import { useAnswer } from '../api/use-answer.ts';
+import { usePolling } from '../api/use-polling.ts';
 import { compareNames, services } from '../state/live.ts';
 import { chooseNamespace, chosenNamespace } from '../state/namespace.ts';
 import { may, user } from '../state/user.ts';
@@ -10,7 +10,7 @@ const NAMESPACES_MS = 15_000;
 
 export function NamespaceSelect() {
   const path = user.value && may('services.read') ? '/v1/namespaces' : null;
-  const declared = useAnswer<{ items: NamespaceView[] }>(path, NAMESPACES_MS).value?.items ?? [];
+  const declared = usePolling<{ items: NamespaceView[] }>(path, NAMESPACES_MS).value?.items ?? [];
   const chosen = chosenNamespace.value;
   const names = new Set([
     ...declared.map(({ name }) => name),

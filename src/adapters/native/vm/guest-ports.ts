@@ -11,7 +11,7 @@ import type { QmpClient } from './qmp.ts';
  * A guest without a network does not refuse connections, so its port counts as closed after this
  * timeout.
  */
-const ANSWER_MS = 500;
+const RESPONSE_MS = 500;
 const POLL_MS = 10;
 
 export async function isGuestListening(
@@ -28,7 +28,7 @@ export async function isGuestListening(
   };
   socket.on('error', noteClosed).on('end', noteClosed).resume();
   try {
-    const endMs = clock.elapsedMs() + ANSWER_MS;
+    const endMs = clock.elapsedMs() + RESPONSE_MS;
     for (;;) {
       const [wasClosed, isLate] = [isClosed, clock.elapsedMs() >= endMs];
       const accepted = await listAccepted(qmp, hostPort);

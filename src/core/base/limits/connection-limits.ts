@@ -61,7 +61,7 @@ export const connectionLimits = {
    */
   tunnelSilenceMs: 20_000,
   /** Time without a response after which new connections use another tunnel. */
-  tunnelAnswerMs: 3_000,
+  tunnelResponseMs: 3_000,
   /** Time for the first instance to start, for a service that runs only while it has users. */
   serviceStartMs: 30_000,
   /** Time for an instance to accept a connection before the next instance is tried. */

@@ -9,9 +9,9 @@ export const oidcLimits = {
   /** Verified ID tokens that an orchestrator caches. Protects its memory. */
   oidcTokens: 4_096,
   /** Size of a response from the identity provider. Protects memory. */
-  oidcAnswerBytes: 256 * 1024,
+  oidcResponseBytes: 256 * 1024,
   /** Time for the identity provider to respond. Protects the requests that wait for it. */
-  oidcAnswerMs: 3_000,
+  oidcResponseMs: 3_000,
   /** Age at which the keys of the provider are fetched again. Protects against stolen keys. */
   oidcKeysMs: 10 * 60_000,
   /**

@@ -27,7 +27,7 @@ export const placementLimits = {
    */
   policyModuleOutputBytes: 1024 * 1024,
   /** Responses of a policy module that an orchestrator caches. Protects its memory. */
-  policyModuleAnswers: 128,
+  policyModuleResponses: 128,
   /** Moves of one `tendril rebalance`. Protects the nodes from too many starts at once. */
   rebalanceMoves: 1_000,
   /** Candidates that one plan of `tendril rebalance` compares. Protects the orchestrator's CPU. */

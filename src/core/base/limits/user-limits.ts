@@ -53,7 +53,7 @@ export const userLimits = {
    * Size of a DNS query. Protects the memory of the DNS server. Most queries take less than 100
    * bytes.
    */
-  dnsQuestionBytes: 4_096,
+  dnsQueryBytes: 4_096,
   /**
    * Size of a DNS response over UDP. Protects against fragmentation, which makes resolvers lose
    * responses. A longer response is sent over TCP.
@@ -64,24 +64,24 @@ export const userLimits = {
    * from floods, and third parties from responses to spoofed queries. Above the limit, a resolver
    * has to use TCP, where each address has the same limit.
    */
-  dnsQuestionsPerNetwork: 200,
+  dnsQueriesPerNetwork: 200,
   /**
    * Time until one more DNS query from the same network is answered. Protects the orchestrator from
    * floods, and third parties from responses to spoofed queries.
    */
-  dnsQuestionPerNetworkMs: 10,
+  dnsQueryPerNetworkMs: 10,
   /** Networks whose DNS query rate is tracked. Protects the memory of the DNS server. */
   dnsNetworks: 4_096,
   /**
    * Burst of DNS queries from all networks that are answered, counted separately for UDP and TCP.
    * Protects the orchestrator.
    */
-  dnsQuestions: 2_000,
+  dnsQueries: 2_000,
   /**
    * Time until one more DNS query from any network is answered. Protects the orchestrator from
    * floods.
    */
-  dnsQuestionMs: 1,
+  dnsQueryMs: 1,
   /** DNS queries that wait for an instance or for the leader. Protects memory. */
   dnsWaiting: 1_000,
   /**

@@ -295,7 +295,7 @@ export class ChildSessions {
     const member = must(state.children.get(child), `child ${child}`);
     const link = observations.getOrCreate(child, observingSinceMs);
     const heartbeatMs = this.#heartbeatMsOf(child);
-    const isAnswer = isGreeting || heartbeatMs !== link.sentHeartbeatMs;
+    const isResponse = isGreeting || heartbeatMs !== link.sentHeartbeatMs;
     // The response to the hello sets the interval before the child sends any heartbeat.
     link.heartbeatMs = isGreeting ? heartbeatMs : Math.max(link.heartbeatMs, heartbeatMs);
     link.sentHeartbeatMs = heartbeatMs;
@@ -306,7 +306,7 @@ export class ChildSessions {
       link,
       isGreeting || hasNewGroup ? this.#role.orchestrators() : null,
     );
-    const context = { session, news, isAnswer, heartbeatMs, cluster };
+    const context = { session, news, isResponse, heartbeatMs, cluster };
     const messages = desiredSince(state, member, known, context);
     for (const message of messages) this.#context.emit({ type: 'sendToChild', child, message });
     link.sentVersion = member.version;

@@ -92,7 +92,7 @@ interface DesiredContext {
   /** Settings to send along, or null if there are none. */
   readonly news: ChildNews | null;
   /** Whether a message must be sent even if nothing has changed. */
-  readonly isAnswer: boolean;
+  readonly isResponse: boolean;
   readonly heartbeatMs: number;
   /** The values of this orchestrator that services may use in templates. */
   readonly cluster: PlaceValues;
@@ -162,7 +162,7 @@ export function desiredSince(
   const { news } = context;
   if (
     messages.length === 0 &&
-    (context.isAnswer || news !== null || reached < member.version || from !== known)
+    (context.isResponse || news !== null || reached < member.version || from !== known)
   )
     messages.push(message({ from, to: member.version, more: false, set: [], unset: [] }));
   const [first, ...others] = messages;

@@ -14,7 +14,7 @@ import type {
   UpMessage,
 } from '../../model/messages/messages.ts';
 import type { Summary } from '../../model/messages/summary.ts';
-import type { PolicyQuestion } from '../../model/policy-module.ts';
+import type { PolicyQuery } from '../../model/policy-module.ts';
 import { PROTOCOL_VERSION } from '../../model/protocol-version.ts';
 import type { ClientRequest } from '../../model/requests.ts';
 import { type Position, serviceSpecSchema } from '../../model/spec/service.ts';
@@ -48,7 +48,7 @@ export class TestOrchestrator {
   readonly vouches: Extract<OrchestratorEffect, { type: 'vouch' }>[] = [];
   readonly featureEffects: FeatureEffect[] = [];
   /** The open question for the policy module. */
-  question: PolicyQuestion | null = null;
+  question: PolicyQuery | null = null;
   snapshot = '';
   readonly entries: string[] = [];
   /** What it does while the leadership is handed over, or while no quorum takes part. */

@@ -3,7 +3,7 @@ import type { FastifyRequest } from 'fastify';
 import { inCluster, listsBelow } from '../../../api/child-clusters.ts';
 import { type Api, callSignal, type RouteContext } from '../../../api/context.ts';
 import { invalid } from '../../../api/errors.ts';
-import { type PoolAnswer, poolAnswerSchema, poolQuerySchema } from '../../../api/schemas.ts';
+import { type PoolAnswer, poolQuerySchema, poolResponseSchema } from '../../../api/schemas.ts';
 import { parsePosition } from '../../../core/base/position.ts';
 import { parseSelector } from '../../../core/model/selector.ts';
 import type { FreeNodeView } from '../../../core/model/views/views.ts';
@@ -27,7 +27,7 @@ export function poolRoutes(api: Api, context: RouteContext): void {
           'With recursive=true, the free nodes of all clusters below are included. With `near`, the nearest come first.',
         tags: ['nodes'],
         querystring: poolQuerySchema,
-        response: { 200: poolAnswerSchema },
+        response: { 200: poolResponseSchema },
       },
       config: { permission: 'nodes.read', reachesClusters: true },
     },
@@ -46,7 +46,7 @@ export function poolRoutes(api: Api, context: RouteContext): void {
             ...(exact ? { exact: 'true' } : {}),
             ...(limit === undefined ? {} : { limit: String(limit) }),
           },
-          schema: poolAnswerSchema,
+          schema: poolResponseSchema,
           withinMs: withinMs ?? context.limits.childAnswerMs,
           signal: callSignal(reply, context.clock).signal,
         },

@@ -58,8 +58,8 @@ export type NodeLifeEffect =
  * A node that is cut off from its cluster queries its home after this time, and then at growing
  * intervals.
  */
-const FIRST_QUESTION_MS = 30_000;
-const LAST_QUESTION_MS = 600_000;
+const FIRST_QUERY_MS = 30_000;
+const LAST_QUERY_MS = 600_000;
 const ENTER_PAUSE_MS = 500;
 const RESTART_PAUSE_MS = 5_000;
 /** After this time, the node reports that it cannot join. */
@@ -264,7 +264,7 @@ export class NodeLife {
   }
 
   #askLater(nowMs: number): void {
-    this.#askAtMs = nowMs + backOffMs(this.#questions, FIRST_QUESTION_MS, LAST_QUESTION_MS);
+    this.#askAtMs = nowMs + backOffMs(this.#questions, FIRST_QUERY_MS, LAST_QUERY_MS);
     this.#questions += 1;
   }
 

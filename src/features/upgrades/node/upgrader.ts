@@ -20,7 +20,7 @@ import type { Logger } from '../../../ports/logger.ts';
 import type { UpgradeOrder, UpgradeReport } from '../core/schema.ts';
 
 /** Time for the response to an order to be sent before the node stops. */
-const ANSWER_MS = 200;
+const RESPONSE_MS = 200;
 const PLATFORM = `${process.platform}-${process.arch}`;
 
 export interface UpgraderComponents {
@@ -163,7 +163,7 @@ export class Upgrader {
       throw new CodedError('conflict', 'another upgrade has prepared its package on this node');
     this.#state = { phase: 'restarting' };
     logger.info({ version }, 'starting a new version on trial');
-    clock.startTimer(ANSWER_MS, () => restart(state.replace));
+    clock.startTimer(RESPONSE_MS, () => restart(state.replace));
   }
 
   #confirm({ version }: UpgradeOrder): void {
@@ -171,7 +171,7 @@ export class Upgrader {
     if (this.#state.phase !== 'trial' || version !== this.#init.version) return;
     this.#state = { phase: 'restarting' };
     logger.info({ version }, 'the version has passed its trial');
-    clock.startTimer(ANSWER_MS, () => process.send?.(CONFIRMED));
+    clock.startTimer(RESPONSE_MS, () => process.send?.(CONFIRMED));
   }
 }
 

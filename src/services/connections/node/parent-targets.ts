@@ -12,7 +12,7 @@ import { isRefusal, listTargets } from './list-targets.ts';
 /** How long a service's instance list is cached before the parent is asked again. */
 const LIST_AGE_MS = 1_000;
 /** Shorter than `limits.connectMs`, within which the requesting node expects a connection. */
-const PARENT_ANSWER_MS = 1_000;
+const PARENT_RESPONSE_MS = 1_000;
 
 interface CachedTargets {
   readonly targets: readonly ServiceTarget[];
@@ -45,7 +45,7 @@ export class ParentTargets {
     const answer = this.#ask(key, service, found);
     const known = last?.targets ?? assignedTargets(state, found.assignment, service);
     if (known.length === 0) return answer;
-    const late = sleep(this.#clock, PARENT_ANSWER_MS).then(() => known);
+    const late = sleep(this.#clock, PARENT_RESPONSE_MS).then(() => known);
     return Promise.race([answer, late]).catch((error: unknown) => {
       if (error instanceof CodedError && !isRefusal(error)) return known;
       throw error;

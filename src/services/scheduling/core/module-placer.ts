@@ -9,7 +9,7 @@ import type { ModuleFacts } from '../../../core/model/views/decisions.ts';
 import type { RefusalView } from '../../../core/model/views/views.ts';
 import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
 import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts';
-import { questionOf } from '../../../core/placement/policy-question.ts';
+import { buildPolicyQuery } from '../../../core/placement/policy-query.ts';
 import { type RankedChoice, Ranking } from '../../../core/placement/ranking.ts';
 import type { Candidate } from '../../../core/placement/requirement.ts';
 import { refusalsOf, type ScoredCandidate } from '../../../core/placement/scoring.ts';
@@ -40,7 +40,7 @@ export class ModulePlacer {
     const fitting = ranking.fitting(exclude);
     if (fitting.length === 0) return refused(refusalsOf({ ...demand, exclude }, candidates));
     const service = must(this.#context.state.services.get(serviceKey), 'the service');
-    const question = questionOf(
+    const question = buildPolicyQuery(
       describeService(service, demanded),
       fitting.map(({ candidate }) => candidate),
     );

@@ -15,11 +15,7 @@ import { must } from '../../../core/base/assert.ts';
 import { backOffMs } from '../../../core/base/back-off.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { TokenBucket } from '../../../core/base/token-bucket.ts';
-import type {
-  PolicyAnswer,
-  PolicyQuestion,
-  PolicyScores,
-} from '../../../core/model/policy-module.ts';
+import type { PolicyAnswer, PolicyQuery, PolicyScores } from '../../../core/model/policy-module.ts';
 import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
 
 const NEW_MS = 5_000;
@@ -33,7 +29,7 @@ const RETRY_MAX_MS = 60_000;
 const REPEAT_EVENT_MS = 600_000;
 const SUBJECT = 'policy-module';
 
-interface AskedQuestion {
+interface SentQuery {
   /** Identical for queries about the same service and the same candidate names. */
   readonly topic: string;
   readonly hash: string;
@@ -41,7 +37,7 @@ interface AskedQuestion {
   readonly placements: number;
 }
 
-interface KeptAnswer extends AskedQuestion {
+interface CachedResponse extends SentQuery {
   /** Null if the module has failed. */
   readonly scores: PolicyScores | null;
   readonly atMs: number;
@@ -55,9 +51,9 @@ interface ModuleOutage {
 export class ModuleScores {
   readonly #context: OrchestratorContext;
   /** By topic, the oldest first. */
-  readonly #answers = new Map<string, KeptAnswer>();
+  readonly #answers = new Map<string, CachedResponse>();
   /** `service` is null for a retry that no service is waiting for. */
-  #open: (AskedQuestion & { readonly service: string | null }) | null = null;
+  #open: (SentQuery & { readonly service: string | null }) | null = null;
   /** The service whose response has arrived. */
   #answered: string | null = null;
   /** The services that wait for their turn to ask, in order. */
@@ -68,7 +64,7 @@ export class ModuleScores {
   /** Services for which the module has excluded all candidates, and since when. */
   readonly #excludedAtMs = new Map<string, number>();
   #outage: ModuleOutage | null = null;
-  #lastQuestion: PolicyQuestion | null = null;
+  #lastQuery: PolicyQuery | null = null;
   #placedInRound = 0;
   readonly #warnings = new TokenBucket({ burst: 5, oneEachMs: 60_000, nowMs: 0 });
   /** The messages of warnings since the last outage has ended, and their times. */
@@ -118,8 +114,8 @@ export class ModuleScores {
    * Returns null if the built-in policy decides, and `awaited` if the service must wait. It becomes
    * due when it can proceed.
    */
-  scoresFor(service: string, question: PolicyQuestion): PolicyScores | null | 'awaited' {
-    this.#lastQuestion = question;
+  scoresFor(service: string, question: PolicyQuery): PolicyScores | null | 'awaited' {
+    this.#lastQuery = question;
     if (this.#outage) return null; // policy-module/skip-when-down
     if (this.isWaiting(service)) return 'awaited';
     const asked = this.#identify(question);
@@ -156,7 +152,7 @@ export class ModuleScores {
     const scores = answer.ok ? answer.value : null;
     this.#answers.set(asked.topic, { ...asked, scores, atMs: nowMs });
     const [oldest] = this.#answers.keys();
-    if (oldest !== undefined && this.#answers.size > limits.policyModuleAnswers)
+    if (oldest !== undefined && this.#answers.size > limits.policyModuleResponses)
       this.#answers.delete(oldest);
   }
 
@@ -169,13 +165,13 @@ export class ModuleScores {
     }
     for (const service of this.#outdated) if (state.services.has(service)) feed.serviceDue(service);
     this.#outdated.clear();
-    if (!this.#outage || this.#open || !this.#lastQuestion) return;
+    if (!this.#outage || this.#open || !this.#lastQuery) return;
     const pauseMs = backOffMs(this.#outage.failures - 1, RETRY_MIN_MS, RETRY_MAX_MS);
     if (Math.abs(nowMs - this.#outage.sinceMs) >= pauseMs)
-      this.#ask(null, this.#lastQuestion, this.#identify(this.#lastQuestion));
+      this.#ask(null, this.#lastQuery, this.#identify(this.#lastQuery));
   }
 
-  #identify(question: PolicyQuestion): AskedQuestion {
+  #identify(question: PolicyQuery): SentQuery {
     const { init, state } = this.#context;
     const names = question.candidates.map(({ name }) => name);
     return {
@@ -185,7 +181,7 @@ export class ModuleScores {
     };
   }
 
-  #ask(service: string | null, question: PolicyQuestion, asked: AskedQuestion): void {
+  #ask(service: string | null, question: PolicyQuery, asked: SentQuery): void {
     this.#open = { ...asked, service };
     this.#turn = null;
     this.#context.emit({ type: 'askPolicyModule', question });

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { ok } from '../../../core/base/result.ts';
-import { questionOf } from '../../../core/placement/policy-question.ts';
+import { buildPolicyQuery } from '../../../core/placement/policy-query.ts';
 import { node } from '../../../core/placement/testing/candidates.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import { silentLogger } from '../../../ports/logger.ts';
@@ -15,7 +15,7 @@ const path = join(directory, 'module.mjs');
 afterAll(() => rmSync(directory, { recursive: true }));
 
 const resources = { cpuMilli: 100, memoryBytes: 1, diskBytes: 0 };
-const question = questionOf(
+const question = buildPolicyQuery(
   { name: 'web', labels: {}, runtime: 'process', resources, policy: null },
   [node('n1'), node('n2')],
 );

@@ -14,7 +14,7 @@ import type { Position, ServiceSpec } from '../../../core/model/spec/service.ts'
 import type { Observations } from '../../../core/orchestrator/children/observations.ts';
 import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
-import { centreOf } from '../../../core/placement/policy-question.ts';
+import { centreOf } from '../../../core/placement/policy-query.ts';
 
 /** In percent. An instance with less free CPU than this gets no more users. */
 const MIN_FREE_CPU = 15;

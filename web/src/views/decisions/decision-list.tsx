@@ -4,7 +4,7 @@ import { scopeOfInstance } from '../../../../src/core/access/scopes.ts';
 import type { ChainVerdict, DecisionRecord } from '../../../../src/core/model/views/decisions.ts';
 import { DialogButton } from '../../actions/action-dialog.tsx';
 import { Command } from '../../actions/command.tsx';
-import { useAnswer } from '../../api/use-answer.ts';
+import { usePolling } from '../../api/use-polling.ts';
 import { ageColumn, linkColumn } from '../../components/columns.tsx';
 import { Dialog } from '../../components/dialog.tsx';
 import { Page } from '../../components/page.tsx';
@@ -32,7 +32,7 @@ const COLUMNS: readonly TableColumn<DecisionRecord>[] = [
 
 export function DecisionList() {
   const path = `/v1/decisions?limit=${DECISIONS_SHOWN}`;
-  const { value, error } = useAnswer<{ items: DecisionRecord[] }>(path);
+  const { value, error } = usePolling<{ items: DecisionRecord[] }>(path);
   const verify = (
     <DialogButton label="Verify">
       {(close) => (
@@ -67,7 +67,7 @@ export function DecisionList() {
 }
 
 function Verdict() {
-  const { value, error } = useAnswer<ChainVerdict>('/v1/decisions/verify', VERIFY_MS);
+  const { value, error } = usePolling<ChainVerdict>('/v1/decisions/verify', VERIFY_MS);
   if (value === null) return error ? <ErrorNotice error={error} /> : <Loading />;
   const { problem, records, tip } = value;
   if (problem) return <Notice health="bad" title={`Decision ${problem.number} ${problem.what}`} />;

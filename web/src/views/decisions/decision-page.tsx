@@ -7,7 +7,7 @@ import type {
   PlacementFacts,
 } from '../../../../src/core/model/views/decisions.ts';
 import { Command } from '../../actions/command.tsx';
-import { useAnswer } from '../../api/use-answer.ts';
+import { usePolling } from '../../api/use-polling.ts';
 import { Age } from '../../components/age.tsx';
 import { Badge } from '../../components/badge.tsx';
 import { Meter } from '../../components/meter.tsx';
@@ -22,7 +22,7 @@ const RECORD_MS = 30_000;
 
 export function DecisionPage({ name }: { readonly name: string }) {
   const path = `/v1/decisions/${encodeURIComponent(name)}`;
-  const { value: record, error } = useAnswer<DecisionRecord>(path, RECORD_MS);
+  const { value: record, error } = usePolling<DecisionRecord>(path, RECORD_MS);
   if (record === null)
     return <Unanswered noun="decision" view="decisions" name={name} error={error} />;
   const { instance, service, choice, cause, seen, replaces, leader, term, votes } = record;

@@ -9,7 +9,7 @@ import {
 } from '../../../../src/features/micro-clouds/cli/free-node-texts.ts';
 import type { TopologyView } from '../../../../src/features/micro-clouds/core/kinds/topology/schema.ts';
 import { ApplyButton } from '../../actions/apply-button.tsx';
-import { useAnswer } from '../../api/use-answer.ts';
+import { usePolling } from '../../api/use-polling.ts';
 import { ageColumn, linkColumn, stateColumn } from '../../components/columns.tsx';
 import { Page, Section } from '../../components/page.tsx';
 import { Empty, ErrorNotice, Loading } from '../../components/states.tsx';
@@ -97,7 +97,7 @@ export function TopologyList() {
 }
 
 function PoolTable() {
-  const { value, error } = useAnswer<PoolAnswer>('/v1/pool');
+  const { value, error } = usePolling<PoolAnswer>('/v1/pool');
   if (value === null) return error ? <ErrorNotice error={error} /> : <Loading />;
   return (
     <Table

@@ -2,7 +2,7 @@
 import './micro-clouds.css';
 import { formatSeconds } from '../../../../src/cli/output/age.ts';
 import type { OperationView } from '../../../../src/features/micro-clouds/core/operation.ts';
-import { useAnswer } from '../../api/use-answer.ts';
+import { usePolling } from '../../api/use-polling.ts';
 import { Age } from '../../components/age.tsx';
 import { Badge } from '../../components/badge.tsx';
 import { stateColumn } from '../../components/columns.tsx';
@@ -50,7 +50,7 @@ const COLUMNS: readonly TableColumn<MemberRow>[] = [
 
 export function TopologyPage({ name }: { readonly name: string }) {
   const topology = topologies.value.find((one) => one.name === name);
-  const { value, error } = useAnswer<{ items: OperationView[] }>('/v1/operations', OPERATIONS_MS);
+  const { value, error } = usePolling<{ items: OperationView[] }>('/v1/operations', OPERATIONS_MS);
   if (!topology) return <Missing noun="topology" name={name} view="micro-clouds" />;
   const operations = value?.items.filter((one) => one.topology === name).toReversed() ?? [];
   const condition = topologyCondition(topology);

@@ -1,7 +1,7 @@
 /** The nodes of this orchestrator and of all clusters below it. */
 import { useMemo } from 'preact/hooks';
 import type { NodeList } from '../../../../src/api/schemas.ts';
-import { useAllNodes } from '../../api/use-answer.ts';
+import { useAllNodes } from '../../api/use-polling.ts';
 import { children, compareNames } from '../../state/live.ts';
 
 /** The watch sends neither the nodes of clusters nor the resource usage of any node. */

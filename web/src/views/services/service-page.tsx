@@ -11,7 +11,7 @@ import type {
   VersionView,
 } from '../../../../src/core/model/views/views.ts';
 import { ServiceActions } from '../../actions/service-actions.tsx';
-import { useAnswer } from '../../api/use-answer.ts';
+import { usePolling } from '../../api/use-polling.ts';
 import { Usage } from '../../charts/usage.tsx';
 import { Age } from '../../components/age.tsx';
 import { Badge } from '../../components/badge.tsx';
@@ -35,7 +35,7 @@ export function ServicePage({ name }: { readonly name: string }) {
   const service = services.value.find((one) => one.name === name);
   const isOwn = service?.owner === 'user';
   const versionsPath = isOwn ? `/v1/services/${encodeURIComponent(name)}/versions` : null;
-  const versions = useAnswer<{ items: VersionView[] }>(versionsPath).value?.items ?? [];
+  const versions = usePolling<{ items: VersionView[] }>(versionsPath).value?.items ?? [];
   if (!service) return <Missing noun="service" name={name} view="services" />;
   const mayChange = isOwn && may('services.write', namespaceOf(name));
   const own = instances.value.filter((one) => one.service === name);

@@ -1,7 +1,7 @@
 /** The users of a self-organising service: on the map, and in tables. */
 import type { ServiceUsersView } from '../../../../src/core/model/spec/self-organising.ts';
 import type { InstanceView, ServiceView } from '../../../../src/core/model/views/views.ts';
-import { useAnswer } from '../../api/use-answer.ts';
+import { usePolling } from '../../api/use-polling.ts';
 import { ageColumn, linkColumn } from '../../components/columns.tsx';
 import { Meter } from '../../components/meter.tsx';
 import { Columns, Section } from '../../components/page.tsx';
@@ -74,7 +74,7 @@ interface ServiceUsersProps {
 
 export function ServiceUsers({ service, instances }: ServiceUsersProps) {
   const path = `/v1/services/${encodeURIComponent(service.name)}/users`;
-  const { value: users, error } = useAnswer<ServiceUsersView>(path, USERS_MS);
+  const { value: users, error } = usePolling<ServiceUsersView>(path, USERS_MS);
   if (users === null) return <ErrorNotice error={error} />;
   const limitMs = service.spec.selfOrganising?.latency;
   return (

@@ -8,7 +8,7 @@ import { ActionButton } from '../../actions/action-dialog.tsx';
 import { cancelRun } from '../../actions/actions.ts';
 import { Command } from '../../actions/command.tsx';
 import { Logs } from '../../actions/logs.tsx';
-import { useAnswer } from '../../api/use-answer.ts';
+import { usePolling } from '../../api/use-polling.ts';
 import { Age } from '../../components/age.tsx';
 import { Badge } from '../../components/badge.tsx';
 import { stateColumn } from '../../components/columns.tsx';
@@ -39,7 +39,7 @@ const PART_COLUMNS: readonly TableColumn<NumberedPart>[] = [
 ];
 
 export function RunPage({ name: id }: { readonly name: string }) {
-  const { value: run, error } = useAnswer<RunView>(`/v1/runs/${encodeURIComponent(id)}`, RUNS_MS);
+  const { value: run, error } = usePolling<RunView>(`/v1/runs/${encodeURIComponent(id)}`, RUNS_MS);
   if (run === null) return <Unanswered noun="run" name={id} view="tasks" error={error} />;
   const { name, createdAtMs, endedAtMs, parts, state } = run;
   const reason = parts.find((part) => part.state === state && part.reason !== '')?.reason;

@@ -4,7 +4,7 @@ import { scopeOfRun } from '../../../../src/core/access/scopes.ts';
 import { resultOf } from '../../../../src/features/tasks/cli/run-texts.ts';
 import type { RunView } from '../../../../src/features/tasks/core/run-view.ts';
 import type { TaskState } from '../../../../src/features/tasks/core/task.ts';
-import { useAnswer } from '../../api/use-answer.ts';
+import { usePolling } from '../../api/use-polling.ts';
 import { ageColumn, linkColumn, stateColumn } from '../../components/columns.tsx';
 import { ErrorNotice, Loading } from '../../components/states.tsx';
 import { Table, type TableColumn } from '../../components/table.tsx';
@@ -56,7 +56,7 @@ type RunList = { readonly items: readonly RunView[] };
 
 export function RunTable({ task }: { readonly task?: string }) {
   const ofTask = task === undefined ? '' : `&task=${encodeURIComponent(task)}`;
-  const newest = useAnswer<RunList>(`/v1/runs?newest=true&limit=${RUNS_SHOWN}${ofTask}`, RUNS_MS);
+  const newest = usePolling<RunList>(`/v1/runs?newest=true&limit=${RUNS_SHOWN}${ofTask}`, RUNS_MS);
   const { value, error } = newest;
   if (value === null) return error ? <ErrorNotice error={error} /> : <Loading />;
   const rows = value.items

@@ -5,7 +5,7 @@ import { startsOf } from '../../../../src/features/tasks/core/kinds/task/columns
 import type { TaskView } from '../../../../src/features/tasks/core/kinds/task/schema.ts';
 import { ApplyButton } from '../../actions/apply-button.tsx';
 import { Command } from '../../actions/command.tsx';
-import { useAnswer } from '../../api/use-answer.ts';
+import { usePolling } from '../../api/use-polling.ts';
 import { Age } from '../../components/age.tsx';
 import { linkColumn, stateColumn } from '../../components/columns.tsx';
 import { Columns, Facts, Page, Section } from '../../components/page.tsx';
@@ -43,8 +43,8 @@ function lastRunCondition({ lastRun }: TaskView): HealthCondition {
 export function TaskList() {
   // A watch sends tasks and queues when they are applied, but not when their runs change.
   const declared =
-    useAnswer<{ items: TaskView[] }>('/v1/tasks', RUNS_MS).value?.items ?? tasks.value;
-  const queues = useAnswer<{ items: QueueView[] }>('/v1/queues', RUNS_MS).value?.items;
+    usePolling<{ items: TaskView[] }>('/v1/tasks', RUNS_MS).value?.items ?? tasks.value;
+  const queues = usePolling<{ items: QueueView[] }>('/v1/queues', RUNS_MS).value?.items;
   return (
     <Page title="Tasks" actions={<ApplyButton needs="tasks.write" />}>
       <Columns>

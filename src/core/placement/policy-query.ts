@@ -2,14 +2,14 @@
 import { enclose } from '../capacity/geo.ts';
 import { compareText } from '../capacity/groups.ts';
 import type { SummaryGroup } from '../model/messages/summary.ts';
-import type { PolicyCandidate, PolicyQuestion, PolicyService } from '../model/policy-module.ts';
+import type { PolicyCandidate, PolicyQuery, PolicyService } from '../model/policy-module.ts';
 import type { Position } from '../model/spec/service.ts';
 import type { Candidate } from './requirement.ts';
 
-export function questionOf(
+export function buildPolicyQuery(
   service: PolicyService,
   candidates: readonly Candidate[],
-): PolicyQuestion {
+): PolicyQuery {
   const sorted = candidates.toSorted((a, b) => compareText(a.name, b.name));
   return { service, candidates: sorted.map(describeCandidate) };
 }

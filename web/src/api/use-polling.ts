@@ -7,7 +7,7 @@ import { may, user } from '../state/user.ts';
 import { request } from './client.ts';
 import { type RequestError, toRequestError } from './error.ts';
 
-export interface PolledAnswer<T> {
+export interface PolledResponse<T> {
   /** The last response, or null if none has arrived yet. */
   readonly value: T | null;
   /** Null unless the last request failed. */
@@ -25,13 +25,13 @@ const PAUSE_MAX_MS = 30_000;
 const TIMEOUT_MS = 60_000;
 
 /** Polls `path` while the component is shown. A null `path` disables polling. */
-export function useAnswer<T>(
+export function usePolling<T>(
   path: string | null,
   everyMs = EVERY_MS,
   get: Getter<T> = request,
-): PolledAnswer<T> {
+): PolledResponse<T> {
   const key = `${clusterPath.value.join('/')} ${path}`;
-  const [answer, setAnswer] = useState<PolledAnswer<T> & { readonly key: string }>();
+  const [answer, setAnswer] = useState<PolledResponse<T> & { readonly key: string }>();
   useEffect(() => {
     if (path === null) return;
     return poll<T>(path, everyMs, (next) => setAnswer({ ...next, key }), get);
@@ -40,9 +40,9 @@ export function useAnswer<T>(
 }
 
 /** The nodes of this orchestrator and of the clusters below it, page by page. */
-export function useAllNodes(everyMs: number): PolledAnswer<NodeList> {
+export function useAllNodes(everyMs: number): PolledResponse<NodeList> {
   const isAllowed = may('nodes.read') || user.value?.roles.some(({ clusters }) => clusters.length);
-  return useAnswer(isAllowed ? '/v1/nodes?recursive=true' : null, everyMs, async (path, options) =>
+  return usePolling(isAllowed ? '/v1/nodes?recursive=true' : null, everyMs, async (path, options) =>
     joinNodePages(await readPages(path, (paged) => request<NodeList>(paged, options))),
   );
 }
@@ -51,7 +51,7 @@ export function useAllNodes(everyMs: number): PolledAnswer<NodeList> {
 export function poll<T>(
   path: string,
   everyMs: number,
-  listener: (answer: PolledAnswer<T>) => void,
+  listener: (answer: PolledResponse<T>) => void,
   get: Getter<T> = request,
 ): () => void {
   const stopped = new AbortController();
