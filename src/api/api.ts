@@ -25,9 +25,6 @@ import { limits as defaultLimits } from '../core/base/limits/limits.ts';
 import { CodedError } from '../core/model/errors.ts';
 import { TUNNEL_PATH } from '../core/model/messages/connections.ts';
 import { REPLICAS_HEADER } from '../core/model/messages/leadership.ts';
-import { FEATURE_ROUTES } from '../features/api.ts';
-import { BlobAccess } from '../features/artifacts/api/blob-access.ts';
-import { PIECE_TYPE } from '../features/artifacts/api/blobs.ts';
 import { DEBUG_PATH } from '../features/debug/core/schema.ts';
 import { asRequest } from '../io/web-socket-proxy.ts';
 import { nodeConnectionRoutes } from '../services/connections/api/node-connections.ts';
@@ -101,7 +98,6 @@ export async function createApi(
     limits,
     streams: new OpenStreams({ clock: components.clock, identify: senders.identify }, limits),
     listTurns: new FairQueue(setImmediate),
-    blobAccess: components.blobs && new BlobAccess(components.blobs, components.clock),
   };
   const served = new Set<Duplex>();
   let handler: RequestListener = () => {};
@@ -124,7 +120,6 @@ export async function createApi(
   const routes: string[] = [];
   app.addHook('onRoute', ({ method, url }) => void routes.push(`${method} ${url}`));
   addBodyParser(app);
-  addPieceParser(app);
   addHooks(app, context, senders);
   addRateLimits(app, components);
   app.setErrorHandler((error, request, reply) => respondWithError(context, error, request, reply));
@@ -203,7 +198,7 @@ function addRoutes(routes: Api, context: RouteContext): void {
     directoryRoutes(routes, context.replicas);
   }
   if (context.admission) joiningRoutes(routes, context, context.admission);
-  for (const addFeatureRoutes of FEATURE_ROUTES) addFeatureRoutes(routes, context);
+  for (const feature of context.features) feature.addRoutes(routes, context);
 }
 
 function addBodyParser(app: Api): void {
@@ -220,13 +215,6 @@ function addBodyParser(app: Api): void {
     if (isBeforeToken(request.routeOptions.config)) unverifiedBodies.add(request.ip, parse);
     else parse();
   });
-}
-
-/** Adds the body parser for pieces of blobs, which have the same size limit as any other body. */
-function addPieceParser(app: Api): void {
-  app.addContentTypeParser(PIECE_TYPE, { parseAs: 'buffer' }, (_request, body, done) =>
-    done(null, body),
-  );
 }
 
 interface Senders {
@@ -254,7 +242,7 @@ function addHooks(
   app.addHook('onRoute', assertAccessIsNamed);
   app.decorateRequest('principal');
   app.decorateRequest('backend');
-  const components = { backend, blobAccess: context.blobAccess };
+  const components = { backend, features: context.features };
   app.addHook('onRequest', async (request, reply) => {
     const { config } = request.routeOptions;
     const isUser = !isBeforeToken(config);

@@ -9,7 +9,6 @@ import type { Identity, Principal, Scope } from '../core/access/principal.ts';
 import type { Result } from '../core/base/result.ts';
 import type { Declaration, ResourceKind } from '../core/kinds/kind.ts';
 import type { NodeUsageView } from '../core/model/messages/node-use.ts';
-import type { ObjectView } from '../core/model/object.ts';
 import type { RateLimit } from '../core/model/quota.ts';
 import type { ClientRequest, RequestOutcome, RequestRefusal } from '../core/model/requests.ts';
 import type { ServiceDirectory, ServiceUsersView } from '../core/model/spec/self-organising.ts';
@@ -31,9 +30,6 @@ import type {
   ViewChange,
   VolumeView,
 } from '../core/model/views/views.ts';
-import type { OperationView } from '../features/micro-clouds/core/operation.ts';
-import type { PoolNode } from '../features/micro-clouds/core/pool.ts';
-import type { RunSelection, RunView } from '../features/tasks/core/run-view.ts';
 import type { LogQuery } from '../ports/runtime.ts';
 
 /** The running instances that a change affects, grouped by what would happen to them. */
@@ -78,23 +74,6 @@ export interface Backend {
   usageOf(node: string): NodeUsageView;
   /** Empty for a subject that does not exist. */
   readingsOf(subject: ReadingSubject): ReadingsView;
-  /** Changes of topologies, oldest first. */
-  operations(): readonly OperationView[];
-  runs(selection: RunSelection): readonly RunView[];
-  run(id: string): RunView | null;
-  /**
-   * Resolves when the run has finished or does not exist, or at the latest when `signal` aborts.
-   */
-  runEnds(id: string, signal: AbortSignal): Promise<void>;
-  readonly objects: {
-    get(key: string): ObjectView | undefined;
-    /**
-     * The objects that match `pattern` and whose key comes after `after`, in alphabetical order.
-     */
-    matching(pattern: string, after?: string): ObjectView[];
-  };
-  /** The free nodes that are connected. */
-  pool(): readonly PoolNode[];
   tokens(): readonly TokenView[];
   volumes(): readonly VolumeView[];
   /**

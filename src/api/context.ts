@@ -12,7 +12,6 @@ import type {
 import type { ZodTypeProvider } from 'fastify-type-provider-zod';
 import type { Permission } from '../core/access/permissions.ts';
 import type { Principal } from '../core/access/principal.ts';
-import type { ProgramObjects } from '../core/access/program-objects.ts';
 import type { FairQueue } from '../core/base/collections/fair-queue.ts';
 import type { limits } from '../core/base/limits/limits.ts';
 import type { ErrorCode } from '../core/model/errors.ts';
@@ -25,25 +24,15 @@ import type {
   SealedSecrets,
 } from '../core/model/messages/join.ts';
 import type { ChildPeer } from '../core/model/messages/membership.ts';
-import type { ObjectView } from '../core/model/object.ts';
 import type { OidcClient } from '../core/model/oidc.ts';
 import type { ClientRequest, RequestOutcome } from '../core/model/requests.ts';
-import type { BlobReference, BlobSender, FolderFile } from '../core/model/spec/artifact.ts';
 import { validate } from '../core/model/validation.ts';
-import type { Sender } from '../core/model/views/audit.ts';
 import type { GroupView, ReplicaPeer } from '../core/model/views/replicas.ts';
-import type { BlobAccess } from '../features/artifacts/api/blob-access.ts';
-import type { DebugOrder } from '../features/debug/core/schema.ts';
-import type {
-  Formation,
-  FormationProblem,
-  FoundRequest,
-} from '../features/micro-clouds/core/formation.ts';
-import type { UpgradeOrder, UpgradeReport } from '../features/upgrades/core/schema.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { UserBackend } from './access/user-backend.ts';
 import type { Backend } from './backend.ts';
 import { invalid, refusalError } from './errors.ts';
+import type { ApiFeature } from './feature.ts';
 import { idempotencyKeySchema } from './schemas.ts';
 import type { OpenStreams } from './streams.ts';
 
@@ -82,18 +71,6 @@ export interface JoinService {
 }
 
 /**
- * Serves the free nodes of this orchestrator (src/features/micro-clouds/node/formation-handler.ts).
- */
-export interface FormationService {
-  /** Returns null if the node is free. Throws `not_a_member`. */
-  formationOf(peer: ChildPeer): Formation | null;
-  /** Rejects with a CodedError. */
-  found(peer: ChildPeer, request: FoundRequest): Promise<JoinResponse>;
-  /** Rejects with a CodedError. */
-  reportProblem(peer: ChildPeer, problem: FormationProblem): Promise<RequestOutcome>;
-}
-
-/**
  * The replicas of this orchestrator (src/drivers/replica/replica-join-handler.ts). All methods fail
  * with a CodedError.
  */
@@ -107,56 +84,6 @@ export interface ReplicaGroup {
   renew(peer: ReplicaPeer, body: unknown): Promise<IssuedCertificates>;
   secrets(peer: ReplicaPeer): Promise<SealedSecrets>;
   move(peer: ReplicaPeer, body: unknown): Promise<void>;
-}
-
-/**
- * The blobs of artifacts (src/features/artifacts/node/artifact-service.ts). All methods fail with a
- * CodedError.
- */
-export interface BlobService {
-  /** Throws `not_a_member` if the child was removed. */
-  checkChild(peer: ChildPeer): void;
-  /** Accepts a piece from a client. Returns how much of the blob this sender has sent. */
-  receive(
-    blob: BlobReference,
-    from: number,
-    piece: Uint8Array,
-    sender: BlobSender,
-  ): Promise<number>;
-  /** The blob's bytes from position `from` on. Fetches the blob if it is missing here. */
-  read(blob: BlobReference, from: number): Promise<AsyncIterable<Uint8Array>>;
-  /** The files of a folder whose file list is stored here. */
-  filesOf(folder: BlobReference): Promise<readonly FolderFile[]>;
-  /** Like `read`, but only if the whole blob is stored here. */
-  readOwn(blob: BlobReference, from: number): Promise<AsyncIterable<Uint8Array>>;
-  /**
-   * An object of the parent, or its last copy while the parent is offline. Null if there is none.
-   */
-  parentObject(key: string): Promise<ObjectView | null>;
-  /** Resolves when the blob is stored here, including all files if it is a folder. */
-  obtain(blob: BlobReference): Promise<void>;
-  /** Like `obtain`, but the child must have the contents or be allowed to read them. */
-  obtainFrom(child: string, blob: BlobReference): Promise<void>;
-  /** What an instance or a task of this child may do. Throws `not_found`. */
-  objectUsesOf(child: string, id: string): ProgramObjects;
-  readonly childReads: ChildReadRules;
-}
-
-/** What a child may read (src/features/artifacts/node/child-reads.ts). */
-export interface ChildReadRules {
-  /** Whether the child may read the object. If so, it may also download its contents. */
-  allowObject(child: string, object: ObjectView): boolean;
-  allowPackage(child: string, sha256: string): void;
-  mayRead(child: string, sha256: string): Promise<boolean>;
-}
-
-/** Upgrades (src/features/upgrades/node/upgrade-service.ts). All methods fail with a CodedError. */
-export interface UpgradeRouter {
-  /** Sends an order to a node or a replica of this orchestrator. */
-  send(node: string, order: UpgradeOrder, sender: Sender | undefined): Promise<UpgradeReport>;
-  /** Carries out an order on this replica. */
-  carryOut(order: UpgradeOrder): Promise<UpgradeReport>;
-  expectRestart(child: string): void;
 }
 
 export interface MintedToken {
@@ -184,22 +111,17 @@ export type ApiLimits = Pick<
 
 export interface ApiComponents {
   readonly backend: Backend;
+  readonly features: readonly ApiFeature[];
   readonly clock: Clock;
   readonly mintToken: (idPrefix: string) => MintedToken | Promise<MintedToken>;
   /** In a cluster, the endorsements that lead from its CA to the CAs of the levels above. */
   readonly endorsements?: () => Endorsement[] | undefined;
   /** If undefined, there are no routes for joining. */
   readonly admission?: JoinService | undefined;
-  /** If undefined, there are no routes for free nodes. */
-  readonly formations?: FormationService | undefined;
   /**
    * If undefined, there are no routes for replicas, because they do not keep the log themselves.
    */
   readonly replicas?: ReplicaGroup | undefined;
-  /** If undefined, there are no routes for artifacts, other than the routes for their names. */
-  readonly blobs?: BlobService | undefined;
-  /** If undefined, there are no routes for upgrades. */
-  readonly upgrades?: UpgradeRouter | undefined;
   /** The name of this orchestrator, and the address of a client, for the audit trail. */
   readonly name?: () => string;
   readonly addressOf?: (request: IncomingMessage) => string;
@@ -212,13 +134,6 @@ export interface ApiComponents {
   readonly replicaUrls?: (() => readonly string[]) | undefined;
   /** An instance's response to a Prometheus scrape. Rejects with a CodedError. */
   readonly readInstanceMetrics?: (id: string, signal: AbortSignal) => Promise<IncomingMessage>;
-  /** Takes over the socket of the request for a debug session. Rejects with a CodedError. */
-  readonly serveDebug?: (
-    request: IncomingMessage,
-    order: DebugOrder,
-    sender: Sender | undefined,
-    principal: Principal,
-  ) => Promise<void>;
   /** Handles the parent's requests before `handler`, as the TLS port does for other requests. */
   readonly gate?: RequestListener;
   /** Serves a tunnel that the parent opens to connect services. */
@@ -229,8 +144,6 @@ export interface ApiComponents {
 
 /** Routes use `request.backend`, which checks the rights of the user. */
 export interface RouteContext extends Omit<ApiComponents, 'backend'> {
-  /** Undefined without `blobs`. */
-  readonly blobAccess: BlobAccess | undefined;
   readonly limits: ApiLimits;
   readonly streams: OpenStreams;
   /** Lets users take turns at sending lists (paging/one-part-per-turn). */

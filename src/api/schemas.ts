@@ -7,10 +7,10 @@
  */
 
 import * as z from 'zod/mini';
-import { ID_PATTERN, NAME_HINT, NAME_PATTERN } from '../core/base/ids.ts';
+import { ID_PATTERN, NAME_HINT } from '../core/base/ids.ts';
 import { boundedString, maxItems } from '../core/base/length-checks.ts';
 import { limits } from '../core/base/limits/limits.ts';
-import { FULL_NAME_SOURCE, NAMESPACE_SOURCE } from '../core/base/namespaces.ts';
+import { FULL_NAME_SOURCE } from '../core/base/namespaces.ts';
 import { addressBytes } from '../core/base/networks.ts';
 import { PARENT_KEY_SOURCE } from '../core/base/parent-key.ts';
 import { KINDS } from '../core/kinds/registry.ts';
@@ -30,9 +30,6 @@ import {
 } from '../core/model/messages/join.ts';
 import { nodeUsageViewSchema } from '../core/model/messages/node-use.ts';
 import { fullNameSchema } from '../core/model/names.ts';
-import { keyPatternSchema, objectKeySchema, objectValueSchema } from '../core/model/object.ts';
-import { checkSelect } from '../core/model/selector-schema.ts';
-import { blobReferenceSchema, hashSchema } from '../core/model/spec/artifact.ts';
 import { serviceDirectorySchema } from '../core/model/spec/self-organising.ts';
 import {
   nameSchema,
@@ -56,9 +53,6 @@ import {
   versionViewSchema,
   volumeViewSchema,
 } from '../core/model/views/views.ts';
-import { artifactLimits } from '../features/artifacts/core/limits.ts';
-import { taskLimits } from '../features/tasks/core/limits.ts';
-import { checkProgram, taskSpecSchema } from '../features/tasks/core/task.ts';
 
 export function list<T extends z.core.$ZodType>(item: T) {
   return z.strictObject({ items: z.array(item) });
@@ -88,16 +82,6 @@ export const flag = z.pipe(
 // ---- requests
 
 export const nameParamsSchema = z.strictObject({ name: fullNameSchema });
-/** `backup-7`, or `shop_backup-7` in the namespace `shop`. */
-const runIdSchema = z
-  .string()
-  .check(
-    z.regex(
-      new RegExp(`^(?!default_)(?:${NAMESPACE_SOURCE}_)?${NAME_PATTERN.source.slice(1)}`),
-      `expected ${NAME_HINT}`,
-    ),
-  );
-export const runParamsSchema = z.strictObject({ name: runIdSchema });
 /**
  * A service name in a read request. A cluster also has its parent's services, such as
  * `parent:web-3`.
@@ -178,30 +162,6 @@ export const removeChildQuerySchema = z.strictObject({
 });
 export const replicaRoleBodySchema = z.strictObject({ role: z.enum(REPLICA_ROLES) });
 
-export const runSchema = z.strictObject({
-  /** The id also determines the namespace of the run. */
-  id: runIdSchema,
-  /** The name of a declared task. With `spec`, any human-readable name. */
-  name: fullNameSchema,
-  spec: z.optional(taskSpecSchema.check(checkSelect, checkProgram)),
-  /** Values for the parameters of the declared task. */
-  parameters: z.optional(z.record(z.string(), boundedString(limits.envValueBytes))),
-});
-/** A run as a client may write it. */
-export type RunSubmission = z.input<typeof runSchema>;
-export const submitRunsBodySchema = z.strictObject({
-  runs: z.array(runSchema).check(z.minLength(1), maxItems(taskLimits.taskSubmissions)),
-});
-export const blobParamsSchema = z.strictObject({ sha256: hashSchema });
-export const blobQuerySchema = z.strictObject({
-  bytes: integerText(limits.blobBytes),
-  from: integerText(limits.blobBytes),
-});
-/** The blobs that a voter is asked to copy in one request. */
-export const blobsBodySchema = z.strictObject({
-  blobs: z.array(blobReferenceSchema).check(maxItems(artifactLimits.objectsPerRequest)),
-});
-export const blobProgressSchema = z.strictObject({ received: z.int() });
 export const emptySchema = z.strictObject({});
 
 export const nodeConnectionsSchema = z.strictObject({
@@ -215,30 +175,6 @@ export const prometheusTargetsSchema = z.array(
     labels: z.record(z.string(), z.string()),
   }),
 );
-export const objectsQuerySchema = z.strictObject({
-  pattern: z._default(keyPatternSchema, '*'),
-  after: z.optional(objectKeySchema),
-});
-export const deleteObjectsQuerySchema = z.strictObject({ pattern: keyPatternSchema });
-export const objectParamsSchema = z.strictObject({ key: objectKeySchema });
-export const instanceObjectParamsSchema = z.strictObject({
-  ...instanceParamsSchema.shape,
-  ...objectParamsSchema.shape,
-});
-export const instanceObjectBodySchema = z.omit(objectValueSchema, { key: true, sharedWith: true });
-export const setObjectsBodySchema = z.strictObject({
-  objects: z
-    .array(objectValueSchema)
-    .check(z.minLength(1), maxItems(artifactLimits.objectsPerRequest)),
-});
-
-export const runsQuerySchema = z.strictObject({
-  after: z.optional(runIdSchema),
-  limit: z.optional(integerText(1_000)),
-  task: z.optional(fullNameSchema),
-  newest: z.optional(flag),
-});
-export const runQuerySchema = z.strictObject({ waitMs: z.optional(integerText(30_000)) });
 
 export const nodesQuerySchema = z.strictObject({
   recursive: z.optional(flag),

@@ -150,10 +150,9 @@ const FEATURE_DEPENDENCIES: Readonly<Record<string, readonly string[]>> = {
 
 /** The feature lists that are not part of the pure core. */
 const LAYER_OF_LIST: Readonly<Record<string, string>> = {
-  'api.ts': 'api',
   'cli.ts': 'cli',
-  'effects.ts': 'node',
   'node-calls.ts': 'node',
+  'replica.ts': 'node',
 };
 
 const FOLDER_FILES_MAX = 32;

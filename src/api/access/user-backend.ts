@@ -1,6 +1,7 @@
 /**
  * The orchestrator as one user sees it. Routes get no other backend, and the compiler requires each
- * new method of `Backend` to be added here.
+ * new method of `Backend` to be added here. Features check their own reads with `may`, `require`
+ * and `filter`.
  *
  *  - access/no-existence-leak: A list contains only what the user may read. A name outside the
  *    user's namespaces is refused before it is looked up, so the response does not reveal whether
@@ -11,13 +12,7 @@ import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
 import type { Permission } from '../../core/access/permissions.ts';
 import { isAllowed, type Principal, type Scope } from '../../core/access/principal.ts';
-import {
-  scopeOfInstance,
-  scopeOfName,
-  scopeOfObject,
-  scopeOfRun,
-  scopeOfVolume,
-} from '../../core/access/scopes.ts';
+import { scopeOfInstance, scopeOfName, scopeOfVolume } from '../../core/access/scopes.ts';
 import { limits } from '../../core/base/limits/limits.ts';
 import { namespaceOfId } from '../../core/base/namespaces.ts';
 import { refused } from '../../core/base/result.ts';
@@ -29,12 +24,11 @@ import type { ReadingSubject } from '../../core/model/views/readings-view.ts';
 import type { RebalanceRequest } from '../../core/model/views/rebalance.ts';
 import type { StatusView, ViewChange } from '../../core/model/views/views.ts';
 import { definitionOf } from '../../core/orchestrator/requests/requests.ts';
-import type { BlobAccess } from '../../features/artifacts/api/blob-access.ts';
-import type { RunSelection } from '../../features/tasks/core/run-view.ts';
 import { type ChildCall, callChild } from '../../io/node-client.ts';
 import type { LogQuery } from '../../ports/runtime.ts';
 import type { Backend } from '../backend.ts';
 import { refusalError } from '../errors.ts';
+import type { ApiFeature } from '../feature.ts';
 import { forwardingHeaders } from './forwarding.ts';
 import { Listings, viewsOf } from './listings.ts';
 import { checkPermission, scopeOfResource } from './needs.ts';
@@ -61,7 +55,7 @@ type Internal =
 
 export interface UserBackendComponents {
   readonly backend: Backend;
-  readonly blobAccess: BlobAccess | undefined;
+  readonly features: readonly ApiFeature[];
 }
 
 export interface UserBackendInit {
@@ -75,23 +69,45 @@ export interface UserBackendInit {
 export class UserBackend implements Omit<Backend, Internal> {
   readonly principal: Principal;
   readonly #backend: Backend;
-  readonly #blobAccess: BlobAccess | undefined;
+  readonly #features: readonly ApiFeature[];
   readonly #init: UserBackendInit;
 
-  constructor({ backend, blobAccess }: UserBackendComponents, init: UserBackendInit) {
+  constructor({ backend, features }: UserBackendComponents, init: UserBackendInit) {
     this.principal = init.principal;
     this.#backend = backend;
-    this.#blobAccess = blobAccess;
+    this.#features = features;
     this.#init = init;
+  }
+
+  /** Without a scope, the user needs the permission for all namespaces. */
+  may(permission: Permission, scope?: Scope): boolean {
+    return isAllowed(this.principal, permission, scope);
+  }
+
+  /**
+   * Like `may`, but throws `forbidden`. Call it before a name is looked up
+   * (access/no-existence-leak).
+   */
+  require(permission: Permission, scope?: Scope): void {
+    checkPermission(this.principal, permission, scope);
+  }
+
+  /** Returns the items in whose scope the user has the permission. */
+  filter<Item>(
+    permission: Permission,
+    items: readonly Item[],
+    scopeOf: (item: Item) => Scope,
+  ): Item[] {
+    return items.filter((item) => this.may(permission, scopeOf(item)));
   }
 
   status(): StatusView {
     const all = this.#backend.status();
     const none = { known: 0, connected: 0 };
-    const status = this.#may('nodes.read')
+    const status = this.may('nodes.read')
       ? all
       : { ...all, nodes: none, clusters: none, group: null };
-    if (this.#may('services.read')) return status;
+    if (this.may('services.read')) return status;
     const services = this.services();
     const instances = {
       wanted: services.reduce((sum, { wanted }) => sum + wanted, 0),
@@ -102,7 +118,7 @@ export class UserBackend implements Omit<Backend, Internal> {
   }
 
   metrics() {
-    return this.#with('system.read').metrics(this.#may('services.read'));
+    return this.#with('system.read').metrics(this.may('services.read'));
   }
 
   get listings(): Listings {
@@ -176,9 +192,12 @@ export class UserBackend implements Omit<Backend, Internal> {
   /** An id can also name an instance or a task of the parent, which only the backend can tell. */
   instanceLogs(id: string, options: LogQuery, node?: string) {
     const backend = this.#with('logs.read', { namespace: namespaceOfId(id), level: 0 });
-    const isReadable = (scope: Scope) => this.#may('logs.read', scope);
+    const isReadable = (scope: Scope) => this.may('logs.read', scope);
     // A node serves logs for any id, so the user must not be free to choose the node.
-    const isPossible = this.#may('logs.read') || this.#hasRunOn(id, node);
+    const isPossible =
+      node !== undefined &&
+      (this.may('logs.read') ||
+        this.#features.some((feature) => feature.mayReadLogsOn?.(this, id, node)));
     return backend.instanceLogs(id, options, isPossible ? node : undefined, isReadable);
   }
 
@@ -202,45 +221,12 @@ export class UserBackend implements Omit<Backend, Internal> {
     return backend.readingsOf(subject);
   }
 
-  pool() {
-    return this.#may('nodes.read') ? this.#backend.pool() : [];
-  }
-
-  operations() {
-    const all = this.#backend.operations();
-    return all.filter(({ topology }) => this.#may('topologies.read', scopeOfName(topology)));
-  }
-
-  runs(selection: RunSelection) {
-    const isIncluded = (id: string) => this.#may('tasks.read', scopeOfRun(id));
-    return this.#backend.runs({ ...selection, isIncluded });
-  }
-
-  run(id: string) {
-    return this.#with('tasks.read', scopeOfRun(id)).run(id);
-  }
-
-  runEnds(id: string, signal: AbortSignal) {
-    return this.#with('tasks.read', scopeOfRun(id)).runEnds(id, signal);
-  }
-
-  get objects(): Backend['objects'] {
-    return {
-      get: (key) => this.#with('objects.read', scopeOfObject(key)).objects.get(key),
-      matching: (...query) =>
-        this.#backend.objects
-          .matching(...query)
-          .filter(({ key }) => this.#may('objects.read', scopeOfObject(key))),
-    };
-  }
-
   tokens() {
     return this.#backend.tokens().filter((token) => seesToken(this.principal, token));
   }
 
   volumes() {
-    const all = this.#backend.volumes();
-    return all.filter(({ name }) => this.#may('services.read', scopeOfVolume(name)));
+    return this.filter('services.read', this.#backend.volumes(), ({ name }) => scopeOfVolume(name));
   }
 
   deleteVolume(owner: string, name: string) {
@@ -253,7 +239,7 @@ export class UserBackend implements Omit<Backend, Internal> {
   }
 
   decisions(limit: number, after?: number) {
-    if (this.#may('services.read')) return this.#backend.decisions(limit, after);
+    if (this.may('services.read')) return this.#backend.decisions(limit, after);
     const visible = this.#backend
       .decisions(limits.decisionRecords, after)
       .filter(({ instance }) => seesInstance(this.principal, instance));
@@ -305,14 +291,16 @@ export class UserBackend implements Omit<Backend, Internal> {
 
   async submit(request: ClientRequest, idempotencyKey?: string): ReturnType<Backend['submit']> {
     this.checkRequest(request);
-    const refusal = await this.#blobAccess?.refuseNamed(this, request);
-    if (refusal) return refused(refusal);
+    for (const feature of this.#features) {
+      const refusal = await feature.refuseRequest?.(this, request);
+      if (refusal) return refused(refusal);
+    }
     // Otherwise a user could read the response to another user's request, or suppress that request.
-    const isShared = idempotencyKey === undefined || this.#may('system.write');
+    const isShared = idempotencyKey === undefined || this.may('system.write');
     const key = isShared ? idempotencyKey : `${this.principal.name} ${idempotencyKey}`;
     const outcome = await this.#backend.submit(request, key, this.#init.sender());
     if (!outcome.ok) return refused(visibleRefusal(this.principal, outcome.error));
-    await this.#blobAccess?.noteNamed(this.principal, request);
+    for (const feature of this.#features) await feature.requestAccepted?.(this.principal, request);
     return outcome;
   }
 
@@ -342,22 +330,8 @@ export class UserBackend implements Omit<Backend, Internal> {
     return this.#backend.status().group?.replicas.some(({ name }) => name === child) === true;
   }
 
-  /** Whether this attempt of a run, whose output the user may read, has run on this node. */
-  #hasRunOn(attempt: string, node: string | undefined): boolean {
-    const words = attempt.split('.');
-    return words.some((_, count) => {
-      const id = words.slice(0, count).join('.');
-      const run = this.#may('logs.read', scopeOfRun(id)) ? this.#backend.run(id) : null;
-      return run?.parts.some((part) => part.id === attempt && part.node === node);
-    });
-  }
-
-  #may(permission: Permission, scope?: Scope): boolean {
-    return isAllowed(this.principal, permission, scope);
-  }
-
   #with(permission: Permission, scope?: Scope): Backend {
-    checkPermission(this.principal, permission, scope);
+    this.require(permission, scope);
     return this.#backend;
   }
 

@@ -14,7 +14,6 @@ import { CodedError, type ErrorDetail } from '../../core/model/errors.ts';
 import { projectOf } from '../../core/model/spec/project.ts';
 import type { ServiceSpec } from '../../core/model/spec/service.ts';
 import { formatPath, validate } from '../../core/model/validation.ts';
-import { topologyKind } from '../../features/micro-clouds/core/kinds/topology/kind.ts';
 import type { UserBackend } from '../access/user-backend.ts';
 import { type Api, idempotencyKey } from '../context.ts';
 import { errorBody, refusalError } from '../errors.ts';
@@ -59,7 +58,7 @@ export function applyRoutes(api: Api): void {
         const ownKey = key && first && `${key}/${resources.indexOf(first)}`;
         const results =
           group.length > 1
-            ? await applyTopologies(backend, group, ownKey)
+            ? await applyTogether(backend, group, ownKey)
             : [await apply(backend, must(first, 'a resource'), ownKey)];
         for (const [index, result] of results.entries())
           items.set(must(group[index], 'a resource'), result);
@@ -83,11 +82,11 @@ function checkProjects(backend: UserBackend, resources: readonly Resource[]): vo
   }
 }
 
-/** Kinds that other kinds use come first. Topologies are applied together. */
+/** Kinds that other kinds use come first. The resources of a group are applied together. */
 function inOrder(resources: readonly Resource[]): readonly (readonly Resource[])[] {
   return KINDS.flatMap((kind) => {
     const ofKind = resources.filter((resource) => resource.kind === kind.kind);
-    if (kind.kind === topologyKind.kind && ofKind.length > 0) return [ofKind];
+    if (kind.applyAllRequest && ofKind.length > 0) return [ofKind];
     const inOrder = kind === serviceKind ? inApplyOrder(ofKind as Resource<ServiceSpec>[]) : ofKind;
     return inOrder.map((resource) => [resource]);
   });
@@ -153,13 +152,17 @@ async function apply(
   return { ...result, effect: effect === 'deleted' ? 'unchanged' : effect, warning };
 }
 
-async function applyTopologies(
+async function applyTogether(
   backend: UserBackend,
   resources: readonly Resource[],
   key: string | undefined,
 ): Promise<readonly ApplyResult[]> {
-  const items = resources.map(({ metadata, spec }) => ({ ...metadata, spec }));
-  const outcome = await backend.submit({ type: 'applyTopologies', items }, key);
+  const shared = ofResource(must(resources[0], 'a resource'));
+  const declarations = resources.map(({ metadata, spec }) =>
+    backend.seal(shared, { ...metadata, spec }),
+  );
+  const request = must(shared.applyAllRequest?.(declarations), 'a request for the group');
+  const outcome = await backend.submit(request, key);
   return resources.map(({ kind, metadata: { name } }, index) => {
     if (!outcome.ok)
       return {

@@ -1,12 +1,7 @@
 /** Forwards requests and streams to the API of a cluster. */
 
 import type { Readable } from 'node:stream';
-import type { FastifyRequest } from 'fastify';
-import { isAllowed } from '../../core/access/principal.ts';
-import { parseJson } from '../../core/base/parse-json.ts';
-import { tolerant } from '../../core/model/compatibility.ts';
 import { CodedError } from '../../core/model/errors.ts';
-import { upgradeOrderSchema } from '../../features/upgrades/core/schema.ts';
 import {
   completeUpgrade,
   isUpgrade,
@@ -14,6 +9,7 @@ import {
   upgradeHeaders,
 } from '../../io/web-socket-proxy.ts';
 import { type Api, callSignal, type RouteContext } from '../context.ts';
+import type { ForwardedRequest } from '../feature.ts';
 import { sendStream } from '../streams.ts';
 import { superviseWebSocket } from '../web-sockets.ts';
 
@@ -40,9 +36,6 @@ const FORWARDED_RESPONSE_HEADERS = [
   'x-accel-buffering',
 ] as const;
 
-/** Matches the upgrade route of the cluster, or of a cluster below it. */
-const UPGRADE_ROUTE = /(?:^|\/api\/)upgrades\/[^/]+$/;
-
 /** Needs a separate Fastify scope, because it forwards bodies without parsing them. */
 export function clusterApiRoutes(api: Api, context: RouteContext): void {
   api.removeAllContentTypeParsers();
@@ -68,10 +61,7 @@ export function clusterApiRoutes(api: Api, context: RouteContext): void {
           readonly '*': string;
         };
         if (rest.startsWith('..')) throw new CodedError('not_found', rest);
-        const isOrder = method === 'POST' && UPGRADE_ROUTE.test(rest);
-        const body = isOrder
-          ? await readUpgradeOrder(context, request, name)
-          : (request.body as Readable | undefined);
+        const body = await bodyOf({ request, cluster: name, path: rest }, context);
         const isDebug = isUpgrade(request.raw);
         const streaming = isDebug
           ? superviseWebSocket(context, reply)
@@ -105,28 +95,16 @@ export function clusterApiRoutes(api: Api, context: RouteContext): void {
     });
 }
 
-/**
- * Returns the body as a string. The cluster will fetch the package from here, so it gets access to
- * that blob (child-access/read-assigned-only), unless the user may only upgrade inside the cluster.
- */
-async function readUpgradeOrder(
-  { blobs, limits }: RouteContext,
-  request: FastifyRequest,
-  cluster: string,
-): Promise<string> {
-  const chunks: Buffer[] = [];
-  let bytes = 0;
-  for await (const chunk of (request.body ?? []) as AsyncIterable<Buffer>) {
-    bytes += chunk.length;
-    if (bytes > limits.strangerBodyBytes)
-      throw new CodedError('too_large', 'the upgrade request exceeds the size limit');
-    chunks.push(chunk);
+/** Returns the unread stream, unless a feature reads the body. */
+async function bodyOf(
+  forwarded: ForwardedRequest,
+  context: RouteContext,
+): Promise<Readable | string | undefined> {
+  for (const feature of context.features) {
+    const body = feature.readForwardedBody?.(forwarded, context);
+    if (body) return body;
   }
-  const text = Buffer.concat(chunks).toString();
-  const order = tolerant(upgradeOrderSchema).safeParse(parseJson(text)).data;
-  if (order && isAllowed(request.principal, 'system.write'))
-    blobs?.childReads.allowPackage(cluster, order.package.sha256);
-  return text;
+  return forwarded.request.body as Readable | undefined;
 }
 
 /** URL-encoded, with the query. */

@@ -1,18 +1,13 @@
 /** An API on a loopback port over a MemoryBackend, and a plain HTTP client. */
+
 import { type ClientRequest, createServer, type IncomingMessage, request } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { type Duplex, duplexPair } from 'node:stream';
 import { systemClock } from '../../adapters/system-clock/clock.ts';
-import type { Clock } from '../../ports/clock.ts';
 import { type ApiServer, createApi } from '../api.ts';
-import type {
-  ApiComponents,
-  ApiLimits,
-  BlobService,
-  JoinService,
-  ReplicaGroup,
-} from '../context.ts';
+import type { ApiComponents, ApiLimits, JoinService, ReplicaGroup } from '../context.ts';
 import { ADMIN, MemoryBackend } from './memory-backend.ts';
+import { type FeatureOptions, memoryFeatures } from './memory-features.ts';
 
 export interface ApiRig {
   readonly api: ApiServer;
@@ -22,13 +17,11 @@ export interface ApiRig {
   close(): Promise<void>;
 }
 
-export interface RigOptions extends Pick<ApiComponents, 'formations' | 'oidc' | 'upgrades'> {
+export interface RigOptions extends Pick<ApiComponents, 'oidc'>, FeatureOptions {
   readonly limits?: Partial<ApiLimits>;
-  readonly clock?: Clock;
   readonly admission?: JoinService;
   readonly replicas?: () => readonly string[];
   readonly group?: ReplicaGroup;
-  readonly blobs?: BlobService;
 }
 
 export async function startApi(options: RigOptions = {}): Promise<ApiRig> {
@@ -41,10 +34,8 @@ export async function startApi(options: RigOptions = {}): Promise<ApiRig> {
       clock: options.clock ?? systemClock,
       admission: options.admission,
       replicas: options.group,
-      blobs: options.blobs,
-      formations: options.formations,
+      features: memoryFeatures(backend, options),
       oidc: options.oidc,
-      upgrades: options.upgrades,
       replicaUrls: options.replicas,
       defect: (error) => defects.push(error),
       mintToken: () => {

@@ -1,13 +1,10 @@
 /** A root, a region and a site in memory, with all routes, a user for each role, and two teams. */
 import { Agent, request as httpRequest } from 'node:http';
 import { Readable } from 'node:stream';
-import { MemoryBlobStore } from '../../adapters/memory/blob-store.ts';
-import { systemClock } from '../../adapters/system-clock/clock.ts';
 import { AccessIndex } from '../../core/access/access-index.ts';
 import { BUILT_IN_ROLES } from '../../core/access/permissions.ts';
 import type { BindingEntry } from '../../core/model/access.ts';
 import { CodedError } from '../../core/model/errors.ts';
-import { BlobCache } from '../../features/artifacts/node/blob-cache.ts';
 import { type ApiRig, connectCluster, type RigOptions, startApi } from './api-rig.ts';
 import { ADMIN, type MemoryBackend } from './memory-backend.ts';
 import { fullNameOf, instanceOf, type Subject } from './route-cases.ts';
@@ -107,8 +104,6 @@ function runTeam(backend: MemoryBackend, subject: Subject): void {
 
 /** With these, the API has all of its routes. No client shows a certificate. */
 function allComponents(): RigOptions {
-  const store = new MemoryBlobStore(systemClock);
-  const cache = new BlobCache({ clock: systemClock, store, sources: () => [], used: () => [] });
   const fail = (): never => {
     throw new CodedError('not_found', 'a member');
   };
@@ -117,23 +112,5 @@ function allComponents(): RigOptions {
     admission: { ...member, caPem: '' },
     group: { ...member, view: fail, checkMember: fail, secrets: fail, move: fail },
     oidc: { issuer: 'https://login.example.org', clientId: 'tendril' },
-    formations: { formationOf: fail, found: fail, reportProblem: fail },
-    upgrades: { send: fail, carryOut: fail, expectRestart: () => undefined },
-    blobs: {
-      checkChild: fail,
-      readOwn: fail,
-      obtain: fail,
-      obtainFrom: fail,
-      objectUsesOf: fail,
-      childReads: {
-        allowObject: () => false,
-        allowPackage: () => undefined,
-        mayRead: async () => false,
-      },
-      receive: (...piece) => cache.receive(...piece),
-      read: (blob, from) => cache.read(blob, from),
-      filesOf: (folder) => cache.filesOf(folder),
-      parentObject: async () => null,
-    },
   };
 }

@@ -1,16 +1,18 @@
 /** A replica: the real API on a TLS port. All replicas share a backend. */
+
 import type { RequestListener } from 'node:http';
 import { systemClock } from '../../adapters/system-clock/clock.ts';
 import type { Authority } from '../../adapters/tls/authority.ts';
 import { SecureServer } from '../../adapters/tls/secure-server.ts';
 import { type ApiServer, createApi } from '../../api/api.ts';
-import type { Backend } from '../../api/backend.ts';
 import { errorBody, statusOf } from '../../api/errors.ts';
+import type { MemoryBackend } from '../../api/testing/memory-backend.ts';
+import { memoryFeatures } from '../../api/testing/memory-features.ts';
 import { CodedError, type ErrorCode } from '../../core/model/errors.ts';
 import { LEADER_HEADER } from '../../core/model/messages/leadership.ts';
 
 export interface ApiReplicaComponents {
-  readonly backend: Backend;
+  readonly backend: MemoryBackend;
   readonly authority: Authority;
   /** The addresses that it sends to users. */
   readonly replicas: () => readonly string[];
@@ -43,6 +45,7 @@ export class ApiReplica {
     const { backend, authority, replicas } = this.#components;
     const api = await createApi({
       backend,
+      features: memoryFeatures(backend),
       replicaUrls: replicas,
       clock: systemClock,
       admission: {

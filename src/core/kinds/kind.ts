@@ -93,6 +93,11 @@ export interface ResourceKind<
   /** Needed only if some specs require a later protocol version than `since`. */
   sinceOfSpec?(spec: Stored): number;
   applyRequest(declaration: Declaration<Stored>): ClientRequest;
+  /**
+   * Needed only if several resources of one manifest must be applied together or not at all. The
+   * outcome of the request has an entry in `effects` for each declaration.
+   */
+  applyAllRequest?(declarations: readonly Declaration<Stored>[]): ClientRequest;
   deleteRequest(name: string): ClientRequest;
   views(context: ViewContext): readonly View[];
   view(name: string, context: ViewContext): View | null;

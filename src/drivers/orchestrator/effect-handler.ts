@@ -1,7 +1,5 @@
-/** How a feature does the I/O that its controller asks for (`src/features/effects.ts`). */
-import type { SecretCipher } from '../../core/model/spec/secrets.ts';
+/** How a feature does the I/O that its controller asks for (`src/features/replica.ts`). */
 import type { FeatureEffect, FeatureInput } from '../../features/orchestrator.ts';
-import type { Clock } from '../../ports/clock.ts';
 
 export interface EffectHandler {
   /**
@@ -12,9 +10,3 @@ export interface EffectHandler {
   /** Cancels the work that is in progress. */
   close(): void;
 }
-
-export type CreateEffectHandler = (components: {
-  readonly clock: Clock;
-  /** Returns null while this replica does not have the key of the voters. */
-  readonly cipher: () => SecretCipher | null;
-}) => EffectHandler;

@@ -3,15 +3,13 @@
 import { Readable } from 'node:stream';
 import { sleep } from '../../async/sleep.ts';
 import type { Scope } from '../../core/access/principal.ts';
-import { scopeOfInstance, scopeOfRun } from '../../core/access/scopes.ts';
+import { scopeOfInstance } from '../../core/access/scopes.ts';
 import { limits } from '../../core/base/limits/limits.ts';
 import { parentKey } from '../../core/base/parent-key.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { READ_LOGS } from '../../core/model/messages/logs-call.ts';
 import type { InstanceRecord } from '../../core/orchestrator/state/records.ts';
 import { instanceToRead } from '../../core/orchestrator/views/views.ts';
-import { outputOn, taskToRead } from '../../features/tasks/core/run-views.ts';
-import { TaskQueue } from '../../features/tasks/core/task-queue.ts';
 import type { CallNode } from '../../io/node-client.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { LogQuery } from '../../ports/runtime.ts';
@@ -20,7 +18,27 @@ import type { OrchestratorDriver } from './orchestrator-driver.ts';
 /** While a user follows an instance that has no copy, the state is checked this often. */
 const NEXT_COPY_POLL_MS = 250;
 
+export interface OutputSource {
+  /** The child that has the output, or null if the workload has not started. */
+  readonly child: string | null;
+  /** The workload's id at that child. */
+  readonly id: string;
+  /** The path from this child to the node, if the child may no longer know it. */
+  readonly node: string | undefined;
+  /** Where a user needs the permission to read logs. */
+  readonly scope: Scope;
+}
+
+export interface OutputHooks {
+  /**
+   * Locates the output of a workload that is not an instance. Returns null if `id` names none of
+   * the feature's. `node` is the path to the node, if the user gave one.
+   */
+  findOutput?(id: string, node: string | undefined): OutputSource | null;
+}
+
 export interface InstanceOutputsComponents {
+  readonly hooks: readonly OutputHooks[];
   readonly clock: Clock;
   readonly driver: OrchestratorDriver;
   readonly callNode: CallNode;
@@ -43,18 +61,13 @@ export class InstanceOutputs {
     node?: string,
     isReadable: (scope: Scope) => boolean = () => true,
   ): Promise<Readable> {
-    const { clock, driver } = this.#components;
+    const { clock, driver, hooks } = this.#components;
     const { core } = driver;
-    // The id of a task attempt contains a dot. So does the id of a copy, for which no task is
-    // found.
-    if (id.includes('.')) {
-      // A cluster forgets a run when its parent has recorded the result, which contains the node.
-      const task =
-        node === undefined ? taskToRead(core.state.part(TaskQueue), id) : outputOn(node, id);
-      if (task && isReadable(scopeOfRun(task.attempt.replace(/\.\d+\.\d+$/, '')))) {
-        if (task.child === null) throw new CodedError('unavailable', `${id} has not started yet`);
-        return this.#logsOf(task.child, task.attempt, options, task.node);
-      }
+    for (const feature of hooks) {
+      const source = feature.findOutput?.(id, node);
+      if (!source || !isReadable(source.scope)) continue;
+      if (source.child === null) throw new CodedError('unavailable', `${id} has not started yet`);
+      return this.#logsOf(source.child, source.id, options, source.node);
     }
     const instance = instanceToRead(id, core.viewContext(clock.nowMs()));
     if (!instance || !isReadable(scopeOfInstance(instance.id)))

@@ -33,17 +33,6 @@ import type {
 } from '../../core/model/views/views.ts';
 import { listedNames } from '../../core/orchestrator/views/listed-names.ts';
 import { childView, instanceView } from '../../core/orchestrator/views/views.ts';
-import { ObjectTable } from '../../features/artifacts/core/object-table.ts';
-import type { OperationView } from '../../features/micro-clouds/core/operation.ts';
-import { Formations } from '../../features/micro-clouds/core/orchestrator/formations.ts';
-import { operationView } from '../../features/micro-clouds/core/orchestrator/operation-view.ts';
-import { PoolIndex } from '../../features/micro-clouds/core/orchestrator/pool-index.ts';
-import type { PoolNode } from '../../features/micro-clouds/core/pool.ts';
-import { waitingRunView } from '../../features/tasks/core/orchestrator/task-places.ts';
-import type { RunSelection, RunView } from '../../features/tasks/core/run-view.ts';
-import { runViews } from '../../features/tasks/core/run-views.ts';
-import { TaskQueue } from '../../features/tasks/core/task-queue.ts';
-import { RunEnds } from '../../features/tasks/node/run-ends.ts';
 import type { PolicyModule } from '../../ports/policy-module.ts';
 import { locateUser, type UserPositions } from '../../ports/user-positions.ts';
 import { serviceView, versionViews } from '../../services/reconcile/core/service-views.ts';
@@ -54,9 +43,17 @@ import {
   type VolumeDeletionComponents,
 } from '../../services/volumes/node/volume-deletion.ts';
 import { Authenticator, type AuthenticatorComponents } from './authenticator.ts';
-import { InstanceOutputs, type InstanceOutputsComponents } from './instance-outputs.ts';
+import {
+  InstanceOutputs,
+  type InstanceOutputsComponents,
+  type OutputHooks,
+} from './instance-outputs.ts';
 import type { ChangedView } from './orchestrator-driver.ts';
-import { RequestChecker, type RequestCheckerComponents } from './request-checker.ts';
+import {
+  RequestChecker,
+  type RequestCheckerComponents,
+  type RequestHooks,
+} from './request-checker.ts';
 import { type StatusViewComponents, statusView } from './status-view.ts';
 
 export interface BackendComponents
@@ -65,6 +62,7 @@ export interface BackendComponents
     InstanceOutputsComponents,
     StatusViewComponents,
     VolumeDeletionComponents {
+  readonly hooks: readonly (OutputHooks & RequestHooks)[];
   readonly dialChild: (child: string) => Promise<Duplex>;
   readonly metrics: (withServices: boolean) => Promise<string>;
   /** Null if the operator gave no file. */
@@ -84,14 +82,12 @@ export class OrchestratorBackend {
   readonly #init: BackendInit;
   readonly #checker: RequestChecker;
   readonly #authenticator: Authenticator;
-  readonly #runEnds: RunEnds;
   readonly #outputs: InstanceOutputs;
 
   constructor(components: BackendComponents, init: BackendInit) {
     this.#components = components;
     this.#init = init;
     this.#authenticator = new Authenticator(components);
-    this.#runEnds = new RunEnds(components.driver);
     this.#outputs = new InstanceOutputs(components);
     this.#checker = new RequestChecker(
       { ...components, children: () => this.children() },
@@ -214,32 +210,6 @@ export class OrchestratorBackend {
     return readings.view(subject, nowMs);
   }
 
-  operations(): readonly OperationView[] {
-    return [...this.#state.part(Formations).operations.values()].map(operationView);
-  }
-
-  runs(selection: RunSelection): readonly RunView[] {
-    return runViews(this.#state.part(TaskQueue), selection);
-  }
-
-  run(id: string): RunView | null {
-    const run = this.#state.part(TaskQueue).runs.get(id);
-    return run ? waitingRunView(this.#context(), run) : null;
-  }
-
-  runEnds(id: string, signal: AbortSignal): Promise<void> {
-    return this.#runEnds.wait(id, signal);
-  }
-
-  get objects() {
-    return this.#state.part(ObjectTable);
-  }
-
-  pool(): readonly PoolNode[] {
-    const { clock, driver } = this.#components;
-    return driver.core.local(PoolIndex).nodes(clock.nowMs());
-  }
-
   tokens(): readonly TokenView[] {
     return this.#authenticator.tokens();
   }
@@ -299,11 +269,15 @@ export class OrchestratorBackend {
     idempotencyKey?: string,
     sender?: Sender,
   ): Promise<Result<RequestOutcome, RequestRefusal>> {
-    const answer = this.answerEarly(request) ?? (await this.#checker.refuseContents(request));
-    const { driver } = this.#components;
+    const answer = this.answerEarly(request);
     if (answer) return answer;
-    const measured = await this.#checker.withFolderBytes(request);
-    return driver.submit(this.#withoutMove(measured), idempotencyKey, sender);
+    const prepared = await this.#checker.prepare(request);
+    if (!prepared.ok) return prepared;
+    return this.#components.driver.submit(
+      this.#withoutMove(prepared.value),
+      idempotencyKey,
+      sender,
+    );
   }
 
   /**
@@ -356,11 +330,10 @@ export class OrchestratorBackend {
   }
 
   /**
-   * Returns null for a run: many runs can finish at once, so clients wait for individual ones
-   * instead.
+   * Returns null for the views that only features watch. For example, many runs can finish at
+   * once, so clients wait for individual ones instead.
    */
   #changeOf({ kind, name }: ChangedView): ViewChange | null {
-    if (kind === 'run') return null;
     if (kind === 'resource') {
       const [written = '', resource = ''] = name.split('/');
       const known = must(kindNamed(written), `a kind ${written}`);
@@ -369,7 +342,7 @@ export class OrchestratorBackend {
     }
     if (kind === 'service') return { kind, name, view: this.service(name) };
     if (kind === 'instance') return { kind, name, view: this.instance(name) };
-    return { kind, name, view: this.child(name) };
+    return kind === 'child' ? { kind, name, view: this.child(name) } : null;
   }
 
   answerEarly(request: ClientRequest): Result<RequestOutcome, RequestRefusal> | null {

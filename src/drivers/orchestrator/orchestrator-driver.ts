@@ -19,7 +19,6 @@ import type { OrchestratorEffect, OrchestratorInput } from '../../core/orchestra
 import type { Orchestrator } from '../../core/orchestrator/orchestrator.ts';
 import type { NewEvent } from '../../core/orchestrator/state/changes.ts';
 import type { Verdict } from '../../core/swim/contract.ts';
-import type { TaskReport } from '../../features/tasks/core/task-messages.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Log } from '../../ports/log.ts';
 import type { Logger } from '../../ports/logger.ts';
@@ -50,13 +49,12 @@ export interface OrchestratorDriverComponents {
      */
     reportToLeader(options: { readonly whileQuiesced: boolean }): void;
   };
-  readonly effectHandlers?: readonly EffectHandler[];
+  /** A function, because features are created after the driver that they use. */
+  readonly effectHandlers?: () => readonly EffectHandler[];
   /** Needed if the core `hasPolicyModule`. */
   readonly policyModule?: PolicyModule | null | undefined;
   /** In a formed cluster: the core vouches for a member whose gossip does not arrive (ADR 0026). */
   readonly onVouched?: (member: string, isAlive: boolean) => void;
-  /** Stores the output files of a task, and then calls `outputsFetched`. */
-  readonly onOutputs?: (child: string, report: TaskReport) => void;
   readonly onChildConnected?: (child: string) => void;
   /** Log entries or a snapshot have been applied to the state. */
   readonly onStateChanged?: () => void;
@@ -208,11 +206,6 @@ export class OrchestratorDriver {
     this.#take({ type: 'votersChanged', voters });
   }
 
-  /** Called when the output files of a task have been stored, or the task has failed. */
-  outputsFetched(child: string, report: TaskReport): void {
-    this.#take({ type: 'outputsFetched', child, report });
-  }
-
   /** Reports all published ports that this replica could not open. */
   portsClosed(ports: readonly PortFailure[]): void {
     this.#take({ type: 'portsClosed', ports });
@@ -253,9 +246,9 @@ export class OrchestratorDriver {
     this.#cancelTick?.();
     this.#cancelReport?.();
     this.#pacer.close();
-    const { downlink, effectHandlers = [], log } = this.#components;
+    const { downlink, effectHandlers, log } = this.#components;
     await closeAll([
-      ...effectHandlers.map((handler) => () => handler.close()),
+      ...(effectHandlers?.() ?? []).map((handler) => () => handler.close()),
       () => this.#parentLink?.close(),
       () => downlink.close(),
       // A pending update of the links may have reopened the downlink.
@@ -335,9 +328,7 @@ export class OrchestratorDriver {
           this.#reportSoon();
           break;
         case 'featureEffect':
-          if (effect.effect.type === 'fetchOutputs')
-            this.#components.onOutputs?.(effect.effect.child, effect.effect.report);
-          for (const handler of this.#components.effectHandlers ?? [])
+          for (const handler of this.#components.effectHandlers?.() ?? [])
             handler.carryOut(effect.effect, (input) => this.#take(input));
           break;
         case 'askPolicyModule':

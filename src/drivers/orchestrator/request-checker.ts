@@ -3,49 +3,35 @@
 import { limits } from '../../core/base/limits/limits.ts';
 import { ok, type Result, refused } from '../../core/base/result.ts';
 import { TokenBucket } from '../../core/base/token-bucket.ts';
-import type { ErrorDetail } from '../../core/model/errors.ts';
 import type { ClientRequest, RequestOutcome, RequestRefusal } from '../../core/model/requests.ts';
-import { type BlobReference, contentsOf } from '../../core/model/spec/artifact.ts';
 import type { SecretCipher } from '../../core/model/spec/secrets.ts';
 import type { ServiceSpec } from '../../core/model/spec/service.ts';
 import type { ChildView } from '../../core/model/views/views.ts';
 import { refuseDataLoss } from '../../core/orchestrator/children/consent.ts';
-import { findRefusal } from '../../core/orchestrator/requests/requests.ts';
+import { definitionOf, findRefusal } from '../../core/orchestrator/requests/requests.ts';
 import { stateOf } from '../../core/orchestrator/views/views.ts';
-import { clustersWithOwnServices } from '../../features/micro-clouds/core/orchestrator/child-formations.ts';
-import type { DeclaredTask, TaskSchedule } from '../../features/tasks/core/task.ts';
 import type { Clock } from '../../ports/clock.ts';
 import { certificateProblems } from '../../services/connections/node/certificate-check.ts';
 import type { OrchestratorDriver } from './orchestrator-driver.ts';
 
-export interface ArtifactChecker {
-  /** Resolves to null once a majority of the voters has all of these blobs on disk. */
-  copyToMajority(name: string, blobs: readonly BlobReference[]): Promise<RequestRefusal | null>;
-  /** The disk space that a folder takes on a node. The folder must be stored here. */
-  sizeOf(folder: BlobReference): Promise<number>;
+/** What a feature checks on the leader before a request goes to the log. */
+export interface RequestHooks {
+  /** For refusals that depend on more than the replicated state. Also called for dry runs. */
+  refuseRequest?(request: ClientRequest): RequestRefusal | null;
+  /** Does the I/O that must precede the log entry. Resolves to the request to propose. */
+  prepareRequest?(request: ClientRequest): Promise<Result<ClientRequest, RequestRefusal>>;
 }
 
 export interface RequestCheckerComponents {
   readonly driver: OrchestratorDriver;
   readonly clock: Clock;
   readonly children: () => readonly ChildView[];
-  /** Returns null if the schedule has a start after `nowMs`. */
-  readonly scheduleProblem: (schedule: TaskSchedule, nowMs: number) => ErrorDetail | null;
-  readonly artifacts: ArtifactChecker;
+  readonly hooks: readonly RequestHooks[];
   /** Whether the rest of the disk reserve must be kept for deletions (ADR 0050). */
   readonly isReserveLow: () => boolean;
   /** Null while this replica does not hold the key of the voters. */
   readonly cipher: () => SecretCipher | null;
 }
-
-/** The requests that can store a lot of data. */
-const GROWING: readonly ClientRequest['type'][] = [
-  'applyService',
-  'applyResource',
-  'applyTopologies',
-  'submitRuns',
-  'setObjects',
-];
 
 type RemoveRequest = Extract<ClientRequest, { type: 'removeChild' }>;
 type MigrateRequest = Extract<ClientRequest, { type: 'migrateInstance' }>;
@@ -68,21 +54,16 @@ export class RequestChecker {
 
   /** Returns null if the request has to go to the log. */
   answerEarly(request: ClientRequest): Result<RequestOutcome, RequestRefusal> | null {
-    if (GROWING.includes(request.type) && this.#components.isReserveLow()) {
+    // The requests that create something in a namespace can store a lot of data.
+    if (definitionOf(request).createsIn !== null && this.#components.isReserveLow()) {
       const what = 'the orchestrator accepts only deletions until space is freed';
       return refused({ code: 'disk_full', what, details: [] });
     }
     const { state } = this.#components.driver.core;
-    const refusal = findRefusal(state, request);
+    const refusal = findRefusal(state, request) ?? this.#refusalOfFeatures(request);
     if (refusal !== null) return refused(refusal);
     if (request.type === 'migrateInstance')
       return this.#checkRunning(request) ?? this.#checkTarget(request);
-    if (request.type === 'applyResource' && request.kind === 'Task')
-      return this.#checkSchedule(request.spec as DeclaredTask);
-    if (request.type === 'deleteResource' && request.kind === 'Topology')
-      return this.#checkOwnServices(request.name);
-    if (request.type === 'dissolveTopology' && !request.isForced)
-      return this.#checkOwnServices(request.name);
     if (request.type === 'wakeService') return this.#limitStarts(request.name);
     if (request.type === 'removeChild') return this.#checkRemoval(request);
     if (request.type === 'drainChild' && request.draining && !request.isForced) {
@@ -106,36 +87,21 @@ export class RequestChecker {
     return refused({ code: 'impossible', what: request.name, details });
   }
 
-  /**
-   * The names of artifacts and objects go to the log only when their contents are safe (ADR 0030,
-   * artifacts/stored-on-majority).
-   */
-  async refuseContents(
-    request: ClientRequest,
-  ): Promise<Result<RequestOutcome, RequestRefusal> | null> {
-    const { artifacts } = this.#components;
-    let refusal: RequestRefusal | null = null;
-    if (request.type === 'applyResource' && request.kind === 'Artifact')
-      refusal = await artifacts.copyToMajority(request.name, [
-        contentsOf(request.spec as BlobReference),
-      ]);
-    else if (request.type === 'setObjects') {
-      const blobs = request.objects.map(({ bytes, sha256 }) => ({ sha256, bytes, folder: false }));
-      refusal = await artifacts.copyToMajority(request.objects[0]?.key ?? '', blobs);
-    }
-    return refusal && refused(refusal);
+  /** Call this if `answerEarly` has returned null. Resolves to the request to propose. */
+  async prepare(request: ClientRequest): Promise<Result<ClientRequest, RequestRefusal>> {
+    let prepared: Result<ClientRequest, RequestRefusal> = ok(request);
+    for (const feature of this.#components.hooks)
+      if (prepared.ok && feature.prepareRequest)
+        prepared = await feature.prepareRequest(prepared.value);
+    return prepared;
   }
 
-  /**
-   * Adds a folder's size to the request, for quotas. The size goes into the log, so that all
-   * replicas count the same.
-   */
-  async withFolderBytes(request: ClientRequest): Promise<ClientRequest> {
-    if (request.type !== 'applyResource' || request.kind !== 'Artifact') return request;
-    const { artifacts } = this.#components;
-    const blob = request.spec as BlobReference;
-    if (!blob.folder) return request;
-    return { ...request, folderBytes: await artifacts.sizeOf(blob) };
+  #refusalOfFeatures(request: ClientRequest): RequestRefusal | null {
+    for (const feature of this.#components.hooks) {
+      const refusal = feature.refuseRequest?.(request);
+      if (refusal) return refusal;
+    }
+    return null;
   }
 
   #checkRemoval({
@@ -161,28 +127,6 @@ export class RequestChecker {
     return details.length === 0
       ? null
       : refused({ code: 'invalid_manifest', what: '', details: [...details] });
-  }
-
-  #checkSchedule({ schedule }: DeclaredTask): Result<RequestOutcome, RequestRefusal> | null {
-    const { clock, scheduleProblem } = this.#components;
-    const problem = schedule && scheduleProblem(schedule, clock.nowMs());
-    return problem ? refused({ code: 'invalid_manifest', what: '', details: [problem] }) : null;
-  }
-
-  /**
-   * Refuses if a cluster of the topology runs services of its own users, because only they know
-   * what those are for.
-   */
-  #checkOwnServices(topology: string): Result<RequestOutcome, RequestRefusal> | null {
-    const { clock, driver } = this.#components;
-    const clusters = clustersWithOwnServices(driver.core.viewContext(clock.nowMs()), topology);
-    if (clusters.length === 0) return null;
-    const details = clusters.map((message) => ({ field: topology, message }));
-    return refused({
-      code: 'conflict',
-      what: `topology ${topology} has clusters that run their own users' services; use --force to delete them`,
-      details,
-    });
   }
 
   /** Rate-limits these requests, because unauthenticated clients cause them with DNS queries. */

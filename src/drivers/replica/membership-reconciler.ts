@@ -31,10 +31,10 @@ export interface MembershipReconcilerComponents {
   >;
   readonly desired: () => Iterable<ReplicaRecord>;
   /**
-   * Whether the replica has all artifacts on disk. Only then may it vote (ADR 0030,
-   * artifacts/stored-on-majority).
+   * Whether the replica has what a voter needs besides the log, such as artifacts
+   * (artifacts/stored-on-majority).
    */
-  readonly holdsArtifacts: (id: ReplicaId) => Promise<boolean>;
+  readonly prepareVoter: (id: ReplicaId) => Promise<boolean>;
   readonly onEvent: (message: string, details: Readonly<Record<string, string>>) => void;
 }
 
@@ -111,7 +111,7 @@ export class MembershipReconciler {
 
   async #mustWait(change: MembershipChange): Promise<boolean> {
     const becomesVoter = change.do === 'setRole' && change.role === 'voter';
-    return becomesVoter && !(await this.#components.holdsArtifacts(change.id));
+    return becomesVoter && !(await this.#components.prepareVoter(change.id));
   }
 
   async #handOverTo(to: ReplicaId): Promise<void> {

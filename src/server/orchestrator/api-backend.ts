@@ -7,8 +7,6 @@ import type { Orchestrator } from '../../core/orchestrator/orchestrator.ts';
 import type { ChildStreams } from '../../drivers/orchestrator/child-streams.ts';
 import { OrchestratorBackend } from '../../drivers/orchestrator/orchestrator-backend.ts';
 import type { OrchestratorDriver } from '../../drivers/orchestrator/orchestrator-driver.ts';
-import type { ArtifactService } from '../../features/artifacts/node/artifact-service.ts';
-import { scheduleProblem } from '../../features/tasks/node/cron/schedule-problem.ts';
 import { verifySiteToken } from '../../formats/site-tokens.ts';
 import { callNode } from '../../io/node-client.ts';
 import type { Clock } from '../../ports/clock.ts';
@@ -23,6 +21,7 @@ import { dialChild } from './dial-child.ts';
 import type { Logins } from './logins.ts';
 import type { Metrics } from './metrics.ts';
 import type { ParentConnection } from './parent-connection.ts';
+import type { ReplicaFeatures } from './replica-feature.ts';
 
 export interface ApiBackendComponents {
   readonly clock: Clock;
@@ -33,7 +32,7 @@ export interface ApiBackendComponents {
   readonly group: ReplicatedGroup;
   readonly parent: Pick<ParentConnection, 'url'>;
   readonly streams: ChildStreams;
-  readonly artifacts: ArtifactService;
+  readonly features: ReplicaFeatures;
   readonly uplinkCounters: UplinkCounters;
   readonly relay: Pick<Relay, 'counters'>;
   readonly localNode: LocalNode | null;
@@ -48,7 +47,6 @@ export function createBackend(
   init: { readonly software: string; readonly startedAtMs: number },
 ): OrchestratorBackend {
   const {
-    artifacts,
     clock,
     driver,
     group,
@@ -62,10 +60,9 @@ export function createBackend(
   let metrics: Metrics | null = null;
   const backend: OrchestratorBackend = new OrchestratorBackend(
     {
-      artifacts,
+      hooks: components.features.all,
       driver,
       clock,
-      scheduleProblem,
       positions,
       policyModule: components.policyModule,
       // In a group, a replica whose disk is full exits instead, and another one takes over as

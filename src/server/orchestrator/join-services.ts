@@ -1,13 +1,16 @@
 /** The services behind the API routes with which children and replicas join. */
 import { peerOf } from '../../adapters/tls/secure-server.ts';
 import { hashSecret } from '../../adapters/tls/token-secret.ts';
-import type { FormationService, JoinService, ReplicaGroup } from '../../api/context.ts';
+import type { JoinService, ReplicaGroup } from '../../api/context.ts';
 import { findToken } from '../../core/orchestrator/children/admission.ts';
 import type { Orchestrator } from '../../core/orchestrator/orchestrator.ts';
-import { type CertificateSigner, JoinHandler } from '../../drivers/orchestrator/join-handler.ts';
+import {
+  type CertificateSigner,
+  JoinHandler,
+  type JoinHandlerInit,
+} from '../../drivers/orchestrator/join-handler.ts';
 import type { OrchestratorDriver } from '../../drivers/orchestrator/orchestrator-driver.ts';
 import { ReplicaJoinHandler } from '../../drivers/replica/replica-join-handler.ts';
-import { FormationHandler } from '../../features/micro-clouds/node/formation-handler.ts';
 import type { Clock } from '../../ports/clock.ts';
 import { sharedLog } from '../replica/log.ts';
 import { issueCertificates, type ReplicaIdentity } from '../replica/replica-identity.ts';
@@ -19,7 +22,7 @@ import { nameIn, type RejectionLog } from './rejection-log.ts';
 export interface JoinServicesComponents {
   readonly clock: Clock;
   readonly identity: ReplicaIdentity;
-  readonly core: Pick<Orchestrator, 'state' | 'viewContext'>;
+  readonly core: Pick<Orchestrator, 'state'>;
   readonly driver: Pick<OrchestratorDriver, 'submit'>;
   readonly group: ReplicatedGroup;
   readonly rejections: RejectionLog;
@@ -46,7 +49,7 @@ export function createChildJoinService(
           driver.submit({ type: 'registerChild', ...request }),
       },
     },
-    { orchestratorName: orchestratorName(profile), ...brokerOf(profile) },
+    joinHandlerInit(profile),
   );
   return {
     caPem: identity.caPem,
@@ -56,22 +59,12 @@ export function createChildJoinService(
   };
 }
 
-export function createFormationService(
-  { clock, identity, core, driver }: JoinServicesComponents,
-  { profile, certificateLifetimeMs }: JoinServicesInit,
-): FormationService {
-  return new FormationHandler(
-    {
-      clock,
-      core,
-      signer: createSigner(identity, certificateLifetimeMs),
-      submit: (request) => driver.submit(request),
-    },
-    { orchestratorName: orchestratorName(profile), ...brokerOf(profile) },
-  );
+/** The description of this orchestrator in the response to a join. */
+export function joinHandlerInit(profile: Profile): JoinHandlerInit {
+  return { orchestratorName: orchestratorName(profile), ...brokerOf(profile) };
 }
 
-function createSigner(
+export function createSigner(
   identity: ReplicaIdentity,
   lifetimeMs: number | undefined,
 ): CertificateSigner {

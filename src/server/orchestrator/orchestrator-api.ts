@@ -17,8 +17,6 @@ import type { Position } from '../../core/model/spec/service.ts';
 import type { Orchestrator } from '../../core/orchestrator/orchestrator.ts';
 import { closeAll } from '../../drivers/close-all.ts';
 import type { OrchestratorBackend } from '../../drivers/orchestrator/orchestrator-backend.ts';
-import type { DebugRelay } from '../../features/debug/node/debug-relay.ts';
-import type { UpgradeService } from '../../features/upgrades/node/upgrade-service.ts';
 import type { Logger } from '../../ports/logger.ts';
 import { readInstanceMetrics } from '../../services/connections/node/instance-metrics.ts';
 import type { Relay } from '../../services/connections/node/relay.ts';
@@ -27,7 +25,6 @@ import { completeOidc } from '../up/oidc-settings.ts';
 import { type ApiBackendComponents, createBackend } from './api-backend.ts';
 import {
   createChildJoinService,
-  createFormationService,
   createReplicaJoinService,
   type JoinServicesComponents,
   type JoinServicesInit,
@@ -45,7 +42,6 @@ export interface OrchestratorApiComponents extends ApiBackendComponents, JoinSer
   readonly events: ReplicaEvents;
   readonly parent: ParentConnection;
   readonly relay: Relay;
-  readonly upgrades: UpgradeService;
 }
 
 export interface OrchestratorApiInit extends JoinServicesInit {
@@ -61,7 +57,6 @@ export class OrchestratorApi implements Subsystem {
   readonly #backend: OrchestratorBackend;
   readonly #forwarding: LeaderForwarding;
   #api: ApiServer | null = null;
-  #debug: Promise<DebugRelay> | null = null;
   #router: RequestRouter | null = null;
 
   constructor(components: OrchestratorApiComponents, init: OrchestratorApiInit) {
@@ -76,25 +71,22 @@ export class OrchestratorApi implements Subsystem {
   }
 
   async start(): Promise<void> {
-    const { artifacts, clock, identity, core, group, events } = this.#components;
+    const { clock, identity, core, features, group, events } = this.#components;
     const onDefect = (error: unknown, where: string) => this.#logDefect(error, where);
     const api = await createApi({
       backend: this.#backend,
+      features: features.all.flatMap((feature) => feature.api ?? []),
       clock,
       defect: onDefect,
       mintToken: (idPrefix) => makeToken(certificateFingerprint(identity.caPem), idPrefix),
       endorsements: () => this.#components.parent.endorsements,
       admission: createChildJoinService(this.#components, this.#init),
-      formations: createFormationService(this.#components, this.#init),
       replicas: createReplicaJoinService(this.#components, this.#init),
-      blobs: artifacts,
       oidc: this.#oidc,
-      upgrades: this.#components.upgrades,
       serveTunnel: (socket, head) =>
-        this.#components.relay.serveParent(socket, head, (request) => {
-          void this.#debugRelay().then((relay) => relay.serveParent(request));
-        }),
-      serveDebug: async (...session) => (await this.#debugRelay()).serveUser(...session),
+        this.#components.relay.serveParent(socket, head, (request) =>
+          features.all.some((feature) => feature.serveParentStream?.(request)),
+        ),
       name: () => core.state.name,
       addressOf: clientAddressOf,
       replicaUrls: () => core.orchestrators(),
@@ -156,14 +148,6 @@ export class OrchestratorApi implements Subsystem {
       () => this.#api?.close(),
       () => this.#forwarding.reset(),
     ]);
-  }
-
-  /** Most orchestrators never have a debug session. */
-  #debugRelay(): Promise<DebugRelay> {
-    this.#debug ??= import('../../features/debug/node/debug-relay.ts').then(
-      ({ DebugRelay }) => new DebugRelay(this.#components),
-    );
-    return this.#debug;
   }
 
   async #serveParent(api: ApiServer, stream: string): Promise<void> {

@@ -16,15 +16,14 @@ import { dialOptions } from '../../adapters/tls/dial.ts';
 import { limits } from '../../core/base/limits/limits.ts';
 import { type ChildPeer, isMember } from '../../core/model/messages/membership.ts';
 import type { EventView } from '../../core/model/views/views.ts';
+import type { OrchestratorInit } from '../../core/orchestrator/contract.ts';
 import { Orchestrator } from '../../core/orchestrator/orchestrator.ts';
+import type { Replica } from '../../core/raft/membership.ts';
 import { closeAll } from '../../drivers/close-all.ts';
 import { CombinedDownlink } from '../../drivers/orchestrator/combined-downlink.ts';
 import { OrchestratorDriver } from '../../drivers/orchestrator/orchestrator-driver.ts';
 import { SealingDownlink } from '../../drivers/secrets/sealing-downlink.ts';
 import { sha256 } from '../../drivers/sha256.ts';
-import { EFFECT_HANDLERS } from '../../features/effects.ts';
-import type { Formation } from '../../features/micro-clouds/core/formation.ts';
-import { nextStart } from '../../features/tasks/node/cron/next-start.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Logger } from '../../ports/logger.ts';
 import type { PolicyModule } from '../../ports/policy-module.ts';
@@ -38,6 +37,7 @@ import type { Subsystem } from '../subsystem.ts';
 import { parseListen, portUrl } from '../up/listen.ts';
 import { orchestratorName, type Profile } from '../up/profile.ts';
 import { ReplicaEvents } from './replica-events.ts';
+import type { ReplicaHooks } from './replica-feature.ts';
 
 export interface OrchestratorReplicaComponents {
   readonly clock: Clock;
@@ -48,6 +48,8 @@ export interface OrchestratorReplicaComponents {
   /** The positions of users. Null if the operator supplied no file. */
   readonly positions: UserPositions | null;
   readonly policyModule: PolicyModule | null;
+  /** The features are created after the replica. This is not called before it starts. */
+  readonly hooks: () => readonly ReplicaHooks[];
 }
 
 export interface OrchestratorReplicaInit {
@@ -55,7 +57,8 @@ export interface OrchestratorReplicaInit {
   readonly directory: string;
   readonly software: string;
   readonly protocol: number;
-  readonly formation?: Formation | undefined;
+  /** What the features need in the core. */
+  readonly coreInit: Partial<OrchestratorInit>;
   readonly onFailure: (error: Error) => void;
 }
 
@@ -75,12 +78,13 @@ export async function createReplica(
   components: OrchestratorReplicaComponents,
   init: OrchestratorReplicaInit,
 ): Promise<OrchestratorReplica> {
-  const { clock, logger, policyModule } = components;
+  const { clock, hooks, logger, policyModule } = components;
   const { profile, onFailure } = init;
   const events = new ReplicaEvents();
   const eventFile = new EventFile(init.directory, () => core.eventsAfter(0));
   const core: Orchestrator = createCore(components, init, await eventFile.read());
-  const group = await createGroup({ ...components, core, events }, init);
+  const prepareVoter = (replica: Replica) => prepareVoterInFeatures(hooks(), replica);
+  const group = await createGroup({ ...components, core, events, prepareVoter }, init);
   const broker = profile.broker === undefined ? createBroker(core, logger) : null;
   const downlink = broker ?? createExternalDownlink(components, profile);
   const localDownlink = profile.works
@@ -104,14 +108,11 @@ export async function createReplica(
           return sealer.createSeal(publicKey, record?.publicKeyFingerprint);
         },
       }),
-      effectHandlers: EFFECT_HANDLERS.map((create) =>
-        create({ clock, cipher: () => components.identity.cipher }),
-      ),
+      effectHandlers: () => hooks().flatMap(({ effects }) => effects ?? []),
       parent: null, // parent-connection.ts adds it
       onStreamRequest: (id) => events.emit('streamRequested', id),
       onLeadershipChanged: () => events.emit('groupChanged'),
       onChildConnected: (child) => events.emit('childConnected', child),
-      onOutputs: (child, report) => events.emit('outputsReported', child, report),
       onVouched: (member, isAlive) => events.emit('vouched', member, isAlive),
       onStateChanged: () => events.emit('stateChanged'),
     },
@@ -123,12 +124,7 @@ export async function createReplica(
     events.emit('groupChanged');
   });
   events.on('peerReported', (replica, report) => driver.peerReported(replica, report));
-  events.on('groupChanged', () => {
-    group.desiredChanged();
-    // Only a formed cluster needs to know its voters
-    // (features/micro-clouds/core/orchestrator/decide-own-formation.ts).
-    if (profile.formation !== undefined) driver.votersChanged(votersOf(group.membership));
-  });
+  events.on('groupChanged', () => group.desiredChanged());
   events.on('stateChanged', () => group.desiredChanged());
   return {
     events,
@@ -143,19 +139,23 @@ export async function createReplica(
   };
 }
 
-/** The names of the voters. */
-function votersOf(members: ReplicatedGroup['membership']): readonly string[] {
-  return members.flatMap(({ name, role }) => (role === 'voter' ? [name] : []));
+async function prepareVoterInFeatures(
+  hooks: readonly ReplicaHooks[],
+  replica: Replica,
+): Promise<boolean> {
+  for (const feature of hooks) if ((await feature.prepareVoter?.(replica)) === false) return false;
+  return true;
 }
 
 function createCore(
   { identity: { publicKeyFingerprint }, positions }: OrchestratorReplicaComponents,
-  { formation, profile, protocol, software }: OrchestratorReplicaInit,
+  { coreInit, profile, protocol, software }: OrchestratorReplicaInit,
   events: readonly EventView[],
 ): Orchestrator {
   const { uid: id, name } = profile;
   const url = portUrl(profile, parseListen(profile.listen).port);
   return new Orchestrator({
+    ...coreInit,
     name: orchestratorName(profile),
     epoch: randomBytes(12).toString('hex'),
     software,
@@ -166,11 +166,9 @@ function createCore(
     hasPolicyModule: profile.policyModule !== undefined,
     entriesPerSnapshot: limits.logEntriesPerSnapshot,
     hash: sha256,
-    nextStart,
     leading: profile.leadership ?? 'standing',
     positionOf: (network) => positions?.positionOf(network) ?? null,
     replica: { id, name, url, publicKeyFingerprint },
-    formation,
     events,
   });
 }

@@ -1,14 +1,15 @@
 /**
- * Starts a replica of an orchestrator from its subsystems (ADR 0018). A new feature is a subsystem
- * in a file of its own, and one more line in the list.
+ * Starts a replica of an orchestrator from its subsystems (ADR 0018). Features add theirs
+ * through `src/features/replica.ts`.
  */
+
 import { randomBytes } from 'node:crypto';
 import { DiskReserve } from '../../adapters/file-store/disk-reserve.ts';
 import { serverNames } from '../../adapters/tls/server-names.ts';
 import type { PositionsFile } from '../../adapters/user-positions/positions-file.ts';
+import type { OrchestratorInit } from '../../core/orchestrator/contract.ts';
 import { ChildStreams } from '../../drivers/orchestrator/child-streams.ts';
-import { ArtifactService } from '../../features/artifacts/node/artifact-service.ts';
-import { UpgradeService } from '../../features/upgrades/node/upgrade-service.ts';
+import { REPLICA_FEATURES } from '../../features/replica.ts';
 import type { Store } from '../../ports/store.ts';
 import { PublishedServices } from '../../services/connections/node/published-services.ts';
 import { Relay } from '../../services/connections/node/relay.ts';
@@ -29,6 +30,7 @@ import { OrchestratorListener } from './orchestrator-listener.ts';
 import { createReplica } from './orchestrator-replica.ts';
 import { ParentConnection } from './parent-connection.ts';
 import { RejectionLog } from './rejection-log.ts';
+import { ReplicaFeatures } from './replica-feature.ts';
 
 export interface RunningOrchestrator {
   readonly port: number;
@@ -55,7 +57,11 @@ export async function startOrchestrator(
   const positions = await createUserPositions(common, profile);
   const policyModule = await createPolicyModule(common, profile);
   await recoverIfCopied(settings.directory, profile, init.startedAtMs);
-  const replica = await createReplica({ ...common, policyModule, positions }, init);
+  const hooks = () => features.all;
+  const replica = await createReplica(
+    { ...common, hooks, policyModule, positions },
+    { ...init, coreInit: coreInitOf(settings) },
+  );
   const { driver, group, localDownlink } = replica;
   const shared = {
     ...common,
@@ -70,19 +76,19 @@ export async function startOrchestrator(
     }),
   };
   replica.events.on('childConnected', (child) => shared.streams.repeat(child));
-  const parent = new ParentConnection(
-    { ...shared, cluster: settings.cluster },
-    orchestratorName(profile),
-  );
+  const parent = new ParentConnection({ ...shared, hooks }, orchestratorName(profile));
   const { uid } = profile;
-  const artifacts = new ArtifactService({ ...shared, parent }, uid, settings.machine.directory);
-  const localNode = localDownlink && new LocalNode({ ...shared, artifacts, localDownlink }, init);
   const wakeService = (name: string) => api.wakeService(name, null);
   const relay = new Relay({ ...shared, parent, wakeService });
+  const features: ReplicaFeatures = new ReplicaFeatures(
+    { ...shared, parent, relay },
+    REPLICA_FEATURES,
+    settings,
+  );
+  const localNode = localDownlink && new LocalNode({ ...shared, features, localDownlink }, init);
   const published = new PublishedServices({ ...shared, ownPort: () => port.server.port }, profile);
-  const upgrades = new UpgradeService({ ...shared, artifacts }, settings);
   const api = new OrchestratorApi(
-    { ...shared, artifacts, parent, localNode, published, relay, upgrades },
+    { ...shared, features, parent, localNode, published, relay },
     init,
   );
   const port = new OrchestratorListener({ ...shared, api, localNode, relay }, profile);
@@ -107,7 +113,7 @@ export async function startOrchestrator(
     port, // opens after that: before, no token and no child would be known
     createCertificateRenewal({ ...shared, maintenance, port }),
     maintenance,
-    artifacts,
+    ...features.all,
     relay,
     published,
     adminToken,
@@ -122,6 +128,12 @@ export async function startOrchestrator(
     runtimes: localNode?.runtimes ?? [],
     stop,
   };
+}
+
+function coreInitOf(settings: NodeSettings): Partial<OrchestratorInit> {
+  const init: Partial<OrchestratorInit> = {};
+  for (const feature of REPLICA_FEATURES) Object.assign(init, feature.coreInit?.(settings));
+  return init;
 }
 
 /** Null if the operator gave no file. */

@@ -2,6 +2,7 @@
  * An orchestrator as a child of its parent. Only voters hold the identity for it, so a replica that
  * becomes a voter gets it while it runs (replica-maintenance.ts). In a root this does nothing.
  */
+
 import type { Duplex } from 'node:stream';
 import type { Tunnel } from '../../adapters/streams/tunnel.ts';
 import { openText, publicKeyOf } from '../../adapters/tls/child-sealer.ts';
@@ -12,18 +13,16 @@ import type { Orchestrator } from '../../core/orchestrator/orchestrator.ts';
 import type { OrchestratorDriver } from '../../drivers/orchestrator/orchestrator-driver.ts';
 import { resealMessage } from '../../drivers/secrets/sealed-texts.ts';
 import { SealingUplink } from '../../drivers/secrets/sealing-uplink.ts';
-import {
-  type ClusterListener,
-  observeHomeLink,
-} from '../../features/micro-clouds/node/cluster-listener.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Logger } from '../../ports/logger.ts';
 import type { Store } from '../../ports/store.ts';
+import type { Uplink } from '../../ports/uplink.ts';
 import { openMembership, type ParentMembership } from '../membership.ts';
 import type { ReplicaIdentity } from '../replica/replica-identity.ts';
 import type { Subsystem } from '../subsystem.ts';
 import { readProfile } from '../up/profile.ts';
 import type { ClusterEndorsements } from './cluster-endorsements.ts';
+import type { ReplicaHooks } from './replica-feature.ts';
 
 export interface ParentConnectionComponents {
   readonly clock: Clock;
@@ -32,8 +31,7 @@ export interface ParentConnectionComponents {
   readonly identity: Pick<ReplicaIdentity, 'caPem' | 'cipher'>;
   readonly core: Pick<Orchestrator, 'state'>;
   readonly driver: Pick<OrchestratorDriver, 'setParent'>;
-  /** For a formed cluster. */
-  readonly cluster?: ClusterListener | undefined;
+  readonly hooks: () => readonly Pick<ReplicaHooks, 'wrapUplink'>[];
 }
 
 export class ParentConnection implements Subsystem {
@@ -65,17 +63,18 @@ export class ParentConnection implements Subsystem {
 
   /** Call this again once the identity has been stored. */
   async start(): Promise<void> {
-    const { store, driver } = this.#components;
+    const { driver, hooks, store } = this.#components;
     const parent = (await readProfile(store))?.parent ?? null;
     if (this.#membership !== null || parent === null) return;
     this.#membership = await openMembership(this.#components, { name: this.#name, parent });
     const { keyPem } = this.#membership;
     const link = this.#membership.openLink();
-    const uplink = new SealingUplink(link.uplink, {
+    let uplink: Uplink = new SealingUplink(link.uplink, {
       publicKey: publicKeyOf(keyPem),
       reseal: (message) => this.#reseal(message, keyPem),
     });
-    driver.setParent({ ...link, uplink: observeHomeLink(uplink, this.#components.cluster) });
+    for (const feature of hooks()) uplink = feature.wrapUplink?.(uplink) ?? uplink;
+    driver.setParent({ ...link, uplink });
     await this.#startEndorsements(this.#membership);
   }
 

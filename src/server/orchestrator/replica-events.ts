@@ -4,7 +4,6 @@
  */
 import { EventEmitter } from 'node:events';
 import type { PeerReport } from '../../core/model/messages/peer-report.ts';
-import type { TaskReport } from '../../features/tasks/core/task-messages.ts';
 
 export class ReplicaEvents extends EventEmitter<{
   /** The members of the group, or the connections to them, have changed. */
@@ -19,8 +18,6 @@ export class ReplicaEvents extends EventEmitter<{
   vouched: [member: string, isAlive: boolean];
   /** A child has begun a session with this replica. */
   childConnected: [child: string];
-  /** A child has the output files of a task. */
-  outputsReported: [child: string, report: TaskReport];
   /** The parent asks this replica to dial a stream with this id. */
   streamRequested: [id: string];
 }> {}

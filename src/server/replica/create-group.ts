@@ -2,6 +2,7 @@
 
 import type { DiskReserve } from '../../adapters/file-store/disk-reserve.ts';
 import type { Orchestrator } from '../../core/orchestrator/orchestrator.ts';
+import type { Replica } from '../../core/raft/membership.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Logger } from '../../ports/logger.ts';
 import type { Store } from '../../ports/store.ts';
@@ -21,6 +22,8 @@ export interface GroupComponents {
   readonly identity: Pick<ReplicaIdentity, 'replica' | 'authority'>;
   readonly core: Pick<Orchestrator, 'state' | 'peerReport'>;
   readonly events: ReplicaEvents;
+  /** Resolves to false if the replica may not become a voter yet. */
+  readonly prepareVoter: (replica: Replica) => Promise<boolean>;
 }
 
 /** Throws `invalid_request` if a file that the log in etcd needs cannot be read. */

@@ -28,8 +28,6 @@ import {
 import { MembershipReconciler } from '../../drivers/replica/membership-reconciler.ts';
 import { decodeReport, encodeReport } from '../../drivers/replica/peer-attachment.ts';
 import { RaftLog } from '../../drivers/replica/raft-log.ts';
-import { namedBlobs } from '../../features/artifacts/core/used-blobs.ts';
-import { copyBlobs } from '../../features/artifacts/node/copy-blobs.ts';
 import { systemRandom } from '../random.ts';
 import type { GroupComponents } from './create-group.ts';
 import { RelayedPorts } from './relayed-ports.ts';
@@ -83,7 +81,7 @@ export class RaftGroup implements ReplicatedGroup {
         clock,
         log: this.log,
         desired: () => core.state.replicas.values(),
-        holdsArtifacts: (id) => this.#holdsArtifacts(id),
+        prepareVoter: (id) => this.#prepareVoter(id),
         onEvent: (message, details) => logger.info(details, message),
       },
       init.id,
@@ -114,19 +112,9 @@ export class RaftGroup implements ReplicatedGroup {
     });
   }
 
-  async #holdsArtifacts(id: ReplicaId): Promise<boolean> {
-    const { core, identity, logger } = this.#components;
+  async #prepareVoter(id: ReplicaId): Promise<boolean> {
     const replica = this.membership.find((one) => one.id === id);
-    const blobs = namedBlobs(core.state);
-    if (!replica || blobs.length === 0) return true;
-    try {
-      await copyBlobs(this.dialUrl(replica), blobs, identity.replica);
-      return true;
-    } catch (error) {
-      const details = { replica: replica.name, problem: String(error) };
-      logger.info(details, 'this replica becomes a voter once it has copied all artifacts');
-      return false;
-    }
+    return replica === undefined || this.#components.prepareVoter(replica);
   }
 
   desiredChanged(): void {

@@ -3,6 +3,7 @@
  * this replica serves children. Otherwise it dials another replica like any node
  * (drivers/replica/local-parent.ts).
  */
+
 import { randomBytes } from 'node:crypto';
 import type { MemoryDownlink } from '../../adapters/memory/uplink.ts';
 import { MqttUplink } from '../../adapters/mqtt/uplink.ts';
@@ -15,7 +16,7 @@ import type { OrchestratorDriver } from '../../drivers/orchestrator/orchestrator
 import { parentOfLocalNode } from '../../drivers/replica/local-parent.ts';
 import { SwitchingUplink } from '../../drivers/replica/switching-uplink.ts';
 import { SealingUplink } from '../../drivers/secrets/sealing-uplink.ts';
-import type { ArtifactService } from '../../features/artifacts/node/artifact-service.ts';
+import { artifactsOnReplica } from '../../features/artifacts/node/replica.ts';
 import {
   type ClusterListener,
   observeCluster,
@@ -27,6 +28,7 @@ import type { Uplink } from '../../ports/uplink.ts';
 import { requestTo } from '../membership.ts';
 import { ensureLocalMember, type FirstStartComponents } from '../orchestrator/first-start.ts';
 import type { ReplicaEvents } from '../orchestrator/replica-events.ts';
+import type { ReplicaFeatures } from '../orchestrator/replica-feature.ts';
 import { systemRandom } from '../random.ts';
 import type { ReplicaIdentity } from '../replica/replica-identity.ts';
 import type { ReplicatedGroup } from '../replica/replicated-group.ts';
@@ -43,7 +45,7 @@ export interface LocalNodeComponents extends FirstStartComponents {
   readonly events: ReplicaEvents;
   readonly localDownlink: MemoryDownlink;
   readonly driver: OrchestratorDriver;
-  readonly artifacts: Pick<ArtifactService, 'placerFor'>;
+  readonly features: Pick<ReplicaFeatures, 'get'>;
 }
 
 export interface LocalNodeInit {
@@ -80,7 +82,7 @@ export class LocalNode implements Subsystem {
   }
 
   async start(): Promise<void> {
-    const { artifacts, clock, core, driver, events } = this.#components;
+    const { clock, core, driver, events, features } = this.#components;
     const { group, identity, logger, store } = this.#components;
     const { keyPem } = identity.node;
     const onVerdict = (verdict: Verdict) => driver.gossipHeard(verdict);
@@ -95,7 +97,7 @@ export class LocalNode implements Subsystem {
         clock,
         logger,
         store,
-        openArtifacts: async (used) => artifacts.placerFor(used),
+        openArtifacts: async (used) => features.get(artifactsOnReplica).service.placerFor(used),
         request: requestTo(
           () => [this.#parentUrl, ...group.otherVoters.map((voter) => group.dialUrl(voter))],
           () => identity.node,

@@ -70,7 +70,7 @@ export class ReplicaProcess {
         clock,
         log: this.log,
         desired: () => this.driver.core.state.replicas.values(),
-        holdsArtifacts: async () => true, // there are none in this simulation
+        prepareVoter: async () => true, // there are no artifacts in this simulation
         onEvent: (message, details) => machine.note(`${message} ${JSON.stringify(details)}`),
       },
       self.id,

@@ -8,7 +8,6 @@
  */
 
 import type { UserBackend } from '../../../api/access/user-backend.ts';
-import type { BlobService } from '../../../api/context.ts';
 import { isAllowed, type Principal } from '../../../core/access/principal.ts';
 import { namespaceKind } from '../../../core/kinds/namespace/kind.ts';
 import type { NamespaceSpec } from '../../../core/kinds/namespace/schema.ts';
@@ -18,21 +17,27 @@ import { type BlobReference, blobOf } from '../../../core/model/spec/artifact.ts
 import type { Clock } from '../../../ports/clock.ts';
 import { artifactKind } from '../core/kind/kind.ts';
 import { artifactLimits } from '../core/limits.ts';
+import type { ArtifactRouteComponents, BlobService } from './components.ts';
 import { UnnamedUploads } from './unnamed-uploads.ts';
 
-type Reader = Pick<UserBackend, 'objects' | 'principal' | 'resources'>;
+interface BlobAccessComponents extends Pick<ArtifactRouteComponents, 'objectsOf'> {
+  readonly blobs: Pick<BlobService, 'filesOf' | 'receive'>;
+  readonly clock: Clock;
+}
 
 export class BlobAccess {
   readonly #blobs: Pick<BlobService, 'filesOf' | 'receive'>;
   readonly #clock: Clock;
+  readonly #objectsOf: BlobAccessComponents['objectsOf'];
   /** For each user, the hashes that the user has uploaded or was shown, oldest first. */
   readonly #known = new Map<string, Set<string>>();
   #knownCount = 0;
   readonly #unnamed = new UnnamedUploads();
 
-  constructor(blobs: Pick<BlobService, 'filesOf' | 'receive'>, clock: Clock) {
+  constructor({ blobs, clock, objectsOf }: BlobAccessComponents) {
     this.#blobs = blobs;
     this.#clock = clock;
+    this.#objectsOf = objectsOf;
   }
 
   /** Records that the user has uploaded the blob, or may read an object that contains it. */
@@ -45,7 +50,7 @@ export class BlobAccess {
 
   /** Like `BlobService.receive`, but only a user who knows the blob may skip its upload. */
   async receive(
-    reader: Reader,
+    reader: UserBackend,
     blob: BlobReference,
     from: number,
     piece: Uint8Array,
@@ -72,7 +77,7 @@ export class BlobAccess {
   }
 
   /** Returns null if the user may refer to all blobs in this request. */
-  async refuseNamed(reader: Reader, request: ClientRequest): Promise<RequestRefusal | null> {
+  async refuseNamed(reader: UserBackend, request: ClientRequest): Promise<RequestRefusal | null> {
     if (request.type === 'setObjects') return this.refuse(reader, request.objects.map(blobOf));
     if (request.type !== 'applyResource' || request.kind !== artifactKind.kind) return null;
     const blob = request.spec as BlobReference; // parsed with the schema of its kind
@@ -82,7 +87,10 @@ export class BlobAccess {
   }
 
   /** The refusal is the same whether the store has the blob or not (access/readable-blobs-only). */
-  async refuse(reader: Reader, blobs: readonly BlobReference[]): Promise<RequestRefusal | null> {
+  async refuse(
+    reader: UserBackend,
+    blobs: readonly BlobReference[],
+  ): Promise<RequestRefusal | null> {
     const unknown = blobs.filter(({ sha256 }) => !this.#isKnown(reader.principal, sha256));
     if (unknown.length === 0) return null;
     const readable = await this.#readableHashes(reader);
@@ -90,8 +98,9 @@ export class BlobAccess {
     return missing ? { code: 'artifact_missing', what: missing.sha256, details: [] } : null;
   }
 
-  async #readableHashes(reader: Reader): Promise<ReadonlySet<string>> {
-    const hashes = new Set(reader.objects.matching(ALL_OBJECTS).map(({ sha256 }) => sha256));
+  async #readableHashes(reader: UserBackend): Promise<ReadonlySet<string>> {
+    const objects = this.#objectsOf(reader).matching(ALL_OBJECTS);
+    const hashes = new Set(objects.map(({ sha256 }) => sha256));
     for (const { spec } of reader.resources(artifactKind)) {
       const blob = spec as BlobReference; // the spec of an artifact
       // This replica may not have the list of files yet.
@@ -120,7 +129,7 @@ function seesAll(principal: Principal): boolean {
 }
 
 /** The sum over the namespaces to which the user may write. Infinite if one has no disk quota. */
-function diskQuotaOf(reader: Reader): number {
+function diskQuotaOf(reader: UserBackend): number {
   if (isAllowed(reader.principal, 'objects.write')) return Number.POSITIVE_INFINITY;
   let bytes = 0;
   for (const { name, spec } of reader.resources(namespaceKind))

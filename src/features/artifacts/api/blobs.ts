@@ -5,34 +5,45 @@
 
 import { Readable } from 'node:stream';
 import type { FastifyReply, FastifyRequest } from 'fastify';
-import { type Api, type BlobService, callSignal, type RouteContext } from '../../../api/context.ts';
+import { type Api, callSignal, type RouteContext } from '../../../api/context.ts';
 import { invalid, refusalError } from '../../../api/errors.ts';
 import { authenticatedPeer } from '../../../api/membership.ts';
+import { emptySchema } from '../../../api/schemas.ts';
+import { sendStream } from '../../../api/streams.ts';
+import { CodedError } from '../../../core/model/errors.ts';
+import type { BlobReference } from '../../../core/model/spec/artifact.ts';
+import type { ArtifactRouteComponents, BlobService } from './components.ts';
 import {
   blobParamsSchema,
   blobProgressSchema,
   blobQuerySchema,
   blobsBodySchema,
-  emptySchema,
-} from '../../../api/schemas.ts';
-import { sendStream } from '../../../api/streams.ts';
-import { must } from '../../../core/base/assert.ts';
-import { CodedError } from '../../../core/model/errors.ts';
-import type { BlobReference } from '../../../core/model/spec/artifact.ts';
+} from './schemas.ts';
 
 const tags = ['artifacts'];
 const errors = ['artifact_missing', 'artifact_damaged', 'disk_full'] as const;
 /** The content type of a piece in a request, and of a response. */
-export const PIECE_TYPE = 'application/octet-stream';
+const PIECE_TYPE = 'application/octet-stream';
 
-export function blobRoutes(api: Api, context: RouteContext, blobs: BlobService): void {
-  userRoutes(api, context, blobs);
-  childRoute(api, context, blobs);
-  replicaRoutes(api, context, blobs);
+export function blobRoutes(
+  api: Api,
+  context: RouteContext,
+  components: ArtifactRouteComponents,
+): void {
+  // Pieces have the same size limit as any other body.
+  api.addContentTypeParser(PIECE_TYPE, { parseAs: 'buffer' }, (_request, body, done) =>
+    done(null, body),
+  );
+  userRoutes(api, context, components);
+  childRoute(api, context, components.blobs);
+  replicaRoutes(api, context, components.blobs);
 }
 
-function userRoutes(api: Api, context: RouteContext, blobs: BlobService): void {
-  const access = must(context.blobAccess, 'the rules for blobs');
+function userRoutes(
+  api: Api,
+  context: RouteContext,
+  { access, blobs }: ArtifactRouteComponents,
+): void {
   api.put(
     '/v1/blobs/:sha256',
     {

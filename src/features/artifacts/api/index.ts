@@ -1,11 +1,34 @@
-import type { Api, RouteContext } from '../../../api/context.ts';
+/**
+ * Artifacts in the API: the routes for blobs and objects, and the blobs that a request may name.
+ */
+import type { ApiFeature } from '../../../api/feature.ts';
+import type { Clock } from '../../../ports/clock.ts';
+import { BlobAccess } from './blob-access.ts';
 import { blobRoutes } from './blobs.ts';
+import type { ArtifactRouteComponents, BlobService } from './components.ts';
 import { instanceObjectRoutes } from './instance-objects.ts';
 import { objectRoutes } from './objects.ts';
+import { type ObjectReader, readableObjects } from './readable-objects.ts';
 
-export function addArtifactRoutes(routes: Api, context: RouteContext): void {
-  const { admission, blobs } = context;
-  objectRoutes(routes, context);
-  if (blobs) blobRoutes(routes, context, blobs);
-  if (admission && blobs) instanceObjectRoutes(routes, admission, blobs);
+interface ArtifactApiComponents {
+  readonly clock: Clock;
+  readonly blobs: BlobService;
+  /** Returns the objects of all namespaces. */
+  readonly objects: () => ObjectReader;
+}
+
+export function createArtifactApi({ blobs, clock, objects }: ArtifactApiComponents): ApiFeature {
+  const objectsOf: ArtifactRouteComponents['objectsOf'] = (user) =>
+    readableObjects(user, objects());
+  const access = new BlobAccess({ blobs, clock, objectsOf });
+  const components = { access, blobs, objectsOf };
+  return {
+    addRoutes(routes, context) {
+      objectRoutes(routes, context, components);
+      blobRoutes(routes, context, components);
+      if (context.admission) instanceObjectRoutes(routes, context.admission, components);
+    },
+    refuseRequest: (user, request) => access.refuseNamed(user, request),
+    requestAccepted: (principal, request) => access.noteNamed(principal, request),
+  };
 }

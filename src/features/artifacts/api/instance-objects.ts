@@ -3,22 +3,22 @@
  * (src/features/artifacts/node/object-server.ts). An instance can access only the objects that its
  * spec names.
  */
+
 import type { FastifyRequest } from 'fastify';
-import { type Api, type BlobService, type JoinService, submit } from '../../../api/context.ts';
+import { type Api, type JoinService, submit } from '../../../api/context.ts';
 import { authenticatedPeer } from '../../../api/membership.ts';
-import {
-  instanceObjectBodySchema,
-  instanceObjectParamsSchema,
-  instanceParamsSchema,
-  list,
-  objectsQuerySchema,
-  outcomeSchema,
-} from '../../../api/schemas.ts';
+import { instanceParamsSchema, list, outcomeSchema } from '../../../api/schemas.ts';
 import type { ProgramObjects } from '../../../core/access/program-objects.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import { type ObjectView, objectViewSchema } from '../../../core/model/object.ts';
 import { blobOf } from '../../../core/model/spec/artifact.ts';
+import type { ArtifactRouteComponents, BlobService } from './components.ts';
 import { OBJECTS_PAGE } from './objects.ts';
+import {
+  instanceObjectBodySchema,
+  instanceObjectParamsSchema,
+  objectsQuerySchema,
+} from './schemas.ts';
 
 const tags = ['objects'];
 const errors = ['certificate_refused', 'not_a_member', 'not_found', 'object_not_allowed'] as const;
@@ -29,10 +29,15 @@ const PATH = '/v1/children/instances/:id/objects';
 class ObjectAccess {
   readonly #admission: Pick<JoinService, 'peerOf'>;
   readonly #blobs: BlobService;
+  readonly #objectsOf: ArtifactRouteComponents['objectsOf'];
 
-  constructor(admission: Pick<JoinService, 'peerOf'>, blobs: BlobService) {
+  constructor(
+    admission: Pick<JoinService, 'peerOf'>,
+    { blobs, objectsOf }: ArtifactRouteComponents,
+  ) {
     this.#admission = admission;
     this.#blobs = blobs;
+    this.#objectsOf = objectsOf;
   }
 
   readonly onRequest = async (request: FastifyRequest): Promise<void> => {
@@ -50,7 +55,7 @@ class ObjectAccess {
     return authenticatedPeer(request, this.#admission).name;
   }
 
-  objectsOf(request: FastifyRequest): ProgramObjects {
+  usesOf(request: FastifyRequest): ProgramObjects {
     const { id } = request.params as { readonly id: string };
     return this.#blobs.objectUsesOf(this.nodeOf(request), id);
   }
@@ -58,7 +63,7 @@ class ObjectAccess {
   /** Returns the key under which the object is stored. Throws `object_not_allowed`. */
   check(request: FastifyRequest, access: 'read' | 'write'): string {
     const { id, key } = request.params as { readonly id: string; readonly key: string };
-    const objects = this.objectsOf(request);
+    const objects = this.usesOf(request);
     if (!objects.mayAsk(key, access === 'write'))
       throw new CodedError('object_not_allowed', `${id} tried to ${access} ${key}`);
     return objects.storedKey(key);
@@ -68,9 +73,10 @@ class ObjectAccess {
   async read(request: FastifyRequest): Promise<ObjectView> {
     const { backend } = request;
     const key = this.check(request, 'read');
-    const objects = this.objectsOf(request);
+    const objects = this.usesOf(request);
     const found =
-      backend.objects.get(key) ?? (objects.readsAbove ? await this.#blobs.parentObject(key) : null);
+      this.#objectsOf(backend).get(key) ??
+      (objects.readsAbove ? await this.#blobs.parentObject(key) : null);
     const shown = found && objects.show(found);
     if (!shown) throw new CodedError('not_found', `object ${key}`);
     this.#blobs.childReads.allowObject(this.nodeOf(request), found);
@@ -81,14 +87,14 @@ class ObjectAccess {
 export function instanceObjectRoutes(
   api: Api,
   admission: Pick<JoinService, 'peerOf'>,
-  blobs: BlobService,
+  components: ArtifactRouteComponents,
 ): void {
-  const access = new ObjectAccess(admission, blobs);
-  readRoutes(api, access);
-  writeRoutes(api, access, blobs);
+  const access = new ObjectAccess(admission, components);
+  readRoutes(api, access, components);
+  writeRoutes(api, access, components.blobs);
 }
 
-function readRoutes(api: Api, access: ObjectAccess): void {
+function readRoutes(api: Api, access: ObjectAccess, { objectsOf }: ArtifactRouteComponents): void {
   const { onRequest } = access;
   api.get(
     PATH,
@@ -106,8 +112,8 @@ function readRoutes(api: Api, access: ObjectAccess): void {
     },
     (request) => {
       const { after, pattern } = request.query;
-      const objects = access.objectsOf(request);
-      const found = request.backend.objects.matching(
+      const objects = access.usesOf(request);
+      const found = objectsOf(request.backend).matching(
         objects.storedKey(pattern),
         after && objects.storedKey(after),
       );

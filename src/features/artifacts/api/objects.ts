@@ -1,31 +1,35 @@
 /** The routes for objects: named, mutable values whose contents are blobs (blobs.ts). */
+
 import type { FastifyRequest } from 'fastify';
 import { type Api, type RouteContext, submit } from '../../../api/context.ts';
 import { authenticatedPeer } from '../../../api/membership.ts';
-import {
-  deleteObjectsQuerySchema,
-  list,
-  objectParamsSchema,
-  objectsQuerySchema,
-  outcomeSchema,
-  setObjectsBodySchema,
-} from '../../../api/schemas.ts';
-import { isAllowed } from '../../../core/access/principal.ts';
+import { list, outcomeSchema } from '../../../api/schemas.ts';
 import { DEFAULT_NAMESPACE, fullKey } from '../../../core/base/namespaces.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import { type ObjectView, objectViewSchema } from '../../../core/model/object.ts';
 import type { RequestOutcome } from '../../../core/model/requests.ts';
+import type { ArtifactRouteComponents } from './components.ts';
+import {
+  deleteObjectsQuerySchema,
+  objectParamsSchema,
+  objectsQuerySchema,
+  setObjectsBodySchema,
+} from './schemas.ts';
 
 const tags = ['objects'];
 export const OBJECTS_PAGE = 1_000;
 
-export function objectRoutes(api: Api, context: RouteContext): void {
-  readRoutes(api, context);
+export function objectRoutes(
+  api: Api,
+  context: RouteContext,
+  components: ArtifactRouteComponents,
+): void {
+  readRoutes(api, components);
   writeRoutes(api);
-  childRoute(api, context);
+  childRoute(api, context, components);
 }
 
-function readRoutes(api: Api, context: RouteContext): void {
+function readRoutes(api: Api, components: ArtifactRouteComponents): void {
   api.get(
     '/v1/objects',
     {
@@ -40,7 +44,7 @@ function readRoutes(api: Api, context: RouteContext): void {
       config: { permission: 'objects.read' },
     },
     ({ backend, query: { after, pattern } }) => ({
-      items: backend.objects.matching(pattern, after).slice(0, OBJECTS_PAGE),
+      items: components.objectsOf(backend).matching(pattern, after).slice(0, OBJECTS_PAGE),
     }),
   );
 
@@ -58,7 +62,7 @@ function readRoutes(api: Api, context: RouteContext): void {
       },
       config: { permission: 'objects.read', errors: ['not_found'] },
     },
-    (request) => objectOf(context, request, request.params.key),
+    (request) => objectOf(components, request, request.params.key),
   );
 }
 
@@ -105,9 +109,12 @@ function writeRoutes(api: Api): void {
   );
 }
 
-function childRoute(api: Api, context: RouteContext): void {
-  const { admission, blobs } = context;
-  if (!admission || !blobs) return;
+function childRoute(
+  api: Api,
+  { admission }: RouteContext,
+  { blobs, objectsOf }: ArtifactRouteComponents,
+): void {
+  if (!admission) return;
   api.get(
     '/v1/children/objects/:key',
     {
@@ -134,7 +141,7 @@ function childRoute(api: Api, context: RouteContext): void {
     },
     async (request) => {
       const { key } = request.params;
-      const object = request.backend.objects.get(key) ?? (await blobs.parentObject(key));
+      const object = objectsOf(request.backend).get(key) ?? (await blobs.parentObject(key));
       const { name } = authenticatedPeer(request, admission);
       if (object && blobs.childReads.allowObject(name, object)) return object;
       throw new CodedError('not_found', `object ${key}`);
@@ -147,13 +154,13 @@ function childRoute(api: Api, context: RouteContext): void {
  * one, so the user needs the permission for all namespaces. Rejects with `not_found`.
  */
 async function objectOf(
-  { blobAccess, blobs }: RouteContext,
+  { access, blobs, objectsOf }: ArtifactRouteComponents,
   { backend }: FastifyRequest,
   key: string,
 ): Promise<ObjectView> {
-  const asksParent = isAllowed(backend.principal, 'objects.read');
-  const object = backend.objects.get(key) ?? (asksParent ? await blobs?.parentObject(key) : null);
+  const asksParent = backend.may('objects.read');
+  const object = objectsOf(backend).get(key) ?? (asksParent ? await blobs.parentObject(key) : null);
   if (!object) throw new CodedError('not_found', `object ${key}`);
-  blobAccess?.allow(backend.principal, object.sha256); // spares the download a search
+  access.allow(backend.principal, object.sha256); // spares the download a search
   return object;
 }

@@ -1,9 +1,10 @@
 /** The routes for artifacts: their names, and the blobs that contain them (ADR 0030). */
-import { type ApplyOutcome, blobProgressSchema, outcomeSchema } from '../../../api/schemas.ts';
+import { type ApplyOutcome, outcomeSchema } from '../../../api/schemas.ts';
 import { accept } from '../../../cli/api/accept.ts';
 import type { ApiTransport } from '../../../cli/api/transport.ts';
 import type { BlobReference } from '../../../core/model/spec/artifact.ts';
 import { API_VERSION } from '../../../core/model/spec/service.ts';
+import { blobProgressSchema } from '../api/schemas.ts';
 import type { ArtifactSpec } from '../core/kind/schema.ts';
 
 export class BlobClient {

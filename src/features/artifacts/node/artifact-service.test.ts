@@ -3,7 +3,6 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { VirtualClock } from '../../../adapters/memory/clock.ts';
 import { systemClock } from '../../../adapters/system-clock/clock.ts';
 import { Authority, makeAuthority } from '../../../adapters/tls/authority.ts';
 import { SecureServer } from '../../../adapters/tls/secure-server.ts';
@@ -11,7 +10,6 @@ import { TestOrchestrator } from '../../../core/orchestrator/testing/site.ts';
 import { ChildStreams } from '../../../drivers/orchestrator/child-streams.ts';
 import { silentLogger } from '../../../ports/logger.ts';
 import { ReplicaEvents } from '../../../server/orchestrator/replica-events.ts';
-import { taskSpecSchema, workOf } from '../../tasks/core/task.ts';
 import { ArtifactService, type ArtifactServiceComponents } from './artifact-service.ts';
 
 let directory: string;
@@ -31,31 +29,11 @@ function serviceWith(more: Partial<ArtifactServiceComponents>): ArtifactService 
     streams: new ChildStreams({ clock, newId: () => 'a-stream', request: () => undefined }),
     identity: { replica: { caPem: '', certificatePem: '', keyPem: '' } },
     group: { membership: [], otherVoters: [], replicaNamed: () => null, dialUrl: () => '' },
-    driver: { parentConnected: false, outputsFetched: () => undefined },
+    driver: { parentConnected: false },
     parent: { url: null, download: noParent, request: noParent },
   };
   return new ArtifactService({ ...components, ...more }, 'r1', directory);
 }
-
-test('output files that a child reports before the start are fetched', async () => {
-  const site = new TestOrchestrator();
-  site.node('n1');
-  const spec = { runtime: 'process', command: ['true'], outputs: [{ path: 'o', object: 'o' }] };
-  const works = [workOf(taskSpecSchema.parse(spec))];
-  site.request({ type: 'submitRuns', runs: [{ id: 'a', name: 'a', work: 0 }], works });
-  const clock = new VirtualClock();
-  const events = new ReplicaEvents();
-  const asked = new Promise((resolve) => {
-    const request = (child: string): void => resolve(child);
-    const streams = new ChildStreams({ clock, newId: () => 's', request });
-    const service = serviceWith({ events, core: site.core, streams });
-    const outputs = [{ sha256: 'ab'.repeat(32), bytes: 3 }];
-    events.emit('outputsReported', 'n1', { id: 'a.0.1', outcome: 'succeeded', outputs });
-    service.stop();
-  });
-  expect(await asked).toBe('n1');
-  clock.advance(60_000); // it gives up, and closes the file
-});
 
 test('says that the disk of another voter is full', async () => {
   const authority = new Authority(await makeAuthority(Date.now()));

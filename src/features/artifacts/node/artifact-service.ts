@@ -7,7 +7,6 @@
  */
 
 import { download } from '../../../adapters/tls/download.ts';
-import type { BlobService } from '../../../api/context.ts';
 import { Condition } from '../../../async/condition.ts';
 import { SerialQueue } from '../../../async/serial-queue.ts';
 import { keyAtParent, type ProgramObjects } from '../../../core/access/program-objects.ts';
@@ -32,7 +31,7 @@ import type { ParentConnection } from '../../../server/orchestrator/parent-conne
 import type { ReplicaEvents } from '../../../server/orchestrator/replica-events.ts';
 import type { ReplicatedGroup } from '../../../server/replica/replicated-group.ts';
 import type { Subsystem } from '../../../server/subsystem.ts';
-import { OutputFetcher } from '../../tasks/node/output-fetcher.ts';
+import type { BlobService } from '../api/components.ts';
 import { artifactLimits } from '../core/limits.ts';
 import { objectUsesOf } from '../core/object-uses.ts';
 import { namedBlobs, usedBlobs } from '../core/used-blobs.ts';
@@ -56,18 +55,18 @@ export interface ArtifactServiceComponents extends ChildDialer {
   readonly core: Pick<Orchestrator, 'state' | 'viaOf'>;
   readonly group: Pick<ReplicatedGroup, 'dialUrl' | 'membership' | 'otherVoters' | 'replicaNamed'>;
   readonly events: ReplicaEvents;
-  readonly driver: Pick<OrchestratorDriver, 'parentConnected' | 'outputsFetched'>;
+  readonly driver: Pick<OrchestratorDriver, 'parentConnected'>;
   readonly parent: Pick<ParentConnection, 'download' | 'request' | 'url'>;
 }
 
 export class ArtifactService implements Subsystem, BlobService {
   readonly childReads: ChildReads;
+  /** Fetches the blobs that children have. */
+  readonly offers: BlobOffers;
   readonly #components: ArtifactServiceComponents;
   /** The id of this replica. */
   readonly #id: string;
   readonly #files: ArtifactFiles;
-  readonly #outputs: OutputFetcher;
-  readonly #offers: BlobOffers;
   /** Returns the blobs that the node in this process uses. */
   #usedHere: () => Iterable<BlobReference> = () => [];
   /** The artifacts that this replica holds, by `keyOf`. */
@@ -80,10 +79,10 @@ export class ArtifactService implements Subsystem, BlobService {
 
   /** `directory` is the machine's data directory. */
   constructor(components: ArtifactServiceComponents, id: string, directory: string) {
-    const { clock, core, events } = components;
+    const { clock, core } = components;
     this.#components = components;
     this.#id = id;
-    this.#offers = new BlobOffers({
+    this.offers = new BlobOffers({
       clock,
       dial: (child) => dialChild(components, child),
       obtain: (blob) => this.obtain(blob),
@@ -92,9 +91,6 @@ export class ArtifactService implements Subsystem, BlobService {
         components.group.membership.some(({ name }) => name === child) ||
         (await this.childReads.mayRead(child, sha256)),
     });
-    this.#outputs = new OutputFetcher({ ...components, offers: this.#offers, artifacts: this });
-    // A child can report before `start`, and does not repeat it.
-    events.on('outputsReported', (child, report) => void this.#outputs.fetch(child, report));
     const used = () => [...usedBlobs(core.state), ...this.#usedHere()];
     this.#files = new ArtifactFiles(
       { clock, used, sources: (blob) => this.#sourcesOf(blob) },
@@ -115,7 +111,6 @@ export class ArtifactService implements Subsystem, BlobService {
 
   stop(): void {
     this.#isStopped = true;
-    this.#outputs.stop();
     this.#cancelCheck?.();
   }
 
@@ -173,7 +168,7 @@ export class ArtifactService implements Subsystem, BlobService {
   }
 
   async obtainFrom(child: string, blob: BlobReference): Promise<void> {
-    if (!(await this.#offers.accept(new BlobOffer(child, blob))))
+    if (!(await this.offers.accept(new BlobOffer(child, blob))))
       throw new CodedError('artifact_missing', `blob ${blob.sha256}`);
   }
 
@@ -230,7 +225,7 @@ export class ArtifactService implements Subsystem, BlobService {
         return download({ url: group.dialUrl(replica), path, trust });
       },
     }));
-    const sources = [...this.#offers.sourcesOf(wanted), ...others];
+    const sources = [...this.offers.sourcesOf(wanted), ...others];
     if (parent.url !== null)
       sources.push({ read: (blob, from) => parent.download(childBlobPath(blob, from)) });
     return sources;

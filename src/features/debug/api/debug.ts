@@ -2,19 +2,22 @@
  * `exec`, `cp` and `port-forward`. Each route upgrades to a WebSocket (docs/how-to/debugging.md).
  */
 
+import type { IncomingMessage } from 'node:http';
 import type { FastifyReply } from 'fastify';
 import * as z from 'zod/mini';
-import { checkPermission } from '../../../api/access/needs.ts';
 import type { Api, RouteContext } from '../../../api/context.ts';
 import { invalid } from '../../../api/errors.ts';
 import { flag, integerText } from '../../../api/schemas.ts';
 import { senderOf } from '../../../api/sender.ts';
 import { superviseWebSocket } from '../../../api/web-sockets.ts';
+import type { Principal } from '../../../core/access/principal.ts';
 import { namespaceOfTarget } from '../../../core/access/scopes.ts';
 import type { ErrorCode } from '../../../core/model/errors.ts';
+import type { Sender } from '../../../core/model/views/audit.ts';
 import { isUpgrade } from '../../../io/web-socket-proxy.ts';
 import {
   type DebugAction,
+  type DebugOrder,
   debugCommandSchema,
   debugPathSchema,
   terminalTypeSchema,
@@ -55,17 +58,24 @@ function options<Query>(operationId: string, summary: string, querystring: Query
   return { schema, config };
 }
 
-export function debugRoutes(api: Api, context: RouteContext): void {
+/** Takes over the socket of the request for a debug session. Rejects with a CodedError. */
+export type ServeDebugSession = (
+  request: IncomingMessage,
+  order: DebugOrder,
+  sender: Sender | undefined,
+  principal: Principal,
+) => Promise<void>;
+
+export function debugRoutes(api: Api, context: RouteContext, serve: ServeDebugSession): void {
   const open = async (reply: FastifyReply, instance: string, action: DebugAction) => {
     const { request } = reply;
     const { principal } = request;
     const namespace = namespaceOfTarget(instance);
-    checkPermission(principal, 'instances.exec', { namespace, level: 0 });
-    if (!isUpgrade(request.raw) || !context.serveDebug)
-      throw invalid('Upgrade', 'expected a WebSocket request');
+    request.backend.require('instances.exec', { namespace, level: 0 });
+    if (!isUpgrade(request.raw)) throw invalid('Upgrade', 'expected a WebSocket request');
     superviseWebSocket(context, reply);
     const order = { instance, action, actor: principal.name };
-    await context.serveDebug(request.raw, order, senderOf(context, request), principal);
+    await serve(request.raw, order, senderOf(context, request), principal);
     reply.hijack();
   };
 

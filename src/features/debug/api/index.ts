@@ -1,8 +1,12 @@
-import type { Api, RouteContext } from '../../../api/context.ts';
-import { debugRoutes } from './debug.ts';
+import type { ApiFeature } from '../../../api/feature.ts';
+import { debugRoutes, type ServeDebugSession } from './debug.ts';
 import { topRoute } from './top.ts';
 
-export function addDebugRoutes(routes: Api, context: RouteContext): void {
-  debugRoutes(routes, context);
-  topRoute(routes, context);
+export function createDebugApi(serveSession: ServeDebugSession): ApiFeature {
+  return {
+    addRoutes(routes, context) {
+      debugRoutes(routes, context, serveSession);
+      topRoute(routes, context);
+    },
+  };
 }

@@ -2,12 +2,18 @@
  * The routes through which free nodes query their home about their cluster
  * (features/micro-clouds/core/formation.ts).
  */
+
 import type { FastifyRequest } from 'fastify';
-import type { Api, FormationService, JoinService } from '../../../api/context.ts';
+import type { Api, JoinService } from '../../../api/context.ts';
 import { authenticatedPeer } from '../../../api/membership.ts';
 import { outcomeSchema } from '../../../api/schemas.ts';
-import { joinResponseSchema } from '../../../core/model/messages/join.ts';
+import { type JoinResponse, joinResponseSchema } from '../../../core/model/messages/join.ts';
+import type { ChildPeer } from '../../../core/model/messages/membership.ts';
+import type { RequestOutcome } from '../../../core/model/requests.ts';
 import {
+  type Formation,
+  type FormationProblem,
+  type FoundRequest,
   formationAnswerSchema,
   formationProblemSchema,
   foundRequestSchema,
@@ -15,6 +21,18 @@ import {
 
 const tags = ['joining'];
 const errors = ['certificate_refused', 'not_a_member'] as const;
+
+/**
+ * Serves the free nodes of this orchestrator (src/features/micro-clouds/node/formation-handler.ts).
+ */
+export interface FormationService {
+  /** Returns null if the node is free. Throws `not_a_member`. */
+  formationOf(peer: ChildPeer): Formation | null;
+  /** Rejects with a CodedError. */
+  found(peer: ChildPeer, request: FoundRequest): Promise<JoinResponse>;
+  /** Rejects with a CodedError. */
+  reportProblem(peer: ChildPeer, problem: FormationProblem): Promise<RequestOutcome>;
+}
 
 export function formationRoutes(
   api: Api,

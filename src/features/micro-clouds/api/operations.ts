@@ -1,9 +1,10 @@
 /** The requested changes of topologies, with their steps. */
 
+import type { UserBackend } from '../../../api/access/user-backend.ts';
 import { type Api, submit } from '../../../api/context.ts';
 import { dissolveBodySchema, list, nameParamsSchema, outcomeSchema } from '../../../api/schemas.ts';
 import { CodedError } from '../../../core/model/errors.ts';
-import { operationViewSchema } from '../core/operation.ts';
+import { type OperationView, operationViewSchema } from '../core/operation.ts';
 
 const tags = ['topologies'];
 
@@ -16,7 +17,10 @@ const DECISIONS = {
   orphan: { type: 'orphanTopology', summary: 'Deletes a topology, and keeps its clusters' },
 } as const;
 
-export function operationRoutes(api: Api): void {
+export function operationRoutes(
+  api: Api,
+  operationsOf: (user: UserBackend) => OperationView[],
+): void {
   for (const [word, { summary, type }] of Object.entries(DECISIONS))
     api.post(
       `/v1/topologies/:name/${word}`,
@@ -66,7 +70,7 @@ export function operationRoutes(api: Api): void {
       },
       config: { permission: 'topologies.read' },
     },
-    ({ backend }) => ({ items: [...backend.operations()] }),
+    ({ backend }) => ({ items: operationsOf(backend) }),
   );
 
   api.get(
@@ -82,7 +86,7 @@ export function operationRoutes(api: Api): void {
       config: { permission: 'topologies.read', errors: ['not_found'] },
     },
     ({ backend, params: { name } }) => {
-      const found = backend.operations().find(({ id }) => id === name);
+      const found = operationsOf(backend).find(({ id }) => id === name);
       if (!found) throw new CodedError('not_found', `operation ${name}`);
       return found;
     },

@@ -1,5 +1,5 @@
 /** Searches the free nodes of this orchestrator and of the clusters below it. */
-import type { FastifyRequest } from 'fastify';
+import type { UserBackend } from '../../../api/access/user-backend.ts';
 import { inCluster, listsBelow } from '../../../api/child-clusters.ts';
 import { type Api, callSignal, type RouteContext } from '../../../api/context.ts';
 import { invalid } from '../../../api/errors.ts';
@@ -16,7 +16,11 @@ import {
   searchPool,
 } from '../core/pool.ts';
 
-export function poolRoutes(api: Api, context: RouteContext): void {
+export function poolRoutes(
+  api: Api,
+  context: RouteContext,
+  poolOf: (user: UserBackend) => readonly PoolNode[],
+): void {
   api.get(
     '/v1/pool',
     {
@@ -34,7 +38,7 @@ export function poolRoutes(api: Api, context: RouteContext): void {
     async (request, reply) => {
       const { exact, limit, near, recursive, selector, withinMs } = request.query;
       const query = readQuery(selector, near, exact);
-      const own = searchOwn(request, query);
+      const own = searchOwn(poolOf(request.backend), query);
       if (!recursive) return { ...own, items: own.items.slice(0, limit) };
       const below = await listsBelow(
         { ...context, backend: request.backend },
@@ -72,8 +76,7 @@ function readQuery(text: string, place: string | undefined, isExact = false): Po
 
 type Found = Pick<PoolAnswer, 'items' | 'nearest'>;
 
-function searchOwn({ backend }: FastifyRequest, query: PoolQuery): PoolAnswer {
-  const nodes = backend.pool();
+function searchOwn(nodes: readonly PoolNode[], query: PoolQuery): PoolAnswer {
   const viewOf = (node: PoolNode): FreeNodeView => ({
     name: node.name,
     labels: node.labels,

@@ -1,16 +1,9 @@
 /** Runs of tasks. */
 import type * as z from 'zod/mini';
+import type { UserBackend } from '../../../api/access/user-backend.ts';
 import { type Api, callSignal, type RouteContext, submit } from '../../../api/context.ts';
 import { invalid } from '../../../api/errors.ts';
-import {
-  list,
-  outcomeSchema,
-  runParamsSchema,
-  runQuerySchema,
-  runSchema,
-  runsQuerySchema,
-  submitRunsBodySchema,
-} from '../../../api/schemas.ts';
+import { list, outcomeSchema } from '../../../api/schemas.ts';
 import { fullName, namespaceOf, namespaceOfId } from '../../../core/base/namespaces.ts';
 import { resolveSpec } from '../../../core/kinds/resolve-names.ts';
 import { CodedError } from '../../../core/model/errors.ts';
@@ -18,16 +11,26 @@ import type { ClientRequest, RequestOutcome } from '../../../core/model/requests
 import { runViewSchema } from '../core/run-view.ts';
 import { type TaskSpec, workOf } from '../core/task.ts';
 import type { TaskWork } from '../core/task-messages.ts';
+import type { RunReader } from './readable-runs.ts';
+import {
+  runParamsSchema,
+  runQuerySchema,
+  runSchema,
+  runsQuerySchema,
+  submitRunsBodySchema,
+} from './schemas.ts';
 
 const tags = ['tasks'];
 const PAGE = 1_000;
 
-export function runRoutes(api: Api, context: RouteContext): void {
-  readRoutes(api, context);
+type RunsOfUser = (user: UserBackend) => RunReader;
+
+export function runRoutes(api: Api, context: RouteContext, runsOf: RunsOfUser): void {
+  readRoutes(api, context, runsOf);
   writeRoutes(api);
 }
 
-function readRoutes(api: Api, { clock }: RouteContext): void {
+function readRoutes(api: Api, { clock }: RouteContext, runsOf: RunsOfUser): void {
   api.get(
     '/v1/runs',
     {
@@ -42,7 +45,7 @@ function readRoutes(api: Api, { clock }: RouteContext): void {
       config: { permission: 'tasks.read' },
     },
     ({ backend, query }) => ({
-      items: [...backend.runs({ ...query, limit: query.limit ?? PAGE })],
+      items: [...runsOf(backend).runs({ ...query, limit: query.limit ?? PAGE })],
     }),
   );
 
@@ -64,10 +67,10 @@ function readRoutes(api: Api, { clock }: RouteContext): void {
     async ({ backend, params: { name }, query: { waitMs } }, reply) => {
       if (waitMs !== undefined) {
         const { settle, signal } = callSignal(reply, clock, waitMs);
-        await backend.runEnds(name, signal);
+        await runsOf(backend).runEnds(name, signal);
         settle();
       }
-      const run = backend.run(name);
+      const run = runsOf(backend).run(name);
       if (run === null) throw new CodedError('not_found', `run ${name}`);
       return run;
     },

@@ -1,12 +1,9 @@
 /** The routes for runs of tasks. */
-import {
-  type ApplyOutcome,
-  list,
-  outcomeSchema,
-  type RunSubmission,
-} from '../../../api/schemas.ts';
+
+import { type ApplyOutcome, list, outcomeSchema } from '../../../api/schemas.ts';
 import { accept } from '../../../cli/api/accept.ts';
 import type { ApiTransport } from '../../../cli/api/transport.ts';
+import type { RunSubmission } from '../api/schemas.ts';
 import { type RunView, runViewSchema } from '../core/run-view.ts';
 
 export class RunClient {

@@ -65,7 +65,6 @@ function rig(others: readonly BlobSource[] = [], diskReserveBytes = 0) {
     },
     space,
   );
-  const recorded = new Map<string, (report: TaskReport) => void>();
   const offers: BlobOffers = new BlobOffers({
     clock,
     obtain: (blob) => cache.obtain(blob),
@@ -80,7 +79,6 @@ function rig(others: readonly BlobSource[] = [], diskReserveBytes = 0) {
     clock,
     offers,
     core: { state },
-    driver: { outputsFetched: (_, report) => recorded.get(report.id)?.(report) },
     logger: {
       ...silentLogger,
       error: (fields) => problems.push('defect', fields),
@@ -100,8 +98,7 @@ function rig(others: readonly BlobSource[] = [], diskReserveBytes = 0) {
     queue.lease(must(queue.find(`${run}.0.0`), 'a part'), name, changes);
     const id = `${run}.0.1`;
     return new Promise((resolve) => {
-      recorded.set(id, resolve);
-      void fetcher.fetch(name, { id, outcome: 'succeeded', ...result });
+      void fetcher.fetch(name, { id, outcome: 'succeeded', ...result }, resolve);
     });
   };
 }

@@ -9,7 +9,6 @@ import type { RequestRefusal } from '../../../core/model/requests.ts';
 import { type BlobReference, blobOf } from '../../../core/model/spec/artifact.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { logDefect } from '../../../drivers/log-defect.ts';
-import type { OrchestratorDriver } from '../../../drivers/orchestrator/orchestrator-driver.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Logger } from '../../../ports/logger.ts';
 import { BlobOffer, type BlobOffers } from '../../artifacts/node/blob-offers.ts';
@@ -23,7 +22,6 @@ export interface OutputFetcherComponents {
   readonly offers: Pick<BlobOffers, 'accept'>;
   readonly logger: Logger;
   readonly core: { readonly state: Pick<OrchestratorState, 'part'> };
-  readonly driver: Pick<OrchestratorDriver, 'outputsFetched'>;
   /** Where the files go. */
   readonly artifacts: {
     copyToMajority(name: string, blobs: readonly BlobReference[]): Promise<RequestRefusal | null>;
@@ -58,8 +56,15 @@ export class OutputFetcher {
     this.#components = components;
   }
 
-  /** Ignores a report that is being fetched already. */
-  async fetch(child: string, report: TaskReport): Promise<void> {
+  /**
+   * `record` gets the result once its files are stored or lost. Ignores a report that is being
+   * fetched already.
+   */
+  async fetch(
+    child: string,
+    report: TaskReport,
+    record: (result: TaskReport) => void,
+  ): Promise<void> {
     if (this.#fetches.has(report.id)) return;
     // The nodes of a cluster often report the same file.
     const files = new Map(filesOf(report).map((file) => [`${file.sha256} ${file.bytes}`, file]));
@@ -68,7 +73,7 @@ export class OutputFetcher {
     this.#fetches.set(report.id, fetch);
     try {
       const stored = await this.#store(fetch);
-      if (stored !== null) this.#components.driver.outputsFetched(child, stored);
+      if (stored !== null) record(stored);
     } catch (error) {
       logDefect(this.#components.logger, error, `the output files of ${report.id}`);
     } finally {

@@ -1,6 +1,45 @@
-import type { Api, RouteContext } from '../../../api/context.ts';
-import { upgradeRoutes } from './routes.ts';
+/** Upgrades in the API: the routes, and the orders that pass through on their way to a cluster. */
+import type { RouteContext } from '../../../api/context.ts';
+import type { ApiFeature, ForwardedRequest } from '../../../api/feature.ts';
+import { parseJson } from '../../../core/base/parse-json.ts';
+import { tolerant } from '../../../core/model/compatibility.ts';
+import { CodedError } from '../../../core/model/errors.ts';
+import { upgradeOrderSchema } from '../core/schema.ts';
+import { type UpgradeRouter, upgradeRoutes } from './routes.ts';
 
-export function addUpgradeRoutes(routes: Api, context: RouteContext): void {
-  if (context.upgrades) upgradeRoutes(routes, context, context.upgrades);
+/** Matches the upgrade route of the cluster, or of a cluster below it. */
+const UPGRADE_ROUTE = /(?:^|\/api\/)upgrades\/[^/]+$/;
+
+export function createUpgradeApi(router: UpgradeRouter): ApiFeature {
+  return {
+    addRoutes: (routes, context) => upgradeRoutes(routes, context, router),
+    readForwardedBody: (forwarded, context) =>
+      forwarded.request.method === 'POST' && UPGRADE_ROUTE.test(forwarded.path)
+        ? readUpgradeOrder(router, forwarded, context)
+        : null,
+  };
+}
+
+/**
+ * Returns the body as a string. The cluster will fetch the package from here, so it gets access to
+ * that blob (child-access/read-assigned-only), unless the user may only upgrade inside the cluster.
+ */
+async function readUpgradeOrder(
+  router: UpgradeRouter,
+  { cluster, request }: ForwardedRequest,
+  { limits }: RouteContext,
+): Promise<string> {
+  const chunks: Buffer[] = [];
+  let bytes = 0;
+  for await (const chunk of (request.body ?? []) as AsyncIterable<Buffer>) {
+    bytes += chunk.length;
+    if (bytes > limits.strangerBodyBytes)
+      throw new CodedError('too_large', 'the upgrade request exceeds the size limit');
+    chunks.push(chunk);
+  }
+  const text = Buffer.concat(chunks).toString();
+  const order = tolerant(upgradeOrderSchema).safeParse(parseJson(text)).data;
+  if (order && request.backend.may('system.write'))
+    router.allowPackage(cluster, order.package.sha256);
+  return text;
 }

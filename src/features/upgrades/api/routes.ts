@@ -1,15 +1,32 @@
 /** Upgrades of tendril on the nodes and the replicas of this orchestrator (ADR 0035). */
 
-import type { Api, ReplicaGroup, RouteContext, UpgradeRouter } from '../../../api/context.ts';
+import type { Api, ReplicaGroup, RouteContext } from '../../../api/context.ts';
 import { authenticatedPeer } from '../../../api/membership.ts';
 import { emptySchema, nameParamsSchema } from '../../../api/schemas.ts';
 import { senderOf } from '../../../api/sender.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { CodedError } from '../../../core/model/errors.ts';
+import type { Sender } from '../../../core/model/views/audit.ts';
 import type { ReplicaPeer } from '../../../core/model/views/replicas.ts';
-import { upgradeOrderSchema, upgradeReportSchema } from '../core/schema.ts';
+import {
+  type UpgradeOrder,
+  type UpgradeReport,
+  upgradeOrderSchema,
+  upgradeReportSchema,
+} from '../core/schema.ts';
 
 const tags = ['upgrades'];
+
+/** Upgrades (src/features/upgrades/node/upgrade-service.ts). All methods fail with a CodedError. */
+export interface UpgradeRouter {
+  /** Sends an order to a node or a replica of this orchestrator. */
+  send(node: string, order: UpgradeOrder, sender: Sender | undefined): Promise<UpgradeReport>;
+  /** Carries out an order on this replica. */
+  carryOut(order: UpgradeOrder): Promise<UpgradeReport>;
+  expectRestart(child: string): void;
+  /** Lets the child download this package. */
+  allowPackage(child: string, sha256: string): void;
+}
 
 export function upgradeRoutes(api: Api, context: RouteContext, router: UpgradeRouter): void {
   const { replicas } = context;

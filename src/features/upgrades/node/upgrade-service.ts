@@ -1,7 +1,6 @@
 /** Passes the orders of an upgrade to the nodes and the replicas of an orchestrator (ADR 0035). */
 
 import { call } from '../../../adapters/tls/call.ts';
-import type { UpgradeRouter } from '../../../api/context.ts';
 import { tolerant } from '../../../core/model/compatibility.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { BlobReference } from '../../../core/model/spec/artifact.ts';
@@ -15,6 +14,7 @@ import type { Clock } from '../../../ports/clock.ts';
 import { type ChildDialer, dialChild } from '../../../server/orchestrator/dial-child.ts';
 import type { NodeSettings } from '../../../server/up/run-node.ts';
 import type { ArtifactService } from '../../artifacts/node/artifact-service.ts';
+import type { UpgradeRouter } from '../api/routes.ts';
 import { upgradeEventOf } from '../core/events.ts';
 import { ORDER_UPGRADE } from '../core/node-calls.ts';
 import { type UpgradeOrder, type UpgradeReport, upgradeReportSchema } from '../core/schema.ts';
@@ -72,6 +72,10 @@ export class UpgradeService implements UpgradeRouter {
     this.#components.driver.restartExpected(child);
   }
 
+  allowPackage(child: string, sha256: string): void {
+    this.#components.artifacts.childReads.allowPackage(child, sha256);
+  }
+
   async #deliver(node: string, order: UpgradeOrder): Promise<UpgradeReport> {
     const { clock, core, group, identity } = this.#components;
     if (node === this.#init.profile.name) return this.carryOut(order);
@@ -89,7 +93,7 @@ export class UpgradeService implements UpgradeRouter {
     }
     if (core.state.children.get(node)?.record.kind !== 'node')
       throw new CodedError('not_found', `node ${node}`);
-    this.#components.artifacts.childReads.allowPackage(node, order.package.sha256);
+    this.allowPackage(node, order.package.sha256);
     const dial = (child: string) => dialChild(this.#components, child);
     return callNode({ clock, dial }, node, ORDER_UPGRADE, order);
   }

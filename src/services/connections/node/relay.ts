@@ -34,7 +34,6 @@ import { MIGRATION } from '../../../core/model/messages/live-migration.ts';
 import type { Orchestrator } from '../../../core/orchestrator/orchestrator.ts';
 import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorDriver } from '../../../drivers/orchestrator/orchestrator-driver.ts';
-import { DEBUG_HEADER } from '../../../features/debug/core/schema.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import { type ChildDialer, dialChild } from '../../../server/orchestrator/dial-child.ts';
 import type { ParentConnection } from '../../../server/orchestrator/parent-connection.ts';
@@ -146,10 +145,10 @@ export class Relay implements Subsystem {
     return (await this.#tunnelTo(child).get()).open(headers);
   }
 
-  serveParent(socket: Duplex, head: Buffer, serveDebug: (request: StreamRequest) => void): void {
+  /** `intercept` sees each stream first, and returns true if it serves the stream itself. */
+  serveParent(socket: Duplex, head: Buffer, intercept: (request: StreamRequest) => boolean): void {
     const end = acceptTunnel(socket, head, (request) => {
-      if (DEBUG_HEADER in request.headers) serveDebug(request);
-      else this.#answer(request, () => this.#fromParent(request));
+      if (!intercept(request)) this.#answer(request, () => this.#fromParent(request));
     });
     this.#noteServed(socket, end);
   }

@@ -24,6 +24,7 @@ export const topologyKind: ResourceKind<TopologySpec, TopologyView> = {
     labels,
     spec,
   }),
+  applyAllRequest: (items) => ({ type: 'applyTopologies', items }),
   deleteRequest: (name) => ({ type: 'deleteResource', kind: KIND, name }),
   ...viewsFromRules<TopologyView>(KIND),
   impact: () => [],

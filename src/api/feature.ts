@@ -1,0 +1,37 @@
+/**
+ * What a feature adds to the API. The feature builds it around its own services, which are real on
+ * a replica (`src/features/replica.ts`) and in memory in tests.
+ */
+import type { FastifyRequest } from 'fastify';
+import type { Principal } from '../core/access/principal.ts';
+import type { ClientRequest, RequestRefusal } from '../core/model/requests.ts';
+import type { UserBackend } from './access/user-backend.ts';
+import type { Api, RouteContext } from './context.ts';
+
+export interface ApiFeature {
+  /**
+   * Called once for the server, and again for the OpenAPI document. Every read has to pass one of
+   * the checks of `request.backend`: `require`, `filter` or `may` (access/no-existence-leak).
+   */
+  addRoutes(routes: Api, context: RouteContext): void;
+  /** Called before any request is submitted, once its permissions have been checked. */
+  refuseRequest?(user: UserBackend, request: ClientRequest): Promise<RequestRefusal | null>;
+  /** Called when the orchestrator has accepted a request, before the user gets the response. */
+  requestAccepted?(principal: Principal, request: ClientRequest): Promise<void>;
+  /**
+   * Whether `id` is a workload of this feature that ran on `node` and whose logs the user may read.
+   */
+  mayReadLogsOn?(user: UserBackend, id: string, node: string): boolean;
+  /**
+   * Called before a request is forwarded to a cluster. Returns the body if the feature has to read
+   * it on the way, or null to leave it unread.
+   */
+  readForwardedBody?(forwarded: ForwardedRequest, context: RouteContext): Promise<string> | null;
+}
+
+export interface ForwardedRequest {
+  readonly request: FastifyRequest;
+  readonly cluster: string;
+  /** The path in the cluster's API, after `/v1/`. */
+  readonly path: string;
+}

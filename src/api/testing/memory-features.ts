@@ -1,0 +1,68 @@
+/** The features of the API, over a MemoryBackend and a blob store in memory. */
+import { MemoryBlobStore } from '../../adapters/memory/blob-store.ts';
+import { systemClock } from '../../adapters/system-clock/clock.ts';
+import { CodedError } from '../../core/model/errors.ts';
+import type { BlobService } from '../../features/artifacts/api/components.ts';
+import { createArtifactApi } from '../../features/artifacts/api/index.ts';
+import { BlobCache } from '../../features/artifacts/node/blob-cache.ts';
+import { createDebugApi } from '../../features/debug/api/index.ts';
+import { createMicroCloudApi } from '../../features/micro-clouds/api/index.ts';
+import { createTaskApi } from '../../features/tasks/api/index.ts';
+import { createUpgradeApi } from '../../features/upgrades/api/index.ts';
+import type { UpgradeRouter } from '../../features/upgrades/api/routes.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { ApiFeature } from '../feature.ts';
+import type { MemoryBackend } from './memory-backend.ts';
+
+export interface FeatureOptions {
+  readonly clock?: Clock;
+  readonly blobs?: BlobService;
+  readonly upgrades?: Partial<UpgradeRouter>;
+}
+
+export function memoryFeatures(backend: MemoryBackend, options: FeatureOptions = {}): ApiFeature[] {
+  const { blobs = memoryBlobs(), clock = systemClock } = options;
+  return [
+    createArtifactApi({ blobs, clock, objects: () => backend.objects }),
+    createDebugApi(fail),
+    createMicroCloudApi({
+      formations: { formationOf: fail, found: fail, reportProblem: fail },
+      pool: () => backend.pool(),
+      operations: () => backend.operations(),
+    }),
+    createTaskApi(backend),
+    createUpgradeApi({
+      send: fail,
+      carryOut: fail,
+      expectRestart: () => undefined,
+      allowPackage: () => undefined,
+      ...options.upgrades,
+    }),
+  ];
+}
+
+/** Serves users, but no children or replicas. */
+function memoryBlobs(): BlobService {
+  const store = new MemoryBlobStore(systemClock);
+  const cache = new BlobCache({ clock: systemClock, store, sources: () => [], used: () => [] });
+  return {
+    checkChild: fail,
+    readOwn: fail,
+    obtain: fail,
+    obtainFrom: fail,
+    objectUsesOf: fail,
+    childReads: {
+      allowObject: () => false,
+      allowPackage: () => undefined,
+      mayRead: async () => false,
+    },
+    receive: (...piece) => cache.receive(...piece),
+    read: (blob, from) => cache.read(blob, from),
+    filesOf: (folder) => cache.filesOf(folder),
+    parentObject: async () => null,
+  };
+}
+
+function fail(): never {
+  throw new CodedError('not_found', 'a member');
+}

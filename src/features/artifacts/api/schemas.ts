@@ -1,0 +1,40 @@
+/** The parameters and bodies of the routes for blobs and objects. */
+import * as z from 'zod/mini';
+import { instanceParamsSchema, integerText } from '../../../api/schemas.ts';
+import { maxItems } from '../../../core/base/length-checks.ts';
+import { limits } from '../../../core/base/limits/limits.ts';
+import {
+  keyPatternSchema,
+  objectKeySchema,
+  objectValueSchema,
+} from '../../../core/model/object.ts';
+import { blobReferenceSchema, hashSchema } from '../../../core/model/spec/artifact.ts';
+import { artifactLimits } from '../core/limits.ts';
+
+export const blobParamsSchema = z.strictObject({ sha256: hashSchema });
+export const blobQuerySchema = z.strictObject({
+  bytes: integerText(limits.blobBytes),
+  from: integerText(limits.blobBytes),
+});
+/** The blobs that a voter is asked to copy in one request. */
+export const blobsBodySchema = z.strictObject({
+  blobs: z.array(blobReferenceSchema).check(maxItems(artifactLimits.objectsPerRequest)),
+});
+export const blobProgressSchema = z.strictObject({ received: z.int() });
+
+export const objectsQuerySchema = z.strictObject({
+  pattern: z._default(keyPatternSchema, '*'),
+  after: z.optional(objectKeySchema),
+});
+export const deleteObjectsQuerySchema = z.strictObject({ pattern: keyPatternSchema });
+export const objectParamsSchema = z.strictObject({ key: objectKeySchema });
+export const instanceObjectParamsSchema = z.strictObject({
+  ...instanceParamsSchema.shape,
+  ...objectParamsSchema.shape,
+});
+export const instanceObjectBodySchema = z.omit(objectValueSchema, { key: true, sharedWith: true });
+export const setObjectsBodySchema = z.strictObject({
+  objects: z
+    .array(objectValueSchema)
+    .check(z.minLength(1), maxItems(artifactLimits.objectsPerRequest)),
+});

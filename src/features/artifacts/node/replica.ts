@@ -1,0 +1,74 @@
+/**
+ * Artifacts on a replica: the blob store, its routes, and the checks on requests that name blobs.
+ */
+import { ok, type Result, refused } from '../../../core/base/result.ts';
+import type { ClientRequest, RequestRefusal } from '../../../core/model/requests.ts';
+import { type BlobReference, contentsOf } from '../../../core/model/spec/artifact.ts';
+import type { Replica } from '../../../core/raft/membership.ts';
+import type {
+  ReplicaFeature,
+  ReplicaFeatureComponents,
+  ReplicaHooks,
+} from '../../../server/orchestrator/replica-feature.ts';
+import { createArtifactApi } from '../api/index.ts';
+import { artifactKind } from '../core/kind/kind.ts';
+import { ObjectTable } from '../core/object-table.ts';
+import { namedBlobs } from '../core/used-blobs.ts';
+import { ArtifactService } from './artifact-service.ts';
+import { copyBlobs } from './copy-blobs.ts';
+
+interface ArtifactHooks extends ReplicaHooks {
+  readonly service: ArtifactService;
+}
+
+export const artifactsOnReplica: ReplicaFeature<ArtifactHooks> = {
+  create(components, { machine, profile }) {
+    const { clock, core } = components;
+    const service = new ArtifactService(components, profile.uid, machine.directory);
+    const objects = () => core.state.part(ObjectTable);
+    return {
+      service,
+      api: createArtifactApi({ blobs: service, clock, objects }),
+      prepareRequest: (request) => storeContents(service, request),
+      prepareVoter: (replica) => copyAllBlobs(components, replica),
+      start: () => service.start(),
+      stop: () => service.stop(),
+    };
+  },
+};
+
+/**
+ * The names of artifacts and objects go to the log only when their contents are safe
+ * (artifacts/stored-on-majority).
+ */
+async function storeContents(
+  service: ArtifactService,
+  request: ClientRequest,
+): Promise<Result<ClientRequest, RequestRefusal>> {
+  if (request.type === 'setObjects') {
+    const blobs = request.objects.map(({ bytes, sha256 }) => ({ sha256, bytes, folder: false }));
+    const refusal = await service.copyToMajority(request.objects[0]?.key ?? '', blobs);
+    return refusal ? refused(refusal) : ok(request);
+  }
+  if (request.type !== 'applyResource' || request.kind !== artifactKind.kind) return ok(request);
+  const blob = request.spec as BlobReference; // parsed with the schema of its kind
+  const refusal = await service.copyToMajority(request.name, [contentsOf(blob)]);
+  if (refusal) return refused(refusal);
+  // The size of a folder goes into the log, so that all replicas count the same for quotas.
+  return ok(blob.folder ? { ...request, folderBytes: await service.sizeOf(blob) } : request);
+}
+
+/** A replica may vote only when it has all artifacts on disk (artifacts/stored-on-majority). */
+async function copyAllBlobs(
+  { core, group, identity, logger }: ReplicaFeatureComponents,
+  replica: Replica,
+): Promise<boolean> {
+  try {
+    await copyBlobs(group.dialUrl(replica), namedBlobs(core.state), identity.replica);
+    return true;
+  } catch (error) {
+    const details = { replica: replica.name, problem: String(error) };
+    logger.info(details, 'this replica becomes a voter once it has copied all artifacts');
+    return false;
+  }
+}

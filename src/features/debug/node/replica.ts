@@ -1,0 +1,24 @@
+/** Debugging on a replica: relays the sessions of users and of the parent. */
+import type { ReplicaFeature } from '../../../server/orchestrator/replica-feature.ts';
+import { createDebugApi } from '../api/index.ts';
+import { DEBUG_HEADER } from '../core/schema.ts';
+import type { DebugRelay } from './debug-relay.ts';
+
+export const debugOnReplica: ReplicaFeature = {
+  create(components) {
+    let relay: Promise<DebugRelay> | undefined;
+    // Loaded on demand, because most orchestrators never have a debug session.
+    const openRelay = () => {
+      relay ??= import('./debug-relay.ts').then(({ DebugRelay }) => new DebugRelay(components));
+      return relay;
+    };
+    return {
+      api: createDebugApi(async (...session) => (await openRelay()).serveUser(...session)),
+      serveParentStream(request) {
+        if (!(DEBUG_HEADER in request.headers)) return false;
+        void openRelay().then((opened) => opened.serveParent(request));
+        return true;
+      },
+    };
+  },
+};

@@ -1,0 +1,20 @@
+/**
+ * What features run on a replica of an orchestrator. A feature comes after the features that it
+ * builds on, and its routes appear in the OpenAPI document in this order.
+ */
+import type { ReplicaFeature } from '../server/orchestrator/replica-feature.ts';
+import { alertsOnReplica } from './alerts/node/replica.ts';
+import { artifactsOnReplica } from './artifacts/node/replica.ts';
+import { debugOnReplica } from './debug/node/replica.ts';
+import { microCloudsOnReplica } from './micro-clouds/node/replica.ts';
+import { tasksOnReplica } from './tasks/node/replica.ts';
+import { upgradesOnReplica } from './upgrades/node/replica.ts';
+
+export const REPLICA_FEATURES: readonly ReplicaFeature[] = [
+  alertsOnReplica,
+  artifactsOnReplica,
+  debugOnReplica,
+  microCloudsOnReplica,
+  tasksOnReplica,
+  upgradesOnReplica,
+];

@@ -1,0 +1,64 @@
+/** Tasks on a replica: the views of runs, their logs and output files, and cron schedules. */
+import { scopeOfRun } from '../../../core/access/scopes.ts';
+import type { ClientRequest, RequestRefusal } from '../../../core/model/requests.ts';
+import type { OutputSource } from '../../../drivers/orchestrator/instance-outputs.ts';
+import type { ReplicaFeature } from '../../../server/orchestrator/replica-feature.ts';
+import { artifactsOnReplica } from '../../artifacts/node/replica.ts';
+import { createTaskApi } from '../api/index.ts';
+import { waitingRunView } from '../core/orchestrator/task-places.ts';
+import { outputOn, runViews, taskToRead } from '../core/run-views.ts';
+import type { DeclaredTask } from '../core/task.ts';
+import { TaskQueue } from '../core/task-queue.ts';
+import { nextStart } from './cron/next-start.ts';
+import { scheduleProblem } from './cron/schedule-problem.ts';
+import { OutputFetcher } from './output-fetcher.ts';
+import { RunEnds } from './run-ends.ts';
+
+export const tasksOnReplica: ReplicaFeature = {
+  coreInit: () => ({ nextStart }),
+  create({ clock, core, driver, features, logger }) {
+    const artifacts = features.get(artifactsOnReplica).service;
+    const outputs = new OutputFetcher({ artifacts, clock, core, logger, offers: artifacts.offers });
+    const ends = new RunEnds(driver);
+    const queue = () => core.state.part(TaskQueue);
+    return {
+      api: createTaskApi({
+        runs: (selection) => runViews(queue(), selection),
+        run(id) {
+          const run = queue().runs.get(id);
+          return run ? waitingRunView(core.viewContext(clock.nowMs()), run) : null;
+        },
+        runEnds: (id, signal) => ends.wait(id, signal),
+      }),
+      effects: {
+        carryOut(effect, respond) {
+          if (effect.type !== 'fetchOutputs') return;
+          const { child } = effect;
+          void outputs.fetch(child, effect.report, (report) =>
+            respond({ type: 'outputsFetched', child, report }),
+          );
+        },
+        close: () => outputs.stop(),
+      },
+      refuseRequest: (request) => refuseSchedule(request, clock.nowMs()),
+      findOutput: (id, node) => findAttempt(queue(), id, node),
+    };
+  },
+};
+
+function refuseSchedule(request: ClientRequest, nowMs: number): RequestRefusal | null {
+  if (request.type !== 'applyResource' || request.kind !== 'Task') return null;
+  const { schedule } = request.spec as DeclaredTask; // parsed with the schema of its kind
+  const problem = schedule && scheduleProblem(schedule, nowMs);
+  return problem ? { code: 'invalid_manifest', what: '', details: [problem] } : null;
+}
+
+function findAttempt(queue: TaskQueue, id: string, node: string | undefined): OutputSource | null {
+  // The id of an attempt contains a dot. So does the id of a copy, for which no task is found.
+  if (!id.includes('.')) return null;
+  // A cluster forgets a run when its parent has recorded the result, which contains the node.
+  const task = node === undefined ? taskToRead(queue, id) : outputOn(node, id);
+  if (task === null) return null;
+  const scope = scopeOfRun(task.attempt.replace(/\.\d+\.\d+$/, ''));
+  return { child: task.child, id: task.attempt, node: task.node, scope };
+}
