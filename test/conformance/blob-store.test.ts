@@ -1,9 +1,9 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { MemoryBlobStore } from '../../src/adapters/memory/blob-store.ts';
 import { systemClock } from '../../src/adapters/system-clock/clock.ts';
 import { FileBlobStore } from '../../src/features/artifacts/node/blob-store/blob-store.ts';
+import { MemoryBlobStore } from '../../src/features/artifacts/node/blob-store/memory-blob-store.ts';
 import { describeBlobStore } from './blob-store.ts';
 
 describeBlobStore('memory', async () => {

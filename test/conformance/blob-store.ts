@@ -1,10 +1,10 @@
 /**
  * Tests of blob-store/verified-and-durable, blob-store/drafts-survive-restart and
- * blob-store/isolated-drafts of src/ports/blob-store.ts for every adapter.
+ * blob-store/isolated-drafts of src/features/artifacts/ports/blob-store.ts for every adapter.
  */
 import { createHash } from 'node:crypto';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import type { BlobStore } from '../../src/ports/blob-store.ts';
+import type { BlobStore } from '../../src/features/artifacts/ports/blob-store.ts';
 
 export interface BlobPlace {
   /** The store after a start of its process. */

@@ -5,7 +5,7 @@ import { get } from 'node:http';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type ClientOptions, WebSocket } from 'ws';
 import type { ReadingsView } from '../../src/core/model/views/readings-view.ts';
-import { parseFrame } from '../../src/formats/debug-frames.ts';
+import { parseFrame } from '../../src/features/debug/formats/debug-frames.ts';
 import { openProxySession } from '../rig/dashboard-proxy.ts';
 import { type Deployment, startDeployment } from '../rig/deployment.ts';
 import { rawRequest } from '../rig/raw-request.ts';

@@ -1,5 +1,5 @@
 /** The features of the API, over a MemoryBackend and a blob store in memory. */
-import { MemoryBlobStore } from '../../adapters/memory/blob-store.ts';
+import { MemoryBlobStore } from '../../features/artifacts/node/blob-store/memory-blob-store.ts';
 import { systemClock } from '../../adapters/system-clock/clock.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type { BlobService } from '../../features/artifacts/api/components.ts';

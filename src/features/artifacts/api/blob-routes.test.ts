@@ -1,7 +1,6 @@
 /** The routes for artifacts and objects, over a store in memory. */
 import { createHash } from 'node:crypto';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { MemoryBlobStore } from '../../../adapters/memory/blob-store.ts';
 import { systemClock } from '../../../adapters/system-clock/clock.ts';
 import {
   type ApiRig,
@@ -15,6 +14,7 @@ import { ADMIN, VIEWER } from '../../../api/testing/memory-backend.ts';
 import { ProgramObjects } from '../../../core/access/program-objects.ts';
 import type { ChildKind } from '../../../core/model/messages/membership.ts';
 import { BlobCache } from '../node/blob-cache.ts';
+import { MemoryBlobStore } from '../node/blob-store/memory-blob-store.ts';
 
 let rig: ApiRig;
 /** What the certificate of a child says. */

@@ -1,12 +1,12 @@
 import { createHash } from 'node:crypto';
 import { beforeEach, expect, test } from 'vitest';
-import { MemoryBlobStore } from '../../../adapters/memory/blob-store.ts';
 import { VirtualClock } from '../../../adapters/memory/clock.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import { type BlobReference, writeFolder } from '../../../core/model/spec/artifact.ts';
-import { artifactLimits } from '../core/limits.ts';
+import type { artifactLimits } from '../core/limits.ts';
 import { BlobCache, type BlobSource } from './blob-cache.ts';
+import { MemoryBlobStore } from './blob-store/memory-blob-store.ts';
 
 const ADMIN = { name: 'admin', maySkip: true };
 const ANN = { name: 'ann', maySkip: false };

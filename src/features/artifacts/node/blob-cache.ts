@@ -22,10 +22,10 @@ import {
   readFolder,
 } from '../../../core/model/spec/artifact.ts';
 import { sha256 as hashOf } from '../../../drivers/sha256.ts';
-import type { BlobDraft, BlobStore } from '../../../ports/blob-store.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import { freeUpSpace, type SpaceLimits, type StoredBlob } from '../core/eviction.ts';
 import { artifactLimits } from '../core/limits.ts';
+import type { BlobDraft, BlobStore } from '../ports/blob-store.ts';
 import { BlobFetch } from './blob-fetch.ts';
 
 /** Another machine that may have a blob. */

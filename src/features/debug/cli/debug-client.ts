@@ -7,14 +7,9 @@ import { HintedError } from '../../../cli/hinted-error.ts';
 import { ID_PATTERN } from '../../../core/base/ids.ts';
 import { FULL_NAME_PATTERN, fullId, fullName } from '../../../core/base/namespaces.ts';
 import { CodedError } from '../../../core/model/errors.ts';
-import {
-  controlFrame,
-  dataFrames,
-  END_OF_INPUT,
-  parseFrame,
-} from '../../../formats/debug-frames.ts';
 import { DebugSocket } from '../../../formats/debug-socket.ts';
 import type { DebugControl } from '../core/schema.ts';
+import { controlFrame, dataFrames, END_OF_INPUT, parseFrame } from '../formats/debug-frames.ts';
 
 type DebugRoute = 'exec' | 'download' | 'upload' | 'forward';
 

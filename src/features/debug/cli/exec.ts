@@ -6,8 +6,8 @@ import { addExamples } from '../../../cli/options.ts';
 import { reportError } from '../../../cli/report-error.ts';
 import type { Shell } from '../../../cli/shell.ts';
 import { CodedError } from '../../../core/model/errors.ts';
-import { writeBytes } from '../../../formats/debug-frames.ts';
 import { terminalTypeSchema } from '../core/schema.ts';
+import { writeBytes } from '../formats/debug-frames.ts';
 import { DebugClient } from './debug-client.ts';
 
 interface ExecFlags {

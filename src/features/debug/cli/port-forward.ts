@@ -8,7 +8,7 @@ import { LOOPBACK, listenOnLoopback } from '../../../cli/loopback.ts';
 import { addExamples } from '../../../cli/options.ts';
 import { printable, type Shell } from '../../../cli/shell.ts';
 import { CodedError } from '../../../core/model/errors.ts';
-import { writeBytes } from '../../../formats/debug-frames.ts';
+import { writeBytes } from '../formats/debug-frames.ts';
 import { DebugClient } from './debug-client.ts';
 
 interface PortPair {

@@ -14,6 +14,11 @@ import type { Sender } from '../../../core/model/views/audit.ts';
 import { listCheckedAccess, refuseEntry } from '../../../core/orchestrator/access/host-requests.ts';
 import type { Orchestrator } from '../../../core/orchestrator/orchestrator.ts';
 import type { OrchestratorDriver } from '../../../drivers/orchestrator/orchestrator-driver.ts';
+import { DebugSocket, SOCKET_OPTIONS } from '../../../formats/debug-socket.ts';
+import type { Clock } from '../../../ports/clock.ts';
+import type { Relay } from '../../../services/connections/node/relay.ts';
+import { type DebugTarget, targetOfParent, targetOfUser } from '../core/debug-targets.ts';
+import { auditedAs, DEBUG_HEADER, type DebugOrder, describeAction } from '../core/schema.ts';
 import {
   controlFrame,
   failureFrame,
@@ -22,12 +27,7 @@ import {
   readFrames,
   sendHeartbeat,
   writeFrame,
-} from '../../../formats/debug-frames.ts';
-import { DebugSocket, SOCKET_OPTIONS } from '../../../formats/debug-socket.ts';
-import type { Clock } from '../../../ports/clock.ts';
-import type { Relay } from '../../../services/connections/node/relay.ts';
-import { type DebugTarget, targetOfParent, targetOfUser } from '../core/debug-targets.ts';
-import { auditedAs, DEBUG_HEADER, type DebugOrder, describeAction } from '../core/schema.ts';
+} from '../formats/debug-frames.ts';
 
 export interface DebugRelayComponents {
   readonly clock: Clock;

@@ -2,6 +2,9 @@
 
 import { type Duplex, PassThrough } from 'node:stream';
 import type { CodedError } from '../../../core/model/errors.ts';
+import type { Clock } from '../../../ports/clock.ts';
+import { debugLimits } from '../core/limits.ts';
+import type { DebugControl, TerminalSize } from '../core/schema.ts';
 import {
   controlFrame,
   type DataChannel,
@@ -12,10 +15,7 @@ import {
   sendHeartbeat,
   writeBytes,
   writeFrame,
-} from '../../../formats/debug-frames.ts';
-import type { Clock } from '../../../ports/clock.ts';
-import { debugLimits } from '../core/limits.ts';
-import type { DebugControl, TerminalSize } from '../core/schema.ts';
+} from '../formats/debug-frames.ts';
 
 export class DebugSession {
   readonly input = new PassThrough().on('error', () => undefined);

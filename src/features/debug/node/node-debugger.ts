@@ -1,7 +1,6 @@
 /** Serves `exec`, `cp`, `port-forward` and `top` on a node. Loaded at the first use (ADR 0033). */
 import { posix } from 'node:path';
 import { addAbortSignal } from 'node:stream';
-import { beginMachineUse } from '../../../adapters/os-meter/machine-use.ts';
 import { dialTcp } from '../../../adapters/streams/dial-tcp.ts';
 import type { StreamRequest } from '../../../adapters/streams/tunnel.ts';
 import { sleep } from '../../../async/sleep.ts';
@@ -10,13 +9,14 @@ import { CodedError } from '../../../core/model/errors.ts';
 import type { Assignment } from '../../../core/model/messages/messages.ts';
 import type { AgentDriver } from '../../../drivers/agent/agent-driver.ts';
 import { logDefect } from '../../../drivers/log-defect.ts';
-import { parseOrder } from '../../../formats/debug-frames.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Logger } from '../../../ports/logger.ts';
 import { DEBUG_HEADER, type DebugAction } from '../core/schema.ts';
 import { type NodeTop, TOP_INTERVAL_MS } from '../core/top.ts';
+import { parseOrder } from '../formats/debug-frames.ts';
 import { DebugSession } from './debug-session.ts';
 import { archivesOf } from './instance-archives.ts';
+import { beginMachineUse } from './machine-use.ts';
 
 export interface NodeDebuggerComponents {
   readonly clock: Clock;

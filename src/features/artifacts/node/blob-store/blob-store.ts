@@ -29,9 +29,9 @@ import { CodedError } from '../../../../core/model/errors.ts';
 import { type FolderFile, subfoldersOf } from '../../../../core/model/spec/artifact.ts';
 import { linkOrCopy } from '../../../../io/link-or-copy.ts';
 import { syncFolder } from '../../../../io/replace-file.ts';
-import type { BlobDraft, BlobStore } from '../../../../ports/blob-store.ts';
 import type { StoredBlob } from '../../core/eviction.ts';
 import { artifactLimits } from '../../core/limits.ts';
+import type { BlobDraft, BlobStore } from '../../ports/blob-store.ts';
 import { codedBlobError, isMissing } from './blob-errors.ts';
 
 const READ_BYTES = 256 * 1024;

@@ -5,16 +5,16 @@
  */
 
 import type { Writable } from 'node:stream';
-import { parseJson } from '../core/base/parse-json.ts';
-import { CodedError, withoutTitle } from '../core/model/errors.ts';
-import { debugLimits } from '../features/debug/core/limits.ts';
+import { parseJson } from '../../../core/base/parse-json.ts';
+import { CodedError, withoutTitle } from '../../../core/model/errors.ts';
+import { ChunkReader } from '../../../formats/chunk-reader.ts';
+import { debugLimits } from '../core/limits.ts';
 import {
   type DebugControl,
   type DebugOrder,
   debugControlSchema,
   debugOrderSchema,
-} from '../features/debug/core/schema.ts';
-import { ChunkReader } from './chunk-reader.ts';
+} from '../core/schema.ts';
 
 /** Indexed by channel number. An empty frame on the `input` channel closes the input. */
 const CHANNELS = ['input', 'output', 'errors', 'control'] as const;

@@ -10,7 +10,7 @@
  *  - blob-store/isolated-drafts: Drafts with different names share no bytes, and only a reader that
  *    names a draft sees it.
  */
-import type { StoredBlob } from '../features/artifacts/core/eviction.ts';
+import type { StoredBlob } from '../core/eviction.ts';
 
 /** An incomplete blob. Only one may be open for each hash and name. */
 export interface BlobDraft {

@@ -1,7 +1,7 @@
 /** Measures the machine's CPU and memory usage for `tendril top`. */
 import { cpus, totalmem } from 'node:os';
-import type { NodeTop } from '../../features/debug/core/top.ts';
-import { loadBetween, readCpuTimes, readMemoryUse } from './os-meter.ts';
+import { loadBetween, readCpuTimes, readMemoryUse } from '../../../adapters/os-meter/os-meter.ts';
+import type { NodeTop } from '../core/top.ts';
 
 /** Returns a function that reports the usage since this call. */
 export function beginMachineUse(): () => NodeTop['machine'] {
