@@ -58,7 +58,6 @@
 import type { Assignment, Endpoint } from '../core/model/messages/messages.ts';
 import type { SecretContents } from '../core/model/spec/secrets.ts';
 import type { PortSpec, RuntimeName } from '../core/model/spec/service.ts';
-import type { TerminalSize, TerminalSpec } from '../features/debug/core/schema.ts';
 import type { ClaimedDevices } from './devices.ts';
 import type { Client, ContainerBridge, ContainerClient } from './network-rules.ts';
 import type { FileOwner, WrittenSecrets } from './secret-files.ts';
@@ -206,6 +205,16 @@ export interface CommandRequest {
   readonly signal: AbortSignal;
   /** If undefined, the command has no input and `output` includes its standard error. */
   readonly streams?: CommandStreams | undefined;
+}
+
+export interface TerminalSize {
+  readonly rows: number;
+  readonly columns: number;
+}
+
+export interface TerminalSpec extends TerminalSize {
+  /** The value of `TERM`. */
+  readonly type: string;
 }
 
 /** Connects a command with a user. */

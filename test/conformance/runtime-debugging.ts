@@ -7,9 +7,9 @@ import { PassThrough, Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { expect, it } from 'vitest';
 import { must } from '../../src/core/base/assert.ts';
-import type { TerminalSpec } from '../../src/features/debug/core/schema.ts';
 import { archivesOf } from '../../src/features/debug/node/instance-archives.ts';
 import { readTar } from '../../src/formats/tar.ts';
+import type { TerminalSpec } from '../../src/ports/runtime.ts';
 import { archiveOf } from '../rig/archives.ts';
 import { GRACE_MS, type Programs, type RuntimeNode, until } from './runtime-node.ts';
 

@@ -5,9 +5,13 @@
  */
 import { addAbortSignal, type Duplex, Readable } from 'node:stream';
 import { sleep } from '../../async/sleep.ts';
-import type { TerminalSize } from '../../features/debug/core/schema.ts';
 import type { Clock } from '../../ports/clock.ts';
-import type { CommandRequest, RunningCommand, RuntimeExit } from '../../ports/runtime.ts';
+import type {
+  CommandRequest,
+  RunningCommand,
+  RuntimeExit,
+  TerminalSize,
+} from '../../ports/runtime.ts';
 import { containerExit } from './container-exit.ts';
 import { isHere } from './container-ports.ts';
 import type { EngineExecs } from './engine/engine-execs.ts';

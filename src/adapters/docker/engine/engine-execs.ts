@@ -2,8 +2,7 @@
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { CodedError } from '../../../core/model/errors.ts';
-import type { TerminalSize } from '../../../features/debug/core/schema.ts';
-import type { CommandRequest } from '../../../ports/runtime.ts';
+import type { CommandRequest, TerminalSize } from '../../../ports/runtime.ts';
 import {
   type EngineCalls,
   parseReply,

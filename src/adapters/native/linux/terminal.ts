@@ -2,8 +2,13 @@
  * Gives a command a terminal. Node cannot create one, so `script` of util-linux does, and `stty`
  * changes its size. Both run as the instance's user.
  */
-import type { TerminalSize, TerminalSpec } from '../../../features/debug/core/schema.ts';
-import type { CommandRequest, CommandStreams, RunningCommand } from '../../../ports/runtime.ts';
+import type {
+  CommandRequest,
+  CommandStreams,
+  RunningCommand,
+  TerminalSize,
+  TerminalSpec,
+} from '../../../ports/runtime.ts';
 
 type StartCommand = (request: CommandRequest) => Promise<RunningCommand>;
 

@@ -21,9 +21,6 @@ export const terminalTypeSchema = z.string().check(z.regex(/^[\w.+-]{1,64}$/));
 const cells = z.int().check(z.minimum(1), z.maximum(65_535));
 const terminalSize = { rows: cells, columns: cells };
 const terminalSchema = z.object({ ...terminalSize, type: terminalTypeSchema });
-/** `type` is the value of `TERM`. */
-export type TerminalSpec = z.output<typeof terminalSchema>;
-export type TerminalSize = Omit<TerminalSpec, 'type'>;
 
 const debugActionSchema = z.discriminatedUnion('type', [
   z.object({

@@ -3,8 +3,9 @@
 import { type Duplex, PassThrough } from 'node:stream';
 import type { CodedError } from '../../../core/model/errors.ts';
 import type { Clock } from '../../../ports/clock.ts';
+import type { TerminalSize } from '../../../ports/runtime.ts';
 import { debugLimits } from '../core/limits.ts';
-import type { DebugControl, TerminalSize } from '../core/schema.ts';
+import type { DebugControl } from '../core/schema.ts';
 import {
   controlFrame,
   type DataChannel,
