@@ -3,6 +3,7 @@
  * outcomes of the effects are inputs again. The parts are
  *  - `assignments-file.ts`: the desired state on disk,
  *  - `instance-runner.ts`: the effects on instances,
+ *  - `instance-hooks.ts`: their networks, volumes, devices and secrets,
  *  - `health-checker.ts`: their health checks,
  *  - `usage-meter.ts`: the users of self-organising services,
  *  - `node-runtimes.ts`: which runtimes are available,
@@ -25,21 +26,25 @@ import { ObjectSockets } from '../../features/artifacts/node/object-sockets.ts';
 import { TaskLoader } from '../../features/tasks/node/task-loader.ts';
 import type { Runtime, RuntimeExit } from '../../ports/runtime.ts';
 import { InstanceNetworks } from '../../services/connections/node/instance-networks.ts';
+import { createNetworkHook } from '../../services/connections/node/network-hook.ts';
 import { NeedLog } from '../../services/self-organising/node/need-log.ts';
 import { UsageMeter } from '../../services/self-organising/node/usage-meter.ts';
 import { NodeVolumes } from '../../services/volumes/node/node-volumes.ts';
+import { createVolumeHook } from '../../services/volumes/node/volume-hook.ts';
 import { closeAll } from '../close-all.ts';
 import { ParentLink } from '../parent-link.ts';
 import { Retries } from '../retries.ts';
+import { createSecretHook } from '../secrets/secret-hook.ts';
 import { SecretOpener } from '../secrets/secret-opener.ts';
 import type { AgentDriverComponents } from './agent-driver-components.ts';
 import { AssignmentsFile } from './assignments-file.ts';
 import { assignmentCompleter, type CompleteAssignment } from './complete-assignment.ts';
 import { DiskGuard } from './disk-guard.ts';
 import { HealthChecker } from './health-checker.ts';
+import { InstanceHooks } from './instance-hooks.ts';
 import { InstanceRunner } from './instance-runner.ts';
 import { NodeContentsDriver } from './node-contents.ts';
-import { NodeDevices } from './node-devices.ts';
+import { createDeviceHook, NodeDevices } from './node-devices.ts';
 import { NodeLabels } from './node-labels.ts';
 import { NodeReadings } from './node-readings.ts';
 import { NodeRuntimes } from './node-runtimes.ts';
@@ -73,7 +78,7 @@ export class AgentDriver {
   readonly tasks: TaskLoader;
   readonly #contents: NodeContentsDriver;
   readonly #networks: InstanceNetworks;
-  readonly #objects: ObjectSockets;
+  readonly #hooks: InstanceHooks;
   readonly #devices: NodeDevices;
   readonly volumes: NodeVolumes;
   readonly #disk: DiskGuard;
@@ -127,7 +132,7 @@ export class AgentDriver {
       assignments: () => [...this.core.assignments, ...this.tasks.assignments],
       outputs: () => this.tasks.outputs,
     });
-    this.#objects = new ObjectSockets(components.objects, this.artifacts);
+    this.#hooks = this.#createHooks();
     this.#runner = this.#createRunner(output, address);
     this.#health = new HealthChecker({ ...components, runtimes: this.#runtimes, complete, output });
     this.#usage = new UsageMeter({ ...components, runtimes: this.#runtimes });
@@ -163,11 +168,12 @@ export class AgentDriver {
     const found = await this.#runtimes.open(this.#init.runtimes);
     const running = new Set(found.flatMap((instance) => (instance.running ? instance.id : [])));
     const assigned = (saved?.assignments ?? []).map(({ id }) => id);
-    this.#secrets.keepFilesOf([...assigned, ...found.map(({ id }) => id)]);
-    await this.#objects.restore((saved?.assignments ?? []).filter(({ id }) => running.has(id)));
+    await this.#hooks.restore({
+      assigned: saved?.assignments ?? [],
+      found: found.map(({ id }) => id),
+      running,
+    });
     const stopped = assigned.filter((id) => !running.has(id));
-    await this.#devices.restore(stopped);
-    await this.volumes.refresh(); // agent/exclusive-volumes needs them before the first start
     const restored = { saved, found, diskStops: await this.#disk.start(assigned) };
     this.#handle({ type: 'restored', ...restored, ...this.#starts.restore(stopped, running) });
     this.#runtimes.detectMissing();
@@ -192,7 +198,7 @@ export class AgentDriver {
     this.#health.close();
     this.#disk.close();
     this.#networks.close();
-    this.#objects.close();
+    this.#hooks.close();
     this.#starts.close(this.#hasFailed);
     await closeAll([
       () => this.#parentLink.close(),
@@ -245,15 +251,29 @@ export class AgentDriver {
     });
   }
 
+  #createHooks(): InstanceHooks {
+    return new InstanceHooks(
+      {
+        network: createNetworkHook(this.#networks, this.#retries),
+        volumes: createVolumeHook(this.volumes),
+        devices: {
+          ...createDeviceHook(this.#devices),
+          restore: ({ assigned, running }) =>
+            this.#devices.restore(assigned.flatMap(({ id }) => (running.has(id) ? [] : id))),
+        },
+        secrets: createSecretHook(this.#secrets, this.complete),
+        features: [this.artifacts, new ObjectSockets(this.#components.objects, this.artifacts)],
+      },
+      { releasedWhenStopped: ['secrets', 'devices'] },
+    );
+  }
+
   #createRunner(output: OutputReader, address: () => string): InstanceRunner {
     const { clock, hostPorts, logger, removedOutputs } = this.#components;
     return new InstanceRunner({
       networks: this.#networks,
-      objects: this.#objects,
-      volumes: this.volumes,
-      devices: this.#devices,
+      hooks: this.#hooks,
       isParentConnected: () => this.parentConnected,
-      artifacts: this.artifacts,
       clock,
       logger,
       hostPorts,
@@ -262,7 +282,6 @@ export class AgentDriver {
       starts: this.#starts,
       retries: this.#retries,
       complete: this.complete,
-      secrets: this.#secrets,
       output,
       removedOutputs,
     });
@@ -282,9 +301,7 @@ export class AgentDriver {
           this.#components.onImageRetention(message.imageRetentionMs);
         this.#handle({ type: 'uplinkMessageReceived', message });
         if (message.tasks) this.tasks.received(message.tasks);
-        const stopped = new Set(message.tasks?.stop);
-        const isTaskWanted = (id: string) => this.tasks.has(id) && !stopped.has(id);
-        this.artifacts.cancelUnless((id) => this.core.isStartWanted(id) || isTaskWanted(id));
+        this.#hooks.cancelDownloadsUnless((id) => this.core.isStartWanted(id));
         if (message.contents) this.#contents.received(message.contents);
       },
       streamRequested: (id) => this.#components.onStreamRequest(id),

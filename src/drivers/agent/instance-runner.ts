@@ -5,27 +5,21 @@
  */
 
 import type { AgentEffect, AgentInput } from '../../core/agent/contract.ts';
-import { must } from '../../core/base/assert.ts';
 import { CodedError, type ErrorCode } from '../../core/model/errors.ts';
 import type { Assignment, Endpoint } from '../../core/model/messages/messages.ts';
 import { pathOfNul } from '../../core/model/spec/declared-spec.ts';
 import type { PortSpec } from '../../core/model/spec/service.ts';
-import { hasState, IMAGE_VOLUMES, keepsImageVolumes } from '../../core/model/spec/volume.ts';
 import { formatPath } from '../../core/model/validation.ts';
-import type { ArtifactLoader } from '../../features/artifacts/node/artifact-loader.ts';
-import type { ObjectSockets } from '../../features/artifacts/node/object-sockets.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { HostPorts } from '../../ports/host-ports.ts';
 import type { Logger } from '../../ports/logger.ts';
 import type { RemovedOutputs } from '../../ports/removed-outputs.ts';
 import type { StartRequest } from '../../ports/runtime.ts';
-import type { VolumeFolders } from '../../ports/volume-folders.ts';
 import type { InstanceNetworks } from '../../services/connections/node/instance-networks.ts';
 import { logDefect } from '../log-defect.ts';
 import type { Retries } from '../retries.ts';
-import type { SecretOpener } from '../secrets/secret-opener.ts';
 import type { CompleteAssignment, CompletedAssignment } from './complete-assignment.ts';
-import type { NodeDevices } from './node-devices.ts';
+import type { InstanceHooks } from './instance-hooks.ts';
 import type { NodeRuntimes } from './node-runtimes.ts';
 import type { OutputReader } from './output-reader.ts';
 import type { StartTracker } from './start-tracker.ts';
@@ -37,17 +31,13 @@ export interface InstanceRunnerComponents {
   readonly runtimes: NodeRuntimes;
   readonly starts: StartTracker;
   readonly retries: Retries;
-  readonly secrets: Pick<SecretOpener, 'removeFiles'>;
   readonly output: OutputReader;
   readonly removedOutputs: RemovedOutputs;
   /** Where the instances of this node can be reached. */
   readonly address: () => string;
   readonly complete: CompleteAssignment;
-  readonly networks: Pick<InstanceNetworks, 'exited' | 'open' | 'remove'>;
-  readonly artifacts: Pick<ArtifactLoader, 'place'>;
-  readonly objects: Pick<ObjectSockets, 'prepare' | 'remove'>;
-  readonly volumes: Pick<VolumeFolders, 'check' | 'place' | 'markUsed'>;
-  readonly devices: Pick<NodeDevices, 'claim' | 'release'>;
+  readonly hooks: InstanceHooks;
+  readonly networks: Pick<InstanceNetworks, 'exited'>;
   readonly isParentConnected: () => boolean;
 }
 
@@ -81,14 +71,14 @@ export class InstanceRunner {
     { assignment, endpoints }: Effect<'startInstance'>,
     onProgress: (input: AgentInput) => void,
   ): Promise<AgentInput> {
-    const { artifacts, clock, isParentConnected, logger, starts } = this.#components;
+    const { clock, hooks, isParentConnected, logger, starts } = this.#components;
     const { id } = assignment;
     const startedMs = clock.nowMs();
     try {
-      const placed = await artifacts.place(assignment);
+      const artifacts = await hooks.download(assignment);
       starts.begin(id);
       const started = await this.#start(assignment, endpoints, {
-        artifacts: placed,
+        artifacts,
         onProgress: (step) => onProgress({ type: 'instanceStartProgressed', id, step }),
       });
       logger.info({ instance: id, tookMs: clock.nowMs() - startedMs }, 'started');
@@ -115,19 +105,13 @@ export class InstanceRunner {
     { assignment }: Effect<'stageInstance'>,
     onProgress: (input: AgentInput) => void,
   ): Promise<AgentInput> {
-    const { artifacts, complete, logger, runtimes } = this.#components;
+    const { hooks, logger, runtimes } = this.#components;
     const { id, spec } = assignment;
     try {
-      const completed = complete(assignment);
-      if (hasState(spec)) await this.#components.volumes.check(assignment);
-      const placed = await artifacts.place(assignment);
+      const request = await hooks.stage(assignment);
       await runtimes.get(spec.runtime).stage?.({
-        ...completed,
-        artifacts: placed,
+        ...request,
         onProgress: (step) => onProgress({ type: 'instanceStartProgressed', id, step }),
-        checkImageVolumes: keepsImageVolumes(spec)
-          ? () => this.#components.volumes.check(addImageVolumes(assignment))
-          : undefined,
       });
       return { type: 'instanceStaged', id, assignment, failure: null };
     } catch (error) {
@@ -175,22 +159,20 @@ export class InstanceRunner {
   }
 
   async remove(effect: Effect<'removeInstance'>): Promise<AgentInput> {
-    const { logger, objects, output, removedOutputs, retries } = this.#components;
-    const { devices, networks, runtimes, secrets, starts } = this.#components;
+    const { hooks, logger, output, removedOutputs, retries, runtimes, starts } = this.#components;
     const { id, runtime } = effect;
     await this.#stop(effect);
     await removedOutputs.keep(id, await output.readToKeep(runtimes.get(runtime), id));
-    secrets.removeFiles(id);
-    await devices.release((user) => user === id);
+    await hooks.release(id, 'stopped');
     await retries.untilDone(`removing ${id}`, () => runtimes.get(runtime).remove(id));
-    objects.remove(id);
     starts.forget(id);
-    await retries.untilDone(`forgetting ${id}`, () => networks.remove(id));
+    await hooks.release(id, 'removed');
     logger.info({ instance: id }, 'stopped and removed');
     retries.retryNow(); // the instance may have filled the disk
     return { type: 'instanceRemoved', id };
   }
 
+  /** An instance whose start fails keeps its reservations, because the start is retried. */
   async #start(
     declared: Assignment,
     before: readonly Endpoint[],
@@ -201,35 +183,13 @@ export class InstanceRunner {
     if (nulPath)
       throw new CodedError('invalid_manifest', `spec.${formatPath(nulPath)} has a NUL character`);
     const hostPorts = await this.#chooseHostPorts(spec.ports, before);
-    const { network, warning } = await this.#components.networks.open(declared, hostPorts);
-    const volumes = hasState(spec) ? await this.#components.volumes.place(declared) : undefined;
-    const devices = await this.#components.devices.claim(declared);
-    const completed = this.#components.complete(declared);
-    const request = await this.#components.objects.prepare({
-      ...completed,
-      artifacts,
-      devices,
-      hostPorts,
-      network,
-      volumes,
-      address: this.#components.address(),
-    });
-    const warnings = warning === undefined ? [] : [warning];
+    const { address, hooks, runtimes } = this.#components;
+    const warnings: string[] = [];
     const onWarning = (text: string) => warnings.push(text);
-    const runtime = this.#components.runtimes.get(spec.runtime);
-    // Only the runtime knows whether the image has a `VOLUME`.
-    let used = declared;
-    const placeImageVolumes = async () => {
-      used = addImageVolumes(declared);
-      return must((await this.#components.volumes.place(used)).at(-1), 'a volume').source;
-    };
-    const endpoints = await runtime.start({
-      ...request,
-      onProgress,
-      onWarning,
-      placeImageVolumes: keepsImageVolumes(spec) ? placeImageVolumes : undefined,
-    });
-    if (hasState(used.spec)) await this.#components.volumes.markUsed(used);
+    const endpoints = await hooks.start(
+      { assignment: declared, artifacts, hostPorts, address: address(), onProgress, onWarning },
+      (request) => runtimes.get(spec.runtime).start(request),
+    );
     return { endpoints, warning: warnings.join('; ') || undefined };
   }
 
@@ -251,12 +211,6 @@ export class InstanceRunner {
     await retries.untilDone(`stopping ${id}`, () => runtimes.get(runtime).stop(id, graceMs));
     await runtimes.exitsReported(id);
   }
-}
-
-function addImageVolumes(assignment: Assignment): Assignment {
-  const { spec } = assignment;
-  const volumes = [...spec.volumes, { name: IMAGE_VOLUMES, path: '/' }];
-  return { ...assignment, spec: { ...spec, volumes } };
 }
 
 function messageOf(error: unknown): string {

@@ -10,6 +10,7 @@
  *  - devices/restore-permissions: After a release, each file has the group and the mode that it had
  *    before.
  */
+
 import * as z from 'zod/mini';
 import { SerialQueue } from '../../async/serial-queue.ts';
 import { limits } from '../../core/base/limits/limits.ts';
@@ -24,6 +25,7 @@ import {
 import type { ClaimedDevices, Device, DeviceFile, MachineDevices } from '../../ports/devices.ts';
 import type { Logger } from '../../ports/logger.ts';
 import type { Store } from '../../ports/store.ts';
+import type { InstanceHook } from './instance-hooks.ts';
 
 const DOCUMENT = 'devices.json';
 
@@ -214,6 +216,14 @@ export class NodeDevices {
     });
     this.#components.changed(reports.sort((a, b) => (a.path < b.path ? -1 : 1)));
   }
+}
+
+/** Has no `restore`, because instances and tasks share the claims, which the agent restores. */
+export function createDeviceHook(devices: Pick<NodeDevices, 'claim' | 'release'>): InstanceHook {
+  return {
+    prepare: async (request) => ({ ...request, devices: await devices.claim(request.assignment) }),
+    release: (id) => devices.release((user) => user === id),
+  };
 }
 
 /** Limits the list, because the parent would refuse a report with more devices. */

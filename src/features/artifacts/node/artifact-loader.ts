@@ -3,7 +3,6 @@
  * when a node first needs one.
  */
 
-import { CodedError } from '../../../core/model/errors.ts';
 import type { Assignment } from '../../../core/model/messages/messages.ts';
 import {
   type BlobReference,
@@ -12,7 +11,8 @@ import {
   type InstanceBlob,
 } from '../../../core/model/spec/artifact.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
-import type { PlacedArtifact, StartRequest } from '../../../ports/runtime.ts';
+import type { InstanceHook } from '../../../drivers/agent/instance-hooks.ts';
+import type { PlacedArtifact } from '../../../ports/runtime.ts';
 
 export interface ArtifactPlacer {
   /** Fetches what is missing on this machine. Rejects with a `CodedError`. */
@@ -40,39 +40,18 @@ export interface ArtifactUsers {
   readonly outputs: () => Iterable<FileBlob>;
 }
 
-export class ArtifactLoader {
+export class ArtifactLoader implements InstanceHook {
   readonly #open: OpenArtifacts;
   readonly #users: ArtifactUsers;
   #placer: Promise<ArtifactPlacer> | null = null;
-  /** For each instance or task, a function that cancels its wait for artifacts. */
-  readonly #cancels = new Map<string, () => void>();
 
   constructor(open: OpenArtifacts, users: ArtifactUsers) {
     this.#open = open;
     this.#users = users;
   }
 
-  /** Resolves to undefined if the assignment has no artifacts. */
-  async place({ id, spec: { blobs } }: Assignment): Promise<StartRequest['artifacts']> {
-    if (blobs === undefined) return undefined;
-    const placed = this.#opened().then((placer) => placer.place(blobs));
-    const cancelled = new Promise<never>((_, reject) => {
-      const error = new CodedError('artifact_unavailable', 'the start was cancelled');
-      this.#cancels.set(id, () => reject(error));
-    });
-    try {
-      return await Promise.race([placed, cancelled]);
-    } finally {
-      this.#cancels.delete(id);
-    }
-  }
-
-  /**
-   * Stops instances and tasks that are no longer wanted from waiting for their artifacts. The
-   * transfers continue, because others may need the files.
-   */
-  cancelUnless(isWanted: (id: string) => boolean): void {
-    for (const [id, cancel] of this.#cancels) if (!isWanted(id)) cancel();
+  download({ spec: { blobs } }: Assignment): Promise<readonly PlacedArtifact[]> | undefined {
+    return blobs && this.#opened().then((placer) => placer.place(blobs));
   }
 
   /** Stores an output file of a task. */

@@ -1,17 +1,12 @@
 /** Gives instances and tasks a socket for the objects that their spec names (ADR 0030). */
+
 import type { Duplex } from 'node:stream';
 import type { Assignment } from '../../../core/model/messages/messages.ts';
-import type { ServiceSpec } from '../../../core/model/spec/service.ts';
+import type { InstanceHook, RestoredInstances } from '../../../drivers/agent/instance-hooks.ts';
 import type { StartRequest } from '../../../ports/runtime.ts';
 import type { ArtifactLoader } from './artifact-loader.ts';
 
 const FOLDER_IN_CONTAINERS = '/run/tendril';
-
-/** An assignment, or what is left of it. */
-export interface ObjectUser {
-  readonly id: string;
-  readonly spec?: Partial<Pick<ServiceSpec, 'objects'>>;
-}
 
 export type ObjectContents = Pick<ArtifactLoader, 'keep' | 'fetch'>;
 
@@ -35,7 +30,7 @@ export interface ObjectSocketSupport {
   }>;
 }
 
-export class ObjectSockets {
+export class ObjectSockets implements InstanceHook {
   readonly #support: ObjectSocketSupport;
   readonly #contents: ObjectContents;
   #server: ReturnType<ObjectSocketSupport['openServer']> | null = null;
@@ -46,9 +41,11 @@ export class ObjectSockets {
   }
 
   /** Programs that keep running across a restart of tendril use the same sockets. */
-  async restore(users: readonly ObjectUser[]): Promise<void> {
+  async restore({ assigned, running }: RestoredInstances): Promise<void> {
     const { sockets } = this.#support;
-    const restored = users.filter(({ spec }) => (spec?.objects ?? []).length > 0);
+    const restored = assigned.filter(
+      ({ id, spec }) => running.has(id) && (spec?.objects ?? []).length > 0,
+    );
     sockets.keepOnly(new Set(restored.map(({ id }) => id)));
     for (const { id } of restored) await this.#open(id);
   }
@@ -73,7 +70,7 @@ export class ObjectSockets {
     };
   }
 
-  remove(id: string): void {
+  release(id: string): void {
     this.#support.sockets.remove(id);
   }
 

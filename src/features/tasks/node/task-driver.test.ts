@@ -31,7 +31,7 @@ function driverOf(runtime: Partial<Runtime>, secretFiles: Partial<typeof noSecre
     host: {
       node: { name: 'n1', labels: {} },
       artifacts: {
-        place: async () => undefined,
+        download: () => undefined,
         keep: async (read) => {
           for await (const _ of read());
           return file;

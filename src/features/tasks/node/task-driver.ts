@@ -11,16 +11,15 @@ import type { DiskVerdict } from '../../../core/model/messages/disk-use.ts';
 import type { FileBlob } from '../../../core/model/spec/artifact.ts';
 import type { RuntimeName } from '../../../core/model/spec/service.ts';
 import type { PlaceValues } from '../../../core/model/spec/templates.ts';
-import {
-  assignmentCompleter,
-  type CompleteAssignment,
-} from '../../../drivers/agent/complete-assignment.ts';
+import { assignmentCompleter } from '../../../drivers/agent/complete-assignment.ts';
+import { InstanceHooks } from '../../../drivers/agent/instance-hooks.ts';
 import { NODE_UNABLE } from '../../../drivers/agent/instance-runner.ts';
-import type { NodeDevices } from '../../../drivers/agent/node-devices.ts';
+import { createDeviceHook, type NodeDevices } from '../../../drivers/agent/node-devices.ts';
 import { OutputReader } from '../../../drivers/agent/output-reader.ts';
 import { closeAll } from '../../../drivers/close-all.ts';
 import { logDefect } from '../../../drivers/log-defect.ts';
 import { Retries } from '../../../drivers/retries.ts';
+import { createSecretHook } from '../../../drivers/secrets/secret-hook.ts';
 import {
   SecretOpener,
   type SecretOpenerComponents,
@@ -48,7 +47,7 @@ import { type TaskListener, TaskReporter } from './task-reporter.ts';
 export interface TaskHost extends Omit<NodeTasksInit, 'outputsKept'>, TaskListener {
   /** For the templates of tasks. */
   readonly node: PlaceValues;
-  readonly artifacts: Pick<ArtifactLoader, 'place' | 'keep' | 'fetch'>;
+  readonly artifacts: Pick<ArtifactLoader, 'download' | 'keep' | 'fetch'>;
   readonly devices: Pick<NodeDevices, 'claim' | 'release' | 'variablesOf'>;
   failed(error: Error): void;
 }
@@ -83,9 +82,8 @@ export class TaskDriver {
   readonly #components: TaskDriverComponents;
   readonly #runtimes: ReadonlyMap<RuntimeName, Runtime>;
   readonly #core: NodeTasks;
-  readonly #complete: CompleteAssignment;
   readonly #secrets: SecretOpener;
-  readonly #objects: ObjectSockets;
+  readonly #hooks: InstanceHooks;
   readonly #output: OutputReader;
   readonly #retries: Retries;
   /** Aborts when the task has ended. */
@@ -107,10 +105,18 @@ export class TaskDriver {
     this.#runtimes = new Map(runtimes.map((runtime) => [runtime.name, runtime]));
     this.#core = new NodeTasks({ ...host, outputsKept: taskLimits.taskOutputs });
     this.#secrets = new SecretOpener(secrets);
-    this.#complete = assignmentCompleter(host.node, this.#secrets, (task) =>
+    const complete = assignmentCompleter(host.node, this.#secrets, (task) =>
       host.devices.variablesOf(task),
     );
-    this.#objects = new ObjectSockets(components.objects, host.artifacts);
+    this.#hooks = new InstanceHooks(
+      {
+        devices: createDeviceHook(host.devices),
+        secrets: createSecretHook(this.#secrets, complete),
+        features: [host.artifacts, new ObjectSockets(components.objects, host.artifacts)],
+      },
+      // A finished task stays in its runtime for its output, but others need its devices now.
+      { releasedWhenStopped: ['features', 'devices'] },
+    );
     this.#reporter = new TaskReporter({ clock, core: this.#core, host });
     this.#retries = new Retries({ clock, logger });
     this.#output = new OutputReader(clock, (id) => {
@@ -142,17 +148,14 @@ export class TaskDriver {
       await runtime.open({ exited });
       found.push(...(await this.#find(runtime, unread)));
     }
-    this.#secrets.keepFilesOf(found.map(({ id }) => id));
-    await this.#objects.restore(
-      found.flatMap(({ id, isRunning }) => (isRunning ? { id, ...this.#known.get(id) } : [])),
-    );
+    await this.#hooks.restore({
+      assigned: found.map(({ id }) => ({ id, ...this.#known.get(id) })),
+      found: found.map(({ id }) => id),
+      running: new Set(found.flatMap(({ id, isRunning }) => (isRunning ? id : []))),
+    });
     this.#take({ type: 'restored', found });
     restored();
     this.#readFiles(unread).catch((error) => this.#failed(error));
-  }
-
-  has(id: string): boolean {
-    return this.#known.has(id);
   }
 
   isRunning(id: string): boolean {
@@ -171,6 +174,8 @@ export class TaskDriver {
 
   received(orders: TaskOrders): void {
     this.#take({ type: 'ordersReceived', orders });
+    const stopped = new Set(orders.stop);
+    this.#hooks.cancelDownloadsUnless((id) => this.#known.has(id) && !stopped.has(id));
   }
 
   diskFull(): void {
@@ -213,7 +218,7 @@ export class TaskDriver {
     this.#timer.cancel();
     this.#reporter.cancel();
     this.#retries.close();
-    this.#objects.close();
+    this.#hooks.close();
     await closeAll([...this.#runtimes.values()].map((runtime) => () => runtime.close()));
   }
 
@@ -294,26 +299,21 @@ export class TaskDriver {
     const { id } = declared;
     this.#known.set(id, declared);
     try {
-      const artifacts = await this.#components.host.artifacts.place(declared);
-      const devices = await this.#components.host.devices.claim(declared);
-      const request = {
-        ...this.#complete(declared),
-        artifacts,
-        devices,
-        hostPorts: {},
-        address: '',
-      };
-      const runtime = this.#runtime(declared.spec.runtime);
-      this.#active.set(id, new AbortController());
-      const prepared = await this.#objects.prepare(request);
-      await runtime.start({ ...prepared, note: writeNote(this.#components.clock, note, declared) });
+      const artifacts = await this.#hooks.download(declared);
+      const request = { assignment: declared, artifacts, hostPorts: {}, address: '' };
+      await this.#hooks.start(request, (prepared) => {
+        const runtime = this.#runtime(declared.spec.runtime);
+        this.#active.set(id, new AbortController());
+        return runtime.start({
+          ...prepared,
+          note: writeNote(this.#components.clock, note, declared),
+        });
+      });
       return { type: 'started', id };
     } catch (error) {
       this.#active.delete(id);
       this.#known.delete(id);
-      this.#secrets.removeFiles(id);
-      this.#objects.remove(id);
-      await this.#components.host.devices.release((user) => user === id);
+      await this.#hooks.release(id, 'failed');
       const isCoded = error instanceof CodedError;
       if (!isCoded) logDefect(this.#components.logger, error, `start of ${id}`);
       const reason = error instanceof Error ? error.message : String(error);
@@ -334,8 +334,8 @@ export class TaskDriver {
 
   async #remove({ id, runtime }: Extract<NodeTaskEffect, { type: 'removeTask' }>): Promise<void> {
     await this.#retries.untilDone(`removing ${id}`, () => this.#runtime(runtime).remove(id));
-    this.#secrets.removeFiles(id);
     this.#known.delete(id);
+    await this.#hooks.release(id, 'removed');
   }
 
   async #ended(
@@ -345,9 +345,8 @@ export class TaskDriver {
   ): Promise<NodeTaskInput> {
     this.#active.get(id)?.abort();
     this.#active.delete(id);
-    this.#objects.remove(id);
     this.#take({ type: 'exited', id });
-    await this.#components.host.devices.release((user) => user === id);
+    await this.#hooks.release(id, 'stopped');
     const paths = this.#core.outputsOf(id);
     return { type: 'ended', id, exit: await this.#withFiles(runtime, id, exit, paths) };
   }

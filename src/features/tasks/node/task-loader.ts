@@ -31,10 +31,6 @@ export class TaskLoader {
     if (this.#support.hasTasks()) await this.#open();
   }
 
-  has(id: string): boolean {
-    return this.#driver?.has(id) ?? false;
-  }
-
   isRunning(id: string): boolean {
     return this.#driver?.isRunning(id) ?? false;
   }
