@@ -141,7 +141,6 @@ const rules: Readonly<Record<string, Rule>> = {
 
 /** The other features that a feature builds on. */
 const FEATURE_DEPENDENCIES: Readonly<Record<string, readonly string[]>> = {
-  debug: ['artifacts'],
   // Operations on topologies wait in the queues that `kind: Queue` declares.
   'micro-clouds': ['tasks'],
   tasks: ['artifacts'],

@@ -85,7 +85,7 @@ async function sendFiles<T>(
 ): Promise<T> {
   const { sendContents } = await import('../../features/artifacts/cli/send.ts');
   const { originsOf } = await import('../../features/artifacts/cli/sources.ts');
-  const { UploadGuard } = await import('../../features/artifacts/cli/upload-guard.ts');
+  const { UploadGuard } = await import('../upload-guard.ts');
   const guard = await UploadGuard.open(shell, called.optsWithGlobals());
   const origins = await Promise.all(paths.map((path) => originsOf(guard, path)));
   return sendContents(blobs, shell, origins.flat(), apply);

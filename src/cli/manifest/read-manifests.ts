@@ -8,9 +8,9 @@ import { formatBytes } from '../../core/base/quantity.ts';
 import { ok, refused } from '../../core/base/result.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { hashOf } from '../../features/artifacts/cli/sources.ts';
-import { UploadGuard } from '../../features/artifacts/cli/upload-guard.ts';
 import { printable, type Shell } from '../shell.ts';
 import { formatDetail } from '../texts/error-details.ts';
+import { UploadGuard } from '../upload-guard.ts';
 import type { LocalFiles, ManifestSource } from './manifest-source.ts';
 import { type Manifest, parseManifests } from './parse-manifests.ts';
 

@@ -8,6 +8,7 @@ import { withClient } from '../../../cli/connect.ts';
 import { describeSharing, fullNameIn } from '../../../cli/namespaces.ts';
 import { addExamples, addOutputOption } from '../../../cli/options.ts';
 import type { Shell } from '../../../cli/shell.ts';
+import { UploadGuard } from '../../../cli/upload-guard.ts';
 import { must } from '../../../core/base/assert.ts';
 import { shortName } from '../../../core/base/namespaces.ts';
 import { CodedError } from '../../../core/model/errors.ts';
@@ -16,7 +17,6 @@ import type { ArtifactView } from '../core/kind/schema.ts';
 import { fetchContents } from './fetch.ts';
 import { sendContents } from './send.ts';
 import { originsOf } from './sources.ts';
-import { UploadGuard } from './upload-guard.ts';
 
 export function register(program: Command, shell: Shell): void {
   const group = program

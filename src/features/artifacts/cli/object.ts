@@ -10,6 +10,7 @@ import { formatAge } from '../../../cli/output/age.ts';
 import { readableBytes } from '../../../cli/output/amounts.ts';
 import { formatTable } from '../../../cli/output/table.ts';
 import type { Shell } from '../../../cli/shell.ts';
+import { UploadGuard } from '../../../cli/upload-guard.ts';
 import { fullKey, relativeKey, shortKey } from '../../../core/base/namespaces.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import { artifactKind } from '../core/kind/kind.ts';
@@ -18,7 +19,6 @@ import { artifactLimits } from '../core/limits.ts';
 import { fetchContents, filesOf } from './fetch.ts';
 import { sendContents } from './send.ts';
 import { folderOrigin, originsOf } from './sources.ts';
-import { UploadGuard } from './upload-guard.ts';
 
 const PATTERN = 'pattern of keys, in which * stands for any characters';
 

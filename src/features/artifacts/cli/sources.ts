@@ -6,6 +6,7 @@ import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { readableBytes } from '../../../cli/output/amounts.ts';
+import type { UploadGuard } from '../../../cli/upload-guard.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import {
@@ -14,7 +15,6 @@ import {
   writeFolder,
 } from '../../../core/model/spec/artifact.ts';
 import { findPathProblem } from '../../../core/model/spec/paths.ts';
-import type { UploadGuard } from './upload-guard.ts';
 
 /** A blob, with its bytes or the file that contains them. */
 export interface BlobOrigin {

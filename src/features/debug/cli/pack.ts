@@ -3,9 +3,9 @@
 import { createReadStream } from 'node:fs';
 import { lstat, readdir, readlink } from 'node:fs/promises';
 import { join } from 'node:path';
+import type { UploadGuard } from '../../../cli/upload-guard.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { TarEntry } from '../../../formats/tar.ts';
-import type { UploadGuard } from '../../artifacts/cli/upload-guard.ts';
 import { copyFailure } from './copy-failure.ts';
 
 /** `path` is the name of `source` in the archive. Links are stored as links. */

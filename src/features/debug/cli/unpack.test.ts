@@ -16,8 +16,8 @@ import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { type ArchiveContents, archiveOf } from '../../../../test/rig/archives.ts';
+import { UploadGuard } from '../../../cli/upload-guard.ts';
 import { readTar, writeTar } from '../../../formats/tar.ts';
-import { UploadGuard } from '../../artifacts/cli/upload-guard.ts';
 import { pack } from './pack.ts';
 import { unpack } from './unpack.ts';
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { UploadGuard } from '../../artifacts/cli/upload-guard.ts';
+import { UploadGuard } from '../../../cli/upload-guard.ts';
 import { programOf } from './run-program.ts';
 
 test('a module that does not exist is not tried as a command on each node', async () => {

@@ -5,7 +5,7 @@ import { readFile } from 'node:fs/promises';
 import { basename, extname, resolve } from 'node:path';
 import { HintedError } from '../../../cli/hinted-error.ts';
 import type { Shell } from '../../../cli/shell.ts';
-import type { UploadGuard } from '../../artifacts/cli/upload-guard.ts';
+import type { UploadGuard } from '../../../cli/upload-guard.ts';
 
 export type RunProgram =
   | { readonly runtime: 'process'; readonly command: string[] }

@@ -9,10 +9,10 @@
  */
 import { realpath, stat } from 'node:fs/promises';
 import { isAbsolute, relative, resolve, sep } from 'node:path';
-import { configPath, loadConfig } from '../../../cli/context/config-file.ts';
-import { HintedError } from '../../../cli/hinted-error.ts';
-import { printable, type Shell } from '../../../cli/shell.ts';
-import type { CodedError } from '../../../core/model/errors.ts';
+import type { CodedError } from '../core/model/errors.ts';
+import { configPath, loadConfig } from './context/config-file.ts';
+import { HintedError } from './hinted-error.ts';
+import { printable, type Shell } from './shell.ts';
 
 export type UploadShell = Pick<Shell, 'cwd' | 'env' | 'home' | 'stderr'>;
 

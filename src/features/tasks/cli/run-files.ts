@@ -5,12 +5,12 @@ import { isAbsolute, normalize, resolve } from 'node:path';
 import type { ApiClient } from '../../../cli/api/api-client.ts';
 import { fullNameIn } from '../../../cli/namespaces.ts';
 import type { Shell } from '../../../cli/shell.ts';
+import type { UploadGuard } from '../../../cli/upload-guard.ts';
 import { must } from '../../../core/base/assert.ts';
-import { newRunId } from '../../tasks/cli/run-options.ts';
-import { artifactKind } from '../core/kind/kind.ts';
-import { sendContents } from './send.ts';
-import { originsOf } from './sources.ts';
-import type { UploadGuard } from './upload-guard.ts';
+import { sendContents } from '../../artifacts/cli/send.ts';
+import { originsOf } from '../../artifacts/cli/sources.ts';
+import { artifactKind } from '../../artifacts/core/kind/kind.ts';
+import { newRunId } from './run-options.ts';
 
 /**
  * The relative paths in the command that exist here, and the ones that the user names. As in a
