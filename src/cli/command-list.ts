@@ -1,7 +1,7 @@
 /** All commands, as `tendril --help` lists them. The code of a command loads when it is called. */
 
 import type { Command } from 'commander';
-import { FEATURE_COMMANDS } from '../features/cli.ts';
+import { CLI_FEATURES } from '../features/cli.ts';
 import type { Shell } from './shell.ts';
 
 /** Adds the command to the program. */
@@ -223,5 +223,5 @@ export const COMMANDS: readonly CommandEntry[] = [
     summary: 'print the version',
     load: () => import('./commands/version.ts'),
   },
-  ...FEATURE_COMMANDS,
+  ...CLI_FEATURES.flatMap(({ commands }) => commands),
 ];

@@ -10,7 +10,7 @@ import { type ConnectionFlags, chooseTarget } from './context/target.ts';
 import { DESCRIBABLE, KINDS, type KindName, parseKind, pluralOf } from './kinds.ts';
 import { namesOfKind } from './namespaces.ts';
 import type { Shell } from './shell.ts';
-import { viewSource } from './view-source.ts';
+import { loadViewSource } from './view-source.ts';
 
 /** Short, because the user is waiting for the completion. */
 const PATIENCE_MS = 1_000;
@@ -124,7 +124,8 @@ async function names(shell: Shell, command: Command, kind: KindName): Promise<st
     const client = new ApiClient(new ApiTransport(target, timeout.signal));
     try {
       const { namespace } = client.transport;
-      const entries = await viewSource(kind).load(client, [], undefined, []);
+      const source = await loadViewSource(kind);
+      const entries = await source.load(client, [], undefined, []);
       return entries
         .filter((entry) => (entry.namespace ?? namespace) === namespace)
         .map(({ name }) => namesOfKind(kind)?.short(name) ?? name);

@@ -23,7 +23,7 @@ import {
   resourceColumns,
 } from './output/columns.ts';
 import { formatYaml } from './output/document.ts';
-import { type Field, formatFields, indent } from './output/fields.ts';
+import { type Field, formatFields, section } from './output/fields.ts';
 import { toneOf } from './output/painter.ts';
 import { formatTable } from './output/table.ts';
 import { printable } from './shell.ts';
@@ -289,10 +289,6 @@ function state(text: string, { paint }: CellContext): string {
 /** Values from other machines may contain escape sequences. */
 function optional(name: string, value: string): Field[] {
   return value === '' ? [] : [[name, printable(value)]];
-}
-
-export function section(title: string, text: string): string {
-  return `\n${title}:\n${indent(text)}`;
 }
 
 function refusals(instance: InstanceView, context: CellContext): string {

@@ -1,29 +1,36 @@
 /**
  * Kinds and names in commands, written as in kubectl: `services`, `service`, `svc`, `service/web`.
  */
+
 import { InvalidArgumentError } from 'commander';
 import { must } from '../core/base/assert.ts';
 import { nearest } from '../core/base/nearest.ts';
 import type { ResourceKind } from '../core/kinds/kind.ts';
 import { kindNamed, KINDS as RESOURCE_KINDS } from '../core/kinds/registry.ts';
+import { CLI_FEATURES } from '../features/cli.ts';
+import type { ListingEntry, ResourceHooks } from './feature.ts';
 import { translateKind } from './foreign-commands.ts';
+
+export const LISTINGS = CLI_FEATURES.flatMap(({ listings = [] }) => listings);
+export const RESOURCE_ENTRIES = CLI_FEATURES.flatMap(({ resources = [] }) => resources);
 
 /** All kinds that `tendril get` lists: the kinds of resources first. */
 export const KINDS: readonly string[] = [
   ...RESOURCE_KINDS.map(({ singular }) => singular).toReversed(),
-  ...['instance', 'node', 'cluster', 'replica', 'run', 'operation', 'volume', 'token', 'event'],
+  ...['instance', 'node', 'cluster', 'replica'],
+  ...LISTINGS.map(({ kind }) => kind),
+  ...['volume', 'token', 'event'],
 ];
 /** One of KINDS. */
 export type KindName = string;
 
 const SHORT: Readonly<Record<KindName, readonly string[]>> = {
   ...Object.fromEntries(RESOURCE_KINDS.map(({ singular, short }) => [singular, short])),
+  ...Object.fromEntries(LISTINGS.map(({ kind, short }) => [kind, short])),
   instance: ['inst'],
   node: ['no'],
   cluster: ['cl'],
   replica: ['rep'],
-  run: [],
-  operation: ['op'],
   volume: ['vol'],
   token: [],
   event: ['ev'],
@@ -40,6 +47,16 @@ export function resourceKind(singular: string): ResourceKind {
     RESOURCE_KINDS.find((kind) => kind.singular === singular),
     `a kind ${singular}`,
   );
+}
+
+export function findListing(kind: KindName): ListingEntry | undefined {
+  return LISTINGS.find((listing) => listing.kind === kind);
+}
+
+/** Most kinds have no hooks, and load nothing. */
+export async function loadHooks(kind: KindName): Promise<ResourceHooks> {
+  const entry = RESOURCE_ENTRIES.find((resource) => resource.kind === kind);
+  return entry ? (await entry.load()).hooks : {};
 }
 
 /** `service/web`; manifests and the API write the kind as `Service`. */

@@ -41,8 +41,9 @@ export async function explainMissing(client: ApiClient, error: unknown): Promise
 async function explanation(client: ApiClient, kind: string, name: string): Promise<string | null> {
   if (kind === 'node' || kind === 'cluster') return explainChild(client, kind, name);
   if (kind !== 'service' && kind !== 'instance') {
-    const { viewSource } = await import('./view-source.ts');
-    const entries = await viewSource(kind).load(client, [], undefined, []);
+    const { loadViewSource } = await import('./view-source.ts');
+    const source = await loadViewSource(kind);
+    const entries = await source.load(client, [], undefined, []);
     return meant(
       entries.map((entry) => entry.name),
       name,

@@ -10,7 +10,7 @@ import {
 } from '../core/base/namespaces.ts';
 import { KINDS } from '../core/kinds/registry.ts';
 import type { ApiTransport } from './api/transport.ts';
-import { type KindName, nameOf } from './kinds.ts';
+import { type KindName, LISTINGS, nameOf } from './kinds.ts';
 
 interface NamespacedNames {
   /** `written`: the name as a user in `namespace` has written it. */
@@ -49,8 +49,10 @@ const NAMES: Readonly<Record<KindName, NamespacedNames>> = {
       OF_RESOURCES,
     ]),
   ),
+  ...Object.fromEntries(
+    LISTINGS.filter(({ hasNamespacedIds }) => hasNamespacedIds).map(({ kind }) => [kind, OF_IDS]),
+  ),
   instance: OF_IDS,
-  run: OF_IDS,
   volume: OF_VOLUMES,
 };
 

@@ -7,7 +7,7 @@ import { CodedError } from '../core/model/errors.ts';
 import type { ApiClient } from './api/api-client.ts';
 import { UserClient } from './api/user-client.ts';
 import { HintedError } from './hinted-error.ts';
-import { type KindName, pluralOf, resourceKind } from './kinds.ts';
+import { findListing, type KindName, pluralOf, resourceKind } from './kinds.ts';
 
 /**
  * Returns null if all namespaces are readable, or if the orchestrator does not say. Without
@@ -43,5 +43,5 @@ export async function checkReadable(client: ApiClient, kind: KindName, namespace
 function permissionToList(kind: KindName): Permission | undefined {
   if (kind === 'event') return undefined;
   if (kind === 'instance' || kind === 'volume') return 'services.read';
-  return kind === 'run' ? 'tasks.read' : resourceKind(kind).permissions.read;
+  return findListing(kind)?.readPermission ?? resourceKind(kind).permissions.read;
 }

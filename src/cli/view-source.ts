@@ -2,7 +2,7 @@
 
 import { scopeOfEvent, scopeOfVolume } from '../core/access/scopes.ts';
 import { must } from '../core/base/assert.ts';
-import { namespaceOf, namespaceOfId } from '../core/base/namespaces.ts';
+import { namespaceOfId } from '../core/base/namespaces.ts';
 import type { ResourceKind } from '../core/kinds/kind.ts';
 import { KINDS } from '../core/kinds/registry.ts';
 import { CodedError } from '../core/model/errors.ts';
@@ -18,10 +18,8 @@ import type {
   ViewChange,
   VolumeView,
 } from '../core/model/views/views.ts';
-import type { OperationView } from '../features/micro-clouds/core/operation.ts';
-import type { RunView } from '../features/tasks/core/run-view.ts';
 import type { ApiClient } from './api/api-client.ts';
-import type { KindName } from './kinds.ts';
+import { findListing, type KindName } from './kinds.ts';
 import { namesOfKind } from './namespaces.ts';
 import {
   type CellContext,
@@ -32,10 +30,9 @@ import {
   gridOf,
   instanceColumns,
   nodeColumns,
-  operationColumns,
   replicaColumns,
   resourceColumns,
-  runColumns,
+  toColumn,
   tokenColumns,
   volumeColumns,
 } from './output/columns.ts';
@@ -47,7 +44,7 @@ export interface ViewEntry {
   readonly view: object;
   /** A selector matches if one of these matches. A cluster has several, one for each group. */
   readonly labels: readonly Labels[];
-  /** For an instance, its service, whose labels it has. For a run, its task. */
+  /** The name that `--service` matches: for an instance, its service, whose labels it has. */
   readonly service: string | null;
   /** Null if the entry belongs to no namespace. */
   readonly namespace: string | null;
@@ -59,6 +56,8 @@ export interface ViewEntry {
 export interface ViewSource {
   /** The kind's name in the API's watch, or null if it cannot be watched. */
   readonly watchKind: string | null;
+  /** Whether the entries can be filtered with `--service`. */
+  readonly hasService: boolean;
   head(context: CellContext): Grid;
   /**
    * Loads all views, or those with these names. Throws `not_found`. Adds a warning to `notes` if
@@ -107,6 +106,7 @@ function sourceOf<V extends object>(definition: ViewDefinition<V>): ViewSource {
   });
   return {
     watchKind: definition.watchKind,
+    hasService: definition.service !== undefined,
     head: (context) => gridOf(definition.columns, [], context),
     load: async (client, names, service, notes) => {
       const views =
@@ -211,26 +211,6 @@ const SOURCES: Readonly<Record<KindName, ViewSource>> = {
     watchKind: null,
     ofChange: () => null,
   }),
-  run: sourceOf<RunView>({
-    columns: runColumns,
-    name: (view) => view.id,
-    service: (view) => view.name, // its task
-    namespace: (view) => namespaceOfId(view.id),
-    all: async (client) =>
-      (await client.runs.list()).toSorted((a, b) => b.createdAtMs - a.createdAtMs),
-    one: (client, name) => client.runs.get(name),
-    watchKind: null,
-    ofChange: () => null,
-  }),
-  operation: sourceOf<OperationView>({
-    columns: operationColumns,
-    name: (view) => view.id,
-    namespace: (view) => namespaceOf(view.topology),
-    all: (client) => client.operations(),
-    one: (client, name) => client.operation(name),
-    watchKind: null,
-    ofChange: () => null,
-  }),
   volume: sourceOf<VolumeView>({
     columns: volumeColumns,
     name: (view) => view.name,
@@ -260,6 +240,10 @@ const SOURCES: Readonly<Record<KindName, ViewSource>> = {
   }),
 };
 
-export function viewSource(kind: KindName): ViewSource {
-  return must(SOURCES[kind], `the source of ${kind}`);
+export async function loadViewSource(kind: KindName): Promise<ViewSource> {
+  const entry = findListing(kind);
+  if (!entry) return must(SOURCES[kind], `the source of ${kind}`);
+  const { listing } = await entry.load();
+  const columns = listing.columns.map(toColumn);
+  return sourceOf({ ...listing, columns, watchKind: null, ofChange: () => null });
 }

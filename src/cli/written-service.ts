@@ -3,18 +3,17 @@
  * units if that loses nothing, and empty defaults are omitted.
  */
 
-import { formatDuration, parseDurationMs } from '../core/base/duration.ts';
 import {
   DEFAULT_NAMESPACE,
   FULL_NAME_PATTERN,
   namespaceOf,
   shortName,
 } from '../core/base/namespaces.ts';
-import { formatBytes, formatCores, parseBytes, parseCores } from '../core/base/quantity.ts';
+import { writtenBytes, writtenCores, writtenDuration } from '../core/base/written-units.ts';
 import type { NamespaceSpec } from '../core/kinds/namespace/schema.ts';
 import { REFERENCE_FIELDS } from '../core/kinds/references.ts';
+import { kindNamed } from '../core/kinds/registry.ts';
 import { API_VERSION, type ServiceSpec } from '../core/model/spec/service.ts';
-import type { TopologySpec } from '../features/micro-clouds/core/topology.ts';
 
 export interface ManifestService {
   readonly labels: Readonly<Record<string, string>>;
@@ -45,31 +44,18 @@ function writtenName(kind: string, name: string): { name: string; namespace?: st
 export function writtenSpecOf(kind: string, spec: unknown): unknown {
   if (kind === 'Service') return writtenSpec(spec as ServiceSpec);
   if (kind === 'Namespace') return writtenNamespace(spec as NamespaceSpec);
-  return kind === 'Topology' ? writtenTopology(spec as TopologySpec) : spec;
+  return kindNamed(kind)?.writtenSpec?.(spec) ?? spec;
 }
 
 function writtenNamespace(spec: NamespaceSpec): object {
   if (!spec.quota) return spec;
   const { cpu, disk, memory } = spec.quota;
   const amounts = {
-    ...(cpu !== undefined && { cpu: cores(cpu) }),
-    ...(memory !== undefined && { memory: bytes(memory) }),
-    ...(disk !== undefined && { disk: bytes(disk) }),
+    ...(cpu !== undefined && { cpu: writtenCores(cpu) }),
+    ...(memory !== undefined && { memory: writtenBytes(memory) }),
+    ...(disk !== undefined && { disk: writtenBytes(disk) }),
   };
   return { ...spec, quota: { ...spec.quota, ...amounts } };
-}
-
-function writtenTopology({ regions, ...spec }: TopologySpec): object {
-  const written = Object.entries(regions).map(([region, clusters]) => [
-    region,
-    Object.fromEntries(
-      Object.entries(clusters).map(([name, { retention, ...cluster }]) => [
-        name,
-        { ...cluster, ...(retention !== undefined && { retention: duration(retention) }) },
-      ]),
-    ),
-  ]);
-  return { ...spec, regions: Object.fromEntries(written) };
 }
 
 export function writtenSpec(spec: ServiceSpec): Record<string, unknown> {
@@ -81,52 +67,61 @@ export function writtenSpec(spec: ServiceSpec): Record<string, unknown> {
     ...(spec.runtime === 'container' && {
       tmpfs: spec.tmpfs?.map(({ path, size }) => ({
         path,
-        ...(size !== undefined && { size: bytes(size) }),
+        ...(size !== undefined && { size: writtenBytes(size) }),
       })),
     }),
     resources: {
-      cpu: cores(resources.cpu),
-      ...(resources.memory !== undefined && { memory: bytes(resources.memory) }),
-      disk: bytes(resources.disk),
+      cpu: writtenCores(resources.cpu),
+      ...(resources.memory !== undefined && { memory: writtenBytes(resources.memory) }),
+      disk: writtenBytes(resources.disk),
       ...(resources.devices && { devices: resources.devices }),
     },
     placement: withoutEmpty(placement),
     update: {
       ...update,
-      provenAfter: duration(update.provenAfter),
-      deadline: duration(update.deadline),
+      provenAfter: writtenDuration(update.provenAfter),
+      deadline: writtenDuration(update.deadline),
     },
     restart: {
-      backoff: duration(restart.backoff),
-      maxBackoff: duration(restart.maxBackoff),
-      resetAfter: duration(restart.resetAfter),
+      backoff: writtenDuration(restart.backoff),
+      maxBackoff: writtenDuration(restart.maxBackoff),
+      resetAfter: writtenDuration(restart.resetAfter),
     },
     disconnect: {
       ...disconnect,
-      ...(disconnect.lostAfter !== undefined && { lostAfter: duration(disconnect.lostAfter) }),
+      ...(disconnect.lostAfter !== undefined && {
+        lostAfter: writtenDuration(disconnect.lostAfter),
+      }),
       ...(disconnect.stopOnNodeAfter !== undefined && {
-        stopOnNodeAfter: duration(disconnect.stopOnNodeAfter),
+        stopOnNodeAfter: writtenDuration(disconnect.stopOnNodeAfter),
       }),
     },
     health: Object.fromEntries(
       Object.entries(health).flatMap(([kind, check]) => {
         if (check === undefined) return [];
         const { interval, timeout } = check;
-        return [[kind, { ...check, interval: duration(interval), timeout: duration(timeout) }]];
+        return [
+          [
+            kind,
+            { ...check, interval: writtenDuration(interval), timeout: writtenDuration(timeout) },
+          ],
+        ];
       }),
     ),
     ...(selfOrganising && {
       selfOrganising: {
         ...selfOrganising,
-        ...(selfOrganising.latency !== undefined && { latency: duration(selfOrganising.latency) }),
-        idleAfter: duration(selfOrganising.idleAfter),
+        ...(selfOrganising.latency !== undefined && {
+          latency: writtenDuration(selfOrganising.latency),
+        }),
+        idleAfter: writtenDuration(selfOrganising.idleAfter),
       },
     }),
     uses: uses.map(({ near, ...use }) => ({
       ...use,
-      ...(near !== undefined && { near: typeof near === 'number' ? duration(near) : near }),
+      ...(near !== undefined && { near: typeof near === 'number' ? writtenDuration(near) : near }),
     })),
-    stopGrace: duration(stopGrace),
+    stopGrace: writtenDuration(stopGrace),
   };
   return withoutEmpty(written);
 }
@@ -144,16 +139,4 @@ function withoutEmpty(value: object): Record<string, unknown> {
       return Object.keys(inner).length > 0;
     }),
   );
-}
-
-const cores = exactly(formatCores, parseCores);
-const bytes = exactly(formatBytes, parseBytes);
-const duration = exactly(formatDuration, parseDurationMs);
-
-/** Returns a string with a unit if parsing it gives the same number, and otherwise the number. */
-function exactly(format: (value: number) => string, parse: (text: string) => number | null) {
-  return (value: number): string | number => {
-    const text = format(value);
-    return parse(text) === value && !/^\d+$/.test(text) ? text : value;
-  };
 }

@@ -1,9 +1,11 @@
 /** `--example federated`: three sites train one model (examples/federated/tasks.yaml). */
+
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
-import type { ApiClient } from '../cli/api/api-client.ts';
+import { ObjectClient } from '../features/artifacts/cli/object-client.ts';
+import { RunClient } from '../features/tasks/cli/run-client.ts';
 import { taskKind } from '../features/tasks/core/kinds/task/kind.ts';
 import type { TaskView } from '../features/tasks/core/kinds/task/schema.ts';
 import type { RunView } from '../features/tasks/core/run-view.ts';
@@ -33,21 +35,22 @@ measured on data from all sites. TOGETHER is the averaged model, and VERSION is
 its version. Each of the other models is trained by one site alone.
 
 ROUND   VERSION  TOGETHER      OULU    MUNICH   MESSINA`);
+  const runs = new RunClient(client.transport);
   for (let round = 1; round <= ROUNDS; round++) {
-    const { version } = await client.objects.get('model');
+    const { version } = await new ObjectClient(client.transport).get('model');
     const id = `train-${round}`;
-    await client.runs.submit([{ id, name: 'train' }]);
-    await untilSucceeded(client, id);
+    await runs.submit([{ id, name: 'train' }]);
+    await untilSucceeded(runs, id);
     // The success of `train` has started it.
     const { lastRun } = (await client.resource(taskKind, 'average')) as TaskView;
-    const { parts } = await untilSucceeded(client, lastRun?.id ?? '');
+    const { parts } = await untilSucceeded(runs, lastRun?.id ?? '');
     say(`${String(round).padStart(5)}${String(version).padStart(10)}${parts[0]?.output.trimEnd()}`);
   }
 }
 
-async function untilSucceeded(client: ApiClient, id: string): Promise<RunView> {
-  let run = await client.runs.get(id, WAIT_MS);
-  while (run.endedAtMs === null) run = await client.runs.get(id, WAIT_MS);
+async function untilSucceeded(runs: RunClient, id: string): Promise<RunView> {
+  let run = await runs.get(id, WAIT_MS);
+  while (run.endedAtMs === null) run = await runs.get(id, WAIT_MS);
   const failed = run.parts.find(({ state }) => state !== 'SUCCEEDED');
   if (failed) throw new Error(`${id} has failed: ${failed.output || failed.reason}`);
   return run;

@@ -1,13 +1,13 @@
-/** The commands of features. Their code loads only when a command is called. */
-import type { CommandEntry } from '../cli/command-list.ts';
-import { ARTIFACT_COMMANDS } from './artifacts/cli/commands.ts';
-import { DEBUG_COMMANDS } from './debug/cli/commands.ts';
-import { MICRO_CLOUD_COMMANDS } from './micro-clouds/cli/commands.ts';
-import { TASK_COMMANDS } from './tasks/cli/commands.ts';
+/** What features add to the command line. Their code loads only when a command needs it. */
+import type { CliFeature } from '../cli/feature.ts';
+import { artifactCli } from './artifacts/cli/feature.ts';
+import { debugCli } from './debug/cli/feature.ts';
+import { microCloudCli } from './micro-clouds/cli/feature.ts';
+import { taskCli } from './tasks/cli/feature.ts';
 
-export const FEATURE_COMMANDS: readonly CommandEntry[] = [
-  ...TASK_COMMANDS,
-  ...ARTIFACT_COMMANDS,
-  ...DEBUG_COMMANDS,
-  ...MICRO_CLOUD_COMMANDS,
+export const CLI_FEATURES: readonly CliFeature[] = [
+  taskCli,
+  artifactCli,
+  debugCli,
+  microCloudCli,
 ];

@@ -12,10 +12,10 @@ import { ContainerRuntime } from '../../src/adapters/docker/container-runtime.ts
 import { diagnoseEngine } from '../../src/adapters/docker/engine/diagnose-engine.ts';
 import { components } from '../../src/adapters/docker/testing.ts';
 import { VirtualClock } from '../../src/adapters/memory/clock.ts';
+import { hashOf } from '../../src/cli/file-hash.ts';
 import { limits } from '../../src/core/base/limits/limits.ts';
 import { IMAGE_ARCHIVE_PATH as path } from '../../src/core/model/spec/container.ts';
 import { serviceSpecSchema } from '../../src/core/model/spec/service.ts';
-import { hashOf } from '../../src/features/artifacts/cli/sources.ts';
 import type { Client } from '../../src/ports/network-rules.ts';
 import type { StartRequest } from '../../src/ports/runtime.ts';
 import { type EngineRig, writeBusyboxTar } from '../rig/docker.ts';

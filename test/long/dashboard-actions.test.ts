@@ -271,7 +271,7 @@ test('shows the pool, and the steps in which a topology forms a cluster', async 
   await rowsWith(page, 'topologies').getByRole('link').click();
   await rowsWith(page, 'nodes', 'north/m1', 'ready', 'pi1', 'voter').waitFor();
   await page.locator('summary').getByText('created').waitFor();
-  const [operation] = await site.api('root').operations();
+  const [operation] = await site.api('root').microClouds.operations();
   const steps = await page.getByRole('list', { name: 'Steps' }).textContent();
   expect(steps).toContain(must(operation?.steps.at(-1), 'a step').message);
   await expectAccessible();

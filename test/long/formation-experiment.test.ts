@@ -72,7 +72,7 @@ test.each(KILLED_AFTER)(
     await site.until(
       `${count} steps`,
       async () => {
-        const last = (await site.api('root').operations()).at(-1);
+        const last = (await site.api('root').microClouds.operations()).at(-1);
         return last && (last.steps.length >= count || last.endedAtMs !== null);
       },
       TIMEOUT_MS,

@@ -13,7 +13,6 @@ import { signalProcess } from '../../src/adapters/native/linux/proc.ts';
 import { claimedIds, releaseId } from '../../src/adapters/native/linux/service-user.ts';
 import { Nftables } from '../../src/adapters/nftables/nftables.ts';
 import { TmpfsSecretFiles } from '../../src/adapters/tmpfs/secret-files.ts';
-import { ApiClient } from '../../src/cli/api/api-client.ts';
 import { ApiTransport } from '../../src/cli/api/transport.ts';
 import { type Context, loadConfig, saveContext } from '../../src/cli/context/config-file.ts';
 import type { OrchestratorTarget } from '../../src/cli/context/target.ts';
@@ -24,6 +23,7 @@ import type { TokenRole } from '../../src/core/model/token.ts';
 import type { ReplicaRole } from '../../src/core/model/views/replicas.ts';
 import type { InstanceView } from '../../src/core/model/views/views.ts';
 import { freePort } from './free-port.ts';
+import { FullClient } from './full-client.ts';
 import { type InstanceProcess, instanceProcesses } from './instance-processes.ts';
 import type { Network } from './network.ts';
 import { TcpProxy } from './tcp-proxy.ts';
@@ -99,7 +99,7 @@ export class Deployment {
   readonly processes = new Map<string, TendrilProcess>();
   readonly #options: DeploymentOptions;
   readonly #wires: TcpProxy[] = [];
-  readonly #clients = new Map<string, ApiClient>();
+  readonly #clients = new Map<string, FullClient>();
   readonly #over = new AbortController();
 
   constructor(directory: string, options: DeploymentOptions) {
@@ -264,7 +264,7 @@ export class Deployment {
     await saveContext(context, { makeCurrent: false }, { env: this.env, home: this.directory });
     this.#clients.set(
       name,
-      new ApiClient(new ApiTransport(await this.target(name), this.#over.signal)),
+      new FullClient(new ApiTransport(await this.target(name), this.#over.signal)),
     );
   }
 
@@ -319,7 +319,7 @@ export class Deployment {
   }
 
   /** The API of this orchestrator, as the CLI speaks to it, with the admin's token. */
-  api(orchestrator: string): ApiClient {
+  api(orchestrator: string): FullClient {
     const known = this.#clients.get(orchestrator);
     if (!known) throw new Error(`no orchestrator ${orchestrator} in this deployment`);
     return known;

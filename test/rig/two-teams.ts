@@ -1,9 +1,11 @@
 /** Two teams on one deployment, each with its own namespace and a token for it. */
+
 import { expect } from 'vitest';
-import { ApiClient } from '../../src/cli/api/api-client.ts';
+import type { ApiClient } from '../../src/cli/api/api-client.ts';
 import { ApiTransport } from '../../src/cli/api/transport.ts';
 import { must } from '../../src/core/base/assert.ts';
 import type { CliRun, Deployment } from './deployment.ts';
+import { FullClient } from './full-client.ts';
 
 /** Includes the time in which a cluster reports to the root. */
 const WAIT_MS = 30_000;
@@ -33,11 +35,11 @@ const resources = { cpu: 0.1, memory: '32Mi' };
 
 export class Team {
   readonly namespace: string;
-  readonly api: ApiClient;
+  readonly api: FullClient;
   readonly #site: Deployment;
   readonly #flags: readonly string[];
 
-  private constructor(site: Deployment, namespace: string, api: ApiClient, flags: string[]) {
+  private constructor(site: Deployment, namespace: string, api: FullClient, flags: string[]) {
     this.#site = site;
     this.namespace = namespace;
     this.api = api;
@@ -53,7 +55,7 @@ export class Team {
     expect(stdout, stderr).toMatch(/^tdl1\./);
     const token = stdout.trim();
     const target = { ...(await site.target('root')), token };
-    const api = new ApiClient(new ApiTransport(target, new AbortController().signal));
+    const api = new FullClient(new ApiTransport(target, new AbortController().signal));
     return new Team(site, namespace, api, ['--context', 'root', '--token', token, '-n', namespace]);
   }
 

@@ -2,11 +2,12 @@
  * What the users of a soak run do. Each change is repeated until it is acknowledged. From then on,
  * the tree has to show it.
  */
-import type { ApiClient } from '../../src/cli/api/api-client.ts';
+
 import { must } from '../../src/core/base/assert.ts';
 import { kindNamed } from '../../src/core/kinds/registry.ts';
 import { topologyViewSchema } from '../../src/features/micro-clouds/core/kinds/topology/schema.ts';
 import type { Deployment } from '../rig/deployment.ts';
+import type { FullClient } from '../rig/full-client.ts';
 import { CLUSTERS, FREE_NODES, VOTERS, WORKERS, waitFor } from './tree.ts';
 
 export const ACTIONS = ['update', 'service', 'service', 'tasks', 'tasks', 'formation'] as const;
@@ -178,7 +179,7 @@ export class Workload {
     await this.#wait(`${name} is gone`, async () => !(await exists()));
   }
 
-  #api(log = 'root'): ApiClient {
+  #api(log = 'root'): FullClient {
     return this.#site.api(log === 'root' && this.#absent === 'root' ? 'voter-2' : log);
   }
 

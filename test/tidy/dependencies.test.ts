@@ -150,6 +150,7 @@ const FEATURE_DEPENDENCIES: Readonly<Record<string, readonly string[]>> = {
 /** The feature lists that are not part of the pure core. */
 const LAYER_OF_LIST: Readonly<Record<string, string>> = {
   'cli.ts': 'cli',
+  'manifest-formats.ts': 'cli',
   'node-calls.ts': 'node',
   'replica.ts': 'node',
 };

@@ -1,4 +1,7 @@
-/** The API of an orchestrator, with a method for each route. All reject with a CodedError. */
+/**
+ * The API of an orchestrator, with a method for each of the kernel's routes. All reject with a
+ * CodedError. Features build their own clients on the same `transport`.
+ */
 
 import type * as z from 'zod/mini';
 import {
@@ -11,14 +14,11 @@ import {
   decisionRecordSchema,
   eventListSchema,
   instanceListSchema,
-  list,
   type NodeList,
   nodeConnectionsSchema,
   nodeListSchema,
   outcomeSchema,
-  type PoolAnswer,
   page,
-  poolResponseSchema,
   serviceListSchema,
   tokenListSchema,
   versionListSchema,
@@ -65,13 +65,6 @@ import {
   type VersionView,
   type VolumeView,
 } from '../../core/model/views/views.ts';
-import { BlobClient } from '../../features/artifacts/cli/blob-client.ts';
-import { ObjectClient } from '../../features/artifacts/cli/object-client.ts';
-import {
-  type OperationView,
-  operationViewSchema,
-} from '../../features/micro-clouds/core/operation.ts';
-import { RunClient } from '../../features/tasks/cli/run-client.ts';
 import { accept } from './accept.ts';
 import { joinNodePages, joinPages, type ListPage, type NamedItem, readPages } from './pages.ts';
 import { readServerSentEvents } from './sse.ts';
@@ -85,27 +78,11 @@ export interface TokenRequest {
   readonly uses?: number | undefined;
 }
 
-export interface PoolRequest {
-  readonly selector?: string;
-  /** LATITUDE,LONGITUDE */
-  readonly near?: string;
-  /** Include the pools of all clusters below. */
-  readonly all?: boolean;
-  readonly exact?: boolean;
-  readonly limit?: number;
-}
-
 export class ApiClient {
   readonly transport: ApiTransport;
-  readonly runs: RunClient;
-  readonly blobs: BlobClient;
-  readonly objects: ObjectClient;
 
   constructor(transport: ApiTransport) {
     this.transport = transport;
-    this.runs = new RunClient(transport);
-    this.blobs = new BlobClient(transport);
-    this.objects = new ObjectClient(transport);
   }
 
   close(): Promise<void> {
@@ -229,18 +206,6 @@ export class ApiClient {
     return joinNodePages(await readPages('/v1/nodes?recursive=true', get));
   }
 
-  /** The free nodes that match. */
-  pool({ all, exact, limit, near, selector }: PoolRequest): Promise<PoolAnswer> {
-    const query = new URLSearchParams({
-      ...(selector === undefined ? {} : { selector }),
-      ...(near === undefined ? {} : { near }),
-      ...(exact ? { exact: 'true' } : {}),
-      ...(limit === undefined ? {} : { limit: String(limit) }),
-      ...(all ? { recursive: 'true' } : {}),
-    });
-    return this.#get(poolResponseSchema, `/v1/pool?${query}`);
-  }
-
   async clusters(): Promise<readonly ChildView[]> {
     return this.#list(clusterListSchema, '/v1/clusters');
   }
@@ -299,34 +264,6 @@ export class ApiClient {
     return this.#write(outcomeSchema, 'POST', `/v1/replicas/${encodeURIComponent(name)}/role`, {
       role,
     });
-  }
-
-  /**
-   * `promote` and `revert` act on the topology's canaries. `orphan` deletes the topology but keeps
-   * its clusters.
-   */
-  decideOnTopology(
-    topology: string,
-    decision: 'promote' | 'revert' | 'orphan',
-  ): Promise<ApplyOutcome> {
-    const path = `/v1/topologies/${encodeURIComponent(topology)}/${decision}`;
-    return this.#write(outcomeSchema, 'POST', path);
-  }
-
-  dissolveTopology(
-    topology: string,
-    options: { readonly force: boolean; readonly stop: boolean },
-  ): Promise<ApplyOutcome> {
-    const path = `/v1/topologies/${encodeURIComponent(topology)}/dissolve`;
-    return this.#write(outcomeSchema, 'POST', path, options);
-  }
-
-  async operations(): Promise<readonly OperationView[]> {
-    return (await this.#get(list(operationViewSchema), '/v1/operations')).items;
-  }
-
-  operation(id: string): Promise<OperationView> {
-    return this.#get(operationViewSchema, `/v1/operations/${encodeURIComponent(id)}`);
   }
 
   async tokens(): Promise<readonly TokenView[]> {

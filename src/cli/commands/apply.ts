@@ -1,10 +1,12 @@
 /** `tendril apply -f FILE` */
+
 import type { Command } from 'commander';
 import type { ApplyResult } from '../../api/schemas.ts';
-import type { ApiClient } from '../api/api-client.ts';
+import { KINDS } from '../../core/kinds/registry.ts';
 import { withClient } from '../connect.ts';
-import { referenceTo } from '../kinds.ts';
+import { loadHooks, referenceTo } from '../kinds.ts';
 import { applyAll, refuse } from '../manifest/apply-all.ts';
+import type { Manifest } from '../manifest/parse-manifests.ts';
 import {
   addExamples,
   addOutputOption,
@@ -44,27 +46,23 @@ export function register(program: Command, shell: Shell): void {
     const { manifestsOf } = await import('../manifest/command-manifests.ts');
     const manifests = await manifestsOf(shell, called, flags.filename);
     await withClient(shell, called, async (client) => {
+      const context = { client, shell, command: called };
       const resources = manifests.map((manifest) => manifest.resource);
-      const files = flags.dryRun ? [] : manifests.flatMap(({ contentsPath }) => contentsPath ?? []);
-      const apply = () => applyAll(client, resources, flags.dryRun === true);
-      const results = await (files.length > 0
-        ? sendFiles(client, shell, called, files, apply)
-        : apply());
+      const hooked = flags.dryRun ? [] : await withHooks(manifests);
+      let apply = () => applyAll(client, resources, flags.dryRun === true);
+      for (const { hooks, own } of hooked) {
+        const inner = apply;
+        apply = () => hooks.aroundApply?.(context, own, inner) ?? inner();
+      }
+      const results = await apply();
       report(shell, results, flags);
       refuse(results, manifests);
       if (!flags.wait || flags.dryRun) return;
       const namesOf = (wanted: string) =>
         results.filter(({ kind }) => kind === wanted).map(({ name }) => name);
-      const topologies = namesOf('Topology');
-      if (topologies.length > 0) {
-        const { formedMessage, waitForTopologies } = await import(
-          '../../features/micro-clouds/cli/wait-topologies.ts'
-        );
-        const options = { timeoutMs: flags.timeout, until: 'running' } as const;
-        await waitForTopologies(client, shell, topologies, options);
-        if (flags.output === 'text')
-          for (const name of topologies)
-            shell.stdout.write(`${await formedMessage(client, name)}\n`);
+      for (const { hooks, kind } of hooked) {
+        const lines = (await hooks.waitUntilApplied?.(context, namesOf(kind), flags.timeout)) ?? [];
+        if (flags.output === 'text') for (const line of lines) shell.stdout.write(`${line}\n`);
       }
       const { runningMessage, waitForServices, warningsAbout } = await import('../wait-running.ts');
       const names = namesOf('Service');
@@ -76,19 +74,13 @@ export function register(program: Command, shell: Shell): void {
   });
 }
 
-async function sendFiles<T>(
-  { blobs }: ApiClient,
-  shell: Shell,
-  called: Command,
-  paths: readonly string[],
-  apply: () => Promise<T>,
-): Promise<T> {
-  const { sendContents } = await import('../../features/artifacts/cli/send.ts');
-  const { originsOf } = await import('../../features/artifacts/cli/sources.ts');
-  const { UploadGuard } = await import('../upload-guard.ts');
-  const guard = await UploadGuard.open(shell, called.optsWithGlobals());
-  const origins = await Promise.all(paths.map((path) => originsOf(guard, path)));
-  return sendContents(blobs, shell, origins.flat(), apply);
+/** Groups the manifests by kind, and loads the hooks of each kind that occurs. */
+function withHooks(manifests: readonly Manifest[]) {
+  const groups = KINDS.flatMap(({ kind, singular }) => {
+    const own = manifests.filter(({ resource }) => resource.kind === kind);
+    return own.length === 0 ? [] : loadHooks(singular).then((hooks) => ({ kind, own, hooks }));
+  });
+  return Promise.all(groups);
 }
 
 function report(

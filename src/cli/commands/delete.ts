@@ -7,13 +7,17 @@ import { projectOf } from '../../core/model/spec/project.ts';
 import { HOST_FOLDERS } from '../../core/model/spec/volume.ts';
 import type { ApiClient } from '../api/api-client.ts';
 import { chooseNamespace, withClient } from '../connect.ts';
+import type { DeleteOptions, HookContext } from '../feature.ts';
 import { translateKind } from '../foreign-commands.ts';
 import {
   findKind,
+  findListing,
   KINDS,
   kindNames,
+  loadHooks,
   parseReferences,
   pluralOf,
+  RESOURCE_ENTRIES,
   type Reference,
   resourceKind,
 } from '../kinds.ts';
@@ -25,10 +29,6 @@ import type { Shell } from '../shell.ts';
 interface DeleteFlags extends WaitFlags {
   readonly filename?: readonly string[];
   readonly ignoreNotFound?: boolean;
-  readonly cascade?: boolean;
-  readonly orphan?: boolean;
-  readonly stop?: boolean;
-  readonly force?: boolean;
 }
 
 interface DeletedResource extends Reference {
@@ -48,11 +48,10 @@ export function register(program: Command, shell: Shell): void {
     .argument('[kind]', 'kind, or KIND/NAME')
     .argument('[names...]', 'names of the resources')
     .option('-f, --filename <file>', `delete the resources in these files: ${FILES}`, fileOption)
-    .option('--ignore-not-found', 'do not fail if a resource does not exist')
-    .option('--cascade', 'topologies: also dissolve their clusters (default)')
-    .option('--orphan', 'topologies: leave their clusters running')
-    .option('--stop', "topologies: stop their clusters' workloads instead of moving them")
-    .option('--force', "topologies: delete even if a cluster runs its own users' services");
+    .option('--ignore-not-found', 'do not fail if a resource does not exist');
+  for (const { kind, deleteOptions = {} } of RESOURCE_ENTRIES)
+    for (const [name, help] of Object.entries(deleteOptions))
+      command.option(`--${name}`, `${pluralOf(kind)}: ${help}`);
   command
     .option('--no-wait', 'do not wait for instances to stop and clusters to dissolve')
     .addOption(timeoutOption('stop waiting after this time'));
@@ -61,37 +60,37 @@ export function register(program: Command, shell: Shell): void {
     'tendril delete service web api',
     'tendril delete svc/web --no-wait',
     'tendril delete -f services/ --ignore-not-found',
-    'tendril delete topology milan --orphan',
+    ...RESOURCE_ENTRIES.flatMap(({ deleteExamples = [] }) => deleteExamples),
     'tendril delete volume db/data',
   ).action(
     async (kind: string | undefined, names: string[], flags: DeleteFlags, called: Command) => {
       const references = await referencesOf(shell, called, kind, names, flags.filename);
-      checkDependents(references, flags);
+      const options = await checkOptions(called, references);
       await withClient(shell, called, async (client) => {
-        // A namespace is empty only when its services and topologies are gone.
+        const context = { client, shell, command: called };
+        // A namespace is empty only when its other resources are gone.
         const namespaces = references.filter((one) => one.kind === 'namespace');
         const others = references.filter((one) => one.kind !== 'namespace');
-        for (const reference of others) await deleteOne(shell, client, reference, flags);
-        if (flags.wait) await waitUntilGone(shell, client, others, flags);
-        for (const reference of namespaces) await deleteOne(shell, client, reference, flags);
+        for (const reference of others) await deleteOne(context, reference, flags, options);
+        if (flags.wait) await waitUntilGone(context, others, flags, options);
+        for (const reference of namespaces) await deleteOne(context, reference, flags, options);
       });
     },
   );
 }
 
 async function waitUntilGone(
-  shell: Shell,
-  client: ApiClient,
+  context: HookContext,
   references: readonly Reference[],
-  { orphan, timeout }: DeleteFlags,
+  { timeout }: DeleteFlags,
+  options: DeleteOptions,
 ): Promise<void> {
   const namesOf = (wanted: string) =>
     references.flatMap(({ kind, name }) => (kind === wanted ? name : []));
   const { waitUntilDeleted } = await import('../wait-stopped.ts');
-  await waitUntilDeleted(client, shell, namesOf('service'), timeout);
-  const topologies = orphan ? [] : namesOf('topology');
-  const { waitForTopologies } = await import('../../features/micro-clouds/cli/wait-topologies.ts');
-  await waitForTopologies(client, shell, topologies, { timeoutMs: timeout, until: 'gone' });
+  await waitUntilDeleted(context.client, context.shell, namesOf('service'), timeout);
+  for (const kind of new Set(references.map((reference) => reference.kind)))
+    await (await loadHooks(kind)).waitUntilDeleted?.(context, namesOf(kind), timeout, options);
 }
 
 async function referencesOf(
@@ -134,47 +133,60 @@ const INSTEAD: Readonly<Record<string, string>> = {
   node: 'tendril node remove NAME',
   cluster: 'tendril cluster remove NAME',
   token: 'tendril token revoke ID',
-  run: 'tendril task cancel RUN',
   instance: 'tendril restart SERVICE replaces them, and tendril scale SERVICE 0 stops them',
 };
 
 function checkDeletable(written = ''): void {
   const kind = findKind(translateKind(written) ?? written, KINDS) ?? '';
-  const instead = INSTEAD[kind];
+  const instead = INSTEAD[kind] ?? findListing(kind)?.insteadOfDelete;
   if (instead !== undefined)
     throw new CodedError('invalid_request', `cannot delete ${pluralOf(kind)}: ${instead}`);
 }
 
-/** Checks the flags about dependents. Only topologies have dependents that can outlive them. */
-function checkDependents(
+/** Returns the given options that belong to one kind. Throws if another kind is also named. */
+async function checkOptions(
+  called: Command,
   references: readonly Reference[],
-  { cascade = false, force = false, orphan = false, stop = false }: DeleteFlags,
-): void {
-  if (cascade && orphan)
-    throw new CodedError('invalid_request', 'use either --cascade or --orphan, not both');
-  const other = references.find(({ kind }) => kind !== 'topology');
-  if (other && (cascade || orphan || stop || force))
-    throw new CodedError(
-      'invalid_request',
-      `--cascade, --orphan, --stop and --force are for topologies: delete ${other.kind}/${other.name} without them`,
-    );
-  if (orphan && (stop || force))
-    throw new CodedError('invalid_request', '--orphan stops nothing: omit --stop and --force');
+): Promise<DeleteOptions> {
+  const given = new Set<string>();
+  for (const { kind, deleteOptions = {} } of RESOURCE_ENTRIES) {
+    const names = Object.keys(deleteOptions);
+    const own = names.filter((name) => called.getOptionValue(name) === true);
+    if (own.length === 0) continue;
+    (await loadHooks(kind)).checkDeleteOptions?.(new Set(own));
+    const other = references.find((reference) => reference.kind !== kind);
+    if (other) {
+      const all = names
+        .map((name) => `--${name}`)
+        .join(', ')
+        .replace(/, (?=\S+$)/, ' and ');
+      throw new CodedError(
+        'invalid_request',
+        `${all} are for ${pluralOf(kind)}: delete ${other.kind}/${other.name} without them`,
+      );
+    }
+    for (const name of own) given.add(name);
+  }
+  return given;
 }
 
 async function deleteOne(
-  shell: Shell,
-  client: ApiClient,
+  { client, shell }: HookContext,
   { kind, name, project }: DeletedResource,
-  { force = false, ignoreNotFound = false, orphan = false, stop = false }: DeleteFlags,
+  { ignoreNotFound = false }: DeleteFlags,
+  options: DeleteOptions,
 ): Promise<void> {
   try {
     if (kind === 'service') await checkOwner(client, name);
-    if (orphan) await client.decideOnTopology(name, 'orphan');
-    else if (force || stop) await client.dissolveTopology(name, { force, stop });
-    else if (kind === 'volume') await client.deleteVolume(name);
-    else await client.deleteResource(resourceKind(kind), name, project);
-    shell.stdout.write(`${kind}/${name} deleted${orphan ? ', its clusters keep running' : ''}\n`);
+    const remove = () =>
+      kind === 'volume'
+        ? client.deleteVolume(name)
+        : client.deleteResource(resourceKind(kind), name, project);
+    const { aroundDelete } = await loadHooks(kind);
+    let remark: string | null = null;
+    if (aroundDelete) remark = await aroundDelete(client, name, options, remove);
+    else await remove();
+    shell.stdout.write(`${kind}/${name} deleted${remark === null ? '' : `, ${remark}`}\n`);
     if (kind === 'service') await nameVolumes(shell, client, name);
   } catch (error) {
     if (!(ignoreNotFound && error instanceof CodedError && error.code === 'not_found')) throw error;

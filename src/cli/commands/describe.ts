@@ -1,16 +1,22 @@
 /** `tendril describe KIND NAME` */
+
 import type { Command } from 'commander';
 import { CodedError } from '../../core/model/errors.ts';
-import {
-  describeOperation,
-  describeTopology,
-} from '../../features/micro-clouds/cli/describe-topology.ts';
-import { describeRun } from '../../features/tasks/cli/describe-run.ts';
+import type { ApiClient } from '../api/api-client.ts';
 import { withClient } from '../connect.ts';
 import { describeChild, describeInstance, describeResource, describeService } from '../describe.ts';
-import { DESCRIBABLE, type KindName, kindNames, parseReferences, resourceKind } from '../kinds.ts';
+import {
+  DESCRIBABLE,
+  findListing,
+  kindNames,
+  loadHooks,
+  parseReferences,
+  type Reference,
+  resourceKind,
+} from '../kinds.ts';
 import { fullNameIn } from '../namespaces.ts';
 import { addExamples } from '../options.ts';
+import type { CellContext } from '../output/columns.ts';
 import type { Shell } from '../shell.ts';
 import { cellContext } from './get.ts';
 
@@ -32,23 +38,30 @@ export function register(program: Command, shell: Shell): void {
         const context = cellContext(shell, 'wide');
         for (const [index, reference] of references.entries()) {
           if (index > 0) shell.stdout.write('\n');
-          shell.stdout.write(
-            await describeOne(reference.kind, fullNameIn(client, reference.kind, reference.name)),
-          );
-        }
-
-        function describeOne(of: KindName, name: string): Promise<string> {
-          if (of === 'service') return describeService(client, name, context);
-          if (of === 'instance') return describeInstance(client, name, context);
-          if (of === 'node' || of === 'cluster') return describeChild(client, of, name, context);
-          if (of === 'run')
-            return client.runs.get(name).then((found) => describeRun(found, context));
-          if (of === 'topology') return describeTopology(client, name, context);
-          if (of === 'operation')
-            return client.operation(name).then((found) => describeOperation(found, context));
-          return describeResource(client, resourceKind(of), name, context);
+          shell.stdout.write(await describeOne(client, reference, context));
         }
       });
     },
+  );
+}
+
+async function describeOne(
+  client: ApiClient,
+  { kind, name: written }: Reference,
+  context: CellContext,
+): Promise<string> {
+  const name = fullNameIn(client, kind, written);
+  if (kind === 'service') return describeService(client, name, context);
+  if (kind === 'instance') return describeInstance(client, name, context);
+  if (kind === 'node' || kind === 'cluster') return describeChild(client, kind, name, context);
+  const entry = findListing(kind);
+  if (entry) {
+    const { listing } = await entry.load();
+    return listing.describe(await listing.one(client, name), context);
+  }
+  const hooks = await loadHooks(kind);
+  return (
+    hooks.describe?.(client, name, context) ??
+    describeResource(client, resourceKind(kind), name, context)
   );
 }

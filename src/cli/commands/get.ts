@@ -17,7 +17,7 @@ import { painter } from '../output/painter.ts';
 import { COLUMN_GAP, formatTable, widthsOf } from '../output/table.ts';
 import { checkReadable } from '../readable-namespaces.ts';
 import { printable, type Shell, wantsColour } from '../shell.ts';
-import { type ViewEntry, type ViewSource, viewSource } from '../view-source.ts';
+import { loadViewSource, type ViewEntry, type ViewSource } from '../view-source.ts';
 
 export interface GetFlags {
   readonly output: OutputFormat;
@@ -91,12 +91,12 @@ export async function show(
   written: readonly string[],
   flags: GetFlags,
 ): Promise<void> {
-  const source = viewSource(kind);
+  const source = await loadViewSource(kind);
   const { namespace } = client.transport;
   const names = written.map((name) => fullNameIn(client, kind, name));
   const service =
     flags.service === undefined ? undefined : fullNameIn(client, 'service', flags.service);
-  if (service !== undefined && kind !== 'instance' && kind !== 'run')
+  if (service !== undefined && !source.hasService)
     throw new CodedError('invalid_request', '--service works only with `get instances`');
   if (flags.selector && (kind === 'token' || kind === 'event'))
     throw new CodedError('invalid_request', `a ${kind} has no labels`);

@@ -10,15 +10,17 @@ import { KINDS, kindNamed } from '../../core/kinds/registry.ts';
 import { serviceKind } from '../../core/kinds/service/kind.ts';
 import { CodedError, type ErrorDetail } from '../../core/model/errors.ts';
 import { fullNameOf } from '../../core/model/names.ts';
-import { edgeIoFileSchema, isEdgeIoFile, serviceFromEdgeIo } from '../../core/model/spec/edgeio.ts';
+import {
+  type EdgeIoFile,
+  edgeIoFileSchema,
+  isEdgeIoFile,
+  serviceFromEdgeIo,
+} from '../../core/model/spec/edgeio.ts';
 import { API_VERSION } from '../../core/model/spec/service.ts';
 import { type Finding, validate } from '../../core/model/validation.ts';
-import {
-  constellationsFileSchema,
-  isConstellationsFile,
-  topologyFromConstellations,
-} from '../../features/micro-clouds/core/constellations.ts';
+import { FEATURE_FORMATS } from '../../features/manifest-formats.ts';
 import { isComposeFile } from '../compose/parse-compose.ts';
+import type { ForeignFormat } from './foreign-format.ts';
 import type { ManifestSource } from './manifest-source.ts';
 import { readModuleFile } from './module-file.ts';
 import { type PlacedResource, readCompose } from './read-compose.ts';
@@ -33,6 +35,13 @@ export interface Manifest {
 }
 
 const NAMES = KINDS.map(({ kind }) => kind);
+
+const edgeIoFormat: ForeignFormat<EdgeIoFile> = {
+  matches: isEdgeIoFile,
+  schema: edgeIoFileSchema,
+  convert: serviceFromEdgeIo,
+};
+const FORMATS: readonly ForeignFormat[] = [edgeIoFormat, ...FEATURE_FORMATS];
 
 /**
  * Throws `invalid_manifest` with the errors of all files, or `too_large`. `onNote` is called for
@@ -138,15 +147,11 @@ async function readDocument(source: ManifestSource, document: YamlDocument): Pro
     return refused([
       at(source, document, [], 'expected a resource: apiVersion, kind, metadata and spec'),
     ]);
-  if (isEdgeIoFile(document.value)) {
-    const file = validate(edgeIoFileSchema, document.value);
+  const format = FORMATS.find(({ matches }) => matches(document.value));
+  if (format) {
+    const file = validate(format.schema, document.value);
     if (!file.ok) return refused(file.error.map((finding) => placed(source, document, finding)));
-    return checked(source, document, serviceFromEdgeIo(file.value));
-  }
-  if (isConstellationsFile(document.value)) {
-    const file = validate(constellationsFileSchema, document.value);
-    if (!file.ok) return refused(file.error.map((finding) => placed(source, document, finding)));
-    return checked(source, document, topologyFromConstellations(file.value));
+    return checked(source, document, format.convert(file.value));
   }
   const header = checkHeader(source, document, document.value);
   if (header.length > 0) return refused(header);

@@ -7,7 +7,7 @@ import { limits } from '../../core/base/limits/limits.ts';
 import { formatBytes } from '../../core/base/quantity.ts';
 import { ok, refused } from '../../core/base/result.ts';
 import { CodedError } from '../../core/model/errors.ts';
-import { hashOf } from '../../features/artifacts/cli/sources.ts';
+import { hashOf } from '../file-hash.ts';
 import { printable, type Shell } from '../shell.ts';
 import { formatDetail } from '../texts/error-details.ts';
 import { UploadGuard } from '../upload-guard.ts';

@@ -2,26 +2,27 @@
  * The columns of all tables. `wide` columns need `-o wide`; scripts can rely on the others. A table
  * without wide columns fits into 80 characters.
  */
-import { type CellValue, formatLabels, type ResourceKind } from '../../core/kinds/kind.ts';
+import {
+  type CellValue,
+  formatLabels,
+  type KindColumn,
+  type ResourceKind,
+} from '../../core/kinds/kind.ts';
 import type { ReplicaView } from '../../core/model/views/replicas.ts';
 import type {
   ChildView,
   ChosenInstance,
   EventView,
-  FreeNodeView,
   InstanceView,
   ResourceView,
   TokenView,
   VersionView,
   VolumeView,
 } from '../../core/model/views/views.ts';
-import { otherLabelsOf, readableAmount } from '../../features/micro-clouds/cli/free-node-texts.ts';
-import type { OperationView } from '../../features/micro-clouds/core/operation.ts';
-import type { PartView, RunView } from '../../features/tasks/core/run-view.ts';
 import { printable } from '../shell.ts';
 import { formatEndpoint, versionState } from '../texts/services.ts';
 import { formatAge } from './age.ts';
-import { readableBytes, readableCpu, readableDistance, readablePercent } from './amounts.ts';
+import { readableBytes, readableCpu, readablePercent } from './amounts.ts';
 import { type Painter, type Tone, toneOf } from './painter.ts';
 
 export interface CellContext {
@@ -57,14 +58,13 @@ function reason(text: string, { wide, reasonLength = REASON_SHOWN }: CellContext
 
 const age = (sinceMs: number, { nowMs }: CellContext) => formatAge(nowMs - sinceMs);
 
-/** The columns that the kind defines. */
+/** The name, and the columns that the kind defines. */
 export function resourceColumns(kind: ResourceKind): readonly Column<ResourceView>[] {
-  const columns = kind.columns.map(({ head, wide, value }) => ({
-    head,
-    ...(wide && { wide }),
-    cell: (view: ResourceView, context: CellContext) => cellOf(value(view), context),
-  }));
-  return [{ head: 'NAME', cell: (view) => view.name }, ...columns];
+  return [{ head: 'NAME', cell: (view) => view.name }, ...kind.columns.map(toColumn)];
+}
+
+export function toColumn<V>({ head, wide, value }: KindColumn<V>): Column<V> {
+  return { head, ...(wide && { wide }), cell: (view, context) => cellOf(value(view), context) };
 }
 
 function cellOf(value: CellValue, context: CellContext): string | Toned {
@@ -199,25 +199,6 @@ export const nodeColumns: readonly Column<ChildView>[] = [
   },
 ];
 
-export const freeNodeColumns: readonly Column<FreeNodeView>[] = [
-  { head: 'NAME', cell: (view) => view.name },
-  { head: 'OS', wide: true, cell: ({ labels }) => labels.os ?? '' },
-  { head: 'ARCH', cell: ({ labels }) => labels.arch ?? '' },
-  { head: 'CORES', cell: ({ labels }) => labels.cores ?? '' },
-  { head: 'MEMORY', cell: ({ labels }) => readableAmount(labels.memory) },
-  { head: 'DISK', cell: ({ labels }) => readableAmount(labels.disk) },
-  { head: 'GPU', cell: ({ labels }) => labels.gpu ?? '' },
-  {
-    head: 'DISTANCE',
-    cell: ({ distanceKm }) => (distanceKm === null ? '' : readableDistance(distanceKm)),
-  },
-  {
-    head: 'LABELS',
-    wide: true,
-    cell: otherLabelsOf,
-  },
-];
-
 export const clusterColumns: readonly Column<ChildView>[] = [
   ...childName,
   { head: 'NODES', cell: (view) => (view.summary ? String(view.summary.nodes) : '') },
@@ -251,40 +232,6 @@ function replicaRole({ leads, role, wanted }: ReplicaView): string {
   if (role === wanted) return role ?? 'leaving';
   return `${role ?? 'joining'}, to be ${wanted ?? 'removed'}`;
 }
-
-export const runColumns: readonly Column<RunView>[] = [
-  { head: 'ID', cell: (view) => view.id },
-  { head: 'STATE', cell: (view) => toned(view.state) },
-  { head: 'NODE', cell: ({ parts }) => ofOne(parts, ({ node }) => node) },
-  {
-    head: 'EXIT CODE',
-    cell: ({ parts }) => ofOne(parts, ({ exitCode }) => String(exitCode ?? '')),
-  },
-  {
-    head: 'REASON',
-    cell: ({ parts }, context) => {
-      const failed = parts.find(({ state }) => state !== 'SUCCEEDED');
-      return reason(failed?.reason ?? '', context);
-    },
-  },
-  { head: 'AGE', cell: (view, context) => age(view.createdAtMs, context) },
-];
-
-function ofOne(parts: readonly PartView[], text: (part: PartView) => string): string {
-  const [first] = parts;
-  if (parts.length <= 1) return first ? text(first) : '';
-  const succeeded = parts.filter(({ state }) => state === 'SUCCEEDED');
-  return `${succeeded.length} of ${parts.length}`;
-}
-
-export const operationColumns: readonly Column<OperationView>[] = [
-  { head: 'NAME', cell: (view) => view.id },
-  { head: 'TOPOLOGY', cell: (view) => view.topology },
-  { head: 'ACTION', cell: (view) => view.action },
-  { head: 'STATE', cell: (view) => toned(view.state) },
-  { head: 'REASON', cell: (view, context) => reason(view.reason, context) },
-  { head: 'AGE', cell: (view, context) => age(view.createdAtMs, context) },
-];
 
 export const tokenColumns: readonly Column<TokenView>[] = [
   { head: 'ID', cell: (view) => view.id },

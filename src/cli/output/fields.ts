@@ -13,6 +13,10 @@ export function formatFields(fields: readonly Field[]): string {
     .join('');
 }
 
-export function indent(text: string): string {
+function indent(text: string): string {
   return text.replace(/^(?=.)/gm, '  ');
+}
+
+export function section(title: string, text: string): string {
+  return `\n${title}:\n${indent(text)}`;
 }

@@ -103,6 +103,8 @@ export interface ResourceKind<
   view(name: string, context: ViewContext): View | null;
   /** Returns the spec as views would show it. Needed only if that differs from the stored spec. */
   preview?(declaration: Declaration<Stored>, context: ViewContext): unknown;
+  /** The spec for YAML output, with units. Parsing the result must give the same spec. */
+  writtenSpec?(spec: Spec): unknown;
   /** What applying this would do to running instances. */
   impact(declaration: Declaration<Stored>, context: ViewContext): readonly Impact[];
   /** A warning to show before the declaration is applied, or null if there is none. */

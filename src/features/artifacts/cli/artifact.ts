@@ -14,6 +14,7 @@ import { shortName } from '../../../core/base/namespaces.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import { artifactKind } from '../core/kind/kind.ts';
 import type { ArtifactView } from '../core/kind/schema.ts';
+import { BlobClient } from './blob-client.ts';
 import { fetchContents } from './fetch.ts';
 import { sendContents } from './send.ts';
 import { originsOf } from './sources.ts';
@@ -40,7 +41,7 @@ function registerPut(group: Command, shell: Shell): void {
   addExamples(put, 'tendril artifact put model ./model.bin').action(
     (written: string, path: string, _flags: unknown, called: Command) =>
       withClient(shell, called, async (client) => {
-        const { blobs } = client;
+        const blobs = new BlobClient(client.transport);
         const name = fullNameIn(client, 'artifact', written);
         const guard = await UploadGuard.open(shell, called.optsWithGlobals());
         const origins = await originsOf(guard, path);
@@ -73,7 +74,7 @@ function registerShare(group: Command, shell: Shell): void {
       withClient(shell, called, async (client) => {
         const name = fullNameIn(client, 'artifact', written);
         const { labels, spec } = (await client.resource(artifactKind, name)) as ArtifactView;
-        await client.blobs.name(name, { ...spec, sharedWith }, labels);
+        await new BlobClient(client.transport).name(name, { ...spec, sharedWith }, labels);
         shell.stdout.write(`artifact/${name} ${describeSharing(sharedWith)}\n`);
       }),
   );
@@ -90,7 +91,11 @@ function registerGet(group: Command, shell: Shell): void {
       withClient(shell, called, async (client) => {
         const name = fullNameIn(client, 'artifact', written);
         const { spec } = (await client.resource(artifactKind, name)) as ArtifactView;
-        await fetchContents(client.blobs, spec, resolve(shell.cwd, path ?? shortName(name)));
+        await fetchContents(
+          new BlobClient(client.transport),
+          spec,
+          resolve(shell.cwd, path ?? shortName(name)),
+        );
       }),
   );
 }

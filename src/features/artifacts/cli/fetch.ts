@@ -2,6 +2,7 @@
 import { mkdir, open, rename, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { StreamBroken } from '../../../cli/api/failures.ts';
+import { hashOf } from '../../../cli/file-hash.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import {
   type BlobReference,
@@ -10,7 +11,6 @@ import {
   readFolder,
 } from '../../../core/model/spec/artifact.ts';
 import type { BlobClient } from './blob-client.ts';
-import { hashOf } from './sources.ts';
 
 /** `path` must not exist. A later call with the same path resumes an interrupted download. */
 export async function fetchContents(

@@ -3,6 +3,7 @@
 import { resolve } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import type { Command } from 'commander';
+import type { ApiClient } from '../../../cli/api/api-client.ts';
 import { withClient } from '../../../cli/connect.ts';
 import { describeSharing, fullNameIn } from '../../../cli/namespaces.ts';
 import { addExamples, addOutputOption, wholeNumber } from '../../../cli/options.ts';
@@ -16,7 +17,9 @@ import { CodedError } from '../../../core/model/errors.ts';
 import { artifactKind } from '../core/kind/kind.ts';
 import type { ArtifactView } from '../core/kind/schema.ts';
 import { artifactLimits } from '../core/limits.ts';
+import { BlobClient } from './blob-client.ts';
 import { fetchContents, filesOf } from './fetch.ts';
+import { ObjectClient } from './object-client.ts';
 import { sendContents } from './send.ts';
 import { folderOrigin, originsOf } from './sources.ts';
 
@@ -57,7 +60,7 @@ function registerSet(group: Command, shell: Shell): void {
       { ifVersion }: { readonly ifVersion?: number },
       called: Command,
     ) =>
-      withClient(shell, called, async ({ blobs, objects, transport }) => {
+      withObjects(shell, called, async ({ blobs, objects, transport }) => {
         const key = fullKey(written, transport.namespace);
         const guard = await UploadGuard.open(shell, called.optsWithGlobals());
         const origins = await originsOf(guard, path);
@@ -83,7 +86,7 @@ function registerGet(group: Command, shell: Shell): void {
     .argument('<file>', 'file to write, or - for standard output');
   addExamples(get, 'tendril object get models/latest ./weights.bin').action(
     (written: string, path: string, _flags: unknown, called: Command) =>
-      withClient(shell, called, async ({ blobs, objects, transport }) => {
+      withObjects(shell, called, async ({ blobs, objects, transport }) => {
         const key = fullKey(written, transport.namespace);
         const { bytes, readAtMs, sha256, version } = await objects.get(key);
         const blob = { sha256, bytes, folder: false };
@@ -104,7 +107,7 @@ function registerList(group: Command, shell: Shell): void {
     .argument('[pattern]', PATTERN, '*');
   addExamples(list, "tendril object list 'models/*'").action(
     (pattern: string, { output }: { readonly output: string }, called: Command) =>
-      withClient(shell, called, async ({ objects, transport }) => {
+      withObjects(shell, called, async ({ objects, transport }) => {
         const items = await objects.list(fullKey(pattern, transport.namespace));
         const isAnyShared = items.some(({ sharedWith }) => sharedWith !== undefined);
         const head = ['KEY', 'VERSION', 'SIZE', 'CHANGED', ...(isAnyShared ? ['SHARED WITH'] : [])];
@@ -135,7 +138,7 @@ function registerShare(group: Command, shell: Shell): void {
     'tendril object share models/latest shop blog',
     'tendril object share prices sites',
   ).action((written: string, sharedWith: string[], _flags: unknown, called: Command) =>
-    withClient(shell, called, async ({ objects, transport }) => {
+    withObjects(shell, called, async ({ objects, transport }) => {
       const { bytes, key, sha256, version } = await objects.get(
         fullKey(written, transport.namespace),
       );
@@ -152,7 +155,7 @@ function registerRemove(group: Command, shell: Shell): void {
     .argument('<patterns...>', PATTERN);
   addExamples(remove, 'tendril object rm models/old', "tendril object rm '*'").action(
     (patterns: string[], _flags: unknown, called: Command) =>
-      withClient(shell, called, async ({ objects, transport }) => {
+      withObjects(shell, called, async ({ objects, transport }) => {
         for (const pattern of patterns) {
           const { name } = await objects.delete(fullKey(pattern, transport.namespace));
           shell.stdout.write(`${name} deleted\n`);
@@ -170,7 +173,7 @@ function registerSnapshot(group: Command, shell: Shell): void {
   addExamples(snapshot, "tendril object snapshot friday 'models/*'").action(
     (written: string, pattern: string, _flags: unknown, called: Command) =>
       withClient(shell, called, async (client) => {
-        const { blobs, objects, transport } = client;
+        const { blobs, objects, transport } = clientsOf(client);
         const name = fullNameIn(client, 'artifact', written);
         const items = await objects.list(fullKey(pattern, transport.namespace));
         const files = items.map(({ bytes, key, sha256 }) => ({
@@ -196,15 +199,28 @@ function registerRestore(group: Command, shell: Shell): void {
         const name = fullNameIn(client, 'artifact', written);
         const { spec } = (await client.resource(artifactKind, name)) as ArtifactView;
         if (!spec.folder) throw new CodedError('conflict', `artifact ${name} is not a folder`);
-        const files = await filesOf(client.blobs, spec);
+        const { blobs, objects } = clientsOf(client);
+        const files = await filesOf(blobs, spec);
         const values = files.map(({ bytes, path, sha256 }) => ({
           key: fullKey(path, client.transport.namespace),
           sha256,
           bytes,
         }));
         for (let at = 0; at < values.length; at += artifactLimits.objectsPerRequest)
-          await client.objects.set(values.slice(at, at + artifactLimits.objectsPerRequest));
+          await objects.set(values.slice(at, at + artifactLimits.objectsPerRequest));
         shell.stdout.write(`${values.length} objects restored\n`);
       }),
   );
+}
+
+function clientsOf({ transport }: ApiClient) {
+  return { transport, blobs: new BlobClient(transport), objects: new ObjectClient(transport) };
+}
+
+function withObjects(
+  shell: Shell,
+  called: Command,
+  work: (clients: ReturnType<typeof clientsOf>) => Promise<void>,
+): Promise<void> {
+  return withClient(shell, called, (client) => work(clientsOf(client)));
 }

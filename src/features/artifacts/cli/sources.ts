@@ -1,10 +1,9 @@
 /** The blobs of a file or a folder on this machine (ADR 0030). */
 
 import { createHash } from 'node:crypto';
-import { createReadStream } from 'node:fs';
 import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { pipeline } from 'node:stream/promises';
+import { hashOf } from '../../../cli/file-hash.ts';
 import { readableBytes } from '../../../cli/output/amounts.ts';
 import type { UploadGuard } from '../../../cli/upload-guard.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
@@ -59,17 +58,6 @@ async function fileOrigin(guard: UploadGuard, path: string): Promise<BlobOrigin>
     throw new CodedError('too_large', `${path} is larger than ${readableBytes(limits.blobBytes)}`);
   const { bytes, sha256 } = await hashOf(path, guard);
   return { blob: { sha256, bytes, folder: false }, bytes: path };
-}
-
-/** With `guard`, rejects if the file contains a token of the user. */
-export async function hashOf(
-  path: string,
-  guard?: UploadGuard,
-): Promise<Pick<BlobReference, 'bytes' | 'sha256'>> {
-  const hash = createHash('sha256');
-  const file = createReadStream(path);
-  await pipeline(guard?.withoutTokens(path, file) ?? file, hash);
-  return { sha256: hash.digest('hex'), bytes: file.bytesRead };
 }
 
 /** The files in a folder and its subfolders. Links count as files, and are not followed. */

@@ -1,13 +1,18 @@
 /** `tendril query -l SELECTOR --near LAT,LON` */
+
 import { type Command, InvalidArgumentError } from 'commander';
 import type { PoolAnswer } from '../../../api/schemas.ts';
 import { cellContext } from '../../../cli/commands/get.ts';
 import { withClient } from '../../../cli/connect.ts';
 import { addExamples, addOutputOption, selectorOption, wholeNumber } from '../../../cli/options.ts';
-import { freeNodeColumns, gridOf } from '../../../cli/output/columns.ts';
+import { readableDistance } from '../../../cli/output/amounts.ts';
+import { type Column, gridOf } from '../../../cli/output/columns.ts';
 import { formatTable } from '../../../cli/output/table.ts';
 import { printable, type Shell } from '../../../cli/shell.ts';
 import { parsePosition } from '../../../core/base/position.ts';
+import type { FreeNodeView } from '../../../core/model/views/views.ts';
+import { otherLabelsOf, readableAmount } from './free-node-texts.ts';
+import { MicroCloudClient } from './micro-cloud-client.ts';
 
 interface QueryFlags {
   readonly selector?: string;
@@ -17,6 +22,25 @@ interface QueryFlags {
   readonly limit?: number;
   readonly output: 'table' | 'wide' | 'json' | 'name';
 }
+
+const freeNodeColumns: readonly Column<FreeNodeView>[] = [
+  { head: 'NAME', cell: (view) => view.name },
+  { head: 'OS', wide: true, cell: ({ labels }) => labels.os ?? '' },
+  { head: 'ARCH', cell: ({ labels }) => labels.arch ?? '' },
+  { head: 'CORES', cell: ({ labels }) => labels.cores ?? '' },
+  { head: 'MEMORY', cell: ({ labels }) => readableAmount(labels.memory) },
+  { head: 'DISK', cell: ({ labels }) => readableAmount(labels.disk) },
+  { head: 'GPU', cell: ({ labels }) => labels.gpu ?? '' },
+  {
+    head: 'DISTANCE',
+    cell: ({ distanceKm }) => (distanceKm === null ? '' : readableDistance(distanceKm)),
+  },
+  {
+    head: 'LABELS',
+    wide: true,
+    cell: otherLabelsOf,
+  },
+];
 
 export function register(program: Command, shell: Shell): void {
   const command = program
@@ -41,7 +65,9 @@ export function register(program: Command, shell: Shell): void {
     "tendril query -l 'os=linux,memory>=2GB'",
     "tendril query -l 'gpu,arch in (amd64,arm64)' --near 45.46,9.19 --limit 3 -o name",
   ).action(async ({ output, ...query }: QueryFlags, called: Command) => {
-    const answer = await withClient(shell, called, (client) => client.pool(query));
+    const answer = await withClient(shell, called, ({ transport }) =>
+      new MicroCloudClient(transport).pool(query),
+    );
     shell.stdout.write(formatNodes(answer, output, shell));
     if (answer.items.length === 0 && output !== 'json') shell.stderr.write(explainNone(answer));
     for (const { cluster, reason } of answer.unanswered)

@@ -1,9 +1,11 @@
 /** `tendril topology promote | revert` */
+
 import type { Command } from 'commander';
 import { withClient } from '../../../cli/connect.ts';
 import { fullNameIn } from '../../../cli/namespaces.ts';
 import { addExamples, addWaitOptions, type WaitFlags } from '../../../cli/options.ts';
 import type { Shell } from '../../../cli/shell.ts';
+import { MicroCloudClient } from './micro-cloud-client.ts';
 
 const VERBS = {
   promote:
@@ -25,7 +27,7 @@ export function register(program: Command, shell: Shell): void {
       async (written: string, flags: WaitFlags, called: Command) => {
         await withClient(shell, called, async (client) => {
           const name = fullNameIn(client, 'topology', written);
-          await client.decideOnTopology(name, verb);
+          await new MicroCloudClient(client.transport).decide(name, verb);
           if (flags.wait) {
             const { waitForTopologies } = await import('./wait-topologies.ts');
             const options = { timeoutMs: flags.timeout, until: 'running' } as const;

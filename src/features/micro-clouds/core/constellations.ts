@@ -43,7 +43,7 @@ export const constellationsFileSchema = z.strictObject({
     }),
   }),
 });
-type ConstellationsFile = z.output<typeof constellationsFileSchema>;
+export type ConstellationsFile = z.output<typeof constellationsFileSchema>;
 
 export function isConstellationsFile(value: unknown): boolean {
   return typeof value === 'object' && value !== null && 'constellations' in value;

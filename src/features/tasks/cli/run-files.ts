@@ -7,6 +7,7 @@ import { fullNameIn } from '../../../cli/namespaces.ts';
 import type { Shell } from '../../../cli/shell.ts';
 import type { UploadGuard } from '../../../cli/upload-guard.ts';
 import { must } from '../../../core/base/assert.ts';
+import { BlobClient } from '../../artifacts/cli/blob-client.ts';
 import { sendContents } from '../../artifacts/cli/send.ts';
 import { originsOf } from '../../artifacts/cli/sources.ts';
 import { artifactKind } from '../../artifacts/core/kind/kind.ts';
@@ -49,12 +50,13 @@ export async function withRunFiles<T>(
   submit: (artifacts: { readonly name: string; readonly path: string }[]) => Promise<T>,
 ): Promise<T> {
   const artifacts: { name: string; path: string }[] = [];
+  const blobs = new BlobClient(client.transport);
   try {
     for (const { path, source } of files) {
       const name = fullNameIn(client, 'artifact', newRunId('sent'));
       const origins = await originsOf(guard, source);
       const { blob } = must(origins.at(-1), 'a blob');
-      await sendContents(client.blobs, shell, origins, () => client.blobs.name(name, blob));
+      await sendContents(blobs, shell, origins, () => blobs.name(name, blob));
       artifacts.push({ name, path });
     }
     return await submit(artifacts);

@@ -2,6 +2,7 @@
  * Streams the output of a run while it is in progress, and exits with a code that reflects its
  * result.
  */
+
 import { once } from 'node:events';
 import type { ApiClient } from '../../../cli/api/api-client.ts';
 import { followLogs } from '../../../cli/api/follow-logs.ts';
@@ -10,6 +11,7 @@ import { printable, type Shell } from '../../../cli/shell.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { PartView, RunView } from '../core/run-view.ts';
+import { RunClient } from './run-client.ts';
 
 /**
  * A run that finishes within this time needs no output stream, because its result contains all of
@@ -20,7 +22,8 @@ const WAIT_MS = 20_000;
 
 /** Resolves when the run has ended. */
 export async function showRun(client: ApiClient, shell: Shell, id: string): Promise<RunView> {
-  let run = await client.runs.get(id, SHORT_MS);
+  const runs = new RunClient(client.transport);
+  let run = await runs.get(id, SHORT_MS);
   let shown = 0;
   let waitsFor = '';
   for (;;) {
@@ -39,7 +42,7 @@ export async function showRun(client: ApiClient, shell: Shell, id: string): Prom
       else if (await showAttempt(client, shell, id, part)) shown = part.attempt;
     }
     if (hasEnded) return run;
-    run = await client.runs.get(id, part && part.attempt === shown ? WAIT_MS : SHORT_MS);
+    run = await runs.get(id, part && part.attempt === shown ? WAIT_MS : SHORT_MS);
   }
 }
 
@@ -59,7 +62,7 @@ async function showAttempt(
     // A cluster may already have started another attempt.
     const isOver = error instanceof CodedError && ['not_found', 'unavailable'].includes(error.code);
     if (!isOver) throw error;
-    const [part] = (await client.runs.get(id, WAIT_MS)).parts;
+    const [part] = (await new RunClient(client.transport).get(id, WAIT_MS)).parts;
     if (part?.id !== shown.id) return false;
     shell.stdout.write(part.output);
     return part.output !== '';

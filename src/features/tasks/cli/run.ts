@@ -9,6 +9,7 @@ import { UploadGuard } from '../../../cli/upload-guard.ts';
 import { toName } from '../../../core/base/ids.ts';
 import { fullId } from '../../../core/base/namespaces.ts';
 import { COVERAGES } from '../../../core/model/spec/service.ts';
+import { RunClient } from './run-client.ts';
 import { filesToSend, type SentFile, withRunFiles } from './run-files.ts';
 import { newRunId, setOption } from './run-options.ts';
 import { endAs, showRun } from './run-output.ts';
@@ -67,7 +68,7 @@ export function register(program: Command, shell: Shell): void {
       await withClient(shell, called, async (client) => {
         const files = filesOf(shell, chosen, words, named);
         await withRunFiles(client, shell, guard, files, (artifacts) =>
-          client.runs.submit([{ id, name, spec: { ...spec, artifacts } }]),
+          new RunClient(client.transport).submit([{ id, name, spec: { ...spec, artifacts } }]),
         );
         if (detach) shell.stdout.write(`${id}\n`);
         else endAs(shell, await showRun(client, shell, id));
@@ -115,7 +116,9 @@ function parallel(text: string): RunFlags['parallel'] {
 /** Opens a new connection, because Ctrl-C has aborted the command's own. */
 async function cancel(shell: Shell, called: Command, id: string): Promise<void> {
   const interrupted = new AbortController().signal;
-  await withClient({ ...shell, interrupted }, called, (client) => client.runs.cancel(id)).catch(
+  await withClient({ ...shell, interrupted }, called, (client) =>
+    new RunClient(client.transport).cancel(id),
+  ).catch(
     (error: Error) =>
       void shell.stderr.write(`warning: ${id} may still be running: ${printable(error.message)}\n`),
   );

@@ -1,4 +1,5 @@
 /** `tendril task submit | get | wait | cancel | logs` */
+
 import type { Command } from 'commander';
 import type { ApiClient } from '../../../cli/api/api-client.ts';
 import { type GetFlags, show } from '../../../cli/commands/get.ts';
@@ -11,6 +12,7 @@ import { printable, type Shell } from '../../../cli/shell.ts';
 import { fullId, namespaceOf, shortName } from '../../../core/base/namespaces.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { RunView } from '../core/run-view.ts';
+import { RunClient } from './run-client.ts';
 import { newRunId, setOption } from './run-options.ts';
 import { endAs, showRun, streamPart } from './run-output.ts';
 
@@ -44,7 +46,7 @@ function registerSubmit(group: Command, shell: Shell): void {
       await withClient(shell, called, async (client) => {
         const name = fullNameIn(client, 'task', written);
         const id = fullId(newRunId(shortName(name)), namespaceOf(name));
-        await client.runs.submit([{ id, name, parameters: flags.parameter }]);
+        await new RunClient(client.transport).submit([{ id, name, parameters: flags.parameter }]);
         if (flags.follow) await followRun(client, shell, id);
         else shell.stdout.write(`${id}\n`);
       });
@@ -94,6 +96,7 @@ async function waitForRuns(
   shell: Shell,
   runs: readonly string[],
 ): Promise<void> {
+  const runClient = new RunClient(client.transport);
   const ended: RunView[] = [];
   const progress = showProgress(shell.stderr, () => {
     const summary = `${ended.length} of ${runs.length} runs have finished`;
@@ -102,8 +105,8 @@ async function waitForRuns(
   try {
     for (const written of runs) {
       const id = fullNameIn(client, 'run', written);
-      let run = await client.runs.get(id, WAIT_MS);
-      while (run.endedAtMs === null) run = await client.runs.get(id, WAIT_MS);
+      let run = await runClient.get(id, WAIT_MS);
+      while (run.endedAtMs === null) run = await runClient.get(id, WAIT_MS);
       ended.push(run);
       progress.changed();
     }
@@ -124,7 +127,7 @@ function registerCancel(group: Command, shell: Shell): void {
       withClient(shell, called, async (client) => {
         for (const written of runs) {
           const id = fullNameIn(client, 'run', written);
-          const { effect } = await client.runs.cancel(id);
+          const { effect } = await new RunClient(client.transport).cancel(id);
           shell.stdout.write(
             `${id} ${effect === 'changed' ? 'cancelled' : 'has already finished'}\n`,
           );
@@ -144,7 +147,7 @@ function registerLogs(group: Command, shell: Shell): void {
   addExamples(logs, 'tendril task logs backup-k3x9q1').action(
     (id: string, { part }: { readonly part: number }, called: Command) =>
       withClient(shell, called, async (client) => {
-        const { parts } = await client.runs.get(fullNameIn(client, 'run', id));
+        const { parts } = await new RunClient(client.transport).get(fullNameIn(client, 'run', id));
         const chosen = parts[part];
         if (!chosen) throw new CodedError('not_found', `part ${part} of run ${id}`);
         await streamPart(client, shell, chosen);

@@ -14,6 +14,7 @@ import type { Shell } from '../../../cli/shell.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import { blobOf } from '../../../core/model/spec/artifact.ts';
+import { BlobClient } from '../../artifacts/cli/blob-client.ts';
 import { sendContents } from '../../artifacts/cli/send.ts';
 import { TreeUpgrade } from '../cli/upgrade-tree.ts';
 import { upgradeLimits } from '../core/limits.ts';
@@ -42,7 +43,8 @@ export function register(program: Command, shell: Shell): void {
     const bytes = await readPackageFile(resolve(shell.cwd, flags.file));
     const { platform, version } = await readPackage(bytes);
     const file = { sha256: createHash('sha256').update(bytes).digest('hex'), bytes: bytes.length };
-    await withClient(shell, called, async ({ blobs, transport }) => {
+    await withClient(shell, called, async ({ transport }) => {
+      const blobs = new BlobClient(transport);
       await sendContents(blobs, shell, [{ blob: blobOf(file), bytes }], async () => undefined);
       shell.stdout.write(`tendril ${version} for ${platform}\nsha256 ${file.sha256}\n`);
       await new TreeUpgrade(shell, transport, { file, platform, version }).run(flags.maxParallel);

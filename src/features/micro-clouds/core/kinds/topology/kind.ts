@@ -1,3 +1,4 @@
+import { writtenDuration } from '../../../../../core/base/written-units.ts';
 import { type ResourceKind, viewsFromRules } from '../../../../../core/kinds/kind.ts';
 import type { TopologySpec } from '../../topology.ts';
 import { topologyColumns } from './columns.ts';
@@ -27,5 +28,19 @@ export const topologyKind: ResourceKind<TopologySpec, TopologyView> = {
   applyAllRequest: (items) => ({ type: 'applyTopologies', items }),
   deleteRequest: (name) => ({ type: 'deleteResource', kind: KIND, name }),
   ...viewsFromRules<TopologyView>(KIND),
+  writtenSpec,
   impact: () => [],
 };
+
+function writtenSpec({ regions, ...spec }: TopologySpec): object {
+  const written = Object.entries(regions).map(([region, clusters]) => [
+    region,
+    Object.fromEntries(
+      Object.entries(clusters).map(([name, { retention, ...cluster }]) => [
+        name,
+        { ...cluster, ...(retention !== undefined && { retention: writtenDuration(retention) }) },
+      ]),
+    ),
+  ]);
+  return { ...spec, regions: Object.fromEntries(written) };
+}

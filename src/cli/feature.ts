@@ -1,0 +1,103 @@
+/**
+ * What a feature adds to the command line (src/features/cli.ts). Every start loads the entries, so
+ * they contain only names and help texts, and load their code on first use.
+ */
+import type { Command } from 'commander';
+import type { Permission } from '../core/access/permissions.ts';
+import type { KindColumn } from '../core/kinds/kind.ts';
+import type { ApiClient } from './api/api-client.ts';
+import type { CommandEntry } from './command-list.ts';
+import type { Manifest } from './manifest/parse-manifests.ts';
+import type { CellContext } from './output/columns.ts';
+import type { Shell } from './shell.ts';
+
+export interface CliFeature {
+  readonly commands: readonly CommandEntry[];
+  readonly listings?: readonly ListingEntry[];
+  readonly resources?: readonly ResourceEntry[];
+}
+
+/** A kind that `get` and `describe` show, but that users do not declare in manifests. */
+export interface ListingEntry {
+  /** The singular name in commands. The plural adds an s. */
+  readonly kind: string;
+  readonly short: readonly string[];
+  readonly readPermission: Permission;
+  /** Set if its IDs include a namespace, in the same form as the IDs of instances. */
+  readonly hasNamespacedIds?: true;
+  /** The command to suggest to a user who tries `tendril delete`. */
+  readonly insteadOfDelete?: string;
+  readonly load: () => Promise<{ readonly listing: Listing }>;
+}
+
+// Methods, not fields, so that a list can hold listings with different views.
+export interface Listing<View extends object = object> {
+  readonly columns: readonly KindColumn<View>[];
+  name(view: View): string;
+  namespace(view: View): string;
+  /** The name that `get --service` filters by. Without it, the option is refused. */
+  service?(view: View): string;
+  all(client: ApiClient): Promise<readonly View[]>;
+  /** Throws `not_found`. */
+  one(client: ApiClient, name: string): Promise<View>;
+  describe(view: View, context: CellContext): string;
+}
+
+/** A resource kind that needs more than `apply`, `delete` and `describe` do for every kind. */
+export interface ResourceEntry {
+  /** The singular name in commands. */
+  readonly kind: string;
+  /** Boolean options of `delete` that only this kind accepts: help texts by name, without `--`. */
+  readonly deleteOptions?: Readonly<Record<string, string>>;
+  readonly deleteExamples?: readonly string[];
+  readonly load: () => Promise<{ readonly hooks: ResourceHooks }>;
+}
+
+export interface HookContext {
+  readonly client: ApiClient;
+  readonly shell: Shell;
+  readonly command: Command;
+}
+
+/** The names of the `deleteOptions` that the user has given. */
+export type DeleteOptions = ReadonlySet<string>;
+
+/** A command loads and calls these hooks only if it is given resources of their kind. */
+export interface ResourceHooks {
+  /** Replaces the default output of `describe`. */
+  describe?(client: ApiClient, name: string, context: CellContext): Promise<string>;
+  /**
+   * Wraps the requests of `apply`, except in a dry run. `manifests` are those of this kind, and
+   * `apply` may be called again to retry. Any file that is sent must pass the `UploadGuard`.
+   */
+  aroundApply?<T>(
+    context: HookContext,
+    manifests: readonly Manifest[],
+    apply: () => Promise<T>,
+  ): Promise<T>;
+  /** For `apply --wait`, before the wait for services. Resolves to the lines to print. */
+  waitUntilApplied?(
+    context: HookContext,
+    names: readonly string[],
+    timeoutMs: number,
+  ): Promise<readonly string[]>;
+  /** Throws `invalid_request` if the options conflict. Called before the command connects. */
+  checkDeleteOptions?(options: DeleteOptions): void;
+  /**
+   * Calls `remove`, the default request of `delete`, or sends another request instead. Resolves to
+   * a remark for the output, or null.
+   */
+  aroundDelete?(
+    client: ApiClient,
+    name: string,
+    options: DeleteOptions,
+    remove: () => Promise<unknown>,
+  ): Promise<string | null>;
+  /** For `delete` without `--no-wait`, after the wait for services. */
+  waitUntilDeleted?(
+    context: HookContext,
+    names: readonly string[],
+    timeoutMs: number,
+    options: DeleteOptions,
+  ): Promise<void>;
+}

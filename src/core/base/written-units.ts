@@ -1,0 +1,15 @@
+/** Amounts as they are written in manifests. */
+import { formatDuration, parseDurationMs } from './duration.ts';
+import { formatBytes, formatCores, parseBytes, parseCores } from './quantity.ts';
+
+export const writtenCores = exactly(formatCores, parseCores);
+export const writtenBytes = exactly(formatBytes, parseBytes);
+export const writtenDuration = exactly(formatDuration, parseDurationMs);
+
+/** Returns a string with a unit if parsing it gives the same number, and otherwise the number. */
+function exactly(format: (value: number) => string, parse: (text: string) => number | null) {
+  return (value: number): string | number => {
+    const text = format(value);
+    return parse(text) === value && !/^\d+$/.test(text) ? text : value;
+  };
+}

@@ -1,0 +1,5 @@
+/** The foreign file formats of features. The dashboard loads this list too. */
+import type { ForeignFormat } from '../cli/manifest/foreign-format.ts';
+import { constellationsFormat } from './micro-clouds/cli/constellations-format.ts';
+
+export const FEATURE_FORMATS: readonly ForeignFormat[] = [constellationsFormat];
