@@ -1,5 +1,6 @@
 /** The exit codes of the program, for scripts. `tendril --help` lists them. */
 import type { ErrorCode } from '../core/model/errors.ts';
+import { CLI_FEATURES } from '../features/cli.ts';
 
 export const EXIT_CODES = {
   ok: { code: 0, meaning: 'success' },
@@ -50,7 +51,6 @@ const BY_ERROR: Partial<Record<ErrorCode, ExitName>> = {
   upgrade_needed: 'refused',
   limit_reached: 'refused',
   impossible: 'refused',
-  artifact_missing: 'refused',
   unreachable: 'unreachable',
   unavailable: 'unreachable',
   provider_failed: 'unreachable',
@@ -60,7 +60,8 @@ const BY_ERROR: Partial<Record<ErrorCode, ExitName>> = {
 };
 
 export function exitCodeOf(code: ErrorCode): number {
-  return EXIT_CODES[BY_ERROR[code] ?? 'failed'].code;
+  const [ofFeature] = CLI_FEATURES.flatMap(({ exitCodes }) => exitCodes?.[code] ?? []);
+  return EXIT_CODES[BY_ERROR[code] ?? ofFeature ?? 'failed'].code;
 }
 
 /**

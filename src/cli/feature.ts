@@ -5,8 +5,10 @@
 import type { Command } from 'commander';
 import type { Permission } from '../core/access/permissions.ts';
 import type { KindColumn } from '../core/kinds/kind.ts';
+import type { ErrorCode } from '../core/model/errors.ts';
 import type { ApiClient } from './api/api-client.ts';
 import type { CommandEntry } from './command-list.ts';
+import type { ExitName } from './exit-codes.ts';
 import type { Manifest } from './manifest/parse-manifests.ts';
 import type { CellContext } from './output/columns.ts';
 import type { Shell } from './shell.ts';
@@ -15,6 +17,8 @@ export interface CliFeature {
   readonly commands: readonly CommandEntry[];
   readonly listings?: readonly ListingEntry[];
   readonly resources?: readonly ResourceEntry[];
+  /** For the feature's own errors, if the exit code is not 1. */
+  readonly exitCodes?: Readonly<Partial<Record<ErrorCode, ExitName>>>;
 }
 
 /** A kind that `get` and `describe` show, but that users do not declare in manifests. */

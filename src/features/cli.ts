@@ -5,9 +5,4 @@ import { debugCli } from './debug/cli/feature.ts';
 import { microCloudCli } from './micro-clouds/cli/feature.ts';
 import { taskCli } from './tasks/cli/feature.ts';
 
-export const CLI_FEATURES: readonly CliFeature[] = [
-  taskCli,
-  artifactCli,
-  debugCli,
-  microCloudCli,
-];
+export const CLI_FEATURES: readonly CliFeature[] = [taskCli, artifactCli, debugCli, microCloudCli];

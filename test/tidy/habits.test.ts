@@ -103,13 +103,20 @@ test('the owner of a service is read from its fields, not from its key', () => {
   expect(pathsWith(/parentKey\(''\)/)).toEqual(['src/core/access/scopes.ts']);
 });
 
+const ERROR_TABLE = /^src\/(core\/model|features\/[^/]+\/core)\/errors\.ts$/;
+
 test('every error code can happen', () => {
-  const texts = shipped
-    .filter(({ path }) => !/^src\/core\/model\/(runtime-)?errors\.ts$/.test(path))
-    .map(({ text }) => text);
+  const texts = shipped.filter(({ path }) => !ERROR_TABLE.test(path)).map(({ text }) => text);
   expect(
     Object.keys(ERRORS).filter((code) => !texts.some((text) => text.includes(`'${code}'`))),
   ).toEqual([]);
+});
+
+test('no error code is defined twice', () => {
+  const codes = shipped
+    .filter(({ path }) => ERROR_TABLE.test(path))
+    .flatMap(({ text }) => [...text.matchAll(/^ {2}(\w+): \{$/gm)].map(([, code]) => code));
+  expect(codes.sort()).toEqual(Object.keys(ERRORS).sort());
 });
 
 test('every limit limits something', () => {

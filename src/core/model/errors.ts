@@ -2,7 +2,13 @@
  * Every error that the API returns or the command line prints, with its code, HTTP status, message
  * and hint. `docs/reference/errors.md` and the OpenAPI document are generated from this table.
  */
-import { RUNTIME_ERRORS } from './runtime-errors.ts';
+import { FEATURE_ERRORS } from '../../features/errors.ts';
+
+export interface ErrorDefinition {
+  readonly status: number;
+  readonly message: string;
+  readonly hint: string;
+}
 
 const table = {
   // input
@@ -60,11 +66,6 @@ const table = {
     status: 409,
     message: 'The update failed and the service was rolled back',
     hint: 'List its versions: tendril history SERVICE. Correct the manifest and apply it again.',
-  },
-  topology_failed: {
-    status: 409,
-    message: 'The topology change failed and was rolled back',
-    hint: 'See its steps: tendril describe topology NAME. Correct the manifest and apply it again.',
   },
   // authentication
   unauthenticated: {
@@ -152,11 +153,6 @@ const table = {
     status: 409,
     message: 'The namespace is not empty',
     hint: 'Delete its resources first: tendril delete KIND NAME -n NAMESPACE.',
-  },
-  object_not_allowed: {
-    status: 403,
-    message: 'The program may not use this object',
-    hint: 'List the object under objects in the spec of the service or task. Add write: true if the program modifies it.',
   },
   other_project: {
     status: 409,
@@ -310,11 +306,6 @@ const table = {
     hint: 'Choose an address of this machine with --listen or --dns. Ports below 1024 need root or CAP_NET_BIND_SERVICE.',
   },
   // artifacts
-  artifact_missing: {
-    status: 409,
-    message: 'The orchestrator does not have the contents of the artifact',
-    hint: 'Upload them: tendril artifact put NAME PATH.',
-  },
   artifact_damaged: {
     status: 422,
     message: 'The contents of the artifact do not match its hash',
@@ -325,14 +316,78 @@ const table = {
     message: 'The artifact could not be fetched',
     hint: 'The node will retry. Check that the orchestrator has the artifact: tendril get artifacts.',
   },
-  ...RUNTIME_ERRORS,
-} as const satisfies Record<string, { status: number; message: string; hint: string }>;
+  // instances and their runtimes
+  command_not_found: {
+    status: 422,
+    message: 'The node cannot run the command',
+    hint: 'Check spec.command and spec.workingDir, and that the program is installed on the node.',
+  },
+  instance_ended: {
+    status: 409,
+    message: 'The instance has exited',
+    hint: 'See why: tendril describe instance NAME.',
+  },
+  copy_failed: {
+    status: 422,
+    message: 'The copy failed',
+    hint: "Check both paths. Inside the instance, cp runs as the instance's user: tendril exec NAME -- ls -l PATH.",
+  },
+  image_not_found: {
+    status: 422,
+    message: 'The image does not exist',
+    hint: 'Check the name and the tag in spec.image.',
+  },
+  image_refused: {
+    status: 422,
+    message: 'The registry denied access to the image',
+    hint: 'Check spec.image, and the username and password in the secret of spec.imageLogin.',
+  },
+  image_unavailable: {
+    status: 503,
+    message: 'The image could not be pulled',
+    hint: 'The node will retry. If it cannot reach the registry, use spec.imageArchive.',
+  },
+  image_archive_invalid: {
+    status: 422,
+    message: 'The image archive cannot be used',
+    hint: 'Recreate the archive with docker save IMAGE, using the name in spec.image, and upload it again.',
+  },
+  volume_missing: {
+    status: 409,
+    message: 'A volume is missing',
+    hint: 'Restore its data, or accept the loss with tendril volume accept-loss. See docs/how-to/volumes.md.',
+  },
+  node_unsuitable: {
+    status: 422,
+    message: 'The node is unsuitable',
+    hint: 'Change the spec or the node, or place the service on another node.',
+  },
+  device_missing: {
+    status: 422,
+    message: 'The node has no free device',
+    hint: 'Plug in the device. `tendril describe node NAME` lists the devices and the instances that use them.',
+  },
+  runtime_missing: {
+    status: 422,
+    message: 'The node does not have this runtime',
+    hint: 'List its runtimes: tendril describe node NAME.',
+  },
+  users_unmeasurable: {
+    status: 503,
+    message: 'Cannot measure round-trip times to users',
+    hint: 'Run tendril as root, on Linux 5.15 or newer or with iproute2. Check with: tendril doctor.',
+  },
+  runtime_failed: {
+    status: 503,
+    message: 'The runtime reported an error',
+    hint: "For details, see the runtime's log on the node.",
+  },
+  ...FEATURE_ERRORS,
+} as const satisfies Record<string, ErrorDefinition>;
 
 export type ErrorCode = keyof typeof table;
 
-export const ERRORS: Readonly<
-  Record<ErrorCode, { readonly status: number; readonly message: string; readonly hint: string }>
-> = table;
+export const ERRORS: Readonly<Record<ErrorCode, ErrorDefinition>> = table;
 
 /** One problem in a request, a manifest or a file. */
 export interface ErrorDetail {

@@ -16,4 +16,5 @@ export const artifactCli: CliFeature = {
     },
   ],
   resources: [{ kind: 'artifact', load: () => import('./artifact-hooks.ts') }],
+  exitCodes: { artifact_missing: 'refused' },
 };
