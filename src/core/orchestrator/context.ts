@@ -1,9 +1,6 @@
 /** What the parts of one orchestrator share: its state, its observations, and the current step. */
 
-import { ClusterGossip } from '../../features/micro-clouds/core/orchestrator/cluster-gossip.ts';
 import type { FeatureEffect } from '../../features/orchestrator.ts';
-import { ParentReports } from '../../features/tasks/core/parent-reports.ts';
-import { TaskQueue } from '../../features/tasks/core/task-queue.ts';
 import { PublishedPorts } from '../../services/connections/core/published-ports.ts';
 import { UserContext } from '../../services/self-organising/core/user-context.ts';
 import { LatestByOwner } from '../base/collections/latest-by-owner.ts';
@@ -47,11 +44,8 @@ export class OrchestratorContext {
   readonly diskQuotas = new DiskQuotaSender(this);
   readonly budget: StepBudget;
   readonly users: UserContext;
-  /** What a cluster reports about the tasks of its parent. */
-  readonly parentTasks: ParentReports;
   readonly uses: NodeUses;
   readonly readings: ReadingSums;
-  readonly gossip: ClusterGossip;
   readonly published: PublishedPorts;
   isParentConnected = false;
   /** Whether the timer of the last tick was late. */
@@ -77,12 +71,10 @@ export class OrchestratorContext {
     this.init = init;
     this.budget = new StepBudget(init.recordsPerStep);
     this.state = new OrchestratorState(init.hash);
-    this.parentTasks = new ParentReports(this.state.part(TaskQueue));
     this.users = new UserContext(init.positionOf);
     this.uses = new NodeUses(this.state, this.feed);
     this.observations = new Observations((id) => this.state.instances.has(id));
     this.readings = new ReadingSums(this);
-    this.gossip = new ClusterGossip(this);
     this.published = new PublishedPorts(this);
     for (const event of init.events ?? []) {
       this.#events.push(event.subject, event);

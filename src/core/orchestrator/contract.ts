@@ -50,11 +50,9 @@ export type OrchestratorInput =
   | { readonly type: 'peersConnected'; readonly peers: readonly string[] }
   /** The published ports that this replica could not open. */
   | { readonly type: 'portsClosed'; readonly ports: readonly PortFailure[] }
-  | FeatureInput
+  | ControllerInput
   /** The response to `askPolicyModule`, one for each query. */
   | { readonly type: 'policyModuleAnswered'; readonly answer: PolicyAnswer }
-  /** What the node of this replica has heard by gossip. */
-  | { readonly type: 'gossipHeard'; readonly verdict: Verdict }
   | { readonly type: 'uplinkOpened'; readonly session: string }
   | { readonly type: 'uplinkMessageReceived'; readonly message: DesiredMessage }
   | { readonly type: 'uplinkClosed' }
@@ -63,6 +61,14 @@ export type OrchestratorInput =
    * (orchestrator/count-observed-silence).
    */
   | { readonly type: 'timePassed'; readonly lateMs?: number };
+
+/** The inputs that go to the controllers of features. */
+export type ControllerInput =
+  | FeatureInput
+  /** The names of the replicas that vote now. Their desired roles are in the state. */
+  | { readonly type: 'votersChanged'; readonly voters: readonly string[] }
+  /** What the node of this replica has heard by gossip. */
+  | { readonly type: 'gossipHeard'; readonly verdict: Verdict };
 
 export type OrchestratorEffect =
   | { readonly type: 'propose'; readonly proposal: number; readonly data: string }

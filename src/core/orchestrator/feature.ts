@@ -2,13 +2,17 @@
  * How a feature plugs into the core of an orchestrator (ADR 0061). `src/features/orchestrator.ts`
  * lists the features, and `src/features/alerts/core/feature.ts` is a short example.
  */
-import type { FeatureCleanupStep, FeatureInput } from '../../features/orchestrator.ts';
+
+import type { FeatureStatus } from '../../features/messages.ts';
+import type { FeatureCleanupStep } from '../../features/orchestrator.ts';
 import type { ClockProbation } from '../base/deadlines.ts';
 import type { ResourceRules } from '../kinds/kind.ts';
 import type { FeatureFields } from '../model/messages/feature-fields.ts';
 import type { DesiredMessage, Hello, Report } from '../model/messages/messages.ts';
 import type { PeerReport } from '../model/messages/peer-report.ts';
+import type { ObservedChild } from './children/observed-child.ts';
 import type { OrchestratorContext } from './context.ts';
+import type { ControllerInput } from './contract.ts';
 import type { ConvertSpec } from './requests/definition.ts';
 import type { Decider } from './rounds.ts';
 import type { AppliedChanges, Changes } from './state/changes.ts';
@@ -56,8 +60,10 @@ export type CommandHandlers<C extends { readonly type: string }> = {
 /** The part of a feature that one replica keeps in memory: its observations and its decisions. */
 export interface FeatureController extends Decider {
   /** Receives the inputs of all features, and ignores the types that it does not know. */
-  inputReceived?(input: FeatureInput): void;
+  inputReceived?(input: ControllerInput): void;
   entryApplied?(changes: AppliedChanges): void;
+  /** A snapshot has replaced the state. */
+  stateRestored?(): void;
   /** Called twice a second while this replica observes children. */
   timePassed?(): void;
   leadershipChanged?(): void;
@@ -65,6 +71,29 @@ export interface FeatureController extends Decider {
   findExpired?(probation: ClockProbation): readonly FeatureCleanupStep[];
   helloReceived?(child: string, hello: Hello): void;
   reportReceived?(child: string, report: Report): void;
+  /**
+   * Returns the fields to add to a child's desired state and marks them as sent, or null if the
+   * child has them all. `isGreeting`: this is the response to a hello, so nothing has been sent yet.
+   */
+  takeNewsFor?(
+    child: string,
+    link: ObservedChild,
+    isGreeting: boolean,
+  ): FeatureFields<'desired'> | null;
+  /** The fields to add to the last message for a child that has been removed. */
+  newsForRemoved?(child: string): FeatureFields<'desired'> | null;
+  /**
+   * Called twice a second, before the search for silent children. Returns the children whose news
+   * must not wait for the next change of their assignments.
+   */
+  checkChildren?(): readonly string[];
+  /** The feature's part of what this cluster reports. Called after each input, so keep it cheap. */
+  statusForParent?(): FeatureStatus;
+  /**
+   * Returns the log entry for the parent's messages with orders (`MessageFeature.hasOrders`), or
+   * null if none is for this feature. If the log drops the entry, the session is restarted.
+   */
+  commandForOrders?(messages: readonly DesiredMessage[]): Command | null;
   /** The parent has sent a valid change of the desired state. */
   desiredReceived?(message: DesiredMessage): void;
   /**

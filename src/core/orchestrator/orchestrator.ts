@@ -112,7 +112,7 @@ export class Orchestrator {
       this.#serviceRounds,
       ...deciders.map((decider) => new Rounds(decider, this.#proposals)),
     ];
-    this.#parentReport = new ClusterStatus(context);
+    this.#parentReport = new ClusterStatus(context, this.#features);
     this.#snapshots = new Snapshots(context);
     const parts = { context, parent: this.#parent, queue: this.#queue, rounds: this.#allRounds };
     this.#role = isOnDemand ? new OnDemandRole(parts) : new StandingRole(context);
@@ -324,9 +324,6 @@ export class Orchestrator {
       case 'portsClosed':
         this.#context.published.closedHere(input.ports);
         return;
-      case 'gossipHeard':
-        this.#context.gossip.heard(input.verdict);
-        return;
       default:
         for (const feature of this.#features) feature.inputReceived?.(input);
     }
@@ -335,6 +332,7 @@ export class Orchestrator {
   #snapshotRestored(snapshot: string, index: number): void {
     this.#children.disconnectAll();
     this.#snapshots.restored(snapshot, index);
+    for (const feature of this.#features) feature.stateRestored?.();
     this.#context.resetObservations();
     this.#role.stateRestored?.();
   }
@@ -399,7 +397,7 @@ export class Orchestrator {
     this.#services.leadTaken(this.#hasFollowed);
     this.#proposals.proposeFounding();
     this.#context.reconcileAll();
-    this.#proposals.proposeFromParent(this.#parent);
+    this.#proposals.proposeFromParent(this.#parent, this.#features);
   }
 
   #uplinkOpened(session: string): void {
@@ -421,7 +419,7 @@ export class Orchestrator {
       if (message.siblings) this.#siblings.received(message.siblings);
       for (const feature of this.#features) feature.desiredReceived?.(message);
     } else this.#context.emit({ type: 'restartUplink', reason: problem });
-    if (this.leads) this.#proposals.proposeFromParent(this.#parent);
+    if (this.leads) this.#proposals.proposeFromParent(this.#parent, this.#features);
   }
 
   #timePassed(): void {

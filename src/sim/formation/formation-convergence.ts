@@ -69,7 +69,7 @@ function checkCluster(
 
 function describe({ core, nowMs }: CoreProcess, cluster: string): string {
   const link = core.viewContext(nowMs).observations.children.get(cluster);
-  const report: FormationReport | null = link?.formation ?? null;
+  const report: FormationReport | null = link?.features.formation ?? null;
   return `${link?.session ? 'connected' : 'not connected'} ${JSON.stringify(report)}`;
 }
 

@@ -4,7 +4,7 @@
  */
 import type * as z from 'zod/mini';
 import {
-  type FEATURE_FIELDS,
+  FEATURE_FIELDS,
   type FeatureStatus,
   MESSAGE_FEATURES,
 } from '../../../features/messages.ts';
@@ -57,4 +57,17 @@ export interface FieldReporter {
 
 export function hasFeatureOrders(message: DesiredFields): boolean {
   return MESSAGE_FEATURES.some((feature) => feature.hasOrders?.(message));
+}
+
+type ObservedFields = FeatureFields<'observed'>;
+
+const OBSERVED = Object.keys(FEATURE_FIELDS.observed) as (keyof ObservedFields)[];
+
+/** The fields of a child's message that its parent keeps, or null if it has none of them. */
+export function observedFieldsOf(message: ObservedFields): ObservedFields | null {
+  let fields: ObservedFields | null = null;
+  for (const name of OBSERVED)
+    if (message[name] !== undefined)
+      fields = Object.assign(fields ?? {}, { [name]: message[name] });
+  return fields;
 }

@@ -7,16 +7,12 @@
  */
 
 import {
-  formationFor,
-  formationVersion,
-} from '../../../features/micro-clouds/core/orchestrator/child-formations.ts';
-import { Formations } from '../../../features/micro-clouds/core/orchestrator/formations.ts';
-import {
   noticeDockerRules,
   noticeRestoredFirewall,
 } from '../../../services/connections/core/firewall-events.ts';
 import { scopeOfInstance } from '../../access/scopes.ts';
 import { must } from '../../base/assert.ts';
+import { type FeatureFields, observedFieldsOf } from '../../model/messages/feature-fields.ts';
 import type { DesiredMessage, Hello, Report, UpMessage } from '../../model/messages/messages.ts';
 import { isSameExceptLoad } from '../../model/messages/summary.ts';
 import { AccessSender } from '../access/access-sender.ts';
@@ -158,7 +154,8 @@ export class ChildSessions {
     readings.reported(name, report, nowMs);
     const hasNewVersion = link.version > version;
     if (hasNewVersion) this.#versionAcknowledged(name, version, link.version);
-    if (report.formation) feed.childChanged(name);
+    const hasFeatureFields = observedFieldsOf(report) !== null;
+    if (hasFeatureFields) feed.childChanged(name);
     for (const feature of this.#features) feature.reportReceived?.(name, report);
     if (report.summary) {
       noticeFullDisk(this.#context, member, summary, report.summary);
@@ -169,11 +166,11 @@ export class ChildSessions {
       feed.capacityFreed();
       feed.childChanged(name);
     }
-    const { changed, contents, formation, gone, summary: newSummary } = report;
+    const { changed, contents, gone, summary: newSummary } = report;
     if (
       hasNewVersion ||
       newSummary ||
-      formation ||
+      hasFeatureFields ||
       contents ||
       report.volumes ||
       changed.length > 0 ||
@@ -254,17 +251,15 @@ export class ChildSessions {
 
   /**
    * A removed child has to stop its instances, because they now run elsewhere. The connection is
-   * closed only on the child's next message, because closing it immediately would lose this one. If
-   * another node founds the cluster again, this message also tells the former cluster to dissolve.
+   * closed only on the child's next message, because closing it immediately would lose this one.
    */
   #sendEmptyDesired(child: string, session: string, link: ObservedChild): void {
-    const { formation } = this.#context.state.part(Formations).clusters.get(child) ?? {};
     const message: DesiredMessage = {
-      ...(formation ? { formation } : {}),
       ...withoutChanges(this.#context.state, link, session),
       from: 0,
       to: link.sentVersion + 1,
     };
+    for (const feature of this.#features) Object.assign(message, feature.newsForRemoved?.(child));
     this.#context.emit({ type: 'sendToChild', child, message });
   }
 
@@ -305,6 +300,7 @@ export class ChildSessions {
       member,
       link,
       isGreeting || hasNewGroup ? this.#role.orchestrators() : null,
+      this.#takeFeatureNews(child, link, isGreeting),
     );
     const context = { session, news, isResponse, heartbeatMs, cluster };
     const messages = desiredSince(state, member, known, context);
@@ -315,18 +311,13 @@ export class ChildSessions {
       for (const { set } of messages) this.#context.diskQuotas.sendFor(child, set, scopeOfInstance);
   }
 
-  /**
-   * A node leaves this cluster only after its work has moved. Gossip settings change
-   * with each member that connects, so they are sent at intervals.
-   */
-  #sendFormationWhenDue(child: string, link: ObservedChild): void {
-    const { state } = this.#context;
-    const member = state.children.get(child);
-    if (!member || link.session === null || link.via !== null) return;
-    const formation = formationFor(this.#context, member);
-    const isNew = formation && formationVersion(formation) !== link.sentFormation;
-    if (isNew || this.#context.gossip.newSettingsFor(child, link) !== null)
-      this.#sendDesired(child, link.session, link.sentVersion);
+  #takeFeatureNews(child: string, link: ObservedChild, isGreeting: boolean) {
+    let all: FeatureFields<'desired'> | null = null;
+    for (const feature of this.#features) {
+      const news = feature.takeNewsFor?.(child, link, isGreeting);
+      if (news) all = Object.assign(all ?? {}, news);
+    }
+    return all;
   }
 
   /** Called after each input. */
@@ -344,12 +335,12 @@ export class ChildSessions {
 
   timePassed(): void {
     const { feed, nowMs, observations, state } = this.#context;
-    const isFormed = state.part(Formations).own !== null;
-    if (isFormed) this.#context.gossip.timePassed();
+    const withNews = new Set(this.#features.flatMap((feature) => feature.checkChildren?.() ?? []));
     this.#context.diskQuotas.timePassed();
     for (const child of this.#hellos.takeOverdue(nowMs)) this.#disconnect(child);
     for (const [child, link] of observations.children) {
-      if (isFormed) this.#sendFormationWhenDue(child, link);
+      if (withNews.has(child) && link.session !== null && link.via === null)
+        this.#sendDesired(child, link.session, link.sentVersion);
       // A service may tolerate less than the time after which a child is silent. So its instances
       // are checked from the first missed heartbeat on.
       const late = isLate(link, nowMs);

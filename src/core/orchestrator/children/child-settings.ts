@@ -2,12 +2,8 @@
  * The settings that a child needs besides its assignments, and has not yet been sent in this
  * session.
  */
-import type { Formation } from '../../../features/micro-clouds/core/formation.ts';
-import {
-  formationFor,
-  formationVersion,
-} from '../../../features/micro-clouds/core/orchestrator/child-formations.ts';
 import type { LabelChanges } from '../../model/labels.ts';
+import type { FeatureFields } from '../../model/messages/feature-fields.ts';
 import type { OrchestratorContext } from '../context.ts';
 import type { ChildState } from '../state/records.ts';
 import { imageRetentionOf } from './cleanup.ts';
@@ -16,28 +12,24 @@ import type { ObservedChild } from './observed-child.ts';
 
 /**
  * Marks the returned settings as sent. `orchestrators` holds the addresses of the replicas, or null
- * if the child already has them.
+ * if the child already has them. `ofFeatures` is null if features have nothing to add.
  */
 export function newsFor(
   context: OrchestratorContext,
   member: ChildState,
   link: ObservedChild,
   orchestrators: readonly string[] | null,
+  ofFeatures: FeatureFields<'desired'> | null,
 ): ChildNews | null {
   const labels = newLabels(context, member, link);
-  const formation = newFormationFor(context, member, link);
-  const gossip = context.gossip.newSettingsFor(member.record.name, link);
   const imageRetentionMs = newImageRetention(context, link);
-  const isNothingNew =
-    labels === null && formation === null && gossip === null && imageRetentionMs === undefined;
+  const isNothingNew = labels === null && ofFeatures === null && imageRetentionMs === undefined;
   if (!orchestrators && isNothingNew) return null;
-  if (gossip) link.sentGossip = gossip;
   if (imageRetentionMs !== undefined) link.sentImageRetentionMs = imageRetentionMs;
   return {
     ...(orchestrators?.length ? { orchestrators: [...orchestrators] } : {}),
     ...(labels ? { labels } : {}),
-    ...(formation ? { formation } : {}),
-    ...(gossip ? { gossip } : {}),
+    ...ofFeatures,
     ...(imageRetentionMs === undefined ? {} : { imageRetentionMs }),
   };
 }
@@ -63,18 +55,4 @@ function newLabels(
   // The node may have refused a service because of a missing label.
   context.observations.capacityChanged(record.name, context.nowMs);
   return labels ?? {};
-}
-
-/** Null if the child already has the current formation. */
-function newFormationFor(
-  context: OrchestratorContext,
-  member: ChildState,
-  link: ObservedChild,
-): Formation | null {
-  const formation = formationFor(context, member);
-  if (formation === null) return null;
-  const version = formationVersion(formation);
-  if (version === link.sentFormation) return null;
-  link.sentFormation = version;
-  return formation;
 }

@@ -9,6 +9,7 @@ import { replacedInstances } from '../../../services/rollouts/core/versions.ts';
 import { knownVolumesOf } from '../../../services/volumes/core/volume-ids.ts';
 import { must } from '../../base/assert.ts';
 import { limits } from '../../base/limits/limits.ts';
+import type { FeatureFields } from '../../model/messages/feature-fields.ts';
 import type { DesiredMessage, SentAssignment } from '../../model/messages/messages.ts';
 import { isForEachPlace } from '../../model/spec/replica-count.ts';
 import type { ServiceSpec } from '../../model/spec/service.ts';
@@ -82,10 +83,8 @@ export function withoutChanges(
 }
 
 /** The settings that a child needs besides its assignments. */
-export type ChildNews = Pick<
-  DesiredMessage,
-  'orchestrators' | 'labels' | 'formation' | 'gossip' | 'imageRetentionMs'
->;
+export type ChildNews = Pick<DesiredMessage, 'orchestrators' | 'labels' | 'imageRetentionMs'> &
+  FeatureFields<'desired'>;
 
 interface DesiredContext {
   readonly session: string;

@@ -17,6 +17,7 @@
  */
 import { backOffMs } from '../../base/back-off.ts';
 import { limits } from '../../base/limits/limits.ts';
+import { observedFieldsOf } from '../../model/messages/feature-fields.ts';
 import type { Hello, InstanceReport, Report } from '../../model/messages/messages.ts';
 import type { PeerReport } from '../../model/messages/peer-report.ts';
 import type { InstanceRecord } from '../state/records.ts';
@@ -120,10 +121,7 @@ export class Observations {
     link.sentImageRetentionMs = undefined;
     link.software = hello.software;
     link.protocol = hello.protocol;
-    link.formation = hello.formation ?? null;
-    link.sentFormation = '';
-    link.gossipAddress = hello.gossipAddress ?? null;
-    link.sentGossip = null;
+    link.features = observedFieldsOf(hello) ?? {};
     noteContents(link, hello.contents);
     link.sentContents.clear();
     for (const { digest, id } of link.contents.values()) link.sentContents.set(id, digest);
@@ -157,7 +155,8 @@ export class Observations {
     if (report.heartbeatMs !== undefined)
       link.heartbeatMs = Math.max(report.heartbeatMs, link.sentHeartbeatMs);
     if (report.summary) link.summary = report.summary;
-    if (report.formation) link.formation = report.formation;
+    const fields = observedFieldsOf(report);
+    if (fields) link.features = { ...link.features, ...fields };
     if (report.volumes) link.volumes = report.volumes;
     if (report.contents) noteContents(link, report.contents);
     for (const instance of report.changed) this.#storeReport(link, instance, nowMs);
@@ -288,7 +287,7 @@ export class Observations {
           ? 0
           : summaries.reduce((sum, summary) => sum + summary.load * summary.nodes, 0) / nodes,
       children: own.flatMap(([name, link]) => {
-        const { formation, gossipAddress, protocol, session, software, summary, version } = link;
+        const { protocol, session, software, summary, version } = link;
         if (session === null || summary === null) return [];
         return [
           {
@@ -303,9 +302,8 @@ export class Observations {
               [...link.runs].map(([id, { sinceMs }]) => [id, Math.max(0, nowMs - sinceMs)]),
             ),
             heardAgoMs: Math.max(0, nowMs - link.lastHeardMs),
-            ...(formation ? { formation } : {}),
+            ...link.features,
             ...(link.volumes ? { volumes: [...link.volumes] } : {}),
-            ...(gossipAddress ? { gossipAddress } : {}),
             ...(link.contents.size > 0 ? { contents: [...link.contents.values()] } : {}),
           },
         ];
@@ -341,8 +339,7 @@ export class Observations {
       link.sentVersion = child.version;
       link.summary = child.summary;
       link.volumes = child.volumes;
-      link.formation = child.formation ?? null;
-      link.gossipAddress = child.gossipAddress ?? null;
+      link.features = observedFieldsOf(child) ?? {};
       noteContents(link, child.contents);
       link.lastHeardMs = heardMs;
       link.heartbeatMs = heartbeatMsFor(this.children.size, link.heartbeatMs);

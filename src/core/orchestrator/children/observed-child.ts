@@ -5,8 +5,7 @@
  *    restart.
  */
 
-import type { FormationReport } from '../../../features/micro-clouds/core/formation.ts';
-import type { GossipSettings } from '../../../features/micro-clouds/core/gossip.ts';
+import type { FeatureFields } from '../../model/messages/feature-fields.ts';
 import type { InstanceReport } from '../../model/messages/messages.ts';
 import type { ContentsReport } from '../../model/messages/node-contents.ts';
 import type { Summary } from '../../model/messages/summary.ts';
@@ -30,17 +29,8 @@ export interface ObservedChild {
   software: string;
   protocol: number;
   summary: Summary | null;
-  /** The formation report, if the child is a formed cluster. */
-  formation: FormationReport | null;
-  /** The number of the formation last sent to the child, and whether it said where to join. */
-  sentFormation: string;
-  /**
-   * The UDP address at which the other members of a formed cluster reach the child, or null if they
-   * cannot.
-   */
-  gossipAddress: string | null;
-  /** The gossip settings last sent to the child. Null if none were sent in this session. */
-  sentGossip: GossipSettings | null;
+  /** The latest values that the child has reported for features. */
+  features: FeatureFields<'observed'>;
   /** Whether the node of this replica has heard by gossip that the child is dead. */
   isDeadInGossip: boolean;
   /** The configs and secrets that the child has as files, by id. */
@@ -100,10 +90,7 @@ export function newObservedChild(startedAtMs: number): ObservedChild {
     software: '',
     protocol: FIRST_PROTOCOL_VERSION,
     summary: null,
-    formation: null,
-    sentFormation: '',
-    gossipAddress: null,
-    sentGossip: null,
+    features: {},
     isDeadInGossip: false,
     contents: new Map(),
     sentContents: new Map(),

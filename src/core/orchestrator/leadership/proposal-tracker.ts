@@ -9,6 +9,7 @@ import type { Sender } from '../../model/views/audit.ts';
 import { type AuditFacts, senderOfJoin } from '../audit/apply-audited.ts';
 import type { OrchestratorContext } from '../context.ts';
 import type { OrchestratorInput } from '../contract.ts';
+import type { FeatureController } from '../feature.ts';
 import type { ParentSession } from '../parent/parent-session.ts';
 import { sinceOfRequest } from '../requests/requests.ts';
 import type { RequestAnswer } from '../state/changes.ts';
@@ -69,7 +70,7 @@ export class ProposalTracker {
   }
 
   /** Proposes the desired state that the parent has sent. */
-  proposeFromParent(parent: ParentSession): void {
+  proposeFromParent(parent: ParentSession, features: readonly FeatureController[]): void {
     for (const orders of parent.takeAccess())
       this.#fromParent.add(this.propose({ type: 'parentAccess', ...orders }));
     for (const orders of parent.takeContents())
@@ -79,8 +80,12 @@ export class ProposalTracker {
       this.#fromParent.add(this.propose({ type: 'parentPublished', ports }));
     for (const update of parent.takeDesiredUpdates())
       this.#fromParent.add(this.propose({ type: 'parentDesired', ...update }));
-    const steps = parent.takeTaskOrders().map((orders) => ({ do: 'obey', orders }) as const);
-    if (steps.length > 0) this.#fromParent.add(this.propose({ type: 'tasks', steps }));
+    const messages = parent.takeFeatureOrders();
+    if (messages.length === 0) return;
+    for (const feature of features) {
+      const command = feature.commandForOrders?.(messages);
+      if (command) this.#fromParent.add(this.propose(command));
+    }
   }
 
   committed(proposal: number, answer: RequestAnswer | null): void {

@@ -4,10 +4,7 @@
  * changed stays the same object, which lets the session find changes quickly.
  */
 
-import type { FormationReport } from '../../../features/micro-clouds/core/formation.ts';
-import { formationReport } from '../../../features/micro-clouds/core/orchestrator/child-formations.ts';
-import type { ClusterGossip } from '../../../features/micro-clouds/core/orchestrator/cluster-gossip.ts';
-import type { ParentReports } from '../../../features/tasks/core/parent-reports.ts';
+import type { FeatureStatus } from '../../../features/messages.ts';
 import { copiesForParent } from '../../../services/connections/core/used-services.ts';
 import { explainNoPlace } from '../../../services/reconcile/core/places.ts';
 import { assignmentOf } from '../../../services/reconcile/core/services.ts';
@@ -36,7 +33,7 @@ import type { Candidate } from '../../placement/requirement.ts';
 import { copiesOf } from '../../quotas/allowed-copies.ts';
 import type { ChildStatus } from '../../uplink/uplink-session.ts';
 import { progressOf } from '../children/node-contents.ts';
-import type { OrchestratorInit } from '../contract.ts';
+import type { FeatureController } from '../feature.ts';
 import type { ChangeFeed } from '../state/change-feed.ts';
 import type { InstanceRecord, ServiceRecord } from '../state/records.ts';
 import type { OrchestratorState } from '../state/state.ts';
@@ -44,12 +41,9 @@ import { endpointsOf, nodePath, stateOf, type ViewContext } from '../views/views
 import { ClusterSummary } from './cluster-summary.ts';
 
 export interface ClusterStatusComponents {
-  readonly init: Pick<OrchestratorInit, 'replica'>;
   readonly feed: ChangeFeed;
   readonly state: OrchestratorState;
   readonly users: UserContext;
-  readonly parentTasks: ParentReports;
-  readonly gossip: ClusterGossip;
 }
 
 export class ClusterStatus {
@@ -58,10 +52,8 @@ export class ClusterStatus {
   readonly #assignments = new Map<string, string>();
   readonly #touched = new Set<string>();
   readonly #users: UserContext;
-  readonly #tasks: ParentReports;
-  /** The id of this replica. */
-  readonly #self: string | undefined;
-  readonly #gossip: ClusterGossip;
+  readonly #features: readonly FeatureController[];
+  readonly #featureStatus: FeatureStatus = {};
   readonly #summary = new ClusterSummary();
   /**
    * The services with one instance per place whose progress a large cluster is holding back for a
@@ -74,15 +66,15 @@ export class ClusterStatus {
   #epoch = '';
   /** Counts the changes of `#reports`. */
   #revision = 0;
-  #formation: FormationReport | undefined;
   #contents: readonly ContentsReport[] | undefined;
   #hasNewContents = true;
 
-  constructor({ feed, gossip, init, parentTasks, state, users }: ClusterStatusComponents) {
+  constructor(
+    { feed, state, users }: ClusterStatusComponents,
+    features: readonly FeatureController[],
+  ) {
     this.#users = users;
-    this.#tasks = parentTasks;
-    this.#gossip = gossip;
-    this.#self = init.replica?.id;
+    this.#features = features;
     feed.subscribe({
       serviceChanged: (key) => {
         this.#touched.add(key);
@@ -133,6 +125,8 @@ export class ClusterStatus {
     this.#version = version;
     if (hasNewVersion) this.#summary.versionChanged();
     this.#refreshReports(context, settled, hasNewVersion);
+    for (const feature of this.#features)
+      Object.assign(this.#featureStatus, feature.statusForParent?.());
     return {
       epoch,
       version,
@@ -146,7 +140,7 @@ export class ClusterStatus {
       published: context.published.closedForParent,
       publishedAt: context.published.addresses.forParent,
       volumes: context.state.volumes.ids.forParent,
-      features: { formation: this.#refreshFormation(context), tasks: this.#tasks.reports },
+      features: this.#featureStatus,
       readings: context.readings.forParent,
     };
   }
@@ -184,12 +178,6 @@ export class ClusterStatus {
     }));
     if (!isEqual(fresh, this.#contents ?? [])) this.#contents = fresh;
     return this.#contents;
-  }
-
-  #refreshFormation(context: ViewContext): FormationReport | undefined {
-    const fresh = formationReport(context, this.#gossip, this.#self);
-    if (!isEqual(fresh, this.#formation)) this.#formation = fresh;
-    return this.#formation;
   }
 
   #refresh(key: string, context: ViewContext, settled: boolean): void {

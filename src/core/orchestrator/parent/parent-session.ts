@@ -10,8 +10,8 @@
  *    proposed. The next session repeats it.
  */
 
-import type { TaskOrders } from '../../../features/tasks/core/task-messages.ts';
 import type { AccessOrders } from '../../model/access.ts';
+import { hasFeatureOrders } from '../../model/messages/feature-fields.ts';
 import type { Leadership } from '../../model/messages/leadership.ts';
 import type { DesiredMessage, Hello, Report } from '../../model/messages/messages.ts';
 import type { ContentsOrders } from '../../model/messages/node-contents.ts';
@@ -38,7 +38,7 @@ export class ParentSession {
   #keptAtMs = 0;
   /** The updates received while the group had no leader. */
   #updates: DesiredUpdate[] = [];
-  #taskOrders: TaskOrders[] = [];
+  #featureOrders: DesiredMessage[] = [];
   #contents: ContentsOrders[] = [];
   #access: SessionAccessOrders[] = [];
   #published: readonly PublishedPort[] | null = null;
@@ -84,7 +84,7 @@ export class ParentSession {
   opened(session: string, status: () => ChildStatus, nowMs: number): Hello | null {
     if (!this.#isOurs) return null;
     this.#updates = [];
-    this.#taskOrders = [];
+    this.#featureOrders = [];
     this.#contents = [];
     this.#access = [];
     this.#published = null;
@@ -109,7 +109,7 @@ export class ParentSession {
     const received = this.#session.desiredReceived(message);
     if (received.kind === 'desired') this.#updates.push(received.update);
     const isCurrent = this.#session.isCurrent(message);
-    if (message.tasks && isCurrent) this.#taskOrders.push(message.tasks);
+    if (isCurrent && hasFeatureOrders(message)) this.#featureOrders.push(message);
     if (message.contents && isCurrent) this.#contents.push(message.contents);
     if (message.access && isCurrent)
       this.#access.push({ ...message.access, session: message.session });
@@ -120,7 +120,7 @@ export class ParentSession {
   }
 
   get hasDesiredUpdates(): boolean {
-    const orders = [this.#updates, this.#taskOrders, this.#contents, this.#access];
+    const orders = [this.#updates, this.#featureOrders, this.#contents, this.#access];
     return this.#published !== null || orders.some(({ length }) => length > 0);
   }
 
@@ -128,8 +128,9 @@ export class ParentSession {
     return this.#updates.splice(0);
   }
 
-  takeTaskOrders(): readonly TaskOrders[] {
-    return this.#taskOrders.splice(0);
+  /** Returns the messages that have orders for features. */
+  takeFeatureOrders(): readonly DesiredMessage[] {
+    return this.#featureOrders.splice(0);
   }
 
   takeContents(): readonly ContentsOrders[] {
@@ -174,7 +175,7 @@ export class ParentSession {
     this.#isOurs = false;
     this.#session.linkClosed();
     this.#updates = []; // parent-session/drop-closed-updates
-    this.#taskOrders = [];
+    this.#featureOrders = [];
     this.#contents = [];
     this.#access = [];
     this.#published = null;

@@ -29,7 +29,6 @@ export class Snapshots {
   restored(snapshot: string, index: number): void {
     this.#unfinished = null;
     this.#context.state.restore(JSON.parse(snapshot));
-    this.#context.parentTasks.reset();
     this.#index = index;
     this.#snapshotTaken(snapshot.length);
   }

@@ -2,10 +2,10 @@
 import * as z from 'zod/mini';
 import type { PeerReport } from '../../../core/model/messages/peer-report.ts';
 import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
+import type { ControllerInput } from '../../../core/orchestrator/contract.ts';
 import type { FeatureController } from '../../../core/orchestrator/feature.ts';
 import type { AppliedChanges } from '../../../core/orchestrator/state/changes.ts';
 import type { Command } from '../../../core/orchestrator/state/commands.ts';
-import type { FeatureInput } from '../../orchestrator.ts';
 import { AlertWebhooks } from './alert-webhooks.ts';
 import { type AlertStep, AlertTable } from './alerts.ts';
 import { type AlertContext, alertsByUse, decideAlerts, type NodeAlerts } from './decide-alerts.ts';
@@ -62,7 +62,7 @@ export class AlertController implements FeatureController {
     if (this.#changes.length > 0) this.#context.emit({ type: 'reportToLeader' });
   }
 
-  inputReceived(input: FeatureInput): void {
+  inputReceived(input: ControllerInput): void {
     if (input.type === 'webhookAnswered') this.#webhooks.answered(input);
   }
 

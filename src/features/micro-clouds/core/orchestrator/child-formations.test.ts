@@ -22,7 +22,10 @@ function clusterThatReports(report: { readonly ownServices: number; readonly url
   });
   const observations = new Observations(() => true);
   const link = observations.getOrCreate(formation.cluster, 0);
-  Object.assign(link, { session: 's', formation: { number: 1, missing: [], ...report } });
+  Object.assign(link, {
+    session: 's',
+    features: { formation: { number: 1, missing: [], ...report } },
+  });
   return { state, observations };
 }
 

@@ -77,7 +77,7 @@ export function hasWork({ observations, state }: FormationView, child: string): 
 
 /** The members of a formed cluster that held a volume at its last report, by their names here. */
 export function holdersIn({ observations }: FormationView, cluster: string): readonly string[] {
-  return observations.children.get(cluster)?.formation?.holders ?? [];
+  return observations.children.get(cluster)?.features.formation?.holders ?? [];
 }
 
 /** Whether a formed cluster has a volume, for a service of its home or for one of its own. */
@@ -102,7 +102,7 @@ export function reportOfCluster(
   cluster: string,
 ): FormationReport | null {
   const link = observations.children.get(cluster);
-  return link && link.session !== null ? link.formation : null;
+  return link && link.session !== null ? (link.features.formation ?? null) : null;
 }
 
 /**

@@ -39,7 +39,8 @@ function mayHaveVolumes(context: FormationView, topology: string): boolean {
     .clustersOf(topology)
     .some(
       ({ formation: { cluster } }) =>
-        holdsVolumes(context, cluster) || !context.observations.children.get(cluster)?.formation,
+        holdsVolumes(context, cluster) ||
+        !context.observations.children.get(cluster)?.features.formation,
     );
 }
 

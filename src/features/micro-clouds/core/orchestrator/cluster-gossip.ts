@@ -62,11 +62,10 @@ export class ClusterGossip {
     this.#context.feed.childChanged(member);
   }
 
-  /** Returns null if the child already has the current settings or does not gossip. */
-  newSettingsFor(child: string, link: ObservedChild): GossipSettings | null {
+  /** Returns null if the child does not gossip. Unchanged settings are the same object. */
+  settingsFor(child: string, link: ObservedChild): GossipSettings | null {
     const settings = this.#settings;
-    if (settings === null || link.gossipAddress === null || link.sentGossip === settings)
-      return null;
+    if (settings === null || link.features.gossipAddress === undefined) return null;
     const isMember = settings.members.some(({ name }) => name === child);
     return isMember || settings.members.length === 0 ? settings : null;
   }
@@ -87,7 +86,7 @@ export class ClusterGossip {
     // Replicas that lead on demand hear of each other anyway. Only a new cluster needs the proof.
     const isNeeded = own.leadership === 'standing' || own.founder !== undefined;
     const members = own.members.map(({ name }) => {
-      return { name, address: observations.children.get(name)?.gossipAddress ?? null };
+      return { name, address: observations.children.get(name)?.features.gossipAddress ?? null };
     });
     const settings = {
       keyNumber: own.number,

@@ -5,7 +5,8 @@
  */
 import { limits } from '../../../../core/base/limits/limits.ts';
 import type { ChildState } from '../../../../core/orchestrator/state/records.ts';
-import { type FormationView, formationVersion, hasWork, isVoting } from './child-formations.ts';
+import { type FormationView, hasWork, isVoting } from './child-formations.ts';
+import type { FormationSessions } from './formation-sessions.ts';
 import type { FormationStep } from './formation-steps.ts';
 import { Formations } from './formations.ts';
 
@@ -14,6 +15,7 @@ const AWAY_MS = 60_000;
 
 interface OwnFormationContext extends FormationView {
   readonly nowMs: number;
+  readonly sessions: Pick<FormationSessions, 'wasSent'>;
 }
 
 export function decideOwnFormation(context: OwnFormationContext): readonly FormationStep[] {
@@ -75,5 +77,7 @@ function hasLeft(
   const link = observations.children.get(name);
   // A node that could not start its part has joined, but never connected.
   const lastHeardMs = link?.lastHeardMs ?? joinedAtMs;
-  return link?.sentFormation === formationVersion(own) || nowMs - lastHeardMs > AWAY_MS;
+  return (
+    (link !== undefined && context.sessions.wasSent(link, own)) || nowMs - lastHeardMs > AWAY_MS
+  );
 }

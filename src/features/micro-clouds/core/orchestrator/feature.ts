@@ -13,8 +13,7 @@ export interface MicroCloudTypes {
     | { readonly type: 'form'; readonly steps: readonly FormationStep[] }
     /** The members of this cluster, as decided by the home of its nodes. */
     | { readonly type: 'ownFormation'; readonly formation: Formation };
-  /** The names of the replicas that vote now. Their desired roles are in the state. */
-  readonly input: { readonly type: 'votersChanged'; readonly voters: readonly string[] };
+  readonly input: never;
   readonly cleanupStep: FormationCleanupStep;
   readonly effect: never;
   readonly init: {

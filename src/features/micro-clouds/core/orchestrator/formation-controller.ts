@@ -6,17 +6,19 @@
 import type { ClockProbation } from '../../../../core/base/deadlines.ts';
 import { isEqual } from '../../../../core/base/equal.ts';
 import type { DesiredMessage } from '../../../../core/model/messages/messages.ts';
+import type { ObservedChild } from '../../../../core/orchestrator/children/observed-child.ts';
 import type { OrchestratorContext } from '../../../../core/orchestrator/context.ts';
+import type { ControllerInput } from '../../../../core/orchestrator/contract.ts';
 import type { FeatureController } from '../../../../core/orchestrator/feature.ts';
 import type { AppliedChanges } from '../../../../core/orchestrator/state/changes.ts';
 import type { Command } from '../../../../core/orchestrator/state/commands.ts';
-import type { FeatureInput } from '../../../orchestrator.ts';
 import { type Formation, isNewer } from '../formation.ts';
 import { decideCleanup, type FormationCleanupStep } from './cleanup.ts';
 import { decideFormations } from './decide-formations.ts';
 import { decideOwnFormation } from './decide-own-formation.ts';
 import { FormationProgress } from './formation-progress.ts';
 import { isOpen } from './formation-records.ts';
+import { FormationSessions } from './formation-sessions.ts';
 import type { FormationStep } from './formation-steps.ts';
 import { Formations } from './formations.ts';
 import { LostMembers } from './lost-members.ts';
@@ -33,6 +35,7 @@ export class FormationController implements FeatureController {
   readonly #lost = new LostMembers();
   readonly #progress = new FormationProgress();
   readonly #scaling: ScalingWatch;
+  readonly #sessions: FormationSessions;
   #checkedAtMs = 0;
   /** Whether anything has changed since the last round. */
   #isDirty = true;
@@ -45,6 +48,7 @@ export class FormationController implements FeatureController {
     this.#context = context;
     this.#received = context.init.formation ?? null;
     this.#scaling = new ScalingWatch(context);
+    this.#sessions = new FormationSessions(context);
     const touch = () => this.#touch();
     context.feed.subscribe({
       childChanged: touch,
@@ -54,7 +58,8 @@ export class FormationController implements FeatureController {
     });
   }
 
-  inputReceived(input: FeatureInput): void {
+  inputReceived(input: ControllerInput): void {
+    if (input.type === 'gossipHeard') this.#sessions.gossip.heard(input.verdict);
     if (input.type !== 'votersChanged') return;
     this.#context.observations.voters = new Set(input.voters);
     this.#touch();
@@ -77,6 +82,24 @@ export class FormationController implements FeatureController {
     this.#scaling.timePassed(passedMs);
     if (this.#isWaiting || this.#lost.names.size > 0 || this.#scaling.steps.length > 0)
       this.#touch();
+  }
+
+  takeNewsFor(child: string, link: ObservedChild, isGreeting: boolean) {
+    return this.#sessions.takeNewsFor(child, link, isGreeting);
+  }
+
+  /** If another node founds a cluster again, this tells the former cluster to dissolve. */
+  newsForRemoved(child: string) {
+    const { formation } = this.#context.state.part(Formations).clusters.get(child) ?? {};
+    return formation ? { formation } : null;
+  }
+
+  checkChildren(): readonly string[] {
+    return this.#sessions.checkChildren();
+  }
+
+  statusForParent() {
+    return { formation: this.#sessions.reportForHome() };
   }
 
   /** Called when the nodes' home has changed this cluster's formation. */
@@ -148,6 +171,7 @@ export class FormationController implements FeatureController {
       areChildrenKnown,
       lost,
       progress,
+      sessions: this.#sessions,
     };
     const steps = [...decideFormations(context), ...decideOwnFormation(context)];
     return [...steps, ...this.#scaling.steps];

@@ -83,7 +83,7 @@ function formedClusterView(
   { observations }: ViewContext,
 ): ClusterView {
   const { cluster: name, members } = formation;
-  const missing = observations.children.get(name)?.formation?.missing ?? [];
+  const missing = observations.children.get(name)?.features.formation?.missing ?? [];
   return {
     region,
     cluster,

@@ -5,13 +5,13 @@
  */
 
 import { isPending } from '../../../../core/base/deadlines.ts';
-import type { Hello, Report } from '../../../../core/model/messages/messages.ts';
+import type { DesiredMessage, Hello, Report } from '../../../../core/model/messages/messages.ts';
 import type { PeerReport } from '../../../../core/model/messages/peer-report.ts';
 import type { OrchestratorContext } from '../../../../core/orchestrator/context.ts';
+import type { ControllerInput } from '../../../../core/orchestrator/contract.ts';
 import type { FeatureController } from '../../../../core/orchestrator/feature.ts';
 import type { AppliedChanges } from '../../../../core/orchestrator/state/changes.ts';
 import type { Command } from '../../../../core/orchestrator/state/commands.ts';
-import type { FeatureInput } from '../../../orchestrator.ts';
 import { TaskChanges } from '../changes.ts';
 import { taskLimits } from '../limits.ts';
 import { planLeases, type TaskChild } from '../plan-leases.ts';
@@ -83,7 +83,11 @@ export class TaskController implements FeatureController {
     this.#sessions.changed(changes.part(TaskChanges));
   }
 
-  inputReceived(input: FeatureInput): void {
+  stateRestored(): void {
+    this.#sessions.forParent.reset();
+  }
+
+  inputReceived(input: ControllerInput): void {
     if (input.type === 'outputsFetched') this.#sessions.outputsFetched(input.child, input.report);
   }
 
@@ -93,6 +97,17 @@ export class TaskController implements FeatureController {
 
   reportReceived(child: string, report: Report): void {
     if (report.tasks) this.#sessions.reported(child, report.tasks);
+  }
+
+  statusForParent() {
+    return { tasks: this.#sessions.forParent.reports };
+  }
+
+  commandForOrders(messages: readonly DesiredMessage[]): Command | null {
+    const steps = messages.flatMap(({ tasks: orders }): TaskStep[] =>
+      orders ? [{ do: 'obey', orders }] : [],
+    );
+    return steps.length > 0 ? { type: 'tasks', steps } : null;
   }
 
   completePeerReport(report: PeerReport): PeerReport {

@@ -11,6 +11,7 @@ import { withoutChanges } from '../../../../core/orchestrator/children/desired.t
 import type { OrchestratorContext } from '../../../../core/orchestrator/context.ts';
 import { type OrdersForChild, TaskChanges } from '../changes.ts';
 import { taskLimits } from '../limits.ts';
+import { ParentReports } from '../parent-reports.ts';
 import { attemptId, type PartOfRun } from '../records.ts';
 import { countsReport } from '../steps.ts';
 import { filesOf } from '../store-outputs.ts';
@@ -26,11 +27,13 @@ const PEER_RESULTS = 64;
 
 export class TaskSessions {
   readonly #context: OrchestratorContext;
+  readonly forParent: ParentReports;
   /** Results that are not recorded yet, by the id of the attempt. */
   readonly results = new Map<string, { readonly child: string; readonly report: TaskReport }>();
 
   constructor(context: OrchestratorContext) {
     this.#context = context;
+    this.forParent = new ParentReports(context.state.part(TaskQueue));
     context.feed.subscribe({ observationsReset: () => this.results.clear() });
   }
 
@@ -95,7 +98,7 @@ export class TaskSessions {
   /** Called with the task changes of a log entry. */
   changed({ orders, runs }: TaskChanges): void {
     for (const name of runs) {
-      this.#context.parentTasks.runChanged(name);
+      this.forParent.runChanged(name);
       this.#context.emit({ type: 'changed', kind: 'run', name });
     }
     for (const [child, own] of orders) {

@@ -1,0 +1,85 @@
+/**
+ * Formations in the sessions of an orchestrator: what each child has been sent, and what a formed
+ * cluster reports to the home of its nodes.
+ */
+import { isEqual } from '../../../../core/base/equal.ts';
+import type { FeatureFields } from '../../../../core/model/messages/feature-fields.ts';
+import type { ObservedChild } from '../../../../core/orchestrator/children/observed-child.ts';
+import type { OrchestratorContext } from '../../../../core/orchestrator/context.ts';
+import type { Formation, FormationReport } from '../formation.ts';
+import type { GossipSettings } from '../gossip.ts';
+import { formationFor, formationReport, formationVersion } from './child-formations.ts';
+import { ClusterGossip } from './cluster-gossip.ts';
+import { Formations } from './formations.ts';
+
+/** What a child has been sent in its latest session with this replica. */
+interface SentNews {
+  /** The `formationVersion`. */
+  readonly formation: string | undefined;
+  readonly gossip: GossipSettings | undefined;
+}
+
+export class FormationSessions {
+  readonly gossip: ClusterGossip;
+  readonly #context: OrchestratorContext;
+  /** An entry is dropped together with the kernel's observations of the child. */
+  readonly #sent = new WeakMap<ObservedChild, SentNews>();
+  #report: FormationReport | undefined;
+
+  constructor(context: OrchestratorContext) {
+    this.#context = context;
+    this.gossip = new ClusterGossip(context);
+  }
+
+  /** Remains the same object while nothing has changed. Undefined unless this cluster is formed. */
+  reportForHome(): FormationReport | undefined {
+    const fresh = formationReport(this.#context, this.gossip, this.#context.init.replica?.id);
+    if (!isEqual(fresh, this.#report)) this.#report = fresh;
+    return this.#report;
+  }
+
+  wasSent(link: ObservedChild, formation: Formation): boolean {
+    return this.#sent.get(link)?.formation === formationVersion(formation);
+  }
+
+  takeNewsFor(
+    child: string,
+    link: ObservedChild,
+    isGreeting: boolean,
+  ): FeatureFields<'desired'> | null {
+    if (isGreeting) this.#sent.delete(link);
+    const news = this.#newsFor(child, link);
+    if (news === null) return null;
+    const before = this.#sent.get(link);
+    this.#sent.set(link, {
+      formation: news.formation ? formationVersion(news.formation) : before?.formation,
+      gossip: news.gossip ?? before?.gossip,
+    });
+    return news;
+  }
+
+  /**
+   * A node leaves this cluster only after its work has moved. Gossip settings change with each
+   * member that connects, so they are sent at intervals.
+   */
+  checkChildren(): readonly string[] {
+    const { observations, state } = this.#context;
+    if (state.part(Formations).own === null) return [];
+    this.gossip.timePassed();
+    const due: string[] = [];
+    for (const [child, link] of observations.children)
+      if (link.session !== null && link.via === null && this.#newsFor(child, link)) due.push(child);
+    return due;
+  }
+
+  #newsFor(child: string, link: ObservedChild): FeatureFields<'desired'> | null {
+    const member = this.#context.state.children.get(child);
+    if (!member) return null;
+    const formation = formationFor(this.#context, member);
+    const gossip = this.gossip.settingsFor(child, link);
+    const isNewFormation = formation !== null && !this.wasSent(link, formation);
+    const isNewGossip = gossip !== null && gossip !== this.#sent.get(link)?.gossip;
+    if (!isNewFormation && !isNewGossip) return null;
+    return { ...(isNewFormation && { formation }), ...(isNewGossip && { gossip }) };
+  }
+}
