@@ -9,7 +9,7 @@ const childProfiles = process.env.TENDRIL_TEST_CHILD_PROFILES;
 /** Some of these change the environment of their process, or load broken copies of the sources. */
 const ISOLATED = [
   'test/{broken,faults,fuzz,journeys,long,security}/**/*.test.ts',
-  'src/features/*/e2e/*.test.ts',
+  'src/features/*/e2e/**/*.test.ts',
 ];
 
 // This file knows all tests. scripts/steps/tiers.mjs says which command runs which.

@@ -24,6 +24,7 @@ const TIERS = [
   // Single files: one creates device files, and the other needs Python.
   { prefix: 'src/drivers/agent/node-devices.test.ts', tier: 'main' },
   { prefix: 'src/cli/api/transport.test.ts', tier: 'main' },
+  { prefix: 'src/features/', folder: '/e2e/main/', tier: 'main', isRetried: true },
   { prefix: 'src/features/', folder: '/e2e/', tier: 'faults', isRetried: true },
   { prefix: 'src/', tier: 'fast' },
   { prefix: 'web/', tier: 'fast' },

@@ -2,9 +2,9 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { must } from '../../src/core/base/assert.ts';
-import { limits } from '../../src/core/base/limits/limits.ts';
-import { type Deployment, startDeployment } from '../rig/deployment.ts';
+import { type Deployment, startDeployment } from '../../../../../test/rig/deployment.ts';
+import { must } from '../../../../core/base/assert.ts';
+import { limits } from '../../../../core/base/limits/limits.ts';
 
 let deployment: Deployment;
 beforeAll(async () => {

@@ -6,9 +6,9 @@ import { connect } from 'node:net';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { type Deployment, startDeployment } from '../rig/deployment.ts';
-import { RunningCli } from '../rig/running-cli.ts';
-import { PROGRAM } from '../rig/tendril-process.ts';
+import { type Deployment, startDeployment } from '../../../../../test/rig/deployment.ts';
+import { RunningCli } from '../../../../../test/rig/running-cli.ts';
+import { PROGRAM } from '../../../../../test/rig/tendril-process.ts';
 
 const ECHO = `
 import os, socket

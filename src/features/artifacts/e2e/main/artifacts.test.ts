@@ -6,9 +6,9 @@ import { randomBytes } from 'node:crypto';
 import { mkdir, readdir, readFile, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import type { BlobReference } from '../../src/core/model/spec/artifact.ts';
-import type { Deployment } from '../rig/deployment.ts';
-import { type Group, startGroup } from '../rig/group.ts';
+import type { Deployment } from '../../../../../test/rig/deployment.ts';
+import { type Group, startGroup } from '../../../../../test/rig/group.ts';
+import type { BlobReference } from '../../../../core/model/spec/artifact.ts';
 
 const MODEL_BYTES = 40 * 2 ** 20;
 

@@ -1,8 +1,8 @@
 /** `tendril upgrade` through root, cluster and node. test/long/upgrades.test.ts has the faults. */
 import { readFileSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
-import { startDeployment } from '../rig/deployment.ts';
-import { buildPackage, changePackage } from '../rig/packages.ts';
+import { startDeployment } from '../../../../../test/rig/deployment.ts';
+import { buildPackage, changePackage } from '../../../../../test/rig/packages.ts';
 
 test('an upgrade reaches node, cluster and root, and touches no instance', async () => {
   const site = await startDeployment({ clusters: { garching: 1 } });

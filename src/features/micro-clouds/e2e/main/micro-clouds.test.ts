@@ -9,9 +9,9 @@ import { readdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { type Deployment, startDeployment } from '../rig/deployment.ts';
-import { Network } from '../rig/network.ts';
-import { PROGRAM } from '../rig/tendril-process.ts';
+import { type Deployment, startDeployment } from '../../../../../test/rig/deployment.ts';
+import { Network } from '../../../../../test/rig/network.ts';
+import { PROGRAM } from '../../../../../test/rig/tendril-process.ts';
 
 const NODES = ['pi1', 'pi2', 'pi3', 'pi4', 'pi5'];
 const TIMEOUT = '90s';
