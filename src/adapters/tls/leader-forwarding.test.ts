@@ -7,10 +7,11 @@ import { text } from 'node:stream/consumers';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { rawRequest } from '../../../test/rig/raw-request.ts';
 import { FORWARDED_HEADER, LEADER_HEADER } from '../../core/model/messages/leadership.ts';
+import type { LeaderAddress } from '../../core/raft/membership.ts';
 import { Authority, makeAuthority } from './authority.ts';
 import { makeCertificateRequest, makeKey } from './certificate-request.ts';
 import type { ChildIdentity } from './dial.ts';
-import { type LeaderAddress, LeaderForwarding } from './leader-forwarding.ts';
+import { LeaderForwarding } from './leader-forwarding.ts';
 import { SecureServer } from './secure-server.ts';
 
 let authority: Authority;

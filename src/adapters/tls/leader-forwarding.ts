@@ -1,7 +1,6 @@
 /**
  * Forwards requests to the leader and relays its responses, including streams. The leader checks
- * the user's token. The number of hops is limited, so a request never loops. A learner's voter may
- * have to forward once more.
+ * the user's token.
  *
  * The connection to the leader presents this replica's certificate, yet any unauthenticated client
  * can have a request sent over it. Every request on that connection must therefore carry
@@ -11,8 +10,12 @@
 import type { Agent, IncomingMessage, ServerResponse } from 'node:http';
 import { finished } from 'node:stream';
 import { ERRORS, type ErrorCode } from '../../core/model/errors.ts';
-import { FORWARDED_HEADER, LEADER_HEADER } from '../../core/model/messages/leadership.ts';
-import type { ReplicaId } from '../../core/raft/membership.ts';
+import {
+  FORWARDED_HEADER,
+  LEADER_HEADER,
+  mayForward,
+} from '../../core/model/messages/leadership.ts';
+import type { LeaderAddress, ReplicaId } from '../../core/raft/membership.ts';
 import { createAgent, sendRequest } from '../../io/http-client.ts';
 import { completeUpgrade, isUpgrade, upgradeHeaders } from '../../io/web-socket-proxy.ts';
 import { CLIENT_HEADER, clientAddressOf } from './client-address.ts';
@@ -30,15 +33,8 @@ const HOP_BY_HOP = new Set([
   'transfer-encoding',
   'upgrade',
 ]);
-const HOPS_MAX = 2;
 /** The longest time until a valid response begins. A leader change aborts the request earlier. */
 const RESPONSE_TIMEOUT_MS = 35_000;
-
-export interface LeaderAddress {
-  readonly id: ReplicaId;
-  readonly name: string;
-  readonly url: string;
-}
 
 export class LeaderForwarding {
   readonly #self: string;
@@ -63,7 +59,7 @@ export class LeaderForwarding {
       .join(',')
       .split(',')
       .filter(Boolean);
-    if (hops.length >= HOPS_MAX || hops.includes(this.#self)) {
+    if (!mayForward(this.#self, hops)) {
       refuse(response, 'not_leading', leader.url);
       return;
     }

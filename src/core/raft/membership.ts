@@ -24,6 +24,9 @@ export interface Replica {
   readonly role: ReplicaRole;
 }
 
+/** Where a follower sends requests. */
+export type LeaderAddress = Pick<Replica, 'id' | 'name' | 'url'>;
+
 /** Sorted by id. */
 export type Membership = readonly Replica[];
 

@@ -17,12 +17,14 @@ import type { Position } from '../../core/model/spec/service.ts';
 import type { Orchestrator } from '../../core/orchestrator/orchestrator.ts';
 import { closeAll } from '../../drivers/close-all.ts';
 import type { OrchestratorBackend } from '../../drivers/orchestrator/orchestrator-backend.ts';
+import { RequestRouter } from '../../drivers/replica/request-router.ts';
 import type { Logger } from '../../ports/logger.ts';
 import { readInstanceMetrics } from '../../services/connections/node/instance-metrics.ts';
 import type { Relay } from '../../services/connections/node/relay.ts';
 import type { Subsystem } from '../subsystem.ts';
 import { completeOidc } from '../up/oidc-settings.ts';
 import { type ApiBackendComponents, createBackend } from './api-backend.ts';
+import { HttpRouting } from './http-routing.ts';
 import {
   createChildJoinService,
   createReplicaJoinService,
@@ -32,7 +34,6 @@ import {
 import { Logins } from './logins.ts';
 import type { ParentConnection } from './parent-connection.ts';
 import type { ReplicaEvents } from './replica-events.ts';
-import { RequestRouter } from './request-router.ts';
 
 export interface OrchestratorApiComponents extends ApiBackendComponents, JoinServicesComponents {
   readonly logger: Logger;
@@ -58,6 +59,7 @@ export class OrchestratorApi implements Subsystem {
   readonly #forwarding: LeaderForwarding;
   #api: ApiServer | null = null;
   #router: RequestRouter | null = null;
+  #routing: HttpRouting | null = null;
 
   constructor(components: OrchestratorApiComponents, init: OrchestratorApiInit) {
     const { identity } = components;
@@ -94,29 +96,30 @@ export class OrchestratorApi implements Subsystem {
       gate: (request, response) => this.handle(request, response),
     });
     const router = new RequestRouter(
-      {
-        clock,
-        core,
-        group,
-        onDefect,
-        forwarding: this.#forwarding,
-        handler: api.handler,
-        openStreams: () => api.openStreams(),
-        isKnown: (request) => this.isKnown(request),
-        isParent: (request) => api.isTrusted(request),
-      },
+      { clock, core, group, openStreams: () => api.openStreams() },
       this.#init.profile.leadership ?? 'standing',
     );
-    events.on('groupChanged', () => router.groupChanged());
+    const routing = new HttpRouting({
+      router,
+      core,
+      group,
+      onDefect,
+      forwarding: this.#forwarding,
+      handler: api.handler,
+      isKnown: (request) => this.isKnown(request),
+      isParent: (request) => api.isTrusted(request),
+    });
+    events.on('groupChanged', () => routing.groupChanged());
     events.on('peerReported', (replica) => router.peerReported(replica));
     events.on('streamRequested', (id) => void this.#serveParent(api, id));
     this.#api = api;
     this.#router = router;
+    this.#routing = routing;
   }
 
   /** May be called once the API has started. */
   handle(request: IncomingMessage, response: ServerResponse): void {
-    this.#router?.handle(request, response);
+    this.#routing?.handle(request, response);
   }
 
   /** See `RequestRouter`. */

@@ -5,10 +5,9 @@
 import { randomUUID } from 'node:crypto';
 import type { EtcdAccess } from '../../adapters/etcd/gateway.ts';
 import { EtcdLog } from '../../adapters/etcd/log.ts';
-import type { LeaderAddress } from '../../adapters/tls/leader-forwarding.ts';
 import type { Leadership } from '../../core/model/messages/leadership.ts';
 import type { GroupView } from '../../core/model/views/replicas.ts';
-import type { Membership, Replica, ReplicaId } from '../../core/raft/membership.ts';
+import type { LeaderAddress, Membership, Replica, ReplicaId } from '../../core/raft/membership.ts';
 import type { LogListener } from '../../ports/log.ts';
 import { readText, writeText } from '../documents.ts';
 import type { GroupComponents } from './create-group.ts';
@@ -78,6 +77,11 @@ export class EtcdGroup implements ReplicatedGroup {
     return this.membership.some(({ id, role }) => id === this.#init.id && role === 'voter');
   }
 
+  /** Without a leader, either etcd is unreachable or an election is under way. */
+  get hasQuorum(): boolean {
+    return (this.#leadership?.leader ?? null) !== null;
+  }
+
   get connected(): readonly string[] {
     return [];
   }
@@ -99,8 +103,7 @@ export class EtcdGroup implements ReplicatedGroup {
       leader,
       paused: false,
       commit,
-      // Without a leader, either etcd is unreachable or an election is under way.
-      quorum: leader !== null,
+      quorum: this.hasQuorum,
       replicas: this.membership.map(({ id, name, url, role }) => {
         const self = id === this.#init.id;
         const connected = self ? true : null;

@@ -10,7 +10,6 @@ import { decodeFrame, encodeFrame } from '../../adapters/peer/frames.ts';
 import { RELAY_PATH } from '../../adapters/peer/peer-relay.ts';
 import { WebSocketPeerLink } from '../../adapters/peer/web-socket-peer-link.ts';
 import { dialReplicaOptions } from '../../adapters/tls/dial.ts';
-import type { LeaderAddress } from '../../adapters/tls/leader-forwarding.ts';
 import {
   refuseUpgrade,
   replicaPeerOf,
@@ -18,16 +17,11 @@ import {
 } from '../../adapters/tls/secure-server.ts';
 import type { ErrorCode } from '../../core/model/errors.ts';
 import type { GroupView } from '../../core/model/views/replicas.ts';
-import {
-  type Membership,
-  quorumOf,
-  type Replica,
-  type ReplicaId,
-  votersOf,
-} from '../../core/raft/membership.ts';
+import { type Membership, type Replica, type ReplicaId } from '../../core/raft/membership.ts';
 import { MembershipReconciler } from '../../drivers/replica/membership-reconciler.ts';
 import { decodeReport, encodeReport } from '../../drivers/replica/peer-attachment.ts';
 import { RaftLog } from '../../drivers/replica/raft-log.ts';
+import { RaftMembers } from '../../drivers/replica/raft-members.ts';
 import { systemRandom } from '../random.ts';
 import type { GroupComponents } from './create-group.ts';
 import { RelayedPorts } from './relayed-ports.ts';
@@ -49,7 +43,7 @@ export interface RaftGroupInit {
 
 type RaftGroupComponents = Omit<GroupComponents, 'store'>;
 
-export class RaftGroup implements ReplicatedGroup {
+export class RaftGroup extends RaftMembers implements ReplicatedGroup {
   readonly log: RaftLog;
   readonly #link: WebSocketPeerLink;
   readonly #ports: RelayedPorts;
@@ -59,6 +53,7 @@ export class RaftGroup implements ReplicatedGroup {
   #server: SecureServer | null = null;
 
   constructor(components: RaftGroupComponents, init: RaftGroupInit) {
+    super(init.id, init.membership);
     const { clock, logger, identity, core, events } = components;
     this.#components = components;
     this.#init = init;
@@ -121,36 +116,6 @@ export class RaftGroup implements ReplicatedGroup {
     this.#reconciler.changed();
   }
 
-  get membership(): Membership {
-    return this.log.status?.membership ?? this.#init.membership;
-  }
-
-  get leader(): LeaderAddress | null {
-    const { leader } = this.log.status ?? { leader: null };
-    if (leader === null || leader === this.#init.id) return null;
-    return this.membership.find(({ id }) => id === leader) ?? null;
-  }
-
-  get otherVoters(): readonly LeaderAddress[] {
-    const { leader } = this.log.status ?? { leader: null };
-    const voters = this.membership.filter(
-      ({ id, role }) => role === 'voter' && id !== this.#init.id,
-    );
-    return [...voters].sort((a, b) => Number(b.id === leader) - Number(a.id === leader));
-  }
-
-  get isVoter(): boolean {
-    return this.membership.some(({ id, role }) => id === this.#init.id && role === 'voter');
-  }
-
-  get connected(): readonly string[] {
-    return this.membership.filter(({ id }) => this.log.connected.has(id)).map(({ name }) => name);
-  }
-
-  replicaNamed(name: string): LeaderAddress | null {
-    return this.membership.find((replica) => replica.name === name) ?? null;
-  }
-
   dialUrl({ id, url }: Pick<Replica, 'id' | 'url'>): string {
     return this.#ports.urlOf(id) ?? url;
   }
@@ -159,7 +124,6 @@ export class RaftGroup implements ReplicatedGroup {
     const { status } = this.log;
     const { membership } = this;
     const desired = [...this.#components.core.state.replicas.values()];
-    const voters = votersOf(membership);
     const { relays } = this.#link;
     const joining = desired.filter(({ id }) => !membership.some((replica) => replica.id === id));
     return {
@@ -167,7 +131,7 @@ export class RaftGroup implements ReplicatedGroup {
       term: status?.term ?? 0,
       leader: membership.find(({ id }) => id === status?.leader)?.name ?? null,
       paused: status?.isQuiesced ?? false,
-      quorum: voters.filter((id) => this.#isReachable(id)).length >= quorumOf(voters.length),
+      quorum: this.hasQuorum,
       commit: status?.commit ?? 0,
       replicas: [
         ...membership.map((replica) => ({
@@ -178,7 +142,7 @@ export class RaftGroup implements ReplicatedGroup {
           wanted: desired.find(({ id }) => id === replica.id)?.role ?? null,
           leads: replica.id === status?.leader,
           self: replica.id === this.#init.id,
-          connected: this.#isReachable(replica.id),
+          connected: this.isReachable(replica.id),
           relay: membership.find(({ id }) => id === relays.get(replica.id))?.name,
           behind: this.#entriesBehind(replica.id),
         })),
@@ -241,11 +205,6 @@ export class RaftGroup implements ReplicatedGroup {
         quietMs: QUIET_MS,
       },
     );
-  }
-
-  #isReachable(id: ReplicaId): boolean {
-    const { connected, status } = this.log;
-    return id === this.#init.id || (connected.has(id) && !status?.unresponsive.has(id));
   }
 
   /** Null unless this replica leads. */

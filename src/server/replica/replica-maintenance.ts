@@ -7,7 +7,6 @@ import type { X509Certificate } from 'node:crypto';
 import * as z from 'zod/mini';
 import { call } from '../../adapters/tls/call.ts';
 import { publicKeyFingerprint } from '../../adapters/tls/fingerprint.ts';
-import type { LeaderAddress } from '../../adapters/tls/leader-forwarding.ts';
 import { replicaPeerOf } from '../../adapters/tls/secure-server.ts';
 import { must } from '../../core/base/assert.ts';
 import { CodedError } from '../../core/model/errors.ts';
@@ -19,6 +18,7 @@ import {
 import type { ReplicaPeer } from '../../core/model/views/replicas.ts';
 import type { Orchestrator } from '../../core/orchestrator/orchestrator.ts';
 import { managedClusterOf } from '../../core/orchestrator/state/queries.ts';
+import type { LeaderAddress } from '../../core/raft/membership.ts';
 import type { OrchestratorDriver } from '../../drivers/orchestrator/orchestrator-driver.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Logger } from '../../ports/logger.ts';

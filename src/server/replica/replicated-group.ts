@@ -3,10 +3,10 @@
  * implementations: raft-group.ts, with a log of its own and links between the replicas, and
  * etcd-group.ts, with the log in an existing etcd.
  */
-import type { LeaderAddress } from '../../adapters/tls/leader-forwarding.ts';
 import type { SecureServer } from '../../adapters/tls/secure-server.ts';
 import type { GroupView } from '../../core/model/views/replicas.ts';
 import type { Membership, Replica, ReplicaId } from '../../core/raft/membership.ts';
+import type { RoutingGroup } from '../../drivers/replica/request-router.ts';
 import type { Log } from '../../ports/log.ts';
 
 export interface ReplicatedLog extends Log {
@@ -30,17 +30,9 @@ export interface ReplicatedLog extends Log {
   requestReports(): void;
 }
 
-export interface ReplicatedGroup {
+export interface ReplicatedGroup extends RoutingGroup {
   readonly log: ReplicatedLog;
   readonly membership: Membership;
-  /** Null if the leader is unknown or is this replica. */
-  readonly leader: LeaderAddress | null;
-  /** The voters except this replica, the leader first. */
-  readonly otherVoters: readonly LeaderAddress[];
-  readonly isVoter: boolean;
-  /** The names of the replicas that this one is connected with. */
-  readonly connected: readonly string[];
-  replicaNamed(name: string): LeaderAddress | null;
   /**
    * The URL at which this replica dials another one. The replica's `url` is the one given to
    * others.

@@ -30,5 +30,13 @@ export const LEADER_HEADER = 'tendril-leader';
  */
 export const FORWARDED_HEADER = 'tendril-forwarded-by';
 
+/** A learner forwards to a voter, which may have to forward once more. */
+const HOPS_MAX = 2;
+
+/** Prevents forwarding loops. `hops`: the replicas that have already forwarded the request. */
+export function mayForward(replica: string, hops: readonly string[]): boolean {
+  return hops.length < HOPS_MAX && !hops.includes(replica);
+}
+
 /** In a response to a user: the URLs of all replicas, separated by spaces. */
 export const REPLICAS_HEADER = 'tendril-replicas';

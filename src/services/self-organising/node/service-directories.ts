@@ -4,7 +4,6 @@
  * directory while there is no leader, and until a new leader has heard from its children.
  */
 import { call } from '../../../adapters/tls/call.ts';
-import type { LeaderAddress } from '../../../adapters/tls/leader-forwarding.ts';
 import { sleep } from '../../../async/sleep.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { namespaceOf } from '../../../core/base/namespaces.ts';
@@ -17,9 +16,10 @@ import {
 import type { Position } from '../../../core/model/spec/service.ts';
 import type { LeadershipMode } from '../../../core/model/views/replicas.ts';
 import type { Orchestrator } from '../../../core/orchestrator/orchestrator.ts';
+import type { LeaderAddress } from '../../../core/raft/membership.ts';
+import { knownLeader } from '../../../drivers/replica/request-router.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { OrchestratorApi } from '../../../server/orchestrator/orchestrator-api.ts';
-import { knownLeader } from '../../../server/orchestrator/request-router.ts';
 import type { ReplicaIdentity } from '../../../server/replica/replica-identity.ts';
 import type { ReplicatedGroup } from '../../../server/replica/replicated-group.ts';
 import type { QueryingUser } from '../core/choose-destination.ts';

@@ -5,39 +5,15 @@
  * there is none. The gateway serves reads without a leader, after collecting the other replicas'
  * reports.
  */
-import type { IncomingMessage, ServerResponse } from 'node:http';
-import {
-  type LeaderAddress,
-  type LeaderForwarding,
-  refuse,
-} from '../../adapters/tls/leader-forwarding.ts';
 import { Condition } from '../../async/condition.ts';
 import { limits } from '../../core/base/limits/limits.ts';
 import { TokenBucket } from '../../core/base/token-bucket.ts';
+import type { ErrorCode } from '../../core/model/errors.ts';
 import type { LeadershipMode } from '../../core/model/views/replicas.ts';
 import type { Orchestrator } from '../../core/orchestrator/orchestrator.ts';
+import type { LeaderAddress, ReplicaId } from '../../core/raft/membership.ts';
 import type { Clock } from '../../ports/clock.ts';
-import type { ReplicatedGroup } from '../replica/replicated-group.ts';
 
-/** Each replica serves these paths itself, with or without a leader. */
-const LOCAL_PATHS = new Set([
-  '/v1/health',
-  '/v1/ca',
-  '/v1/login',
-  '/v1/renew',
-  '/v1/replicas',
-  '/v1/replicas/renew',
-  '/v1/replicas/secrets',
-  '/v1/replicas/upgrade',
-  '/openapi.json',
-]);
-/**
- * Artifact files are also served locally. Children and other replicas fetch them with their
- * certificates.
- */
-const BLOB_PATH = /^\/v1\/(?:children|replicas)\/blobs(?:\/|$)/;
-/** With on-demand leadership, the replica to which the node is connected serves these paths. */
-const USAGE_PATH = /^\/v1\/(?:nodes\/([^/]+)\/usage|readings\/nodes\/([^/]+))$/;
 /**
  * Long enough for several elections, including the back-off if several gateways want to lead at
  * once.
@@ -48,25 +24,56 @@ const REPORTS_TIMEOUT_MS = 300;
 /** While a follower has open streams, it asks the other replicas for reports this often. */
 const REPORTS_INTERVAL_MS = 1_000;
 
+/** A request, independent of its transport. The router calls one of its three methods. */
+export interface RoutedRequest {
+  /** Whether the request is served from the state, without a log entry. A dry run is a read. */
+  readonly isRead: boolean;
+  /** Whether the request is a read that may be served without a leader. A dry run is not. */
+  readonly isQuery: boolean;
+  /** The node whose usage history is requested, or null for any other request. */
+  readonly usageOf: string | null;
+  /** Whether the request came over a connection that this replica has dialled to its parent. */
+  readonly isFromParent: boolean;
+  /** Whether this replica knows the sender as a user, a child or another replica. */
+  isSenderKnown(): boolean;
+  /** Whether the sender has stopped waiting for the response. */
+  isAborted(): boolean;
+  serve(): void;
+  forward(to: LeaderAddress): void;
+  refuse(code: ErrorCode): void;
+}
+
+/** The parts of a replicated group that routing needs. */
+export interface RoutingGroup {
+  readonly log: {
+    readonly connected: ReadonlySet<ReplicaId>;
+    confirmRead(): Promise<boolean>;
+    wantLeadership(): void;
+    requestReports(): void;
+  };
+  /** Null if the leader is unknown or is this replica. */
+  readonly leader: LeaderAddress | null;
+  /** The voters except this replica, the leader first. */
+  readonly otherVoters: readonly LeaderAddress[];
+  readonly isVoter: boolean;
+  /** Whether this replica reaches enough voters for an election. */
+  readonly hasQuorum: boolean;
+  /** The names of the replicas that this one is connected with. */
+  readonly connected: readonly string[];
+  replicaNamed(name: string): LeaderAddress | null;
+}
+
 export interface RequestRouterComponents {
   readonly clock: Clock;
   readonly core: Pick<Orchestrator, 'leads' | 'preferredLeader' | 'viaOf'>;
-  readonly group: ReplicatedGroup;
-  readonly forwarding: LeaderForwarding;
-  readonly handler: (request: IncomingMessage, response: ServerResponse) => void;
+  readonly group: RoutingGroup;
   readonly openStreams: () => number;
-  /** Whether this replica knows the sender as a user, a child or another replica. */
-  readonly isKnown: (request: IncomingMessage) => boolean;
-  /** Whether the request came over a connection that this replica has dialled to its parent. */
-  readonly isParent: (request: IncomingMessage) => boolean;
-  /** An exception here is a defect. It fails only the one request. */
-  readonly onDefect: (error: unknown, where: string) => void;
 }
 
 /** The replica that handles requests while this one is not the leader. Null if unknown. */
 export function knownLeader(
   { preferredLeader }: Pick<Orchestrator, 'preferredLeader'>,
-  group: Pick<ReplicatedGroup, 'leader' | 'replicaNamed'>,
+  group: Pick<RoutingGroup, 'leader' | 'replicaNamed'>,
 ): LeaderAddress | null {
   return group.leader ?? (preferredLeader === null ? null : group.replicaNamed(preferredLeader));
 }
@@ -81,8 +88,6 @@ export class RequestRouter {
   #cancelRequests: (() => void) | null = null;
   /** Limits the elections that requests of unknown senders cause. */
   readonly #unknownSenders: TokenBucket;
-  /** This replica, or the URL of another one. */
-  #leader = '';
 
   constructor(components: RequestRouterComponents, leadership: LeadershipMode) {
     this.#components = components;
@@ -94,21 +99,9 @@ export class RequestRouter {
     });
   }
 
-  handle(request: IncomingMessage, response: ServerResponse): void {
-    this.#route(request, response).catch((error: unknown) => {
-      this.#components.onDefect(error, `routing a ${request.method} request`);
-      if (response.headersSent) response.destroy();
-      else refuse(response, 'internal', null);
-    });
-  }
-
   /** Call it when the leader, the members or the connections have changed. */
   groupChanged(): void {
-    const { core, group, forwarding } = this.#components;
     this.#groupCondition.notifyAll();
-    const leader = core.leads ? 'self' : group.leader ? group.dialUrl(group.leader) : '';
-    if (leader !== this.#leader) forwarding.reset();
-    this.#leader = leader;
   }
 
   peerReported(replica: string): void {
@@ -121,19 +114,16 @@ export class RequestRouter {
     this.#groupCondition.notifyAll();
   }
 
-  async #route(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    const { core, group, handler } = this.#components;
-    const [path = '', query = ''] = (request.url ?? '').split('?', 2);
-    const usage = this.#leadership === 'on-demand' ? USAGE_PATH.exec(path) : null;
-    const node = usage?.[1] ?? usage?.[2];
-    if (LOCAL_PATHS.has(path) || BLOB_PATH.test(path)) handler(request, response);
-    else if (node !== undefined) await this.#serveUsage(node, request, response);
-    else if (!core.leads) await this.#routeWithoutLeading(request, response);
+  /** Resolves once the request has been served, forwarded or refused, or its sender has left. */
+  async route(request: RoutedRequest): Promise<void> {
+    const { core, group } = this.#components;
+    const node = this.#leadership === 'on-demand' ? request.usageOf : null;
+    if (node !== null) await this.#serveUsage(node, request);
+    else if (!core.leads) await this.#routeWithoutLeading(request);
     // Another replica may have been elected and committed more entries. A write needs no
     // confirmation, because its commit would fail in that case.
-    else if (!isRead(request.method, query) || (await group.log.confirmRead()))
-      handler(request, response);
-    else await this.#routeUnconfirmed(request, response);
+    else if (!request.isRead || (await group.log.confirmRead())) request.serve();
+    else await this.#routeUnconfirmed(request);
   }
 
   /**
@@ -141,64 +131,59 @@ export class RequestRouter {
    * For other nodes it only has what their replicas have reported, which must suffice for requests
    * from the parent.
    */
-  async #serveUsage(
-    node: string,
-    request: IncomingMessage,
-    response: ServerResponse,
-  ): Promise<void> {
-    const { core, group, handler, isParent } = this.#components;
+  async #serveUsage(node: string, request: RoutedRequest): Promise<void> {
+    const { core, group } = this.#components;
     if (!core.leads && this.#isKnown(request)) await this.collectReports();
     const other = group.replicaNamed(core.viaOf(node) ?? '');
-    if (other && !isParent(request)) this.#forward(request, response, other);
-    else handler(request, response);
+    if (other && !request.isFromParent) this.#forward(request, other);
+    else request.serve();
   }
 
-  async #routeUnconfirmed(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    if (!this.#components.core.leads) await this.#routeWithoutLeading(request, response);
-    else refuse(response, 'not_leading', null); // the log has failed or is closed
+  async #routeUnconfirmed(request: RoutedRequest): Promise<void> {
+    if (!this.#components.core.leads) await this.#routeWithoutLeading(request);
+    else request.refuse('not_leading'); // the log has failed or is closed
   }
 
-  async #routeWithoutLeading(request: IncomingMessage, response: ServerResponse): Promise<void> {
+  async #routeWithoutLeading(request: RoutedRequest): Promise<void> {
     const { core, group } = this.#components;
     const other = knownLeader(core, group);
     if (this.#leadership === 'standing') group.log.wantLeadership(); // raft/wake-restores-timeout
-    if (other) this.#forward(request, response, other);
-    else if (this.#leadership === 'standing') await this.#serveAfterElection(request, response);
-    else await this.#serveOnDemand(request, response);
+    if (other) this.#forward(request, other);
+    else if (this.#leadership === 'standing') await this.#serveAfterElection(request);
+    else await this.#serveOnDemand(request);
   }
 
   /**
    * Requests of the parent are never forwarded: they have no token that another replica could
    * check.
    */
-  #forward(request: IncomingMessage, response: ServerResponse, to: LeaderAddress): void {
-    const { forwarding, group, isParent } = this.#components;
-    if (isParent(request)) refuse(response, 'not_leading', null);
-    else forwarding.forward(request, response, to, group.dialUrl(to));
+  #forward(request: RoutedRequest, to: LeaderAddress): void {
+    if (request.isFromParent) request.refuse('not_leading');
+    else request.forward(to);
   }
 
   /** Elections are short, so a request that arrives during one waits for its end. */
-  async #serveAfterElection(request: IncomingMessage, response: ServerResponse): Promise<void> {
+  async #serveAfterElection(request: RoutedRequest): Promise<void> {
     const { group } = this.#components;
-    if (group.view().quorum) await this.#untilLeader(ELECTION_TIMEOUT_MS);
-    if (response.destroyed) return;
-    if (this.#hasLeader()) await this.#route(request, response);
-    else refuse(response, group.view().quorum ? 'not_leading' : 'no_quorum', null);
+    if (group.hasQuorum) await this.#untilLeader(ELECTION_TIMEOUT_MS);
+    if (request.isAborted()) return;
+    if (this.#hasLeader()) await this.route(request);
+    else request.refuse(group.hasQuorum ? 'not_leading' : 'no_quorum');
   }
 
-  async #serveOnDemand(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    const { clock, core, group, handler } = this.#components;
+  async #serveOnDemand(request: RoutedRequest): Promise<void> {
+    const { clock, core, group } = this.#components;
     const isKnown = this.#isKnown(request);
-    if (request.method === 'GET') {
+    if (request.isQuery) {
       if (isKnown) await this.collectReports();
-      handler(request, response);
+      request.serve();
       this.#requestReportsWhileStreaming();
       return;
     }
     // An unknown sender may still be legitimate: a new token may not have reached this replica yet,
     // and a joining node has its token in the body.
     if (!isKnown && !this.#unknownSenders.take(clock.elapsedMs())) {
-      refuse(response, 'unavailable', null);
+      request.refuse('unavailable');
       return;
     }
     // A learner cannot lead, so it forwards to a voter.
@@ -206,17 +191,17 @@ export class RequestRouter {
       ? null
       : group.otherVoters.find(({ id }) => group.log.connected.has(id));
     if (voter) {
-      this.#forward(request, response, voter);
+      this.#forward(request, voter);
       return;
     }
     await this.ensureLeader();
-    if (core.leads) handler(request, response);
-    else if (group.leader) this.#forward(request, response, group.leader);
-    else refuse(response, 'no_quorum', null);
+    if (core.leads) request.serve();
+    else if (group.leader) this.#forward(request, group.leader);
+    else request.refuse('no_quorum');
   }
 
-  #isKnown(request: IncomingMessage): boolean {
-    return this.#components.isParent(request) || this.#components.isKnown(request);
+  #isKnown(request: RoutedRequest): boolean {
+    return request.isFromParent || request.isSenderKnown();
   }
 
   /**
@@ -259,11 +244,4 @@ export class RequestRouter {
       this.#requestReportsWhileStreaming();
     });
   }
-}
-
-/** Whether the request is served from the state, without a log entry. */
-function isRead(method: string | undefined, query: string): boolean {
-  return (
-    method === 'GET' || method === 'HEAD' || new URLSearchParams(query).get('dryRun') === 'true'
-  );
 }
