@@ -56,6 +56,24 @@ const BROKEN_GROUPS: Readonly<Record<string, BrokenGroup>> = {
     seed: 4,
     caught: /applied twice/,
   },
+  'serves a read without confirming its leadership': {
+    rule: 'group-sim/no-stale-reads: a leader that has been replaced has a stale state',
+    file: 'src/drivers/replica/request-router.ts',
+    find: '!request.isRead || (await group.log.confirmRead())',
+    replace: 'true',
+    mode: 'standing',
+    seed: 1,
+    caught: /serves a stale read/,
+  },
+  'starts no election for a request': {
+    rule: 'on demand, the replica that receives a request becomes the leader',
+    file: 'src/drivers/replica/request-router.ts',
+    find: 'if (!this.#hasLeader()) this.#components.group.log.wantLeadership();',
+    replace: '',
+    mode: 'on-demand',
+    seed: 1,
+    caught: /not within \d+ s: .*answer/,
+  },
 };
 
 it.each(Object.entries(BROKEN_GROUPS))('a group that %s is found', async (_, broken) => {

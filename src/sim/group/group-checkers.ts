@@ -13,6 +13,8 @@
  *    runs once at a time, unless its node was given up.
  *  - group-sim/apply-once: A request is applied once, however often it is sent, and always has the
  *    same answer.
+ *  - group-sim/no-stale-reads: With standing leadership, a read sees every entry that was committed
+ *    before the read was sent.
  */
 import type { DesiredMessage } from '../../core/model/messages/messages.ts';
 import { apply } from '../../core/orchestrator/state/apply.ts';
@@ -177,6 +179,15 @@ export class GroupCheckers {
     const [known, text] = [this.#answers.get(key), JSON.stringify(answer)];
     if (known !== text)
       throw new SimulationFailure(`${key} was answered ${text}, but its entry led to ${known}`);
+  }
+
+  /** group-sim/no-stale-reads. */
+  read({ driver, machine }: ReplicaProcess, committedIndex: number): void {
+    const { index } = driver.core.logPosition;
+    if (index < committedIndex)
+      throw new SimulationFailure(
+        `${machine.name} serves a stale read: it has entry ${index} of ${committedIndex}`,
+      );
   }
 
   /**

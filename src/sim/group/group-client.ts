@@ -7,9 +7,9 @@ import type { ClientRequest } from '../../core/model/requests.ts';
 import { type ServiceSpec, serviceSpecSchema } from '../../core/model/spec/service.ts';
 import { AcknowledgedServices } from '../acknowledged-services.ts';
 import { textOf } from '../service-model.ts';
-import { isRetryable } from './gateway.ts';
 import type { GroupWorld } from './group-world.ts';
 import type { GroupReplicaMachine } from './replica-machine.ts';
+import { isRetryable } from './requests.ts';
 
 /** How long it waits for an answer before it tries another replica. */
 const RESPONSE_TIMEOUT_MS = 10_000;

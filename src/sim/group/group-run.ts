@@ -22,6 +22,7 @@ import type { GroupReplicaMachine } from './replica-machine.ts';
 const SETTLED_WITHIN_MS = 180_000;
 const REST_MS = 5_000;
 const ANSWERED_WITHIN_MS = 30_000;
+const READ_EVERY_MS = 200;
 const IDLE_MS = 20_000;
 /** The time for an election after `unseenLostAfterMs`. */
 const ELECTION_MS = 15_000;
@@ -66,6 +67,7 @@ async function play(world: GroupWorld): Promise<Omit<GroupResult, keyof RunSumma
   const { faults, faultsMs: durationMs } = knobs;
   const pauseMs = durationMs / Math.max(8, 1.5 * faults.length);
   const schedule = { faults, durationMs, pauseMs, extraMs: 0 };
+  if (knobs.leadership === 'standing') readUntil(world, clock.nowMs() + durationMs);
   await injector.injectFaults(new Prng(knobs.seed ^ 0x50e5), schedule);
   world.trace.add('world', 'all faults end');
   injector.endAll();
@@ -84,6 +86,7 @@ async function play(world: GroupWorld): Promise<Omit<GroupResult, keyof RunSumma
   await settle(world);
   await changeLeaders(world, random);
   await settle(world);
+  await readEverywhere(world);
   for (const { process } of world.replicas) if (process) world.checkers.checkState(process);
   const differences = clients.flatMap((client) => client.differences());
   if (differences.length > 0) throw new SimulationFailure(differences.join('\n'));
@@ -149,6 +152,28 @@ async function requestEverywhere(
   }
   world.replicas.forEach(request);
   await world.until(areAnswered, ANSWERED_WITHIN_MS, 'requests to all replicas are answered');
+}
+
+/** Sends reads to random replicas, to check group-sim/no-stale-reads under faults. */
+function readUntil(world: GroupWorld, endMs: number): void {
+  if (world.clock.nowMs() >= endMs) return;
+  world.read(pick(world.random, world.replicas), () => undefined);
+  world.clock.startTimer(READ_EVERY_MS, () => readUntil(world, endMs));
+}
+
+/** A read succeeds at every replica, also if the group has quiesced. */
+async function readEverywhere(world: GroupWorld): Promise<void> {
+  for (const replica of world.replicas) {
+    let isServed = false;
+    world.repeat(
+      1_000,
+      (answered) => world.read(replica, answered),
+      ({ ok }) => {
+        isServed = ok;
+      },
+    );
+    await world.until(() => isServed, ANSWERED_WITHIN_MS, `a read at ${replica.name} is served`);
+  }
 }
 
 /** No instance starts when the leader is killed, or transfers its leadership. */

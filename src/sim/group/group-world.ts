@@ -18,12 +18,12 @@ import { NodeWorld } from '../node-world.ts';
 import type { Host } from '../runtime.ts';
 import { machineName } from '../uplink-end.ts';
 import { FollowingUplink } from './following-uplink.ts';
-import { type ForwardedRequest, isRetryable, refusal } from './gateway.ts';
 import { GroupCheckers } from './group-checkers.ts';
 import type { GroupKnobs } from './group-knobs.ts';
 import { GroupParent } from './group-parent.ts';
 import { GroupNode, GroupReplicaMachine } from './replica-machine.ts';
 import type { ReplicaProcess } from './replica-process.ts';
+import { type GroupRequest, isRetryable, refusal, respond } from './requests.ts';
 
 const TOTAL = { cpuMilli: 8_000, memoryBytes: 8 * 2 ** 30, diskBytes: 10 * 2 ** 30 };
 
@@ -150,7 +150,7 @@ export class GroupWorld extends NodeWorld<GroupKnobs> {
   /** Sends a request to a replica, and its answer back. Both may get lost. */
   ask(
     to: GroupReplicaMachine,
-    request: ForwardedRequest,
+    request: GroupRequest,
     answered: (answer: RequestAnswer) => void,
   ): void {
     const { clock, knobs, random } = this;
@@ -162,7 +162,7 @@ export class GroupWorld extends NodeWorld<GroupKnobs> {
         return;
       }
       to.receive(() => {
-        process.gateway.answer(request).then(
+        respond(process, request).then(
           (answer) => {
             if (!process.lifetime.isOver) clock.startTimer(delayMs(), () => answered(answer));
           },
@@ -172,8 +172,13 @@ export class GroupWorld extends NodeWorld<GroupKnobs> {
     });
   }
 
+  /** Sends a read to a replica, and checks group-sim/no-stale-reads where it is served. */
+  read(to: GroupReplicaMachine, answered: (answer: RequestAnswer) => void): void {
+    this.ask(to, { committedIndex: this.checkers.index, by: [] }, answered);
+  }
+
   /** Forwards a request over the link between two replicas. */
-  forward(from: ReplicaProcess, to: ReplicaId, request: ForwardedRequest): Promise<RequestAnswer> {
+  forward(from: ReplicaProcess, to: ReplicaId, request: GroupRequest): Promise<RequestAnswer> {
     const target = this.replicas.find(({ name }) => name === to);
     if (!target) return Promise.resolve(refusal('unavailable'));
     const isBlocked = (): boolean => this.peers.wire(from.machine.name, to).blocked.size > 0;
@@ -205,7 +210,7 @@ export class GroupWorld extends NodeWorld<GroupKnobs> {
         const dialled = this.network.uplink(replica.name, machine.name, lifetime);
         return suspender ? suspender.uplink(dialled) : dialled;
       },
-      leaderOf: (address) => at(address)?.process?.gateway.leader()?.url ?? null,
+      leaderOf: (address) => at(address)?.process?.leader?.url ?? null,
     });
     return { uplink, addresses };
   }

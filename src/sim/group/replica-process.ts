@@ -10,14 +10,14 @@ import { integerBetween, Prng } from '../../core/base/prng.ts';
 import type { Leadership } from '../../core/model/messages/leadership.ts';
 import type { DownMessage } from '../../core/model/messages/messages.ts';
 import { Orchestrator } from '../../core/orchestrator/orchestrator.ts';
-import type { RequestAnswer } from '../../core/orchestrator/state/changes.ts';
-import type { Membership } from '../../core/raft/membership.ts';
 import { CombinedDownlink } from '../../drivers/orchestrator/combined-downlink.ts';
 import { OrchestratorDriver } from '../../drivers/orchestrator/orchestrator-driver.ts';
 import { parentOfLocalNode } from '../../drivers/replica/local-parent.ts';
 import { MembershipReconciler } from '../../drivers/replica/membership-reconciler.ts';
 import { decodeReport, encodeReport } from '../../drivers/replica/peer-attachment.ts';
 import { RaftLog } from '../../drivers/replica/raft-log.ts';
+import { RaftMembers } from '../../drivers/replica/raft-members.ts';
+import { RequestRouter } from '../../drivers/replica/request-router.ts';
 import { SwitchingUplink } from '../../drivers/replica/switching-uplink.ts';
 import { sha256 } from '../../drivers/sha256.ts';
 import type { Clock } from '../../ports/clock.ts';
@@ -29,16 +29,15 @@ import { newAgent } from '../node-machine.ts';
 import { observedLog } from '../observed-log.ts';
 import { simulatedPolicyModule } from '../policy-module.ts';
 import { shortStepsOf } from '../short-steps.ts';
-import { Gateway } from './gateway.ts';
 import type { GroupReplicaMachine } from './replica-machine.ts';
 
-export class ReplicaProcess {
+export class ReplicaProcess extends RaftMembers {
   readonly machine: GroupReplicaMachine;
   readonly lifetime: ProcessLifetime;
   readonly suspender: Suspender;
   readonly log: RaftLog;
   readonly driver: OrchestratorDriver;
-  readonly gateway: Gateway;
+  readonly router: RequestRouter;
   readonly reconciler: MembershipReconciler;
   /** The last entry that was delivered to the orchestrator. */
   deliveredIndex = 0;
@@ -52,6 +51,7 @@ export class ReplicaProcess {
   #sessions = 0;
 
   constructor(machine: GroupReplicaMachine, lifetime: ProcessLifetime, suspender: Suspender) {
+    super(machine.self.id, machine.membership);
     this.machine = machine;
     this.lifetime = lifetime;
     this.suspender = suspender;
@@ -76,15 +76,8 @@ export class ReplicaProcess {
       self.id,
     );
     this.driver = this.#createDriver(this.#createCore());
-    this.gateway = new Gateway(
-      {
-        self: self.id,
-        clock,
-        driver: this.driver,
-        log: this.log,
-        membership: () => this.membership,
-        forward: (to, question): Promise<RequestAnswer> => group.forward(this, to, question),
-      },
+    this.router = new RequestRouter(
+      { clock, core: this.driver.core, group: this, openStreams: () => 0 },
       knobs.leadership,
     );
     checkers.started(this);
@@ -95,7 +88,7 @@ export class ReplicaProcess {
     const { group, self } = machine;
     const isOnDemand = group.knobs.leadership === 'on-demand';
     const groupChanged = (): void => {
-      if (isOnDemand) this.driver.peersConnected(this.#connected());
+      if (isOnDemand) this.driver.peersConnected(this.connected);
       this.#followGroup();
     };
     return new RaftLog(
@@ -109,8 +102,10 @@ export class ReplicaProcess {
         frames: group.frames,
         attachment: () =>
           isOnDemand ? encodeReport(this.driver.core.peerReport(this.#clock.nowMs())) : null,
-        onPeerReport: (name, attachment) =>
-          this.driver.peerReported(name, must(decodeReport(attachment), 'a valid report')),
+        onPeerReport: (name, attachment) => {
+          this.driver.peerReported(name, must(decodeReport(attachment), 'a valid report'));
+          this.router.peerReported(name);
+        },
         onMembershipChanged: (membership) => {
           machine.note(
             `members ${membership.map(({ id, role }) => (role === 'voter' ? id : `(${id})`)).join(' ')}`,
@@ -183,14 +178,6 @@ export class ReplicaProcess {
     return new OrchestratorDriver(components, core);
   }
 
-  get membership(): Membership {
-    return this.log.status?.membership ?? this.machine.membership;
-  }
-
-  get isVoter(): boolean {
-    return this.membership.some(({ id, role }) => id === this.machine.name && role === 'voter');
-  }
-
   /** Whether children can connect to this replica. */
   get servesChildren(): boolean {
     return this.driver.core.leads || (this.driver.core.isServing && this.isVoter);
@@ -208,11 +195,6 @@ export class ReplicaProcess {
     this.#followGroup();
   }
 
-  /** The names of the connected replicas. */
-  #connected(): string[] {
-    return this.membership.filter(({ id }) => this.log.connected.has(id)).map(({ name }) => name);
-  }
-
   /** Connects the node in this process to the replica that serves it. */
   #followGroup(): void {
     const { machine, lifetime, suspender } = this;
@@ -220,7 +202,7 @@ export class ReplicaProcess {
     const parent = parentOfLocalNode(group.knobs.leadership, {
       self: name,
       leads: this.driver.core.leads,
-      leader: this.gateway.leader(),
+      leader: this.leader,
       group: this,
     });
     if (parent?.id === name) {
@@ -233,7 +215,7 @@ export class ReplicaProcess {
       }
       this.#uplink.switchTo(this.#remote.uplink, `${parent.name} serves it`);
     }
-    this.gateway.groupChanged();
+    this.router.groupChanged();
     this.reconciler.changed();
   }
 
