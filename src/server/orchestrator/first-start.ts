@@ -3,6 +3,7 @@
  * the operator, and the membership of the node in the same process.
  */
 import { certificateFingerprint } from '../../adapters/tls/fingerprint.ts';
+import { admitLocalNode } from '../../drivers/orchestrator/admit-local-node.ts';
 import { makeToken } from '../../adapters/tls/token-secret.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { parseToken } from '../../core/model/token.ts';
@@ -67,30 +68,11 @@ export class AdminToken implements Subsystem {
   }
 }
 
-/** The node joins like any other: with a token, which is created for it and deleted again. */
-export async function ensureLocalMember(
+/** See `admitLocalNode`. */
+export function ensureLocalMember(
   { identity, core, driver }: FirstStartComponents,
   name: string,
 ): Promise<void> {
-  if (core.state.children.has(name)) return;
-  const { publicKeyFingerprint } = identity;
-  const { id, secretHash } = makeToken(certificateFingerprint(identity.caPem));
-  await driver.submit({
-    type: 'createToken',
-    id,
-    secretHash,
-    role: 'worker',
-    expiresAtMs: null,
-    uses: 1,
-  });
-  const joined = await driver.submit({
-    type: 'registerChild',
-    kind: 'node',
-    name,
-    publicKeyFingerprint,
-    tokenId: id,
-    secretHash,
-  });
-  if (!joined.ok) throw new CodedError(joined.error.code, joined.error.what);
-  await driver.submit({ type: 'revokeToken', id });
+  const newToken = () => makeToken(certificateFingerprint(identity.caPem));
+  return admitLocalNode({ core, driver, newToken }, name, identity.publicKeyFingerprint);
 }

@@ -17,7 +17,7 @@ import {
 } from '../../adapters/tls/secure-server.ts';
 import type { ErrorCode } from '../../core/model/errors.ts';
 import type { GroupView } from '../../core/model/views/replicas.ts';
-import { type Membership, type Replica, type ReplicaId } from '../../core/raft/membership.ts';
+import type { Membership, Replica, ReplicaId } from '../../core/raft/membership.ts';
 import { MembershipReconciler } from '../../drivers/replica/membership-reconciler.ts';
 import { decodeReport, encodeReport } from '../../drivers/replica/peer-attachment.ts';
 import { RaftLog } from '../../drivers/replica/raft-log.ts';

@@ -56,7 +56,7 @@ export async function runNode(
   settings: NodeSettings,
 ): Promise<NodeParts> {
   if (settings.profile.parent?.isFree) {
-    const { startPoolNode } = await import('../../features/micro-clouds/node/pool-node.ts'); // ordinary workers need no home
+    const { startPoolNode } = await import('../../features/micro-clouds/node/start-pool-node.ts'); // ordinary workers need no home
     return startPoolNode(components, settings);
   }
   if (!settings.profile.orchestrates)

@@ -1,63 +1,50 @@
 /**
  * A node with a home. It waits there while it is free, and works in a formed cluster while it
  * belongs to one. `features/micro-clouds/core/node-life.ts` decides, and this file carries it out
- * within one process (ADR 0025).
+ * within one process (ADR 0025). The class does no I/O of its own, so the simulation runs it too.
  */
-import * as z from 'zod/mini';
 import { SerialQueue } from '../../../async/serial-queue.ts';
 import { unreachable } from '../../../core/base/assert.ts';
-import { parseJson } from '../../../core/base/parse-json.ts';
-import { tolerant } from '../../../core/model/compatibility.ts';
 import { CodedError, type ErrorCode } from '../../../core/model/errors.ts';
 import { reportedReason } from '../../../core/model/messages/messages.ts';
 import { WakeTimer } from '../../../drivers/wake-timer.ts';
-import type { Store } from '../../../ports/store.ts';
-import { readText, writeText } from '../../../server/documents.ts';
-import { openMembership, type ParentMembership } from '../../../server/membership.ts';
-import {
-  type NodeComponents,
-  type NodeParts,
-  type NodeSettings,
-  runNode,
-} from '../../../server/up/run-node.ts';
-import type { RunningAgent } from '../../../server/worker/agent.ts';
-import { runWorker } from '../../../server/worker/worker.ts';
-import { type Formation, formationAnswerSchema, formationSchema } from '../core/formation.ts';
+import type { Clock } from '../../../ports/clock.ts';
+import type { Logger } from '../../../ports/logger.ts';
+import type { Formation } from '../core/formation.ts';
 import { NodeLife, type NodeLifeEffect, type NodeLifeInput } from '../core/node-life.ts';
 import type { ClusterPart, NodePart } from '../core/node-part.ts';
-import { ClusterFolder } from './cluster-folder.ts';
+import type { ClusterListener } from './cluster-listener.ts';
 
-const FORMATION = 'formation.json';
-
-export async function startPoolNode(
-  components: NodeComponents,
-  settings: NodeSettings,
-): Promise<NodeParts> {
-  const { name, parent } = settings.profile;
-  if (!parent)
-    throw new CodedError(
-      'data_dir_corrupt',
-      'this free node has no record of the orchestrator that it joined',
-    );
-  const home = await openMembership(components, { name, parent });
-  const node = new NodeWithHome({ ...components, home }, settings);
-  try {
-    const { isRefused } = await node.start();
-    return { runtimes: node.runtimes, api: null, isRefused, stop: () => node.stop() };
-  } catch (error) {
-    home.close();
-    throw error;
-  }
+export interface RunningPart {
+  stop(): Promise<void>;
 }
 
-type NodeWithHomeComponents = NodeComponents & { readonly home: ParentMembership };
-type RunningPart = Omit<NodeParts, 'api'>;
+/** Operations reject with a `CodedError` when they fail. */
+export interface PoolNodeComponents<Profile, Running extends RunningPart> {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  /** Stores the formation of the node's cluster. The file is absent while the node is free. */
+  readonly formationFile: {
+    read(): Promise<Formation | null>;
+    write(formation: Formation): Promise<void>;
+    remove(): Promise<void>;
+  };
+  /** See `ClusterFolder`. */
+  readonly folder: { enter(part: ClusterPart): Promise<Profile>; leave(): Promise<void> };
+  readonly home: {
+    /** Resolves with null if the node belongs to no cluster. */
+    readFormation(): Promise<Formation | null>;
+    reportProblem(problem: { readonly number: number; readonly reason: string }): Promise<unknown>;
+  };
+  readonly startFree: (listener: ClusterListener) => Promise<Running>;
+  readonly startMember: (part: ClusterPart, profile: Profile, listener: ClusterListener) => Promise<Running>;
+  /** Called when the node cannot continue. The process should exit. */
+  readonly onFailure: (error: Error) => void;
+}
 
-class NodeWithHome {
-  readonly #components: NodeWithHomeComponents;
-  readonly #settings: NodeSettings;
+export class PoolNode<Profile, Running extends RunningPart> {
+  readonly #components: PoolNodeComponents<Profile, Running>;
   readonly #life: NodeLife;
-  readonly #cluster: ClusterFolder;
   /** Serialises changes of the node's part. */
   readonly #changes = new SerialQueue();
   /**
@@ -66,14 +53,13 @@ class NodeWithHome {
    */
   readonly #folderChanges = new SerialQueue();
   readonly #timer: WakeTimer;
-  #running: RunningPart | null = null;
+  #running: Running | null = null;
   #isStopped = false;
 
-  constructor(components: NodeWithHomeComponents, settings: NodeSettings) {
+  /** `name`: the node's name at its home. */
+  constructor(components: PoolNodeComponents<Profile, Running>, name: string) {
     this.#components = components;
-    this.#settings = settings;
-    this.#life = new NodeLife(settings.profile.name);
-    this.#cluster = new ClusterFolder(components, settings.directory, settings.profile);
+    this.#life = new NodeLife(name);
     this.#timer = new WakeTimer(
       components.clock,
       () => this.#life.nextWakeMs(),
@@ -81,20 +67,21 @@ class NodeWithHome {
     );
   }
 
-  get runtimes(): RunningAgent['runtimes'] {
-    return this.#running?.runtimes ?? [];
+  /** Null while the node changes its part. */
+  get running(): Running | null {
+    return this.#running;
   }
 
   /** Runs the part that the node had last. */
-  async start(): Promise<RunningPart> {
-    const formation = await readFormation(this.#components.store);
+  async start(): Promise<Running> {
+    const formation = await this.#components.formationFile.read();
     const [first] = this.#life.step(this.#components.clock.elapsedMs(), {
       type: 'restored',
       formation,
     });
     if (first?.type !== 'run') throw new Error('a restored node runs a part');
     // A crash may have left the folder of a cluster that the node does not belong to.
-    if (first.part.kind === 'free') await this.#cluster.leave();
+    if (first.part.kind === 'free') await this.#components.folder.leave();
     const running = await this.#changes.run(() => this.#run(first.part));
     this.#step({ type: 'started' });
     return running;
@@ -104,14 +91,13 @@ class NodeWithHome {
     this.#isStopped = true;
     this.#timer.cancel();
     await this.#changes.run(async () => this.#running?.stop());
-    this.#components.home.close();
   }
 
   #step(input: NodeLifeInput): void {
     if (this.#isStopped) return;
     const nowMs = this.#components.clock.elapsedMs();
     for (const effect of this.#life.step(nowMs, input))
-      this.#carryOut(effect).catch(this.#settings.onFailure);
+      this.#carryOut(effect).catch(this.#components.onFailure);
     this.#timer.set();
   }
 
@@ -121,10 +107,10 @@ class NodeWithHome {
         this.#step(await this.#enter(effect.part));
         return;
       case 'run':
-        this.#step(await this.#changes.run(() => this.#change(effect)));
+        this.#step(await this.#changes.run(() => this.#change(effect.part)));
         return;
       case 'cleanUp':
-        await this.#folderChanges.run(() => this.#cluster.leave());
+        await this.#folderChanges.run(() => this.#components.folder.leave());
         return;
       case 'reportProblem':
         await this.#reportProblem(effect);
@@ -139,7 +125,7 @@ class NodeWithHome {
 
   async #enter(part: ClusterPart): Promise<NodeLifeInput> {
     try {
-      await this.#folderChanges.run(() => this.#cluster.enter(part));
+      await this.#folderChanges.run(() => this.#components.folder.enter(part));
       return { type: 'entered', part };
     } catch (error) {
       if (!(error instanceof CodedError)) throw error;
@@ -149,20 +135,17 @@ class NodeWithHome {
     }
   }
 
-  async #change({
-    formation,
-    part,
-  }: Extract<NodeLifeEffect, { type: 'run' }>): Promise<NodeLifeInput> {
+  async #change(part: NodePart): Promise<NodeLifeInput> {
     if (this.#isStopped) return { type: 'timePassed' };
     await this.#running?.stop();
     this.#running = null;
-    const { store } = this.#components;
+    const { formationFile } = this.#components;
     if (part.kind === 'free') {
-      await store.remove(FORMATION); // possible also on a full disk
-      await this.#folderChanges.run(() => this.#cluster.leave());
+      await formationFile.remove(); // possible also on a full disk
+      await this.#folderChanges.run(() => this.#components.folder.leave());
     }
     try {
-      if (part.kind !== 'free') await writeText(store, FORMATION, JSON.stringify({ formation }));
+      if (part.kind !== 'free') await formationFile.write(part.formation);
       await this.#run(part);
       return { type: 'started' };
     } catch (error) {
@@ -171,30 +154,20 @@ class NodeWithHome {
     }
   }
 
-  async #run(part: NodePart): Promise<RunningPart> {
-    const { home, ...components } = this.#components;
-    const settings: NodeSettings = {
-      ...this.#settings,
-      cluster: {
-        formationReceived: (formation) => this.#step({ type: 'formationReceived', formation }),
-        connectionChanged: (isConnected) => this.#step({ type: 'connectionChanged', isConnected }),
-        homeLinkChanged: (isLost) => this.#step({ type: 'homeLinkChanged', isLost }),
-      },
+  async #run(part: NodePart): Promise<Running> {
+    const { folder, logger, startFree, startMember } = this.#components;
+    const listener: ClusterListener = {
+      formationReceived: (formation) => this.#step({ type: 'formationReceived', formation }),
+      connectionChanged: (isConnected) => this.#step({ type: 'connectionChanged', isConnected }),
+      homeLinkChanged: (isLost) => this.#step({ type: 'homeLinkChanged', isLost }),
     };
-    this.#running =
-      part.kind === 'free'
-        ? await runWorker({ ...components, membership: home }, settings)
-        : await runNode(
-            { ...components, store: this.#cluster.store },
-            {
-              ...settings,
-              profile: await this.#folderChanges.run(() => this.#cluster.enter(part)),
-              directory: this.#cluster.directory,
-              formation: part.formation,
-            },
-          );
+    if (part.kind === 'free') this.#running = await startFree(listener);
+    else {
+      const profile = await this.#folderChanges.run(() => folder.enter(part));
+      this.#running = await startMember(part, profile, listener);
+    }
     const place = part.kind === 'free' ? 'free' : `a ${part.kind} of ${part.formation.cluster}`;
-    components.logger.info({}, `this node is ${place}`);
+    logger.info({}, `this node is ${place}`);
     return this.#running;
   }
 
@@ -206,13 +179,13 @@ class NodeWithHome {
     const { home, logger } = this.#components;
     const { number, reason } = problem;
     logger.warn({ formation: number, problem: reason }, 'cannot join the cluster');
-    await home.request('POST', '/v1/formation/problem', { number, reason }).catch(() => undefined);
+    await home.reportProblem({ number, reason }).catch(() => undefined);
   }
 
   async #askHome(): Promise<Formation | null | undefined> {
     const { home, logger } = this.#components;
     try {
-      return formationAnswerSchema.parse(await home.request('GET', '/v1/formation')).formation;
+      return await home.readFormation();
     } catch (error) {
       logger.info(
         { problem: String(error) },
@@ -238,13 +211,3 @@ const TEMPORARY: readonly ErrorCode[] = [
   ...(['unreachable', 'unavailable', 'not_leading', 'no_quorum'] as const),
   ...(['token_unknown', 'wrong_role'] as const),
 ];
-
-const storedSchema = z.object({ formation: z.nullable(tolerant(formationSchema)) });
-
-async function readFormation(store: Store): Promise<Formation | null> {
-  const text = await readText(store, FORMATION);
-  if (text === null) return null;
-  const stored = storedSchema.safeParse(parseJson(text));
-  if (!stored.success) throw new CodedError('data_dir_corrupt', FORMATION);
-  return stored.data.formation;
-}

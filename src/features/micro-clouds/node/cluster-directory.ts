@@ -1,0 +1,119 @@
+/** The files of a `ClusterFolder` in the data directory, and the requests that obtain them. */
+import { randomBytes } from 'node:crypto';
+import { rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { FileStore } from '../../../adapters/file-store/store.ts';
+import { makeCertificateRequest } from '../../../adapters/tls/certificate-request.ts';
+import { certificateFingerprint } from '../../../adapters/tls/fingerprint.ts';
+import { serverNames } from '../../../adapters/tls/server-names.ts';
+import { joinResponseSchema } from '../../../core/model/messages/join.ts';
+import type { Clock } from '../../../ports/clock.ts';
+import type { Store } from '../../../ports/store.ts';
+import {
+  join as joinCluster,
+  type ParentMembership,
+  readMemberKey,
+  writeMemberKey,
+  writeParentIdentity,
+} from '../../../server/membership.ts';
+import { ReplicaIdentity, writeReplicaKey } from '../../../server/replica/replica-identity.ts';
+import { joinAsReplica } from '../../../server/up/join.ts';
+import { parseListen, portUrl } from '../../../server/up/listen.ts';
+import { type Profile, readProfile, writeProfile } from '../../../server/up/profile.ts';
+import type { FoundRequest } from '../core/formation.ts';
+import type { ClusterPart } from '../core/node-part.ts';
+import type { ClusterFiles, JoiningPart } from './cluster-folder.ts';
+
+export interface ClusterDirectoryComponents {
+  readonly clock: Clock;
+  /** The membership at home, whose key the cluster knows. */
+  readonly home: Pick<ParentMembership, 'keyPem' | 'parentUrl' | 'request'>;
+}
+
+export class ClusterDirectory implements ClusterFiles<Profile> {
+  readonly directory: string;
+  readonly store: Store;
+  readonly #components: ClusterDirectoryComponents;
+  readonly #homeProfile: Profile;
+
+  /** `directory`: the data directory of the node. */
+  constructor(components: ClusterDirectoryComponents, directory: string, homeProfile: Profile) {
+    this.directory = join(directory, 'cluster');
+    this.store = new FileStore(join(this.directory, 'documents'));
+    this.#components = components;
+    this.#homeProfile = homeProfile;
+  }
+
+  newProfile(): Profile {
+    const { group: _, ...settings } = this.#homeProfile;
+    return { ...settings, uid: randomBytes(8).toString('hex') };
+  }
+
+  readProfile(): Promise<Profile | null> {
+    return readProfile(this.store);
+  }
+
+  writeProfile(profile: Profile): Promise<void> {
+    return writeProfile(this.store, profile);
+  }
+
+  async remove(): Promise<void> {
+    await rm(this.directory, { recursive: true, force: true });
+  }
+
+  async joinAsWorker(profile: Profile, { meetingPoint }: JoiningPart): Promise<Profile> {
+    const { clock, home } = this.#components;
+    const { caFingerprint, url } = meetingPoint;
+    await writeMemberKey(this.store, home.keyPem);
+    const request = { url, token: '', caFingerprint, name: profile.name, nowMs: clock.nowMs() };
+    return { ...profile, parent: await joinCluster(this.store, { ...request, kind: 'node' }) };
+  }
+
+  async joinAsVoter(profile: Profile, { meetingPoint }: JoiningPart): Promise<Profile> {
+    const { clock, home } = this.#components;
+    const { caFingerprint, url } = meetingPoint;
+    await writeReplicaKey(this.store, home.keyPem);
+    const components = { store: this.store, clock };
+    return joinAsReplica(components, profile, { url, token: '', caFingerprint, role: 'voter' });
+  }
+
+  /**
+   * Creates the cluster's own CA, and its own key for connecting to its home. A retry after a lost
+   * response reuses both.
+   */
+  async found(profile: Profile, { formation }: ClusterPart): Promise<Profile> {
+    const { clock, home } = this.#components;
+    await writeReplicaKey(this.store, home.keyPem);
+    const keyPem = await readMemberKey(this.store);
+    const { caPem } = await ReplicaIdentity.open(
+      this.store,
+      {
+        id: profile.uid,
+        name: profile.name,
+        serverNames: serverNames(profile.advertise),
+        lifetimeMs: undefined,
+      },
+      clock.nowMs(),
+    );
+    const { cluster, firstNumber } = formation;
+    const request: FoundRequest = {
+      number: firstNumber,
+      url: portUrl(profile, parseListen(profile.listen).port),
+      caFingerprint: certificateFingerprint(caPem),
+      csrPem: makeCertificateRequest(keyPem, cluster),
+    };
+    const answer = joinResponseSchema.parse(
+      await home.request('POST', '/v1/formation/found', request),
+    );
+    const { broker, certificatePem, orchestratorName } = answer;
+    const parent = { url: home.parentUrl(), name: orchestratorName };
+    await writeParentIdentity(this.store, {
+      ...parent,
+      keyPem,
+      certificatePem,
+      caPem: answer.caPem,
+      ...(broker === undefined ? {} : { broker }),
+    });
+    return (await readProfile(this.store)) ?? profile;
+  }
+}

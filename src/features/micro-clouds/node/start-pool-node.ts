@@ -1,0 +1,74 @@
+/** Runs a `PoolNode` with real files, HTTP requests to its home, and real parts. */
+import * as z from 'zod/mini';
+import { parseJson } from '../../../core/base/parse-json.ts';
+import { tolerant } from '../../../core/model/compatibility.ts';
+import { CodedError } from '../../../core/model/errors.ts';
+import type { Store } from '../../../ports/store.ts';
+import { readText, writeText } from '../../../server/documents.ts';
+import { openMembership } from '../../../server/membership.ts';
+import type { Profile } from '../../../server/up/profile.ts';
+import { type NodeComponents, type NodeParts, type NodeSettings, runNode } from '../../../server/up/run-node.ts';
+import { runWorker } from '../../../server/worker/worker.ts';
+import { type Formation, formationAnswerSchema, formationSchema } from '../core/formation.ts';
+import { ClusterDirectory } from './cluster-directory.ts';
+import { ClusterFolder } from './cluster-folder.ts';
+import { PoolNode } from './pool-node.ts';
+
+const FORMATION = 'formation.json';
+
+export async function startPoolNode(
+  components: NodeComponents,
+  settings: NodeSettings,
+): Promise<NodeParts> {
+  const { clock, logger, store } = components;
+  const { name, parent } = settings.profile;
+  if (!parent) throw new CodedError('data_dir_corrupt', 'this free node has no record of the orchestrator that it joined');
+  const home = await openMembership(components, { name, parent });
+  const files = new ClusterDirectory({ clock, home }, settings.directory, settings.profile);
+  const node = new PoolNode<Profile, Omit<NodeParts, 'api'>>(
+    {
+      clock,
+      logger,
+      formationFile: {
+        read: () => readFormation(store),
+        write: (formation) => writeText(store, FORMATION, JSON.stringify({ formation })),
+        remove: () => store.remove(FORMATION),
+      },
+      folder: new ClusterFolder(files, settings.profile.labels),
+      home: {
+        readFormation: async () =>
+          formationAnswerSchema.parse(await home.request('GET', '/v1/formation')).formation,
+        reportProblem: (problem) => home.request('POST', '/v1/formation/problem', problem),
+      },
+      startFree: (cluster) => runWorker({ ...components, membership: home }, { ...settings, cluster }),
+      startMember: ({ formation }, profile, cluster) =>
+        runNode(
+          { ...components, store: files.store },
+          { ...settings, cluster, profile, directory: files.directory, formation },
+        ),
+      onFailure: settings.onFailure,
+    },
+    name,
+  );
+  const stop = async () => {
+    await node.stop();
+    home.close();
+  };
+  try {
+    const { isRefused } = await node.start();
+    return { runtimes: node.running?.runtimes ?? [], api: null, isRefused, stop };
+  } catch (error) {
+    home.close();
+    throw error;
+  }
+}
+
+const storedSchema = z.object({ formation: z.nullable(tolerant(formationSchema)) });
+
+async function readFormation(store: Store): Promise<Formation | null> {
+  const text = await readText(store, FORMATION);
+  if (text === null) return null;
+  const stored = storedSchema.safeParse(parseJson(text));
+  if (!stored.success) throw new CodedError('data_dir_corrupt', FORMATION);
+  return stored.data.formation;
+}
