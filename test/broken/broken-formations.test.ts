@@ -1,7 +1,7 @@
 /**
  * Programs that each send one message that the protocol of formations does not allow
- * (src/features/micro-clouds/core/protocol/formation.ts). The monitor of the simulation has to find
- * each.
+ * (src/features/micro-clouds/core/protocol/formation.ts), or whose nodes mishandle their files. The
+ * simulation has to find each.
  */
 import { expect, it } from 'vitest';
 import { firstFound, loadBroken, type SourceFault, seedsUpTo } from '../sim/broken-program.ts';
@@ -30,6 +30,18 @@ const BROKEN_FORMATIONS: Readonly<Record<string, BrokenFormation>> = {
     find: 'if (formation.founder === node)',
     replace: 'if (formation.founder !== undefined)',
     caught: /does not allow "n\d → home: founded"/,
+  },
+  'a node that forgets its cluster when it restarts': {
+    file: 'src/features/micro-clouds/node/pool-node.ts',
+    find: "if (part.kind !== 'free') await formationFile.write(part.formation);",
+    replace: '',
+    caught: /has lost its certificate authority/,
+  },
+  'a node that joins its cluster again at every start': {
+    file: 'src/features/micro-clouds/node/cluster-folder.ts',
+    find: 'isMember && hasEntered(stored, part)',
+    replace: 'false',
+    caught: /cannot restart/,
   },
 };
 

@@ -26,7 +26,7 @@ export function whyNotFormed(world: FormationWorld): readonly string[] {
 
 function checkMachine(
   { core, nowMs }: CoreProcess,
-  { folder, name, process }: PoolMachine,
+  { folder, name, process, profile }: PoolMachine,
 ): readonly string[] {
   const holder = core.state.part(Formations).holderOf(name);
   const place = process?.part?.kind === 'free' ? null : folder?.group.name;
@@ -35,7 +35,7 @@ function checkMachine(
     return [`${name} is in ${place}, and belongs to ${holder?.cluster}`];
   if (place !== null) return [];
   const isAtHome = core.viewContext(nowMs).observations.hasSession(name);
-  if (folder) return [`${name} is free, and has a folder of ${folder.group.name}`];
+  if (folder || profile) return [`${name} is free, and has the folder of a cluster`];
   return isAtHome ? [] : [`${name} is free, and not connected`];
 }
 
@@ -54,10 +54,10 @@ function checkCluster(
   if (!cluster.isSettled) return [`${name} is not complete: ${describe(home, name)}`];
   if (members.length !== planned.members.length)
     return [`${name} has ${members.length} of ${planned.members.length} nodes`];
-  const folders = members.map(({ node }) => machines.find((one) => one.name === node)?.folder);
-  const [group] = folders.map((folder) => folder?.group);
+  const nodes = members.map(({ node }) => machines.find((one) => one.name === node));
+  const group = nodes[0]?.folder?.group;
   if (!group?.leader) return [`${name} has no leader`];
-  if (folders.some((folder) => folder?.group !== group || folder.firstNumber !== firstNumber))
+  if (nodes.some((one) => one?.folder?.group !== group || one.profile?.formation !== firstNumber))
     return [`${name} consists of several clusters`];
   const children = [...group.leader.core.state.children.values()].map(({ record }) => record.name);
   const outsiders = children.filter((child) => !members.some((member) => member.name === child));

@@ -14,8 +14,8 @@ import type { FormationKnobs } from './formation-knobs.ts';
 import { FormationMonitor } from './formation-monitor.ts';
 import type { FormedGroup } from './formed-group.ts';
 import { Home } from './home.ts';
-import { urlOf } from './node-process.ts';
 import { PoolMachine } from './pool-machine.ts';
+import { urlOf } from './simulated-cluster-files.ts';
 
 const START_MS = Date.UTC(2026, 0, 1);
 /** Without an answer, a client gives up after this time. */

@@ -5,6 +5,8 @@
  */
 import { must } from '../../core/base/assert.ts';
 import { chance, pick } from '../../core/base/prng.ts';
+import type { ClientRequest } from '../../core/model/requests.ts';
+import type { RequestAnswer } from '../../core/orchestrator/state/changes.ts';
 import {
   applyChange,
   type Membership,
@@ -15,6 +17,7 @@ import {
 } from '../../core/raft/membership.ts';
 import { nextGroupStep } from '../../core/raft/next-group-step.ts';
 import { Formations } from '../../features/micro-clouds/core/orchestrator/formations.ts';
+import { admitLocalNode } from '../../drivers/orchestrator/admit-local-node.ts';
 import { SimulationFailure } from '../kernel/failure.ts';
 import { CoreProcess, SharedLog } from './core-process.ts';
 import type { FormationWorld } from './formation-world.ts';
@@ -89,10 +92,10 @@ export class FormedGroup {
     );
   }
 
-  #lead({ folder, formation, name: machine, process }: PoolMachine): void {
+  #lead({ formation, name: machine, process }: PoolMachine): void {
     this.#ticksWithoutLeader = 0;
     const self = must(
-      this.members.find(({ id }) => id === folder?.replica),
+      this.members.find(({ id }) => id === process?.replica),
       `a replica on ${machine}`,
     );
     this.#world.trace.add(this.name, `is led by ${machine}`);
@@ -113,7 +116,7 @@ export class FormedGroup {
       parentChanged: (isLost) => process?.homeLinkChanged(isLost),
     });
     this.#tellVoters(this.leader);
-    this.#admitLocalNode(this.leader, name, machine);
+    this.#prepare(this.leader, name, machine);
   }
 
   #endLeader(hasCrashed = false): void {
@@ -124,27 +127,16 @@ export class FormedGroup {
     this.#world.machine(machine).process?.homeLinkChanged(false);
   }
 
-  /** As server/orchestrator/first-start.ts does. */
-  #admitLocalNode(leader: CoreProcess, name: string, machine: string): void {
-    const { children, services } = leader.core.state;
-    const ignore = () => undefined;
-    if (!children.has(name)) {
-      const id = this.#world.newId('token');
-      const token = { id, secretHash: 'h', expiresAtMs: null, uses: 1 };
-      leader.request({ type: 'createToken', role: 'worker', ...token }, ignore);
-      leader.request(
-        {
-          type: 'registerChild',
-          kind: 'node',
-          name,
-          publicKeyFingerprint: machine,
-          tokenId: id,
-          secretHash: 'h',
-        },
-        ignore,
-      );
-    }
-    if (!services.has(OWN_SERVICE)) leader.request(this.#world.service(OWN_SERVICE, 1), ignore);
+  /** Admits the leader's own node, and applies the service of the cluster's users. */
+  #prepare(leader: CoreProcess, name: string, machine: string): void {
+    const { core } = leader;
+    const submit = (request: ClientRequest) =>
+      new Promise<RequestAnswer>((resolve) => leader.request(request, resolve));
+    const newToken = () => ({ id: this.#world.newId('token'), secretHash: 'h' });
+    admitLocalNode({ core, driver: { submit }, newToken }, name, machine).catch((error: unknown) =>
+      this.#world.fail(error),
+    );
+    if (!core.state.services.has(OWN_SERVICE)) void submit(this.#world.service(OWN_SERVICE, 1));
   }
 
   /**
@@ -169,7 +161,7 @@ export class FormedGroup {
   }
 
   #changeMembers(leader: CoreProcess): void {
-    const self = must(this.#world.machine(leader.machine).folder?.replica, 'a replica');
+    const self = must(this.#world.machine(leader.machine).process?.replica, 'a replica');
     const commit = this.#log.index;
     const running = this.members.filter(({ id }) => {
       const machine = this.machineOf(id);

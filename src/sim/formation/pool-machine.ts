@@ -1,29 +1,22 @@
-/**
- * A simulated machine of the pool. It has stored where it belongs, as in
- * features/micro-clouds/node/pool-node.ts, and a folder for its present cluster, as in
- * features/micro-clouds/node/cluster-folder.ts.
- */
+/** A simulated machine of the pool, with the files that outlive its processes. */
 import type { Formation } from '../../features/micro-clouds/core/formation.ts';
+import type { MemberProfile } from '../../features/micro-clouds/node/cluster-folder.ts';
 import type { FormationWorld } from './formation-world.ts';
 import type { FormedGroup } from './formed-group.ts';
 import { NodeProcess } from './node-process.ts';
 import { AgentDocuments } from './simulated-agent.ts';
 
+export interface SimulatedProfile extends MemberProfile {
+  /** The id of a replica on this machine. */
+  readonly uid: string;
+}
+
+/** The keys and documents that a node has in a cluster. */
 export interface SimulatedFolder {
-  readonly firstNumber: number;
-  /** The name of the node in the cluster. */
-  readonly name: string;
-  labels: Readonly<Record<string, string>>;
   readonly group: FormedGroup;
   readonly documents: AgentDocuments;
-  /** The id of a replica here. Repeated attempts to join have the same. */
-  readonly uid: string;
   /** Whether it has the key of the certificate authority. */
   holdsAuthority: boolean;
-  /** Null: the node is no replica of the orchestrator. */
-  replica: string | null;
-  /** Whether the cluster has admitted the node, or the home the cluster of a founder. */
-  isAdmitted: boolean;
 }
 
 export class PoolMachine {
@@ -33,6 +26,8 @@ export class PoolMachine {
   /** Its documents as a free node. */
   readonly home = new AgentDocuments();
   formation: Formation | null = null;
+  /** Its settings in its cluster. */
+  profile: SimulatedProfile | null = null;
   folder: SimulatedFolder | null = null;
   process: NodeProcess | null = null;
   /** Its parts in clusters cannot start: their port is in use. */
