@@ -3,11 +3,11 @@
  * the operator, and the membership of the node in the same process.
  */
 import { certificateFingerprint } from '../../adapters/tls/fingerprint.ts';
-import { admitLocalNode } from '../../drivers/orchestrator/admit-local-node.ts';
 import { makeToken } from '../../adapters/tls/token-secret.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { parseToken } from '../../core/model/token.ts';
 import type { Orchestrator } from '../../core/orchestrator/orchestrator.ts';
+import { admitLocalNode } from '../../drivers/orchestrator/admit-local-node.ts';
 import type { OrchestratorDriver } from '../../drivers/orchestrator/orchestrator-driver.ts';
 import type { Store } from '../../ports/store.ts';
 import { readText, writeText } from '../documents.ts';

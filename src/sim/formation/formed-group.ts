@@ -16,8 +16,8 @@ import {
   votersOf,
 } from '../../core/raft/membership.ts';
 import { nextGroupStep } from '../../core/raft/next-group-step.ts';
-import { Formations } from '../../features/micro-clouds/core/orchestrator/formations.ts';
 import { admitLocalNode } from '../../drivers/orchestrator/admit-local-node.ts';
+import { Formations } from '../../features/micro-clouds/core/orchestrator/formations.ts';
 import { SimulationFailure } from '../kernel/failure.ts';
 import { CoreProcess, SharedLog } from './core-process.ts';
 import type { FormationWorld } from './formation-world.ts';

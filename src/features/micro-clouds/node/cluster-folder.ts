@@ -58,7 +58,7 @@ export class ClusterFolder<Profile extends MemberProfile> {
     const entered =
       isMember && hasEntered(stored, part)
         ? present
-        : await this.#join(part, { ...present, orchestrates: kind !== 'worker' });
+        : await this.#join(part, { ...present, orchestrates: kind !== 'worker' }, isMember);
     if (!isEqual(entered, stored)) await this.#files.writeProfile(entered);
     return entered;
   }
@@ -97,7 +97,7 @@ export class ClusterFolder<Profile extends MemberProfile> {
     };
   }
 
-  async #join(part: ClusterPart, profile: Profile): Promise<Profile> {
+  async #join(part: ClusterPart, profile: Profile, isStored: boolean): Promise<Profile> {
     if (part.kind === 'founder') {
       await this.#files.writeProfile(profile);
       return this.#files.found(profile, part);
@@ -106,8 +106,9 @@ export class ClusterFolder<Profile extends MemberProfile> {
     // A worker that becomes a voter had the cluster as its parent. The other voters tell it where
     // the home of the cluster is.
     const ofVoter = { ...profile, parent: null };
-    // A retry after a lost response must use the same id.
-    await this.#files.writeProfile(ofVoter);
+    // A retry after a lost response must use the same id. A worker's profile already has the id,
+    // and stays as it is until the node has joined, so that the worker can restart offline.
+    if (!isStored) await this.#files.writeProfile(ofVoter);
     return this.#files.joinAsVoter(ofVoter, part);
   }
 }
@@ -116,7 +117,10 @@ export class ClusterFolder<Profile extends MemberProfile> {
  * A node may have stopped before the cluster knew it, and a founder before its home knew the
  * cluster. A worker may become a voter.
  */
-function hasEntered({ group, orchestrates, parent }: MemberProfile, { kind }: ClusterPart): boolean {
+function hasEntered(
+  { group, orchestrates, parent }: MemberProfile,
+  { kind }: ClusterPart,
+): boolean {
   if (kind === 'founder') return parent !== null;
   return (parent !== null || group !== undefined) && (kind === 'worker' || orchestrates);
 }

@@ -37,7 +37,11 @@ export interface PoolNodeComponents<Profile, Running extends RunningPart> {
     reportProblem(problem: { readonly number: number; readonly reason: string }): Promise<unknown>;
   };
   readonly startFree: (listener: ClusterListener) => Promise<Running>;
-  readonly startMember: (part: ClusterPart, profile: Profile, listener: ClusterListener) => Promise<Running>;
+  readonly startMember: (
+    part: ClusterPart,
+    profile: Profile,
+    listener: ClusterListener,
+  ) => Promise<Running>;
   /** Called when the node cannot continue. The process should exit. */
   readonly onFailure: (error: Error) => void;
 }

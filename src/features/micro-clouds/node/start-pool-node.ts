@@ -7,7 +7,12 @@ import type { Store } from '../../../ports/store.ts';
 import { readText, writeText } from '../../../server/documents.ts';
 import { openMembership } from '../../../server/membership.ts';
 import type { Profile } from '../../../server/up/profile.ts';
-import { type NodeComponents, type NodeParts, type NodeSettings, runNode } from '../../../server/up/run-node.ts';
+import {
+  type NodeComponents,
+  type NodeParts,
+  type NodeSettings,
+  runNode,
+} from '../../../server/up/run-node.ts';
 import { runWorker } from '../../../server/worker/worker.ts';
 import { type Formation, formationAnswerSchema, formationSchema } from '../core/formation.ts';
 import { ClusterDirectory } from './cluster-directory.ts';
@@ -22,7 +27,11 @@ export async function startPoolNode(
 ): Promise<NodeParts> {
   const { clock, logger, store } = components;
   const { name, parent } = settings.profile;
-  if (!parent) throw new CodedError('data_dir_corrupt', 'this free node has no record of the orchestrator that it joined');
+  if (!parent)
+    throw new CodedError(
+      'data_dir_corrupt',
+      'this free node has no record of the orchestrator that it joined',
+    );
   const home = await openMembership(components, { name, parent });
   const files = new ClusterDirectory({ clock, home }, settings.directory, settings.profile);
   const node = new PoolNode<Profile, Omit<NodeParts, 'api'>>(
@@ -40,7 +49,8 @@ export async function startPoolNode(
           formationAnswerSchema.parse(await home.request('GET', '/v1/formation')).formation,
         reportProblem: (problem) => home.request('POST', '/v1/formation/problem', problem),
       },
-      startFree: (cluster) => runWorker({ ...components, membership: home }, { ...settings, cluster }),
+      startFree: (cluster) =>
+        runWorker({ ...components, membership: home }, { ...settings, cluster }),
       startMember: ({ formation }, profile, cluster) =>
         runNode(
           { ...components, store: files.store },
