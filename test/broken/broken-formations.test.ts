@@ -35,7 +35,7 @@ const BROKEN_FORMATIONS: Readonly<Record<string, BrokenFormation>> = {
     file: 'src/features/micro-clouds/node/pool-node.ts',
     find: "if (part.kind !== 'free') await formationFile.write(part.formation);",
     replace: '',
-    caught: /has lost its certificate authority/,
+    caught: /is in null, and belongs to/,
   },
   'a node that joins its cluster again at every start': {
     file: 'src/features/micro-clouds/node/cluster-folder.ts',

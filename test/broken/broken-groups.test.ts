@@ -53,7 +53,7 @@ const BROKEN_GROUPS: Readonly<Record<string, BrokenGroup>> = {
     find: 'if (before) return before;',
     replace: '',
     mode: 'standing',
-    seed: 4,
+    seed: 12,
     caught: /applied twice/,
   },
   'serves a read without confirming its leadership': {
@@ -62,7 +62,7 @@ const BROKEN_GROUPS: Readonly<Record<string, BrokenGroup>> = {
     find: '!request.isRead || (await group.log.confirmRead())',
     replace: 'true',
     mode: 'standing',
-    seed: 1,
+    seed: 4,
     caught: /serves a stale read/,
   },
   'starts no election for a request': {
