@@ -33,8 +33,8 @@ export interface OrchestratorFeature<C extends { readonly type: string } = never
   readonly cleanUp?: CommandHandler<FeatureCleanupStep>;
   createController?(context: OrchestratorContext): FeatureController;
   /**
-   * Returns the feature's fields of a peer report, cut down to a share of `budget`, which is for the
-   * whole report.
+   * Returns the feature's fields of a peer report, cut down to a share of `budget`, which is for
+   * the whole report.
    */
   fitPeerReport?(report: PeerReport, budget: ByteBudget): FeatureFields<'peerReport'>;
 }
@@ -73,7 +73,7 @@ export interface FeatureController extends Decider {
   reportReceived?(child: string, report: Report): void;
   /**
    * Returns the fields to add to a child's desired state and marks them as sent, or null if the
-   * child has them all. `isGreeting`: this is the response to a hello, so nothing has been sent yet.
+   * child has them all. `isGreeting`: this is the first message of the session.
    */
   takeNewsFor?(
     child: string,

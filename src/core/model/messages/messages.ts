@@ -12,6 +12,8 @@
  *
  * A session lasts as long as one connection. Its messages arrive in order, or the connection is
  * closed. Messages of another session are outdated and dropped.
+ *
+ * Features add further fields (`src/features/messages.ts`).
  */
 
 import * as z from 'zod/mini';

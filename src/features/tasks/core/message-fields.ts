@@ -14,7 +14,7 @@ import {
 
 export const taskFields = {
   hello: {
-    /** The attempts that the child has leased, and whose results the parent may not have recorded. */
+    /** The attempts leased to the child, whose results the parent may not have recorded. */
     tasks: z.optional(z.array(taskReportSchema)),
   },
   report: {
