@@ -43,7 +43,7 @@ describe('the address of a log in etcd', () => {
     ['etcd://one two/root', 'is not HOST:PORT'],
     [
       `etcd://${Array.from({ length: limits.etcdEndpoints + 1 }, (_, at) => `m${at}`).join(',')}/root`,
-      'more than',
+      'expected at most',
     ],
   ])('%s is refused, and it says why', (text, why) => {
     expect(() => parseEtcdAddress(text)).toThrow(why);

@@ -100,7 +100,7 @@ test('a session that takes long to open serves the next attempt', async () => {
   const connecting = connections.connect('any', { protocol: 'tcp' }).finally(() => {
     isOver = true;
   });
-  const failing = expect(connecting).rejects.toThrow('no response');
+  const failing = expect(connecting).rejects.toThrow('did not respond');
   await vi.waitUntil(() => sessions === 1);
   const passTime = () => {
     clock.advance(1_000);
