@@ -76,12 +76,19 @@ test('lists the errors of each operation by status', () => {
   });
 });
 
-test('only routes without authentication need no token', () => {
+test('only public routes and the routes for certificates need no token', () => {
   const open = Object.entries(document.paths).filter(([, path]) =>
     Object.values(path).some(({ security }) => security?.length === 0),
   );
   expect(open.map(([path]) => path).sort()).toEqual([
     '/v1/ca',
+    '/v1/children/blobs/{sha256}',
+    '/v1/children/instances/{id}/objects',
+    '/v1/children/instances/{id}/objects/{key}',
+    '/v1/children/objects/{key}',
+    '/v1/formation',
+    '/v1/formation/found',
+    '/v1/formation/problem',
     '/v1/health',
     '/v1/join',
     '/v1/renew',
