@@ -10,6 +10,7 @@ import type { ResourceRules } from '../kinds/kind.ts';
 import type { FeatureFields } from '../model/messages/feature-fields.ts';
 import type { DesiredMessage, Hello, Report } from '../model/messages/messages.ts';
 import type { PeerReport } from '../model/messages/peer-report.ts';
+import type { CleanupStep } from './children/cleanup.ts';
 import type { ObservedChild } from './children/observed-child.ts';
 import type { OrchestratorContext } from './context.ts';
 import type { ControllerInput } from './contract.ts';
@@ -29,8 +30,8 @@ export interface OrchestratorFeature<C extends { readonly type: string } = never
    * spec converted, or null if the entry has none.
    */
   withSpecs?(command: Command, convert: ConvertSpec): object | null;
-  /** Applies a step from `FeatureController.findExpired`, and ignores those of other features. */
-  readonly cleanUp?: CommandHandler<FeatureCleanupStep>;
+  /** Applies a step from `FeatureController.findExpired`, and ignores all other steps. */
+  readonly cleanUp?: CommandHandler<CleanupStep>;
   createController?(context: OrchestratorContext): FeatureController;
   /**
    * Returns the feature's fields of a peer report, cut down to a share of `budget`, which is for
@@ -67,7 +68,7 @@ export interface FeatureController extends Decider {
   /** Called twice a second while this replica observes children. */
   timePassed?(): void;
   leadershipChanged?(): void;
-  /** Called once a minute: returns the steps that remove what the cleanup policy no longer keeps. */
+  /** Called once a minute: returns steps that remove what has expired under the cleanup policy. */
   findExpired?(probation: ClockProbation): readonly FeatureCleanupStep[];
   helloReceived?(child: string, hello: Hello): void;
   reportReceived?(child: string, report: Report): void;

@@ -1,6 +1,6 @@
 /**
- * Everything that the orchestrator needs to know about one type of request. The permission, the quota,
- * the audit record and the protocol version have no default, so a new request cannot bypass them.
+ * Everything that the orchestrator needs to know about one type of request. The permission, quota,
+ * audit record and protocol version have no default, so a new request cannot bypass them.
  */
 
 import type { HostUser } from '../../access/host-access.ts';

@@ -1,6 +1,9 @@
 /** Removes old operations and orphaned clusters under the cleanup policy. */
 import type { ClockProbation } from '../../../../core/base/deadlines.ts';
-import { cleanupPolicyOf } from '../../../../core/orchestrator/children/cleanup.ts';
+import {
+  type CleanupStep,
+  cleanupPolicyOf,
+} from '../../../../core/orchestrator/children/cleanup.ts';
 import { type FormationView, holdsVolumes } from './child-formations.ts';
 import { isOpen } from './formation-records.ts';
 import { Formations } from './formations.ts';
@@ -45,7 +48,7 @@ function mayHaveVolumes(context: FormationView, topology: string): boolean {
 }
 
 /** Applies a cleanup step, unless it has become outdated. */
-export function applyCleanupStep(context: ChangeContext, step: FormationCleanupStep): void {
+export function applyCleanupStep(context: ChangeContext, step: CleanupStep): void {
   const { changes, state } = context;
   const formations = state.part(Formations);
   switch (step.do) {
