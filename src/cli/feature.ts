@@ -31,11 +31,11 @@ export interface ListingEntry {
   readonly hasNamespacedIds?: true;
   /** The command to suggest to a user who tries `tendril delete`. */
   readonly insteadOfDelete?: string;
-  readonly load: () => Promise<{ readonly listing: Listing }>;
+  readonly load: () => Promise<{ readonly listing: KindListing }>;
 }
 
 // Methods, not fields, so that a list can hold listings with different views.
-export interface Listing<View extends object = object> {
+export interface KindListing<View extends object = object> {
   readonly columns: readonly KindColumn<View>[];
   name(view: View): string;
   namespace(view: View): string;

@@ -1,6 +1,6 @@
 /** The operations on topologies in `tendril get` and `tendril describe`. */
 
-import type { Listing } from '../../../cli/feature.ts';
+import type { KindListing } from '../../../cli/feature.ts';
 import { formatAge, formatSeconds, formatTime } from '../../../cli/output/age.ts';
 import type { CellContext } from '../../../cli/output/columns.ts';
 import { formatFields, section } from '../../../cli/output/fields.ts';
@@ -10,7 +10,7 @@ import { namespaceOf } from '../../../core/base/namespaces.ts';
 import type { OperationView } from '../core/operation.ts';
 import { MicroCloudClient } from './micro-cloud-client.ts';
 
-export const listing: Listing<OperationView> = {
+export const listing: KindListing<OperationView> = {
   columns: [
     { head: 'NAME', value: ({ id }) => id },
     { head: 'TOPOLOGY', value: ({ topology }) => topology },

@@ -1,6 +1,6 @@
 /** The runs of tasks in `tendril get` and `tendril describe`. */
 
-import type { Listing } from '../../../cli/feature.ts';
+import type { KindListing } from '../../../cli/feature.ts';
 import { formatAge, formatSeconds, formatTime } from '../../../cli/output/age.ts';
 import type { CellContext } from '../../../cli/output/columns.ts';
 import { formatFields, section } from '../../../cli/output/fields.ts';
@@ -12,7 +12,7 @@ import type { PartView, RunView } from '../core/run-view.ts';
 import { RunClient } from './run-client.ts';
 import { resultOf } from './run-texts.ts';
 
-export const listing: Listing<RunView> = {
+export const listing: KindListing<RunView> = {
   columns: [
     { head: 'ID', value: ({ id }) => id },
     { head: 'STATE', value: ({ state }) => ({ state }) },
