@@ -25,7 +25,6 @@ import { limits as defaultLimits } from '../core/base/limits/limits.ts';
 import { CodedError } from '../core/model/errors.ts';
 import { TUNNEL_PATH } from '../core/model/messages/connections.ts';
 import { REPLICAS_HEADER } from '../core/model/messages/leadership.ts';
-import { DEBUG_PATH } from '../features/debug/core/schema.ts';
 import { asRequest } from '../io/web-socket-proxy.ts';
 import { nodeConnectionRoutes } from '../services/connections/api/node-connections.ts';
 import { prometheusRoutes } from '../services/connections/api/prometheus.ts';
@@ -75,6 +74,8 @@ export interface ApiServer {
   serveConnection(connection: Duplex, options: { readonly trustedAs: 'parent' }): void;
   /** Whether the request came over a connection to the parent. */
   isTrusted(request: IncomingMessage): boolean;
+  /** Whether a user may upgrade a connection at this path. `handler` then gets the request. */
+  acceptsUpgrade(path: string): boolean;
   /** A request without a network, for tests. */
   inject(options: InjectOptions): Promise<LightMyRequestResponse>;
   /** All routes, such as `GET /v1/services/:name`. */
@@ -129,7 +130,8 @@ export async function createApi(
   app.server.on('upgrade', (request, socket, head) => {
     const { url = '' } = request;
     if (url === TUNNEL_PATH && context.serveTunnel) context.serveTunnel(socket, head);
-    else if (DEBUG_PATH.test(url)) asRequest(context.gate ?? handler)(request, socket, head);
+    else if (acceptsUpgrade(context, url))
+      asRequest(context.gate ?? handler)(request, socket, head);
     else socket.destroy();
   });
   await app.register((scope, _options, done) => {
@@ -149,6 +151,7 @@ export async function createApi(
       app.server.emit('connection', connection);
     },
     isTrusted: senders.isTrusted,
+    acceptsUpgrade: (path) => acceptsUpgrade(context, path),
     inject: (options) => app.inject(options),
     openStreams: () => context.streams.count,
     async close() {
@@ -157,6 +160,10 @@ export async function createApi(
       await app.close();
     },
   };
+}
+
+function acceptsUpgrade({ features }: RouteContext, path: string): boolean {
+  return features.some(({ upgradePath }) => upgradePath?.test(path));
 }
 
 function refuseUnknownRoute(request: FastifyRequest): never {

@@ -14,6 +14,8 @@ export interface ApiFeature {
    * the checks of `request.backend`: `require`, `filter` or `may` (access/no-existence-leak).
    */
   addRoutes(routes: Api, context: RouteContext): void;
+  /** The paths at which users may upgrade a connection. The routes then get these requests. */
+  readonly upgradePath?: RegExp;
   /** Called before any request is submitted, once its permissions have been checked. */
   refuseRequest?(user: UserBackend, request: ClientRequest): Promise<RequestRefusal | null>;
   /** Called when the orchestrator has accepted a request, before the user gets the response. */

@@ -33,7 +33,6 @@ import { limits } from '../../core/base/limits/limits.ts';
 import { ERRORS, type ErrorCode } from '../../core/model/errors.ts';
 import { listenError } from '../../core/model/listen-error.ts';
 import type { ChildPeer } from '../../core/model/messages/membership.ts';
-import { DEBUG_PATH } from '../../features/debug/core/schema.ts';
 import type { ServerIdentity } from './authority.ts';
 import { certificateFingerprint, publicKeyFingerprint } from './fingerprint.ts';
 import { childOf, type ReplicaName, replicaOf } from './identity-name.ts';
@@ -45,8 +44,8 @@ export interface SecureServerOptions {
   readonly port: number;
   readonly identity: ServerIdentity;
   readonly request: RequestListener;
-  /** Handles the upgrades at `DEBUG_PATH`, which come from users. */
-  readonly debugUpgrade?: UpgradeHandler;
+  /** Returns the handler for upgrades that users may request at this path, if there is one. */
+  readonly findUserUpgrade?: (path: string) => UpgradeHandler | undefined;
   /** Called, for logging, when a connection is refused before its first request. */
   readonly onRefused: (reason: string, address: string) => void;
   /** The limits for unauthenticated clients. The defaults are in `limits`. */
@@ -285,9 +284,10 @@ export class SecureServer {
 
   #route(request: IncomingMessage, socket: Duplex, head: Buffer): void {
     const path = (request.url ?? '').split('?', 1)[0] ?? '';
-    const handler = DEBUG_PATH.test(path)
-      ? this.#options.debugUpgrade
-      : (this.#upgrades.get(path) ?? this.#upgrades.get(path.slice(0, path.lastIndexOf('/') + 1)));
+    const handler =
+      this.#options.findUserUpgrade?.(path) ??
+      this.#upgrades.get(path) ??
+      this.#upgrades.get(path.slice(0, path.lastIndexOf('/') + 1));
     if (handler) handler(request, socket, head);
     else refuseUpgrade(socket, 'not_found');
   }

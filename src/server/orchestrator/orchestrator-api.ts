@@ -122,6 +122,11 @@ export class OrchestratorApi implements Subsystem {
     this.#routing?.handle(request, response);
   }
 
+  /** See `ApiServer`. */
+  acceptsUpgrade(path: string): boolean {
+    return this.#api?.acceptsUpgrade(path) ?? false;
+  }
+
   /** See `RequestRouter`. */
   async collectReports(): Promise<void> {
     await this.#router?.collectReports();

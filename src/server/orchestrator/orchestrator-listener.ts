@@ -37,11 +37,12 @@ export class OrchestratorListener implements Subsystem {
     const { identity, api, rejections } = components;
     this.#api = api;
     this.#profile = profile;
+    const upgrade = asRequest((request, response) => this.#handle(request, response));
     this.server = new SecureServer({
       ...parseListen(profile.listen),
       identity: identity.replica,
       request: (request, response) => this.#handle(request, response),
-      debugUpgrade: asRequest((request, response) => this.#handle(request, response)),
+      findUserUpgrade: (path) => (api.acceptsUpgrade(path) ? upgrade : undefined),
       onRefused: (reason, address) => rejections.add(reason, address),
     });
     serveUpgrades(this.server, components, profile.leadership ?? 'standing');

@@ -1,9 +1,11 @@
 import type { ApiFeature } from '../../../api/feature.ts';
+import { DEBUG_PATH } from '../core/schema.ts';
 import { debugRoutes, type ServeDebugSession } from './debug.ts';
 import { topRoute } from './top.ts';
 
 export function createDebugApi(serveSession: ServeDebugSession): ApiFeature {
   return {
+    upgradePath: DEBUG_PATH,
     addRoutes(routes, context) {
       debugRoutes(routes, context, serveSession);
       topRoute(routes, context);
