@@ -3,7 +3,6 @@
 import { noDevices } from '../adapters/memory/devices.ts';
 import { MemoryLatencyProbe } from '../adapters/memory/latency-probe.ts';
 import { MemoryNodeFiles } from '../adapters/memory/node-files.ts';
-import { noObjects } from '../adapters/memory/objects.ts';
 import { noSecrets } from '../adapters/memory/secrets.ts';
 import { noVolumeFolders } from '../adapters/memory/volume-folders.ts';
 import { systemClock } from '../adapters/system-clock/clock.ts';
@@ -78,7 +77,6 @@ export function testDriver(
       networkRules: withoutRules('in a test'),
       hostPorts: { pick: async () => 1 },
       secrets: noSecrets,
-      objects: noObjects,
       volumes: noVolumeFolders,
       devices: noDevices,
       httpProbe: { get: async () => ok(200) },
@@ -86,11 +84,7 @@ export function testDriver(
         uplink: { open: nothing, send: nothing, reopen: nothing, close: async () => undefined },
         newSessionId: () => 's',
       },
-      tasks: {
-        hasTasks: () => false,
-        open: () => Promise.reject(new Error('no task runs in this test')),
-      },
-      openArtifacts: () => Promise.reject(new Error('no instance has an artifact here')),
+      featureHooks: [],
       contents: {
         store: {
           read: async () => null,

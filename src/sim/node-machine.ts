@@ -6,7 +6,6 @@
 import { noDevices } from '../adapters/memory/devices.ts';
 import { MemoryLatencyProbe } from '../adapters/memory/latency-probe.ts';
 import { MemoryLog } from '../adapters/memory/log.ts';
-import { noObjects } from '../adapters/memory/objects.ts';
 import { noSecrets } from '../adapters/memory/secrets.ts';
 import { MemoryStore } from '../adapters/memory/store.ts';
 import { noVolumeFolders } from '../adapters/memory/volume-folders.ts';
@@ -15,9 +14,12 @@ import type { OrchestratorInit } from '../core/orchestrator/contract.ts';
 import { Orchestrator } from '../core/orchestrator/orchestrator.ts';
 import { AgentDriver } from '../drivers/agent/agent-driver.ts';
 import type { AgentDriverComponents } from '../drivers/agent/agent-driver-components.ts';
+import type { WorkloadHost } from '../drivers/agent/workload-driver.ts';
 import { OrchestratorDriver } from '../drivers/orchestrator/orchestrator-driver.ts';
 import type { ParentLinkComponents } from '../drivers/parent-link.ts';
+import { ArtifactLoader, type OpenArtifacts } from '../features/artifacts/node/artifact-loader.ts';
 import { TaskDriver } from '../features/tasks/node/task-driver.ts';
+import { TaskLoader } from '../features/tasks/node/task-loader.ts';
 import type { Clock } from '../ports/clock.ts';
 import { silentLogger } from '../ports/logger.ts';
 import { withoutRules } from '../ports/network-rules.ts';
@@ -100,17 +102,34 @@ export class NodeMachine extends TreeMachine {
   }
 }
 
+type OwnComponents = Partial<AgentDriverComponents> & { readonly openArtifacts?: OpenArtifacts };
+
+const noArtifacts = () => Promise.reject(new Error('no instance has an artifact here'));
+
 /** The agent of a process on a machine that runs instances. `own` replaces default components. */
 export function newAgent(
   machine: Machine & { readonly host: Host; readonly init: AgentInit },
   lifetime: ProcessLifetime,
   clock: Clock,
   parent: ParentLinkComponents,
-  own: Partial<AgentDriverComponents> = {},
+  { openArtifacts = noArtifacts, ...own }: OwnComponents = {},
 ): AgentDriver {
   const { host, init } = machine;
   const store = own.store ?? new MemoryStore(machine.disk);
-  return new AgentDriver(
+  const artifacts = new ArtifactLoader(openArtifacts);
+  const openTasks = async (agent: WorkloadHost) => {
+    const tasks: TaskDriver = new TaskDriver({
+      clock,
+      artifacts,
+      host: agent,
+      logger: silentLogger,
+      featureHooks: [artifacts.createHook(() => tasks.assignments)],
+      secrets: noSecrets,
+      runtimes: [host.tasks.runtime(lifetime)],
+    });
+    return tasks;
+  };
+  const driver: AgentDriver = new AgentDriver(
     {
       clock,
       store,
@@ -140,24 +159,13 @@ export function newAgent(
       removedOutputs: { keep: async () => undefined, read: () => null },
       hostPorts: new SimulatedHostPorts(host),
       secrets: noSecrets,
-      objects: noObjects,
       volumes: noVolumeFolders,
       devices: noDevices,
       httpProbe: new SimulatedHttpProbe(host),
       parent,
-      tasks: {
-        hasTasks: () => host.tasks.isUsed,
-        open: async (agent) =>
-          new TaskDriver({
-            clock,
-            host: agent,
-            logger: silentLogger,
-            objects: noObjects,
-            secrets: noSecrets,
-            runtimes: [host.tasks.runtime(lifetime)],
-          }),
-      },
-      openArtifacts: () => Promise.reject(new Error('no instance has an artifact here')),
+      featureHooks: [artifacts.createHook(() => driver.core.assignments)],
+      createWorkloadDriver: (agent) =>
+        new TaskLoader({ hasTasks: () => host.tasks.isUsed, open: () => openTasks(agent) }, agent),
       contents: { store, files: host.files },
       logger: silentLogger,
       onStreamRequest: () => undefined,
@@ -168,6 +176,7 @@ export function newAgent(
     init,
     () => machine.name,
   );
+  return driver;
 }
 
 export interface OrchestratorObserver extends LogObserver {

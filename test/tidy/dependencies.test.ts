@@ -151,7 +151,7 @@ const FEATURE_DEPENDENCIES: Readonly<Record<string, readonly string[]>> = {
 const LAYER_OF_LIST: Readonly<Record<string, string>> = {
   'cli.ts': 'cli',
   'manifest-formats.ts': 'cli',
-  'node-calls.ts': 'node',
+  'node.ts': 'node',
   'replica.ts': 'node',
 };
 

@@ -1,7 +1,4 @@
 import type { AgentEffect, AgentInput } from '../../core/agent/contract.ts';
-import type { OpenArtifacts } from '../../features/artifacts/node/artifact-loader.ts';
-import type { ObjectSocketSupport } from '../../features/artifacts/node/object-sockets.ts';
-import type { TaskSupport } from '../../features/tasks/node/task-loader.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { MachineDevices } from '../../ports/devices.ts';
 import type { HostPorts } from '../../ports/host-ports.ts';
@@ -18,7 +15,9 @@ import type { VolumeFolders } from '../../ports/volume-folders.ts';
 import type { ServiceProxySupport } from '../../services/connections/node/service-proxy.ts';
 import type { ParentLinkComponents } from '../parent-link.ts';
 import type { SecretOpenerComponents } from '../secrets/secret-opener.ts';
+import type { InstanceHook } from './instance-hooks.ts';
 import type { NodeContentsSupport } from './node-contents.ts';
+import type { WorkloadDriver, WorkloadHost } from './workload-driver.ts';
 
 export type MigrationEffect = Extract<AgentEffect, { type: 'migrateInstance' | 'endMigration' }>;
 
@@ -36,12 +35,12 @@ export interface AgentDriverComponents {
   readonly hostPorts: HostPorts;
   readonly httpProbe: HttpProbe;
   readonly parent: ParentLinkComponents;
-  readonly tasks: TaskSupport;
-  readonly openArtifacts: OpenArtifacts;
+  readonly featureHooks: readonly InstanceHook[];
+  /** Missing on a node that runs only instances. */
+  readonly createWorkloadDriver?: (host: WorkloadHost) => WorkloadDriver | undefined;
   readonly contents: NodeContentsSupport;
   readonly services: ServiceProxySupport;
   readonly networkRules: NetworkRules;
-  readonly objects: ObjectSocketSupport;
   readonly volumes: VolumeFolders;
   /** Missing on simulated nodes, which have no virtual machines. */
   readonly migrate?: (effect: MigrationEffect, take: (input: AgentInput) => void) => Promise<void>;

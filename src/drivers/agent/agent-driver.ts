@@ -8,8 +8,7 @@
  *  - `usage-meter.ts`: the users of self-organising services,
  *  - `node-runtimes.ts`: which runtimes are available,
  *  - `node-devices.ts`: which instance or task has which device,
- *  - `artifact-loader.ts`: the artifacts of instances and tasks,
- *  - `object-sockets.ts`: their access to objects,
+ *  - `workload-driver.ts`: work other than instances, such as tasks,
  *  - `node-contents.ts`: the configs and secrets that it has as files,
  *  - `retries.ts`: actions that have to succeed in the end.
  */
@@ -21,9 +20,6 @@ import type { StoredAssignments } from '../../core/agent/stored-assignments.ts';
 import { unreachable } from '../../core/base/assert.ts';
 import type { LabelChanges } from '../../core/model/labels.ts';
 import type { RuntimeName } from '../../core/model/spec/service.ts';
-import { ArtifactLoader } from '../../features/artifacts/node/artifact-loader.ts';
-import { ObjectSockets } from '../../features/artifacts/node/object-sockets.ts';
-import { TaskLoader } from '../../features/tasks/node/task-loader.ts';
 import type { Runtime, RuntimeExit } from '../../ports/runtime.ts';
 import { InstanceNetworks } from '../../services/connections/node/instance-networks.ts';
 import { createNetworkHook } from '../../services/connections/node/network-hook.ts';
@@ -50,6 +46,7 @@ import { NodeReadings } from './node-readings.ts';
 import { NodeRuntimes } from './node-runtimes.ts';
 import { OutputReader } from './output-reader.ts';
 import { StartTracker } from './start-tracker.ts';
+import type { WorkloadDriver } from './workload-driver.ts';
 
 /** The minimum interval between measurements of the free disk space. */
 const MEASURE_DISK_MS = 10_000;
@@ -67,15 +64,13 @@ export class AgentDriver {
   readonly #starts: StartTracker;
   readonly #labels: NodeLabels;
   readonly #secrets: SecretOpener;
-  readonly artifacts: ArtifactLoader;
   readonly #runner: InstanceRunner;
   readonly #health: HealthChecker;
   readonly #usage: UsageMeter;
   readonly #readings: NodeReadings;
   readonly #file: AssignmentsFile;
   readonly #parentLink: ParentLink;
-  /** The tasks of this node, which are separate from its instances. */
-  readonly tasks: TaskLoader;
+  readonly workloads: WorkloadDriver | undefined;
   readonly #contents: NodeContentsDriver;
   readonly #networks: InstanceNetworks;
   readonly #hooks: InstanceHooks;
@@ -128,23 +123,17 @@ export class AgentDriver {
       ...this.#devices.variablesOf(assignment),
     }));
     this.complete = complete;
-    this.artifacts = new ArtifactLoader(components.openArtifacts, {
-      assignments: () => [...this.core.assignments, ...this.tasks.assignments],
-      outputs: () => this.tasks.outputs,
-    });
     this.#hooks = this.#createHooks();
     this.#runner = this.#createRunner(output, address);
     this.#health = new HealthChecker({ ...components, runtimes: this.#runtimes, complete, output });
     this.#usage = new UsageMeter({ ...components, runtimes: this.#runtimes });
     this.#readings = new NodeReadings({ ...components, runtimes: this.#runtimes, core: this.core });
-    this.tasks = new TaskLoader(components.tasks, {
+    this.workloads = components.createWorkloadDriver?.({
       node: this.#labels,
-      artifacts: this.artifacts,
       devices: this.#devices,
       free: () => this.core.freeForTasks,
       instanceTenants: () => this.core.tenants,
-      changed: ({ reports: tasks, room, tenants }) =>
-        this.#handle({ type: 'featureStatusChanged', status: { tasks }, room, tenants }),
+      changed: (change) => this.#handle({ type: 'featureStatusChanged', ...change }),
       failed: this.#failed,
     });
     this.#contents = new NodeContentsDriver({
@@ -155,7 +144,8 @@ export class AgentDriver {
       changed: (reports) => this.#handle({ type: 'contentsChanged', reports }),
       failed: this.#failed,
     });
-    const watched = { ...components, core: this.core, runtimes: this.#runtimes, tasks: this.tasks };
+    const { core, workloads } = this;
+    const watched = { ...components, core, runtimes: this.#runtimes, workloads };
     this.#disk = new DiskGuard({ ...watched, failed: this.#failed }, (one) => this.#handle(one));
     this.#parentLink = this.#createParentLink();
   }
@@ -179,8 +169,8 @@ export class AgentDriver {
     this.#runtimes.detectMissing();
     this.#networks.dockerRules.checkNow();
     this.#devices.refresh();
-    await this.tasks.start();
-    await this.#devices.release((id) => !this.core.runtimeOf(id) && !this.tasks.isRunning(id));
+    await this.workloads?.start();
+    await this.#devices.release((id) => !this.core.runtimeOf(id) && !this.workloads?.isRunning(id));
     await this.#contents.restore();
     this.#parentLink.open();
   }
@@ -204,7 +194,7 @@ export class AgentDriver {
       () => this.#parentLink.close(),
       () => this.#saving,
       () => this.#usage.close(),
-      () => this.tasks.close(),
+      () => this.workloads?.close(),
       () => this.#contents.close(),
       ...this.#components.runtimes.map((runtime) => () => runtime.close()),
     ]);
@@ -262,7 +252,7 @@ export class AgentDriver {
             this.#devices.restore(assigned.flatMap(({ id }) => (running.has(id) ? [] : id))),
         },
         secrets: createSecretHook(this.#secrets, this.complete),
-        features: [this.artifacts, new ObjectSockets(this.#components.objects, this.artifacts)],
+        features: this.#components.featureHooks,
       },
       { releasedWhenStopped: ['secrets', 'devices'] },
     );
@@ -300,7 +290,7 @@ export class AgentDriver {
         if (message.imageRetentionMs !== undefined)
           this.#components.onImageRetention(message.imageRetentionMs);
         this.#handle({ type: 'uplinkMessageReceived', message });
-        if (message.tasks) this.tasks.received(message.tasks);
+        this.workloads?.received(message);
         this.#hooks.cancelDownloadsUnless((id) => this.core.isStartWanted(id));
         if (message.contents) this.#contents.received(message.contents);
       },
@@ -323,7 +313,7 @@ export class AgentDriver {
     if (this.#isClosed) return;
     if (!this.#inputs.take(input)) return;
     this.#sleep();
-    if (input.type === 'instanceRemoved') this.tasks.capacityChanged();
+    if (input.type === 'instanceRemoved') this.workloads?.capacityChanged();
   }
 
   /** Failures after `close` are ignored, because the next start finishes what is left. */
@@ -356,7 +346,7 @@ export class AgentDriver {
     this.#diskMeasuredMs = clock.nowMs();
     const freeBytes = this.#file.isDiskFull ? 0 : meter.freeDiskBytes();
     this.#handle({ type: 'diskMeasured', freeBytes });
-    if (this.core.isDiskFull) this.tasks.diskFull();
+    if (this.core.isDiskFull) this.workloads?.diskFull();
     void this.volumes.refresh();
   }
 

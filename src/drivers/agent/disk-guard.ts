@@ -2,7 +2,8 @@
  * Watches the free space of a node's disk, and measures the files of instances and tasks when
  * `DiskPressure` asks for it (ADR 0050).
  */
-import { scopeOfAttempt, scopeOfInstance } from '../../core/access/scopes.ts';
+
+import { scopeOfInstance } from '../../core/access/scopes.ts';
 import type { Agent } from '../../core/agent/agent.ts';
 import type { AgentInput } from '../../core/agent/contract.ts';
 import { DiskPressure, type DiskWorkload } from '../../core/agent/disk-pressure.ts';
@@ -11,13 +12,13 @@ import { DiskQuotas } from '../../core/model/messages/disk-quotas.ts';
 import type { DiskUse, DiskVerdict } from '../../core/model/messages/disk-use.ts';
 import { exclusiveFoldersOf } from '../../core/model/spec/host-folders.ts';
 import { hasState, IMAGE_VOLUMES, volumeOwner } from '../../core/model/spec/volume.ts';
-import type { TaskLoader } from '../../features/tasks/node/task-loader.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { DiskMeter, Meter } from '../../ports/meter.ts';
 import type { Runtime } from '../../ports/runtime.ts';
 import type { Store } from '../../ports/store.ts';
 import { sha256 } from '../sha256.ts';
 import type { NodeRuntimes } from './node-runtimes.ts';
+import type { WorkloadDriver } from './workload-driver.ts';
 
 /** A check is one statfs(2). */
 const CHECK_MS = 2_000;
@@ -27,7 +28,7 @@ export interface DiskGuardComponents {
   readonly store: Store;
   readonly meter: Pick<Meter, 'disk'>;
   readonly runtimes: Pick<NodeRuntimes, 'get'>;
-  readonly tasks: Pick<TaskLoader, 'diskChecked' | 'running'>;
+  readonly workloads: Pick<WorkloadDriver, 'diskChecked' | 'running'> | undefined;
   readonly core: Pick<Agent, 'assignments' | 'reports'>;
   readonly failed: (error: Error) => void;
 }
@@ -82,7 +83,7 @@ export class DiskGuard {
   }
 
   async #check(pressure: DiskPressure, disk: DiskMeter): Promise<void> {
-    const { clock, tasks } = this.#components;
+    const { clock } = this.#components;
     const workloads = this.#workloads();
     const startedMs = clock.elapsedMs();
     const due = new Set(pressure.check(startedMs, disk.space(), workloads));
@@ -101,13 +102,13 @@ export class DiskGuard {
     if (!isEqual(entries, this.#reported)) {
       this.#reported = entries;
       this.#take({ type: 'diskChecked', verdict });
-      tasks.diskChecked(verdict);
+      this.#components.workloads?.diskChecked(verdict);
     }
     await this.#mark(verdict.stops).catch(() => undefined); // the next check tries again
   }
 
   #workloads(): readonly MeasurableWorkload[] {
-    const { core, runtimes, tasks } = this.#components;
+    const { core, runtimes, workloads: others } = this.#components;
     const workloads = new Map<string, MeasurableWorkload>();
     // A successor that waits for its turn has written nothing, but already names the volumes.
     const hasStarted = (id: string) =>
@@ -126,8 +127,8 @@ export class DiskGuard {
           hasState: hasState(spec),
           hostFolders: hasState(spec) ? exclusiveFoldersOf(spec, othersOf(id)) : [],
         });
-    for (const { declaredBytes, id, runtime } of tasks.running) {
-      const quotaBytes = this.quotas.bytesOf(scopeOfAttempt(id));
+    for (const { declaredBytes, id, runtime, scope } of others?.running ?? []) {
+      const quotaBytes = this.quotas.bytesOf(scope);
       workloads.set(id, {
         id,
         declaredBytes,

@@ -1,6 +1,5 @@
 /** Starts the agent of this machine, with its runtimes, its capacity and its link to the parent. */
 
-import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Duplex } from 'node:stream';
 import { ContainerRuntime } from '../../adapters/docker/container-runtime.ts';
@@ -28,15 +27,12 @@ import { OsDevices } from '../../adapters/os-meter/os-devices.ts';
 import { OsMeter } from '../../adapters/os-meter/os-meter.ts';
 import type { PositionFile } from '../../adapters/os-meter/position-file.ts';
 import { openText } from '../../adapters/tls/child-sealer.ts';
-import { InstanceSockets } from '../../adapters/tmpfs/instance-sockets.ts';
 import { TmpfsSecretFiles } from '../../adapters/tmpfs/secret-files.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { type Labels, withChanges } from '../../core/model/labels.ts';
+import { MIGRATION } from '../../core/model/messages/live-migration.ts';
 import { AgentDriver } from '../../drivers/agent/agent-driver.ts';
 import type { ParentLinkComponents } from '../../drivers/parent-link.ts';
-import type { OpenArtifacts } from '../../features/artifacts/node/artifact-loader.ts';
-import type { ObjectSocketSupport } from '../../features/artifacts/node/object-sockets.ts';
-import type { TaskSupport } from '../../features/tasks/node/task-loader.ts';
 import { type NodeCallHandler, NodeServer } from '../../io/node-server.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { LatencyProbe } from '../../ports/latency-probe.ts';
@@ -50,15 +46,14 @@ import {
   type OpenConnections,
 } from '../../services/connections/node/agent-connections.ts';
 import { HostCertificates } from '../../services/connections/node/host-certificates.ts';
+import type { StreamHandler } from '../../services/connections/node/node-connections.ts';
 import type { ServiceProxySupport } from '../../services/connections/node/service-proxy.ts';
 import { MigrationLoader } from '../../services/live-migration/node/migration-loader.ts';
-import type { RequestParent } from '../membership.ts';
 import { quietLogger } from '../quiet-logger.ts';
 import { systemRandom } from '../random.ts';
-import { allowOptimiser } from '../up/optimiser.ts';
 import { ownAddress } from '../up/own-address.ts';
 import type { Profile } from '../up/profile.ts';
-import type { NodeCallContext } from './call-handlers.ts';
+import type { NodeFeatures } from './node-feature.ts';
 import { NodeLogs } from './node-logs.ts';
 
 export interface RunningAgent {
@@ -83,10 +78,8 @@ export interface AgentComponents {
   readonly logger: Logger;
   readonly store: Store;
   readonly link: ParentLinkComponents;
-  readonly openArtifacts: OpenArtifacts;
-  readonly request: RequestParent;
+  readonly features: NodeFeatures;
   readonly openConnections: OpenConnections;
-  readonly openUpgrader?: NodeCallContext['openUpgrader'];
 }
 
 export interface AgentSettings {
@@ -107,7 +100,7 @@ export async function startAgent(
   components: AgentComponents,
   settings: AgentSettings,
 ): Promise<RunningAgent> {
-  const { clock, logger, openUpgrader } = components;
+  const { clock, features, logger } = components;
   const images = new PulledImages(new FileStore(join(settings.machine.directory, 'images')));
   const cleaner = new ImageCleaner({ clock, images, logger }, settings.dockerHost);
   const runtimes = createRuntimes({ clock, images }, settings);
@@ -146,24 +139,27 @@ export async function startAgent(
     await driver.close().catch(() => undefined);
     throw error;
   }
-  const debug = async () =>
-    new (await import('../../features/debug/node/node-debugger.ts')).NodeDebugger({
-      clock,
-      driver,
-      logger,
-    });
   const logs = new NodeLogs({ agent: driver, clock, removedOutputs });
+  const loadCallHandlers = async () => [
+    ...(await import('./call-handlers.ts')).createCallHandlers({ connections, driver, logs }),
+    ...(await features.loadCallHandlers(driver)),
+  ];
+  let callHandlers: Promise<readonly NodeCallHandler[]> | undefined;
+  const serveMigration: StreamHandler = (request) => {
+    if (!(MIGRATION in request.headers)) return false;
+    void migrations.load().then((loaded) => loaded.serve(request));
+    return true;
+  };
   return {
     runtimes: detections,
-    callHandlers: async () => {
-      const { createCallHandlers } = await import('./call-handlers.ts');
-      return createCallHandlers({ clock, connections, driver, logger, logs, openUpgrader });
+    callHandlers: () => {
+      callHandlers ??= loadCallHandlers();
+      return callHandlers;
     },
-    serveTunnel: (socket, head) =>
-      connections.serve(socket, head, {
-        serveDebug: (request) => void debug().then((one) => one.serve(request)),
-        serveMigration: (request) => void migrations.load().then((one) => one.serve(request)),
-      }),
+    serveTunnel: async (socket, head) => {
+      const handlers = await features.loadStreamHandlers(driver);
+      await connections.serve(socket, head, [...handlers, serveMigration]);
+    },
     stop: async () => {
       cleaner.close();
       logs.close();
@@ -181,8 +177,7 @@ async function createDriver(
     logger,
     store,
     link,
-    openArtifacts,
-    request,
+    features,
     cleaner,
     images,
     migrations,
@@ -211,7 +206,7 @@ async function createDriver(
     positionFile: positionFile || undefined,
   });
   const inventory = await meter.inventory();
-  return new AgentDriver(
+  const driver: AgentDriver = new AgentDriver(
     {
       clock,
       store,
@@ -234,11 +229,16 @@ async function createDriver(
       },
       httpProbe,
       parent: link,
-      openArtifacts,
-      objects: objectSupport({ clock, logger, request }, machine),
+      featureHooks: features.createInstanceHooks({
+        home: machine,
+        assignments: () => driver.core.assignments,
+      }),
       volumes: new FileVolumeFolders((path) => new FileStore(path), directory),
       devices: new OsDevices(profile.devices ?? []),
-      tasks: taskSupport({ clock, images, logger, request }, settings),
+      createWorkloadDriver: (host) =>
+        features.createWorkloadDriver(host, (home, createWasm) =>
+          createRuntimes({ clock, images }, { ...settings, machine: home }, createWasm),
+        ),
       contents: {
         store: new FileStore(join(directory, 'documents')),
         files: new FileNodeFiles(directory, new TmpfsSecretFiles(`${machine.uid}-node`)),
@@ -263,48 +263,7 @@ async function createDriver(
     },
     () => addressOf(settings),
   );
-}
-
-/** A node whose programs use no objects does not load the server. */
-function objectSupport(
-  components: Pick<AgentComponents, 'clock' | 'logger' | 'request'>,
-  { directory, uid }: InstanceHome,
-): ObjectSocketSupport {
-  return {
-    sockets: new InstanceSockets(uid),
-    openServer: async (contents) => {
-      const { ObjectServer } = await import('../../features/artifacts/node/object-server.ts');
-      return new ObjectServer({ ...components, contents }, join(directory, 'uploads'));
-    },
-  };
-}
-
-/**
- * Tasks have their own runtimes, so that the agent does not mistake them for unwanted instances. A
- * node that has never had a task loads none of this code.
- */
-function taskSupport(
-  components: RuntimeComponents & Pick<AgentComponents, 'logger' | 'request'>,
-  settings: AgentSettings,
-): TaskSupport {
-  const { keyPem, machine } = settings;
-  const own = { directory: join(machine.directory, 'tasks'), uid: `${machine.uid}-tasks` };
-  return {
-    hasTasks: () => existsSync(own.directory),
-    open: async (host) => {
-      allowOptimiser();
-      const { TaskDriver } = await import('../../features/tasks/node/task-driver.ts');
-      const { WasmTasks } = await import('../../adapters/native/wasm/wasm-tasks.ts');
-      const ofTasks = { ...settings, machine: own };
-      const runtimes = createRuntimes(components, ofTasks, (...parts) => new WasmTasks(...parts));
-      const secrets = {
-        open: (sealed: string) => openText(keyPem, sealed),
-        files: new TmpfsSecretFiles(own.uid),
-      };
-      const objects = objectSupport(components, own);
-      return new TaskDriver({ ...components, runtimes, secrets, objects, host });
-    },
-  };
+  return driver;
 }
 
 /** The operator's labels override the machine's. */

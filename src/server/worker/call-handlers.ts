@@ -1,29 +1,20 @@
 /** The handlers for the calls of a node's parent. A node loads them with the first call. */
 import { READ_LOGS } from '../../core/model/messages/logs-call.ts';
 import type { AgentDriver } from '../../drivers/agent/agent-driver.ts';
-import { FEATURE_CALL_HANDLERS } from '../../features/node-calls.ts';
 import { handle, type NodeCallHandler } from '../../io/node-server.ts';
-import type { Clock } from '../../ports/clock.ts';
-import type { Logger } from '../../ports/logger.ts';
 import { LIST_CONNECTIONS } from '../../services/connections/core/node-calls.ts';
 import type { AgentConnections } from '../../services/connections/node/agent-connections.ts';
 import { DELETE_VOLUME } from '../../services/volumes/core/node-calls.ts';
-import type { NodeSettings } from '../up/run-node.ts';
 import type { NodeLogs } from './node-logs.ts';
 
-/** The parts of a running node that handlers work with. */
-export interface NodeCallContext {
-  readonly clock: Clock;
-  readonly logger: Logger;
+interface CallHandlerComponents {
   readonly driver: AgentDriver;
   readonly logs: NodeLogs;
   readonly connections: AgentConnections;
-  /** Undefined in a replica, which is upgraded through its API. */
-  readonly openUpgrader: NodeSettings['openUpgrader'] | undefined;
 }
 
-export function createCallHandlers(node: NodeCallContext): readonly NodeCallHandler[] {
-  const { connections, driver, logs } = node;
+export function createCallHandlers(components: CallHandlerComponents): readonly NodeCallHandler[] {
+  const { connections, driver, logs } = components;
   return [
     handle(READ_LOGS, ({ follow = false, id, previous, sinceMs, tail, timestamps }, signal) =>
       logs.read(id, { follow, tailLines: tail, sinceMs, timestamps, previous, signal }),
@@ -34,6 +25,5 @@ export function createCallHandlers(node: NodeCallContext): readonly NodeCallHand
       await driver.volumes.remove(owner, volume);
       return {};
     }),
-    ...FEATURE_CALL_HANDLERS.flatMap((create) => create(node)),
   ];
 }

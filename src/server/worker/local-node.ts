@@ -10,18 +10,12 @@ import { MqttUplink } from '../../adapters/mqtt/uplink.ts';
 import { publicKeyOf } from '../../adapters/tls/child-sealer.ts';
 import { dialOptions } from '../../adapters/tls/dial.ts';
 import { Addresses } from '../../core/base/addresses.ts';
-import type { Verdict } from '../../core/swim/contract.ts';
 import { closeAll } from '../../drivers/close-all.ts';
 import type { OrchestratorDriver } from '../../drivers/orchestrator/orchestrator-driver.ts';
 import { parentOfLocalNode } from '../../drivers/replica/local-parent.ts';
 import { SwitchingUplink } from '../../drivers/replica/switching-uplink.ts';
 import { SealingUplink } from '../../drivers/secrets/sealing-uplink.ts';
-import { artifactsOnReplica } from '../../features/artifacts/node/replica.ts';
-import {
-  type ClusterListener,
-  observeCluster,
-} from '../../features/micro-clouds/node/cluster-listener.ts';
-import { MemberGossip } from '../../features/micro-clouds/node/member-gossip.ts';
+import { NODE_FEATURES } from '../../features/node.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Logger } from '../../ports/logger.ts';
 import type { Uplink } from '../../ports/uplink.ts';
@@ -35,7 +29,9 @@ import type { ReplicatedGroup } from '../replica/replicated-group.ts';
 import type { Subsystem } from '../subsystem.ts';
 import { isAnyAddress, parseListen } from '../up/listen.ts';
 import type { Profile } from '../up/profile.ts';
-import { createNodeServer, type InstanceHome, type RunningAgent, startAgent } from './agent.ts';
+import type { NodeSettings } from '../up/run-node.ts';
+import { createNodeServer, type RunningAgent, startAgent } from './agent.ts';
+import { NodeFeatures } from './node-feature.ts';
 
 export interface LocalNodeComponents extends FirstStartComponents {
   readonly clock: Clock;
@@ -48,29 +44,19 @@ export interface LocalNodeComponents extends FirstStartComponents {
   readonly features: Pick<ReplicaFeatures, 'get'>;
 }
 
-export interface LocalNodeInit {
-  readonly profile: Profile;
-  readonly machine: InstanceHome;
-  readonly cluster?: ClusterListener | undefined;
-  readonly software: string;
-  readonly protocol: number;
-  readonly dockerHost: string | undefined;
-  readonly onFailure: (error: Error) => void;
-}
-
 export class LocalNode implements Subsystem {
   readonly name: string;
   /** Replicas use it too: this one directly, and others over a connection that they have made. */
   readonly server = createNodeServer(() => this.#agent);
   readonly #components: LocalNodeComponents;
-  readonly #init: LocalNodeInit;
+  readonly #init: NodeSettings;
   readonly #uplink = new SwitchingUplink();
   readonly #localUplink: Uplink;
   #remote: { readonly url: string; readonly uplink: MqttUplink } | null = null;
   #agent: RunningAgent | null = null;
-  #gossip: MemberGossip | null = null;
+  #features: NodeFeatures | null = null;
 
-  constructor(components: LocalNodeComponents, init: LocalNodeInit) {
+  constructor(components: LocalNodeComponents, init: NodeSettings) {
     this.#components = components;
     this.#init = init;
     this.name = init.profile.name;
@@ -82,13 +68,20 @@ export class LocalNode implements Subsystem {
   }
 
   async start(): Promise<void> {
-    const { clock, core, driver, events, features } = this.#components;
+    const { clock, core, driver, events } = this.#components;
     const { group, identity, logger, store } = this.#components;
     const { keyPem } = identity.node;
-    const onVerdict = (verdict: Verdict) => driver.gossipHeard(verdict);
-    const gossip = new MemberGossip({ clock, logger, keyPem, onVerdict }, this.#init.profile);
-    events.on('vouched', (member, isAlive) => gossip.vouch(member, isAlive));
-    this.#gossip = gossip;
+    const request = requestTo(
+      () => [this.#parentUrl, ...group.otherVoters.map((voter) => group.dialUrl(voter))],
+      () => identity.node,
+    );
+    const role = { type: 'replica', driver, events, features: this.#components.features } as const;
+    const features = new NodeFeatures(
+      { clock, logger, keyPem, request, role },
+      NODE_FEATURES,
+      this.#init,
+    );
+    this.#features = features;
     if (core.leads) await ensureLocalMember(this.#components, this.name);
     events.on('groupChanged', () => this.#followGroup());
     this.#followGroup();
@@ -97,11 +90,7 @@ export class LocalNode implements Subsystem {
         clock,
         logger,
         store,
-        openArtifacts: async (used) => features.get(artifactsOnReplica).service.placerFor(used),
-        request: requestTo(
-          () => [this.#parentUrl, ...group.otherVoters.map((voter) => group.dialUrl(voter))],
-          () => identity.node,
-        ),
+        features,
         openConnections: async (components) => {
           const { NodeConnections } = await import(
             '../../services/connections/node/node-connections.ts'
@@ -114,9 +103,8 @@ export class LocalNode implements Subsystem {
           });
         },
         link: {
-          uplink: observeCluster(
-            gossip.observe(new SealingUplink(this.#uplink, { publicKey: publicKeyOf(keyPem) })),
-            this.#init.cluster,
+          uplink: features.wrapUplink(
+            new SealingUplink(this.#uplink, { publicKey: publicKeyOf(keyPem) }),
           ),
           newSessionId: () => randomBytes(9).toString('base64url'),
           roundTripMs: () => (this.#remote ? this.#remote.uplink.roundTripMs : 0),
@@ -134,7 +122,7 @@ export class LocalNode implements Subsystem {
   async stop(): Promise<void> {
     await closeAll([
       () => this.#agent?.stop(),
-      () => this.#gossip?.stop(),
+      () => this.#features?.stop(),
       () => this.server.close(),
     ]);
   }

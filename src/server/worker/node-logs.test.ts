@@ -18,7 +18,6 @@ function logsOf(...answers: (string | Error)[]): NodeLogs {
     removedOutputs: { read: () => Buffer.from(`${formatTimestamp(0)}kept\n`) },
     agent: {
       core: { runtimeOf: () => (answers.length > 0 ? 'process' : undefined) },
-      tasks: { logs: () => null },
       runtime: () => ({ logs }),
     },
   });

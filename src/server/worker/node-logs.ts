@@ -1,8 +1,10 @@
 /** Finds the output of a task, an instance or a removed instance on this node. */
+
 import { sleep } from '../../async/sleep.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type { RuntimeName } from '../../core/model/spec/service.ts';
 import type { AgentDriver } from '../../drivers/agent/agent-driver.ts';
+import type { WorkloadDriver } from '../../drivers/agent/workload-driver.ts';
 import { selectLines } from '../../formats/timed-lines.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { RemovedOutputs } from '../../ports/removed-outputs.ts';
@@ -19,7 +21,7 @@ export interface NodeLogsComponents {
   readonly removedOutputs: Pick<RemovedOutputs, 'read'>;
   readonly agent: {
     readonly core: Pick<AgentDriver['core'], 'runtimeOf'>;
-    readonly tasks: Pick<AgentDriver['tasks'], 'logs'>;
+    readonly workloads?: Pick<WorkloadDriver, 'logs'> | undefined;
     runtime(name: RuntimeName): Pick<Runtime, 'logs'>;
   };
 }
@@ -35,8 +37,8 @@ export class NodeLogs {
   /** Throws `not_found` immediately, so that the response can still have that status. */
   read(id: string, query: LogQuery): AsyncIterable<Uint8Array> {
     const { agent, removedOutputs } = this.#components;
-    const ofTask = agent.tasks.logs(id, query);
-    if (ofTask !== null) return readIfStarted(ofTask);
+    const ofWorkload = agent.workloads?.logs(id, query);
+    if (ofWorkload) return readIfStarted(ofWorkload);
     if (agent.core.runtimeOf(id) !== undefined) return this.#readAssigned(id, query);
     const removed = removedOutputs.read(id);
     if (removed === null) throw new CodedError('not_found', `instance ${id}`);

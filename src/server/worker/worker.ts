@@ -1,16 +1,17 @@
 /** Starts a worker from its subsystems (ADR 0018). It must stay small (ADR 0009). */
+
 import { publicKeyOf } from '../../adapters/tls/child-sealer.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { closeAll } from '../../drivers/close-all.ts';
 import type { ParentLinkComponents } from '../../drivers/parent-link.ts';
 import { SealingUplink } from '../../drivers/secrets/sealing-uplink.ts';
-import { observeCluster } from '../../features/micro-clouds/node/cluster-listener.ts';
-import { MemberGossip } from '../../features/micro-clouds/node/member-gossip.ts';
+import { NODE_FEATURES } from '../../features/node.ts';
 import { openMembership, type ParentMembership } from '../membership.ts';
 import { type Subsystem, startSubsystems } from '../subsystem.ts';
 import type { NodeComponents, NodeParts, NodeSettings } from '../up/run-node.ts';
 import { observeRefusals, type RefusalAwareUplink } from '../up/up-refusal.ts';
 import { createNodeServer, type RunningAgent, startAgent } from './agent.ts';
+import { NodeFeatures } from './node-feature.ts';
 
 export async function startWorker(
   components: NodeComponents,
@@ -32,19 +33,24 @@ export async function runWorker(
   components: NodeComponents & { readonly membership: ParentMembership },
   settings: NodeSettings,
 ): Promise<Omit<NodeParts, 'api'>> {
-  const { membership } = components;
-  const publicKey = publicKeyOf(membership.keyPem);
+  const { clock, logger, membership } = components;
+  const { keyPem, request } = membership;
   const link = membership.openLink();
-  const gossip = new MemberGossip({ ...components, keyPem: membership.keyPem }, settings.profile);
-  const sealing = gossip.observe(new SealingUplink(link.uplink, { publicKey }));
-  const uplink = observeRefusals(components, observeCluster(sealing, settings.cluster));
-  const agent = new WorkerAgent({ ...components, link, uplink }, settings);
-  const stop = await startSubsystems([gossip, agent]);
+  const features = new NodeFeatures(
+    { clock, logger, keyPem, request, role: { type: 'worker', membership } },
+    NODE_FEATURES,
+    settings,
+  );
+  const sealing = new SealingUplink(link.uplink, { publicKey: publicKeyOf(keyPem) });
+  const uplink = observeRefusals(components, features.wrapUplink(sealing));
+  const agent = new WorkerAgent({ ...components, features, link, uplink }, settings);
+  const stop = await startSubsystems([features, agent]);
   return { runtimes: agent.runtimes, isRefused: await uplink.isRefused(), stop };
 }
 
 interface WorkerAgentComponents extends NodeComponents {
   readonly membership: ParentMembership;
+  readonly features: NodeFeatures;
   readonly link: ParentLinkComponents;
   readonly uplink: RefusalAwareUplink;
 }
@@ -65,21 +71,14 @@ class WorkerAgent implements Subsystem {
   }
 
   async start(): Promise<void> {
-    const { link, membership, uplink, clock, logger, store } = this.#components;
+    const { features, link, membership, uplink, clock, logger, store } = this.#components;
     this.#agent = await startAgent(
       {
         clock,
         logger,
         store,
         link: { ...link, uplink: uplink.uplink },
-        openArtifacts: async (used) => {
-          const { openNodeArtifacts } = await import(
-            '../../features/artifacts/node/node-artifacts.ts'
-          ); // few workers need it
-          return openNodeArtifacts({ clock, membership, used }, this.#settings.machine.directory);
-        },
-        request: membership.request,
-        openUpgrader: this.#settings.openUpgrader,
+        features,
         openConnections: async (components) => {
           const { NodeConnections } = await import(
             '../../services/connections/node/node-connections.ts'

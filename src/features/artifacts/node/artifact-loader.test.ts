@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import type { Assignment } from '../../../core/model/messages/messages.ts';
+import type { BlobReference } from '../../../core/model/spec/artifact.ts';
 import { serviceSpecSchema } from '../../../core/model/spec/service.ts';
 import { InstanceHooks } from '../../../drivers/agent/instance-hooks.ts';
 import { ArtifactLoader } from './artifact-loader.ts';
@@ -12,25 +13,40 @@ function assignment(id: string, blobs?: Assignment['spec']['blobs']): Assignment
 }
 
 test('opens nothing for instances without artifacts', () => {
-  const loader = new ArtifactLoader(() => Promise.reject(new Error('opened')), {
-    assignments: () => [],
-    outputs: () => [],
-  });
-  expect(loader.download(assignment('web-1'))).toBeUndefined();
+  const hook = new ArtifactLoader(() => Promise.reject(new Error('opened'))).createHook(() => []);
+  expect(hook.download?.(assignment('web-1'))).toBeUndefined();
 });
 
 test('an instance that is not wanted any more does not wait for its artifacts', async () => {
   const never = new Promise<never>(() => {});
-  const loader = new ArtifactLoader(
-    async () => ({ place: () => never, keep: () => never, read: () => never, fetch: () => never }),
-    { assignments: () => [], outputs: () => [] },
-  );
+  const loader = new ArtifactLoader(async () => ({
+    place: () => never,
+    keep: () => never,
+    read: () => never,
+    fetch: () => never,
+  }));
   const hooks = new InstanceHooks(
-    { devices: {}, secrets: {}, features: [loader] },
+    { devices: {}, secrets: {}, features: [loader.createHook(() => [])] },
     { releasedWhenStopped: [] },
   );
   const place = hooks.download(assignment('web-1', [blob]));
   hooks.cancelDownloadsUnless((id) => id === 'web-1');
   hooks.cancelDownloadsUnless((id) => id === 'web-2');
   await expect(place).rejects.toThrow('the start was cancelled');
+});
+
+test('the artifacts of all hooks and the retained blobs count as used', async () => {
+  let used = (): Iterable<BlobReference> => [];
+  const unused = () => Promise.reject(new Error('not called in this test'));
+  const loader = new ArtifactLoader(async (given) => {
+    used = given;
+    return { place: async () => [], keep: unused, read: unused, fetch: unused };
+  });
+  const ofTask = { ...blob, sha256: 'cd'.repeat(32) };
+  const output = { ...blob, sha256: 'ef'.repeat(32) };
+  const web = assignment('web-1', [blob]);
+  await loader.createHook(() => [web]).download?.(web);
+  loader.createHook(() => [assignment('a.0.1', [ofTask])]);
+  loader.retain(() => [output]);
+  expect([...used()]).toEqual([blob, ofTask, output]);
 });

@@ -1,15 +1,4 @@
-/**
- * Provides the artifacts of instances and tasks (ADR 0030). The code that fetches them is loaded
- * when a node first needs one.
- */
-
-import type { Assignment } from '../../../core/model/messages/messages.ts';
-import {
-  type BlobReference,
-  blobOf,
-  type FileBlob,
-  type InstanceBlob,
-} from '../../../core/model/spec/artifact.ts';
+import type { BlobReference, FileBlob, InstanceBlob } from '../../../core/model/spec/artifact.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import type { InstanceHook } from '../../../drivers/agent/instance-hooks.ts';
 import type { PlacedArtifact } from '../../../ports/runtime.ts';
@@ -33,25 +22,27 @@ export interface ArtifactUser {
   readonly spec: Pick<ServiceSpec, 'blobs'>;
 }
 
-export interface ArtifactUsers {
-  /** The assignments of all instances and tasks of this node. */
-  readonly assignments: () => Iterable<ArtifactUser>;
-  /** The output files of finished tasks that the parent has not recorded yet. */
-  readonly outputs: () => Iterable<FileBlob>;
-}
-
-export class ArtifactLoader implements InstanceHook {
+export class ArtifactLoader {
   readonly #open: OpenArtifacts;
-  readonly #users: ArtifactUsers;
+  readonly #retained: (() => Iterable<BlobReference>)[] = [];
   #placer: Promise<ArtifactPlacer> | null = null;
 
-  constructor(open: OpenArtifacts, users: ArtifactUsers) {
+  constructor(open: OpenArtifacts) {
     this.#open = open;
-    this.#users = users;
   }
 
-  download({ spec: { blobs } }: Assignment): Promise<readonly PlacedArtifact[]> | undefined {
-    return blobs && this.#opened().then((placer) => placer.place(blobs));
+  /** The hook downloads artifacts. Those of the current `assignments` are never evicted. */
+  createHook(assignments: () => Iterable<ArtifactUser>): InstanceHook {
+    this.retain(() => [...assignments()].flatMap(({ spec }) => spec.blobs ?? []));
+    return {
+      download: ({ spec: { blobs } }) =>
+        blobs && this.#opened().then((placer) => placer.place(blobs)),
+    };
+  }
+
+  /** Before each eviction, `blobs` is asked for blobs that must stay. */
+  retain(blobs: () => Iterable<BlobReference>): void {
+    this.#retained.push(blobs);
   }
 
   /** Stores an output file of a task. */
@@ -74,7 +65,6 @@ export class ArtifactLoader implements InstanceHook {
   }
 
   *#used(): Generator<BlobReference> {
-    for (const { spec } of this.#users.assignments()) yield* spec.blobs ?? [];
-    for (const output of this.#users.outputs()) yield blobOf(output);
+    for (const blobs of this.#retained) yield* blobs();
   }
 }

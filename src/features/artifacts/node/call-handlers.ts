@@ -1,11 +1,11 @@
 import { handle, type NodeCallHandler } from '../../../io/node-server.ts';
-import type { NodeCallContext } from '../../../server/worker/call-handlers.ts';
 import { READ_BLOB } from '../core/node-calls.ts';
+import type { ArtifactLoader } from './artifact-loader.ts';
 
-export function createArtifactHandlers({ driver }: NodeCallContext): NodeCallHandler[] {
+export function createArtifactHandlers(loader: ArtifactLoader): NodeCallHandler[] {
   return [
     handle(READ_BLOB, ({ bytes, from, sha256 }) =>
-      driver.artifacts.read({ sha256, bytes, folder: false }, from),
+      loader.read({ sha256, bytes, folder: false }, from),
     ),
   ];
 }

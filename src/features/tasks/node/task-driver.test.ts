@@ -1,5 +1,4 @@
 import { expect, test } from 'vitest';
-import { noObjects } from '../../../adapters/memory/objects.ts';
 import { noSecrets } from '../../../adapters/memory/secrets.ts';
 import { systemClock } from '../../../adapters/system-clock/clock.ts';
 import { CodedError } from '../../../core/model/errors.ts';
@@ -26,23 +25,22 @@ function driverOf(runtime: Partial<Runtime>, secretFiles: Partial<typeof noSecre
     clock: systemClock,
     logger: silentLogger,
     runtimes: [testRuntime(runtime)],
-    objects: noObjects,
+    featureHooks: [],
+    artifacts: {
+      keep: async (read) => {
+        for await (const _ of read());
+        return file;
+      },
+      retain: () => undefined,
+    },
     secrets: { ...noSecrets, files: { ...noSecrets.files, ...secretFiles } },
     host: {
       node: { name: 'n1', labels: {} },
-      artifacts: {
-        download: () => undefined,
-        keep: async (read) => {
-          for await (const _ of read());
-          return file;
-        },
-        fetch: () => Promise.reject(new Error('no object is read in this test')),
-      },
       devices: { claim: async () => undefined, release: async () => {}, variablesOf: () => ({}) },
       free: () => ({ cpuMilli: 1_000, memoryBytes: 2 ** 30, diskBytes: 2 ** 30 }),
       instanceTenants: () => null,
-      changed: ({ reports }) => {
-        const report = reports.get(ID);
+      changed: ({ status }) => {
+        const report = status.tasks?.get(ID);
         if (report?.outcome !== undefined) done(report);
       },
       failed: (error) => {

@@ -4,18 +4,19 @@
  */
 
 import { InputQueue } from '../../../async/input-queue.ts';
+import { scopeOfAttempt } from '../../../core/access/scopes.ts';
 import { must, unreachable } from '../../../core/base/assert.ts';
 import { ZERO } from '../../../core/capacity/vectors.ts';
 import { CodedError, type ErrorCode } from '../../../core/model/errors.ts';
 import type { DiskVerdict } from '../../../core/model/messages/disk-use.ts';
-import type { FileBlob } from '../../../core/model/spec/artifact.ts';
+import { type BlobReference, blobOf, type FileBlob } from '../../../core/model/spec/artifact.ts';
 import type { RuntimeName } from '../../../core/model/spec/service.ts';
-import type { PlaceValues } from '../../../core/model/spec/templates.ts';
 import { assignmentCompleter } from '../../../drivers/agent/complete-assignment.ts';
-import { InstanceHooks } from '../../../drivers/agent/instance-hooks.ts';
+import { type InstanceHook, InstanceHooks } from '../../../drivers/agent/instance-hooks.ts';
 import { NODE_UNABLE } from '../../../drivers/agent/instance-runner.ts';
-import { createDeviceHook, type NodeDevices } from '../../../drivers/agent/node-devices.ts';
+import { createDeviceHook } from '../../../drivers/agent/node-devices.ts';
 import { OutputReader } from '../../../drivers/agent/output-reader.ts';
+import type { RunningWorkload, WorkloadHost } from '../../../drivers/agent/workload-driver.ts';
 import { closeAll } from '../../../drivers/close-all.ts';
 import { logDefect } from '../../../drivers/log-defect.ts';
 import { Retries } from '../../../drivers/retries.ts';
@@ -29,28 +30,17 @@ import type { Clock } from '../../../ports/clock.ts';
 import type { Logger } from '../../../ports/logger.ts';
 import type { LogQuery, Runtime, RuntimeExit } from '../../../ports/runtime.ts';
 import type { ArtifactLoader, ArtifactUser } from '../../artifacts/node/artifact-loader.ts';
-import { type ObjectSocketSupport, ObjectSockets } from '../../artifacts/node/object-sockets.ts';
 import { taskLimits } from '../core/limits.ts';
 import {
   type FoundTask,
   type NodeTaskEffect,
   type NodeTaskInput,
   NodeTasks,
-  type NodeTasksInit,
   type TaskExit,
 } from '../core/node-tasks.ts';
 import type { TaskOrders } from '../core/task-messages.ts';
 import { type KnownTask, readNote, writeNote } from './task-notes.ts';
-import { type TaskListener, TaskReporter } from './task-reporter.ts';
-
-/** What the agent of the node offers. */
-export interface TaskHost extends Omit<NodeTasksInit, 'outputsKept'>, TaskListener {
-  /** For the templates of tasks. */
-  readonly node: PlaceValues;
-  readonly artifacts: Pick<ArtifactLoader, 'download' | 'keep' | 'fetch'>;
-  readonly devices: Pick<NodeDevices, 'claim' | 'release' | 'variablesOf'>;
-  failed(error: Error): void;
-}
+import { TaskReporter } from './task-reporter.ts';
 
 export interface TaskDriverComponents {
   readonly clock: Clock;
@@ -58,8 +48,10 @@ export interface TaskDriverComponents {
   /** Runtimes whose instances are tasks. This driver opens and closes them. */
   readonly runtimes: readonly Runtime[];
   readonly secrets: SecretOpenerComponents;
-  readonly objects: ObjectSocketSupport;
-  readonly host: TaskHost;
+  readonly featureHooks: readonly InstanceHook[];
+  /** Stores output files. */
+  readonly artifacts: Pick<ArtifactLoader, 'keep' | 'retain'>;
+  readonly host: WorkloadHost;
 }
 
 /** A task that succeeded while the node was off, and whose output files are not stored yet. */
@@ -112,11 +104,12 @@ export class TaskDriver {
       {
         devices: createDeviceHook(host.devices),
         secrets: createSecretHook(this.#secrets, complete),
-        features: [host.artifacts, new ObjectSockets(components.objects, host.artifacts)],
+        features: components.featureHooks,
       },
       // A finished task stays in its runtime for its output, but others need its devices now.
       { releasedWhenStopped: ['features', 'devices'] },
     );
+    components.artifacts.retain(() => this.#outputs());
     this.#reporter = new TaskReporter({ clock, core: this.#core, host });
     this.#retries = new Retries({ clock, logger });
     this.#output = new OutputReader(clock, (id) => {
@@ -168,8 +161,8 @@ export class TaskDriver {
   }
 
   /** The output files that the parent has not recorded. */
-  get outputs(): Iterable<FileBlob> {
-    return [...this.#core.reports.values()].flatMap(({ outputs }) => outputs ?? []);
+  #outputs(): readonly BlobReference[] {
+    return [...this.#core.reports.values()].flatMap(({ outputs = [] }) => outputs.map(blobOf));
   }
 
   received(orders: TaskOrders): void {
@@ -182,9 +175,10 @@ export class TaskDriver {
     this.#take({ type: 'diskFull' });
   }
 
-  get running() {
+  get running(): readonly RunningWorkload[] {
     return [...this.#core.active].map(([id, { note, runtime }]) => ({
       id,
+      scope: scopeOfAttempt(id),
       declaredBytes: note.need.diskBytes,
       runtime: this.#runtime(runtime),
     }));
@@ -363,7 +357,7 @@ export class TaskDriver {
     const outputs: FileBlob[] = [];
     for (const path of paths) {
       try {
-        outputs.push(await this.#components.host.artifacts.keep(() => runtime.readFile(id, path)));
+        outputs.push(await this.#components.artifacts.keep(() => runtime.readFile(id, path)));
       } catch (error) {
         if (!(error instanceof CodedError)) throw error;
         return {

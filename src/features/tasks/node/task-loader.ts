@@ -4,25 +4,24 @@
  */
 
 import type { DiskVerdict } from '../../../core/model/messages/disk-use.ts';
-import type { FileBlob } from '../../../core/model/spec/artifact.ts';
+import type { DesiredMessage } from '../../../core/model/messages/messages.ts';
+import type { WorkloadDriver, WorkloadHost } from '../../../drivers/agent/workload-driver.ts';
 import type { LogQuery } from '../../../ports/runtime.ts';
-import type { ArtifactUser } from '../../artifacts/node/artifact-loader.ts';
-import type { TaskOrders } from '../core/task-messages.ts';
-import type { TaskDriver, TaskHost } from './task-driver.ts';
+import type { TaskDriver } from './task-driver.ts';
 
 export interface TaskSupport {
   /** Whether the node may have tasks from before a restart. */
   readonly hasTasks: () => boolean;
-  readonly open: (host: TaskHost) => Promise<TaskDriver>;
+  readonly open: () => Promise<TaskDriver>;
 }
 
-export class TaskLoader {
+export class TaskLoader implements WorkloadDriver {
   readonly #support: TaskSupport;
-  readonly #host: TaskHost;
+  readonly #host: WorkloadHost;
   #opening: Promise<TaskDriver> | null = null;
   #driver: TaskDriver | null = null;
 
-  constructor(support: TaskSupport, host: TaskHost) {
+  constructor(support: TaskSupport, host: WorkloadHost) {
     this.#support = support;
     this.#host = host;
   }
@@ -35,17 +34,8 @@ export class TaskLoader {
     return this.#driver?.isRunning(id) ?? false;
   }
 
-  /** The assignments of all tasks whose files are still on disk. */
-  get assignments(): Iterable<ArtifactUser> {
-    return this.#driver?.assignments ?? [];
-  }
-
-  /** The output files that the parent has not recorded. */
-  get outputs(): Iterable<FileBlob> {
-    return this.#driver?.outputs ?? [];
-  }
-
-  received(orders: TaskOrders): void {
+  received({ tasks: orders }: DesiredMessage): void {
+    if (!orders) return;
     if (this.#driver) this.#driver.received(orders);
     else
       this.#open()
@@ -66,12 +56,10 @@ export class TaskLoader {
     this.#driver?.diskChecked(verdict);
   }
 
-  /** Call this when services may have freed capacity. */
   capacityChanged(): void {
     this.#driver?.capacityChanged();
   }
 
-  /** Returns null if the node does not have this task's output. */
   logs(id: string, query: LogQuery): AsyncIterable<Uint8Array> | null {
     return this.#driver?.logs(id, query) ?? null;
   }
@@ -82,7 +70,7 @@ export class TaskLoader {
   }
 
   #open(): Promise<TaskDriver> {
-    this.#opening ??= this.#support.open(this.#host).then(async (driver) => {
+    this.#opening ??= this.#support.open().then(async (driver) => {
       await driver.start();
       this.#driver = driver;
       return driver;

@@ -2,9 +2,11 @@
  * Passes the reserved capacity and the results of tasks to the agent, which sends a message for
  * each result.
  */
+
 import type { Tenant } from '../../../core/access/tenants.ts';
 import { isEqual } from '../../../core/base/equal.ts';
 import { fits, ZERO } from '../../../core/capacity/vectors.ts';
+import type { WorkloadHost } from '../../../drivers/agent/workload-driver.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { NodeTasks } from '../core/node-tasks.ts';
 
@@ -15,14 +17,10 @@ const BATCH_MS = 20;
 
 type TaskStatus = Pick<NodeTasks, 'reports' | 'room' | 'tenants'>;
 
-export interface TaskListener {
-  changed(status: TaskStatus): void;
-}
-
 export interface TaskReporterComponents {
   readonly clock: Clock;
   readonly core: TaskStatus;
-  readonly host: TaskListener;
+  readonly host: Pick<WorkloadHost, 'changed'>;
 }
 
 export class TaskReporter {
@@ -54,6 +52,6 @@ export class TaskReporter {
     this.cancel();
     this.#room = core.room;
     this.#tenants = core.tenants;
-    host.changed({ room: this.#room, reports: core.reports, tenants: this.#tenants });
+    host.changed({ status: { tasks: core.reports }, room: this.#room, tenants: this.#tenants });
   }
 }

@@ -1,15 +1,15 @@
 import { handle, type NodeCallHandler } from '../../../io/node-server.ts';
-import type { NodeCallContext } from '../../../server/worker/call-handlers.ts';
+import type { ArtifactLoader } from '../../artifacts/node/artifact-loader.ts';
 import { ORDER_UPGRADE } from '../core/node-calls.ts';
+import type { Upgrader } from './upgrader.ts';
 
-export function createUpgradeHandlers({
-  driver,
-  openUpgrader,
-}: NodeCallContext): NodeCallHandler[] {
-  if (openUpgrader === undefined) return [];
+export function createUpgradeHandlers(
+  openUpgrader: () => Promise<Upgrader>,
+  artifacts: Pick<ArtifactLoader, 'fetch'>,
+): NodeCallHandler[] {
   return [
     handle(ORDER_UPGRADE, async (order) =>
-      (await openUpgrader()).carryOut(order, (blob) => driver.artifacts.fetch(blob)),
+      (await openUpgrader()).carryOut(order, (blob) => artifacts.fetch(blob)),
     ),
   ];
 }

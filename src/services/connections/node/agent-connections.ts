@@ -22,7 +22,7 @@ import type {
   ConnectedInstances,
   NodeConnections,
   NodeConnectionsComponents,
-  OtherStreams,
+  StreamHandler,
 } from './node-connections.ts';
 import type { ServiceProxySupport } from './service-proxy.ts';
 
@@ -76,8 +76,8 @@ export class AgentConnections {
   }
 
   /** Serves the orchestrator, over a connection that this node has dialled. */
-  async serve(socket: Duplex, head: Buffer, others: OtherStreams): Promise<void> {
-    (await this.opened()).serveOrchestrator(socket, head, others);
+  async serve(socket: Duplex, head: Buffer, handlers: readonly StreamHandler[]): Promise<void> {
+    (await this.opened()).serveOrchestrator(socket, head, handlers);
   }
 
   async views(): Promise<readonly ConnectionView[]> {

@@ -35,11 +35,9 @@ import {
   type TargetPort,
   TICKET,
 } from '../../../core/model/messages/connections.ts';
-import { MIGRATION } from '../../../core/model/messages/live-migration.ts';
 import type { Endpoint } from '../../../core/model/messages/messages.ts';
 import type { HostCertificate } from '../../../core/model/spec/secrets.ts';
 import type { PortProtocol, ServiceSpec } from '../../../core/model/spec/service.ts';
-import { DEBUG_HEADER } from '../../../features/debug/core/schema.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import { RemoteUsers } from '../core/remote-users.ts';
 import { ServiceConnections } from './service-connections.ts';
@@ -67,11 +65,8 @@ export interface ConnectedInstances {
   certificateFor(instance: string, host: string): HostCertificate | null;
 }
 
-/** Handlers for streams from the orchestrator that are not service connections. */
-export interface OtherStreams {
-  readonly serveDebug: (request: StreamRequest) => void;
-  readonly serveMigration: (request: StreamRequest) => void;
-}
+/** Sees each stream from the orchestrator, and returns true if it serves the stream itself. */
+export type StreamHandler = (request: StreamRequest) => boolean;
 
 export interface NodeConnectionsComponents {
   readonly clock: Clock;
@@ -151,11 +146,9 @@ export class NodeConnections {
   }
 
   /** Serves the orchestrator, over a connection that this node has dialled. */
-  serveOrchestrator(socket: Duplex, head: Buffer, others?: OtherStreams): void {
+  serveOrchestrator(socket: Duplex, head: Buffer, handlers: readonly StreamHandler[] = []): void {
     acceptTunnel(socket, head, (request) => {
-      if (others && DEBUG_HEADER in request.headers) others.serveDebug(request);
-      else if (others && MIGRATION in request.headers) others.serveMigration(request);
-      else this.#acceptSession(request);
+      if (!handlers.some((serve) => serve(request))) this.#acceptSession(request);
     });
   }
 

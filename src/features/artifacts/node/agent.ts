@@ -1,0 +1,39 @@
+/** Artifacts and objects on a node. Everything but the hooks is loaded on first use. */
+import { join } from 'node:path';
+import { InstanceSockets } from '../../../adapters/tmpfs/instance-sockets.ts';
+import type { NodeFeature, NodeHooks } from '../../../server/worker/node-feature.ts';
+import { ArtifactLoader } from './artifact-loader.ts';
+import { type ObjectSocketSupport, ObjectSockets } from './object-sockets.ts';
+
+interface ArtifactNodeHooks extends NodeHooks {
+  readonly loader: ArtifactLoader;
+}
+
+export const artifactsOnNode: NodeFeature<ArtifactNodeHooks> = {
+  create({ clock, logger, request, role }, { machine }) {
+    const loader = new ArtifactLoader(async (used) => {
+      if (role.type === 'replica') {
+        const { artifactsOnReplica } = await import('./replica.ts');
+        return role.features.get(artifactsOnReplica).service.placerFor(used);
+      }
+      const { openNodeArtifacts } = await import('./node-artifacts.ts');
+      return openNodeArtifacts({ clock, membership: role.membership, used }, machine.directory);
+    });
+    return {
+      loader,
+      createInstanceHooks({ assignments, home }) {
+        const support: ObjectSocketSupport = {
+          sockets: new InstanceSockets(home.uid),
+          openServer: async (contents) => {
+            const { ObjectServer } = await import('./object-server.ts');
+            const uploads = join(home.directory, 'uploads');
+            return new ObjectServer({ clock, contents, logger, request }, uploads);
+          },
+        };
+        return [loader.createHook(assignments), new ObjectSockets(support, loader)];
+      },
+      loadCallHandlers: async () =>
+        (await import('./call-handlers.ts')).createArtifactHandlers(loader),
+    };
+  },
+};

@@ -1,0 +1,19 @@
+/** Debugging on a node. All of its code is loaded on first use. */
+import type { NodeFeature } from '../../../server/worker/node-feature.ts';
+
+export const debugOnNode: NodeFeature = {
+  create: ({ clock, logger }) => ({
+    loadCallHandlers: async (driver) =>
+      (await import('./call-handlers.ts')).createDebugHandlers({ clock, driver, logger }),
+    async loadStreamHandler(driver) {
+      const { DEBUG_HEADER } = await import('../core/schema.ts');
+      return (request) => {
+        if (!(DEBUG_HEADER in request.headers)) return false;
+        void import('./node-debugger.ts').then(({ NodeDebugger }) =>
+          new NodeDebugger({ clock, driver, logger }).serve(request),
+        );
+        return true;
+      };
+    },
+  }),
+};
