@@ -16,7 +16,7 @@ import type { ServiceSpec } from '../../core/model/spec/service.ts';
 import type { PlacedArtifact, StageRequest, StartRequest } from '../../ports/runtime.ts';
 
 /** The instances that exist when tendril starts. */
-export interface RestoredInstances {
+export interface ExistingInstances {
   /** The instances that this node should run. A task keeps only part of its spec. */
   readonly assigned: readonly { readonly id: string; readonly spec?: Partial<ServiceSpec> }[];
   /** The ids that the runtimes know, whether assigned or not. */
@@ -48,7 +48,7 @@ export interface InstanceHook {
   /** Called only when the instance has no processes, and also if it was never prepared. */
   release?(id: string): Promise<void> | void;
   /** Called once, before the first start. */
-  restore?(instances: RestoredInstances): Promise<void> | void;
+  restore?(instances: ExistingInstances): Promise<void> | void;
   /** Releases the resources of this process. The instances keep running. */
   close?(): void;
 }
@@ -148,7 +148,7 @@ export class InstanceHooks {
     }
   }
 
-  async restore(instances: RestoredInstances): Promise<void> {
+  async restore(instances: ExistingInstances): Promise<void> {
     for (const hook of this.#inReleaseOrder) await hook.restore?.(instances);
   }
 

@@ -2,7 +2,7 @@
 
 import type { Duplex } from 'node:stream';
 import type { Assignment } from '../../../core/model/messages/messages.ts';
-import type { InstanceHook, RestoredInstances } from '../../../drivers/agent/instance-hooks.ts';
+import type { ExistingInstances, InstanceHook } from '../../../drivers/agent/instance-hooks.ts';
 import type { StartRequest } from '../../../ports/runtime.ts';
 import type { ArtifactLoader } from './artifact-loader.ts';
 
@@ -41,7 +41,7 @@ export class ObjectSockets implements InstanceHook {
   }
 
   /** Programs that keep running across a restart of tendril use the same sockets. */
-  async restore({ assigned, running }: RestoredInstances): Promise<void> {
+  async restore({ assigned, running }: ExistingInstances): Promise<void> {
     const { sockets } = this.#support;
     const restored = assigned.filter(
       ({ id, spec }) => running.has(id) && (spec?.objects ?? []).length > 0,
