@@ -2,7 +2,7 @@
 import { assert, must } from '../../src/core/base/assert.ts';
 import { serviceSpecSchema } from '../../src/core/model/spec/service.ts';
 import { serviceView } from '../../src/services/reconcile/core/service-views.ts';
-import { presentVersion } from '../../src/services/rollouts/core/versions.ts';
+import { currentVersion } from '../../src/services/rollouts/core/versions.ts';
 import type { VirtualTree } from './virtual-tree.ts';
 
 const SERVICE = 'shop';
@@ -41,7 +41,7 @@ function update(tree: VirtualTree): void {
   applyVersion(tree, '2');
   tree.passUntil('the update is complete', () => {
     const service = serviceOf(tree);
-    return service.generation === 2 && presentVersion(service)?.outcome !== 'open';
+    return service.generation === 2 && currentVersion(service)?.outcome !== 'open';
   });
   assert(isReadyEverywhere(tree), 'the new version is ready everywhere');
   assertNodes(tree, '2', 2);

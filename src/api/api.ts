@@ -264,7 +264,7 @@ function addHooks(
     const replicas = isTrusted(request.raw) ? [] : (context.replicaUrls?.() ?? []);
     if (replicas.length > 0) reply.header(REPLICAS_HEADER, replicas.join(' '));
   });
-  const unauthenticatedLimits = { ...limits, requestBodyBytes: limits.strangerBodyBytes };
+  const unauthenticatedLimits = { ...limits, requestBodyBytes: limits.unauthenticatedBodyBytes };
   app.addHook('preParsing', async (request, _reply, payload) => {
     const isUnauthenticated = isBeforeToken(request.routeOptions.config);
     return limitBody(

@@ -100,7 +100,7 @@ export interface Backend {
   /** Called after each change until the returned function is called. */
   subscribe(listener: (change: ViewChange) => void): () => void;
   /** Returns the result if it needs no log entry, or null if the request must go to the log. */
-  answerEarly(request: ClientRequest): Result<RequestOutcome, RequestRefusal> | null;
+  precheck(request: ClientRequest): Result<RequestOutcome, RequestRefusal> | null;
   /**
    * A request that is retried with the same key is applied once and gets the same result, as long
    * as the key is remembered. `sender` is recorded in events and the audit trail.

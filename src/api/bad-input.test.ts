@@ -80,7 +80,7 @@ describe('bodies', () => {
     );
     const long = await call(rig, '/v1/join', {
       token: null,
-      body: { ...body, more: 'x'.repeat(limits.strangerBodyBytes) },
+      body: { ...body, more: 'x'.repeat(limits.unauthenticatedBodyBytes) },
     });
     expect({ status: long.status, code: long.json.error.code }).toEqual({
       status: 413,

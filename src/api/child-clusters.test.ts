@@ -27,7 +27,7 @@ let garchingClock: VirtualClock;
 beforeEach(async () => {
   garchingClock = new VirtualClock();
   [root, garching, lab] = await Promise.all([
-    startApi({ limits: { childAnswerMs: 2_000 } }),
+    startApi({ limits: { childResponseMs: 2_000 } }),
     startApi({ clock: garchingClock }),
     startApi(),
   ]);

@@ -216,7 +216,7 @@ export async function forwardBelow(
   const { status, body } = await callWithin(context, {
     ...request,
     child,
-    withinMs: context.limits.childAnswerMs,
+    withinMs: context.limits.childResponseMs,
   });
   if (status >= 400)
     throw (

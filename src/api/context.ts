@@ -98,7 +98,7 @@ export interface MintedToken {
 export type ApiLimits = Pick<
   { readonly [Name in keyof typeof limits]: number },
   | 'requestBodyBytes'
-  | 'strangerBodyBytes'
+  | 'unauthenticatedBodyBytes'
   | 'requestTimeoutMs'
   | 'openStreams'
   | 'openStreamsPerToken'
@@ -106,7 +106,7 @@ export type ApiLimits = Pick<
   | 'watchBacklog'
   | 'streamHeartbeatMs'
   | 'lingerMs'
-  | 'childAnswerMs'
+  | 'childResponseMs'
 >;
 
 export interface ApiComponents {

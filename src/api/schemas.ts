@@ -313,7 +313,7 @@ export const poolResponseSchema = z.strictObject({
   nearest: z.nullable(z.strictObject({ ...freeNodeViewSchema.shape, lacks: z.array(z.string()) })),
   unanswered: nodeListSchema.shape.unanswered,
 });
-export type PoolAnswer = z.output<typeof poolResponseSchema>;
+export type PoolResponse = z.output<typeof poolResponseSchema>;
 
 /** Names of the schemas in the OpenAPI document. */
 const NAMES: readonly (readonly [string, z.core.$ZodType])[] = [

@@ -1,10 +1,10 @@
 /** A scheduling policy supplied by the operator (ADR 0040). */
-import type { PolicyAnswer, PolicyQuery } from '../core/model/policy-module.ts';
+import type { PolicyQuery, PolicyResponse } from '../core/model/policy-module.ts';
 
 export interface PolicyModule {
   /**
    * Never rejects, and resolves in bounded time whatever the module does. The scores only name
    * candidates from the query.
    */
-  ask(question: PolicyQuery): Promise<PolicyAnswer>;
+  ask(question: PolicyQuery): Promise<PolicyResponse>;
 }

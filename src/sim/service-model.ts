@@ -5,7 +5,7 @@
 
 import type { ClientRequest } from '../core/model/requests.ts';
 import type { ServiceSpec } from '../core/model/spec/service.ts';
-import type { RequestAnswer } from '../core/orchestrator/state/changes.ts';
+import type { RequestResult } from '../core/orchestrator/state/changes.ts';
 import type { ClientHistory } from './client-history.ts';
 import type { Model } from './linearizability.ts';
 
@@ -21,7 +21,7 @@ export type ServiceOp =
   | {
       readonly kind: 'change';
       readonly change: ServiceChange;
-      readonly answer: RequestAnswer | null;
+      readonly answer: RequestResult | null;
     }
   | { readonly kind: 'read'; readonly replicas: DesiredReplicas };
 
@@ -67,7 +67,7 @@ export function changeOf(
 }
 
 /** The effect of the request, or the code of its refusal. */
-export function textOf(answer: RequestAnswer): string {
+export function textOf(answer: RequestResult): string {
   return answer.ok ? answer.value.effect : answer.error.code;
 }
 

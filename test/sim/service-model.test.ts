@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { refused } from '../../src/core/base/result.ts';
 import type { ErrorCode } from '../../src/core/model/errors.ts';
 import type { RequestOutcome } from '../../src/core/model/requests.ts';
-import type { RequestAnswer } from '../../src/core/orchestrator/state/changes.ts';
+import type { RequestResult } from '../../src/core/orchestrator/state/changes.ts';
 import { deploymentKnobsOf } from '../../src/sim/deployment/deployment-knobs.ts';
 import { runDeployment } from '../../src/sim/deployment/deployment-run.ts';
 import { type ReadDesiredReplicas, readApplied } from '../../src/sim/deployment/service-reader.ts';
@@ -16,12 +16,12 @@ import {
 
 const SEEDS = [1, 2, 3];
 
-const done = (effect: RequestOutcome['effect']): RequestAnswer => ({
+const done = (effect: RequestOutcome['effect']): RequestResult => ({
   ok: true,
   value: { effect, name: 'web' },
 });
-const refusal = (code: ErrorCode): RequestAnswer => refused({ code, what: 'web', details: [] });
-const changeOp = (change: ServiceChange, answer: RequestAnswer | null): ServiceOp => ({
+const refusal = (code: ErrorCode): RequestResult => refused({ code, what: 'web', details: [] });
+const changeOp = (change: ServiceChange, answer: RequestResult | null): ServiceOp => ({
   kind: 'change',
   change,
   answer,

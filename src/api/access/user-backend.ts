@@ -284,9 +284,9 @@ export class UserBackend implements Omit<Backend, Internal> {
     if (refusal) throw refusalError(refusal);
   }
 
-  answerEarly(request: ClientRequest) {
+  precheck(request: ClientRequest) {
     this.checkRequest(request);
-    return this.#backend.answerEarly(request);
+    return this.#backend.precheck(request);
   }
 
   async submit(request: ClientRequest, idempotencyKey?: string): ReturnType<Backend['submit']> {

@@ -76,7 +76,7 @@ function checkProjects(backend: UserBackend, resources: readonly Resource[]): vo
   for (const resource of resources) {
     const { metadata, spec } = resource;
     if (projectOf(metadata.labels) === undefined) continue;
-    const answer = backend.answerEarly(ofResource(resource).applyRequest({ ...metadata, spec }));
+    const answer = backend.precheck(ofResource(resource).applyRequest({ ...metadata, spec }));
     if (answer?.ok === false && answer.error.code === 'other_project')
       throw refusalError(answer.error);
   }
@@ -181,7 +181,7 @@ function difference(backend: UserBackend, resource: Resource): ApplyResult {
   const { metadata, spec } = resource;
   const result = { kind: kind.kind, name: metadata.name };
   const declaration = backend.seal(kind, { ...metadata, spec });
-  const answer = backend.answerEarly(kind.applyRequest(declaration));
+  const answer = backend.precheck(kind.applyRequest(declaration));
   if (answer && !answer.ok)
     return { ...result, effect: 'refused', error: errorBody(refusalError(answer.error)).error };
   const view = backend.resource(kind, metadata.name);

@@ -58,7 +58,7 @@ function listRoutes(api: Api, context: RouteContext): void {
       const [inPage, clusters] = [new Set(page.names), backend.listings.children('cluster')];
       const asked = [...viewsOf(narrow(clusters, (name) => inPage.has(name)))];
       const { signal } = callSignal(reply, context.clock);
-      const waitMs = withinMs ?? context.limits.childAnswerMs;
+      const waitMs = withinMs ?? context.limits.childResponseMs;
       const { items, unanswered } = await nodesBelow(
         { ...context, backend },
         asked,

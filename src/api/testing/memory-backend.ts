@@ -264,7 +264,7 @@ export class MemoryBackend implements Backend {
     return { instance, address, port, why: `the first, for ${user}` };
   }
 
-  answerEarly = () => null;
+  precheck = () => null;
   usersOf = () => null;
 
   versions(name: string): readonly VersionView[] | null {

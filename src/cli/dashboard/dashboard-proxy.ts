@@ -67,7 +67,7 @@ export class DashboardProxy {
   }
 
   async #signIn(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    const body = await readBody(request, limits.strangerBodyBytes);
+    const body = await readBody(request, limits.unauthenticatedBodyBytes);
     const { key, setCookie } = this.#access.redeemCode(parseCode(body.toString()));
     sendJson(response.setHeader('set-cookie', setCookie), 200, { key });
     this.#announceLink();

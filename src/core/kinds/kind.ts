@@ -12,7 +12,7 @@ import { must } from '../base/assert.ts';
 import type { ClientRequest, RequestRefusal } from '../model/requests.ts';
 import type { SecretCipher } from '../model/spec/secrets.ts';
 import type { ResourceView } from '../model/views/views.ts';
-import type { Changes, RequestAnswer } from '../orchestrator/state/changes.ts';
+import type { Changes, RequestResult } from '../orchestrator/state/changes.ts';
 import type { ResourceRecord } from '../orchestrator/state/records.ts';
 import type { OrchestratorState } from '../orchestrator/state/state.ts';
 import type { ViewContext } from '../orchestrator/views/views.ts';
@@ -121,7 +121,7 @@ export interface ResourceRules<Spec = unknown> {
     declaration: Declaration<Spec> & Pick<ResourceRecord, 'folderBytes'>,
     atMs: number,
     changes: Changes,
-  ): RequestAnswer;
+  ): RequestResult;
   /** For kinds that count against a quota: returns a refusal if applying would exceed it. */
   quota?(
     state: OrchestratorState,
@@ -138,7 +138,7 @@ export interface ResourceRules<Spec = unknown> {
   hostUsers?(state: OrchestratorState, declaration: Declaration<Spec>): readonly HostUser[];
   /** Needed only if the kind uses `viewsFromRules`. */
   view?(record: ResourceRecord, context: ViewContext): ResourceView;
-  delete(state: OrchestratorState, name: string, atMs: number, changes: Changes): RequestAnswer;
+  delete(state: OrchestratorState, name: string, atMs: number, changes: Changes): RequestResult;
 }
 
 /**

@@ -2,7 +2,7 @@
 import { isEqual } from '../base/equal.ts';
 import { ok } from '../base/result.ts';
 import { refuseRequest } from '../orchestrator/requests/request-handler.ts';
-import type { Changes, RequestAnswer } from '../orchestrator/state/changes.ts';
+import type { Changes, RequestResult } from '../orchestrator/state/changes.ts';
 import type { ResourceRecord } from '../orchestrator/state/records.ts';
 import type { OrchestratorState } from '../orchestrator/state/state.ts';
 
@@ -28,7 +28,7 @@ export class KindRecords {
     state: OrchestratorState,
     { labels, name, spec }: Declared,
     present = state.resource(this.#kind, name),
-  ): RequestAnswer | null {
+  ): RequestResult | null {
     if (present && isEqual(present.spec, spec) && isEqual(present.labels, labels))
       return ok({ effect: 'unchanged', name });
     if (present || state.resourcesOf(this.#kind).length < this.#max) return null;
@@ -44,7 +44,7 @@ export class KindRecords {
     atMs: number,
     changes: Changes,
     present = state.resource(this.#kind, name),
-  ): RequestAnswer {
+  ): RequestResult {
     const createdAtMs = present?.createdAtMs ?? atMs;
     const effect = present ? 'changed' : 'created';
     state.putResource({ kind: this.#kind, name, labels, spec, createdAtMs, updatedAtMs: atMs });
@@ -52,7 +52,7 @@ export class KindRecords {
     return ok({ effect, name });
   }
 
-  remove(state: OrchestratorState, name: string, changes: Changes): RequestAnswer {
+  remove(state: OrchestratorState, name: string, changes: Changes): RequestResult {
     if (!state.resource(this.#kind, name))
       return refuseRequest('not_found', `${this.#singular} ${name}`);
     state.removeResource(this.#kind, name);

@@ -54,4 +54,4 @@ export interface PolicyFailure {
   readonly isDown: boolean;
 }
 
-export type PolicyAnswer = Result<PolicyScores, PolicyFailure>;
+export type PolicyResponse = Result<PolicyScores, PolicyFailure>;

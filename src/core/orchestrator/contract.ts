@@ -5,7 +5,7 @@ import type { Random } from '../base/prng.ts';
 import type { Leadership } from '../model/messages/leadership.ts';
 import type { DesiredMessage, DownMessage, UpMessage } from '../model/messages/messages.ts';
 import type { PeerReport } from '../model/messages/peer-report.ts';
-import type { PolicyAnswer, PolicyQuery } from '../model/policy-module.ts';
+import type { PolicyQuery, PolicyResponse } from '../model/policy-module.ts';
 import type { ClientRequest } from '../model/requests.ts';
 import type { PortFailure } from '../model/spec/publish.ts';
 import type { PlacementPolicyName, Position } from '../model/spec/service.ts';
@@ -13,7 +13,7 @@ import type { Sender } from '../model/views/audit.ts';
 import type { LeadershipMode, ReplicaRecord } from '../model/views/replicas.ts';
 import type { EventView } from '../model/views/views.ts';
 import type { Verdict } from '../swim/contract.ts';
-import type { NewEvent, RequestAnswer } from './state/changes.ts';
+import type { NewEvent, RequestResult } from './state/changes.ts';
 import type { Hash } from './state/hash-chain.ts';
 
 export type OrchestratorInput =
@@ -52,7 +52,7 @@ export type OrchestratorInput =
   | { readonly type: 'portsClosed'; readonly ports: readonly PortFailure[] }
   | ControllerInput
   /** The response to `askPolicyModule`, one for each query. */
-  | { readonly type: 'policyModuleAnswered'; readonly answer: PolicyAnswer }
+  | { readonly type: 'policyModuleAnswered'; readonly answer: PolicyResponse }
   | { readonly type: 'uplinkOpened'; readonly session: string }
   | { readonly type: 'uplinkMessageReceived'; readonly message: DesiredMessage }
   | { readonly type: 'uplinkClosed' }
@@ -72,7 +72,7 @@ export type ControllerInput =
 
 export type OrchestratorEffect =
   | { readonly type: 'propose'; readonly proposal: number; readonly data: string }
-  | { readonly type: 'answer'; readonly ticket: number; readonly answer: RequestAnswer }
+  | { readonly type: 'answer'; readonly ticket: number; readonly answer: RequestResult }
   | { readonly type: 'sendToChild'; readonly child: string; readonly message: DownMessage }
   | { readonly type: 'disconnectChild'; readonly child: string }
   | { readonly type: 'sendToParent'; readonly message: UpMessage }

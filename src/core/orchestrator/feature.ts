@@ -76,7 +76,7 @@ export interface FeatureController extends Decider {
    * Returns the fields to add to a child's desired state and marks them as sent, or null if the
    * child has them all. `isGreeting`: this is the first message of the session.
    */
-  takeNewsFor?(
+  takeSettingsFor?(
     child: string,
     link: ObservedChild,
     isGreeting: boolean,

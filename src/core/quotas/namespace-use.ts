@@ -12,7 +12,7 @@
  *    allowed beforehand.
  */
 
-import { lastWorking, presentVersion } from '../../services/rollouts/core/versions.ts';
+import { currentVersion, lastWorking } from '../../services/rollouts/core/versions.ts';
 import { mostCopiesOf } from '../../services/self-organising/core/shares.ts';
 import { must } from '../base/assert.ts';
 import { namespaceOf } from '../base/namespaces.ts';
@@ -96,7 +96,7 @@ export function specsThatMayRun(state: OrchestratorState, service: ServiceRecord
   if (service.specs.size > 1)
     for (const { generation, leaving } of state.instancesOf(service.key))
       if (leaving === null) generations.add(generation);
-  const fallback = presentVersion(service)?.outcome === 'open' ? lastWorking(service) : undefined;
+  const fallback = currentVersion(service)?.outcome === 'open' ? lastWorking(service) : undefined;
   if (fallback) generations.add(fallback.generation);
   return [...generations].map((generation) => must(service.specs.get(generation), 'a spec'));
 }

@@ -269,7 +269,7 @@ export class OrchestratorBackend {
     idempotencyKey?: string,
     sender?: Sender,
   ): Promise<Result<RequestOutcome, RequestRefusal>> {
-    const answer = this.answerEarly(request);
+    const answer = this.precheck(request);
     if (answer) return answer;
     const prepared = await this.#checker.prepare(request);
     if (!prepared.ok) return prepared;
@@ -345,7 +345,7 @@ export class OrchestratorBackend {
     return kind === 'child' ? { kind, name, view: this.child(name) } : null;
   }
 
-  answerEarly(request: ClientRequest): Result<RequestOutcome, RequestRefusal> | null {
-    return this.#checker.answerEarly(request);
+  precheck(request: ClientRequest): Result<RequestOutcome, RequestRefusal> | null {
+    return this.#checker.precheck(request);
   }
 }

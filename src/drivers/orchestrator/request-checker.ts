@@ -53,7 +53,7 @@ export class RequestChecker {
   }
 
   /** Returns null if the request has to go to the log. */
-  answerEarly(request: ClientRequest): Result<RequestOutcome, RequestRefusal> | null {
+  precheck(request: ClientRequest): Result<RequestOutcome, RequestRefusal> | null {
     // The requests that create something in a namespace can store a lot of data.
     if (definitionOf(request).createsIn !== null && this.#components.isReserveLow()) {
       const what = 'the orchestrator accepts only deletions until space is freed';
@@ -87,7 +87,7 @@ export class RequestChecker {
     return refused({ code: 'impossible', what: request.name, details });
   }
 
-  /** Call this if `answerEarly` has returned null. Resolves to the request to propose. */
+  /** Call this if `precheck` has returned null. Resolves to the request to propose. */
   async prepare(request: ClientRequest): Promise<Result<ClientRequest, RequestRefusal>> {
     let prepared: Result<ClientRequest, RequestRefusal> = ok(request);
     for (const feature of this.#components.hooks)

@@ -100,25 +100,25 @@ export class ParentConnection implements Subsystem {
 
   /** Dials the stream with this id, which the parent has requested. */
   async dialBack(id: string): Promise<Duplex> {
-    return this.#presentMembership.dialBack(id);
+    return this.#currentMembership.dialBack(id);
   }
 
   /** See `ParentMembership`. */
   async request(method: 'GET' | 'POST', path: string): Promise<unknown> {
-    return this.#presentMembership.request(method, path);
+    return this.#currentMembership.request(method, path);
   }
 
   /** See `ParentMembership`. */
   async openTunnel(): Promise<Tunnel> {
-    return this.#presentMembership.openTunnel();
+    return this.#currentMembership.openTunnel();
   }
 
   /** See `ParentMembership`. */
   async download(path: string): Promise<AsyncIterable<Uint8Array>> {
-    return this.#presentMembership.download(path);
+    return this.#currentMembership.download(path);
   }
 
-  get #presentMembership(): ParentMembership {
+  get #currentMembership(): ParentMembership {
     if (this.#membership === null)
       throw new CodedError('unavailable', 'this orchestrator has no parent');
     return this.#membership;

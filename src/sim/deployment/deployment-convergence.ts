@@ -16,7 +16,7 @@ import type {
 } from '../../core/orchestrator/state/records.ts';
 import { instanceView, type ViewContext } from '../../core/orchestrator/views/views.ts';
 import { assignmentOf } from '../../services/reconcile/core/services.ts';
-import { lastWorking, presentVersion, versionOf } from '../../services/rollouts/core/versions.ts';
+import { currentVersion, lastWorking, versionOf } from '../../services/rollouts/core/versions.ts';
 import { hasVolumes, volumePlaces } from '../../services/volumes/core/volumes.ts';
 import type { NodeMachine, OrchestratorMachine } from '../node-machine.ts';
 import type { DeploymentWorld } from './deployment-world.ts';
@@ -117,7 +117,7 @@ function isUpdateOpen(
   instances: readonly InstanceRecord[],
   { observations, state }: ViewContext,
 ): boolean {
-  if (presentVersion(service)?.outcome !== 'open' || instances.length === 0) return false;
+  if (currentVersion(service)?.outcome !== 'open' || instances.length === 0) return false;
   const isComplete = instances.every(
     (one) => one.generation === service.generation && observations.isReady(one),
   );

@@ -4,7 +4,7 @@ import type { AgentInit } from '../../core/agent/agent.ts';
 import { assert, must } from '../../core/base/assert.ts';
 import { chance, integerBetween, Prng, pick } from '../../core/base/prng.ts';
 import type { ClientRequest } from '../../core/model/requests.ts';
-import type { RequestAnswer } from '../../core/orchestrator/state/changes.ts';
+import type { RequestResult } from '../../core/orchestrator/state/changes.ts';
 import type { Print } from '../../core/raft/testing/digest.ts';
 import { sha256 } from '../../drivers/sha256.ts';
 import {
@@ -115,7 +115,7 @@ export class DeploymentWorld extends NodeWorld<DeploymentKnobs> {
 
   /** Sends a request, and lets time pass until it is answered. */
   async submit({ name, driver }: OrchestratorMachine, request: ClientRequest) {
-    let answer: RequestAnswer | null = null;
+    let answer: RequestResult | null = null;
     must(driver, `${name} runs`)
       .submit(request)
       .then(
@@ -125,7 +125,7 @@ export class DeploymentWorld extends NodeWorld<DeploymentKnobs> {
         (error) => this.fail(error),
       );
     await this.until(() => answer !== null, 60_000, `${name} answers ${request.type}`);
-    return must<RequestAnswer>(answer, 'an answer');
+    return must<RequestResult>(answer, 'an answer');
   }
 
   /** Removes a node for good. */

@@ -6,7 +6,7 @@ import { chance, integerBetween, pick, type Random } from '../../core/base/prng.
 import type { ClientRequest } from '../../core/model/requests.ts';
 import { CHECK_KINDS } from '../../core/model/spec/health.ts';
 import { type ServiceSpec, serviceSpecSchema } from '../../core/model/spec/service.ts';
-import type { RequestAnswer } from '../../core/orchestrator/state/changes.ts';
+import type { RequestResult } from '../../core/orchestrator/state/changes.ts';
 import { AcknowledgedServices } from '../acknowledged-services.ts';
 import type { OrchestratorMachine } from '../node-machine.ts';
 import { changeOf, type ServiceHistory, textOf } from '../service-model.ts';
@@ -80,7 +80,7 @@ export class ServiceClient {
     return [...this.#acknowledged.differences(state), ...cordons];
   }
 
-  #record(request: ClientRequest): (answer: RequestAnswer) => void {
+  #record(request: ClientRequest): (answer: RequestResult) => void {
     const changed = changeOf(request);
     if (changed === null) return () => undefined;
     const op = { kind: 'change', change: changed.change, answer: null } as const;
@@ -88,7 +88,7 @@ export class ServiceClient {
     return (answer) => answered({ ...op, answer });
   }
 
-  #send(request: ClientRequest, key: string, done: (answer: RequestAnswer) => void): void {
+  #send(request: ClientRequest, key: string, done: (answer: RequestResult) => void): void {
     let isOver = false;
     this.#world.clock.startTimer(RETRY_MS, () => {
       if (isOver) return;

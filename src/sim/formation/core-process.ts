@@ -8,7 +8,7 @@ import type {
   OrchestratorInput,
 } from '../../core/orchestrator/contract.ts';
 import { Orchestrator } from '../../core/orchestrator/orchestrator.ts';
-import type { RequestAnswer } from '../../core/orchestrator/state/changes.ts';
+import type { RequestResult } from '../../core/orchestrator/state/changes.ts';
 import { sha256 } from '../../drivers/sha256.ts';
 import { ChildLink, type ChildLinkInit } from './child-link.ts';
 import type { ParentEnd, SimulatedConnection } from './connection.ts';
@@ -61,7 +61,7 @@ export class CoreProcess implements ParentEnd {
   /** How far its clock is ahead. */
   readonly #skewMs: number;
   readonly #connections = new Map<string, SimulatedConnection>();
-  readonly #answers = new Map<number, (answer: RequestAnswer) => void>();
+  readonly #answers = new Map<number, (answer: RequestResult) => void>();
   readonly #inputs: OrchestratorInput[] = [];
   readonly #parent: ChildLink | null;
   /** Proposals that are not committed yet. */
@@ -97,7 +97,7 @@ export class CoreProcess implements ParentEnd {
     return this.#world.clock.nowMs() + this.#skewMs;
   }
 
-  request(request: ClientRequest, answered: (answer: RequestAnswer) => void): void {
+  request(request: ClientRequest, answered: (answer: RequestResult) => void): void {
     this.#tickets += 1;
     this.#answers.set(this.#tickets, answered);
     this.take({

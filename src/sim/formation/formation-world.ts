@@ -3,7 +3,7 @@ import { must } from '../../core/base/assert.ts';
 import { chance, integerBetween, pick } from '../../core/base/prng.ts';
 import type { ClientRequest } from '../../core/model/requests.ts';
 import { serviceSpecSchema } from '../../core/model/spec/service.ts';
-import type { RequestAnswer } from '../../core/orchestrator/state/changes.ts';
+import type { RequestResult } from '../../core/orchestrator/state/changes.ts';
 import type { Print } from '../../core/raft/testing/digest.ts';
 import type { Formation } from '../../features/micro-clouds/core/formation.ts';
 import { Formations } from '../../features/micro-clouds/core/orchestrator/formations.ts';
@@ -99,13 +99,13 @@ export class FormationWorld extends SimulatedWorld<FormationKnobs> {
     from: string,
     to: () => CoreProcess | null,
     request: ClientRequest,
-    answered: (answer: RequestAnswer | null) => void,
+    answered: (answer: RequestResult | null) => void,
   ): void {
     this.#call(from, to, (process, answer) => process.request(request, answer), answered);
   }
 
   /** A user who is not far from the home. */
-  ask(request: ClientRequest, answered: (answer: RequestAnswer | null) => void): void {
+  ask(request: ClientRequest, answered: (answer: RequestResult | null) => void): void {
     this.#call(
       'user',
       () => this.home.process,

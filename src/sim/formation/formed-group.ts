@@ -6,7 +6,7 @@
 import { must } from '../../core/base/assert.ts';
 import { chance, pick } from '../../core/base/prng.ts';
 import type { ClientRequest } from '../../core/model/requests.ts';
-import type { RequestAnswer } from '../../core/orchestrator/state/changes.ts';
+import type { RequestResult } from '../../core/orchestrator/state/changes.ts';
 import {
   applyChange,
   type Membership,
@@ -115,7 +115,7 @@ export class FormedGroup {
       committed: () => undefined,
       parentChanged: (isLost) => process?.homeLinkChanged(isLost),
     });
-    this.#tellVoters(this.leader);
+    this.#notifyVoters(this.leader);
     this.#prepare(this.leader, name, machine);
   }
 
@@ -131,7 +131,7 @@ export class FormedGroup {
   #prepare(leader: CoreProcess, name: string, machine: string): void {
     const { core } = leader;
     const submit = (request: ClientRequest) =>
-      new Promise<RequestAnswer>((resolve) => leader.request(request, resolve));
+      new Promise<RequestResult>((resolve) => leader.request(request, resolve));
     const newToken = () => ({ id: this.#world.newId('token'), secretHash: 'h' });
     admitLocalNode({ core, driver: { submit }, newToken }, name, machine).catch((error: unknown) =>
       this.#world.fail(error),
@@ -183,10 +183,10 @@ export class FormedGroup {
     if (typeof members === 'string' || !this.#canLead(leader.machine, members)) return;
     this.members = members;
     this.#world.trace.add(this.name, `changes its replicas: ${JSON.stringify(change)}`);
-    this.#tellVoters(leader);
+    this.#notifyVoters(leader);
   }
 
-  #tellVoters(leader: CoreProcess): void {
+  #notifyVoters(leader: CoreProcess): void {
     const voters = this.members.flatMap(({ name, role }) => (role === 'voter' ? [name] : []));
     leader.take({ type: 'votersChanged', voters });
   }

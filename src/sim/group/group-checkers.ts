@@ -18,7 +18,7 @@
  */
 import type { DesiredMessage } from '../../core/model/messages/messages.ts';
 import { apply } from '../../core/orchestrator/state/apply.ts';
-import type { RequestAnswer } from '../../core/orchestrator/state/changes.ts';
+import type { RequestResult } from '../../core/orchestrator/state/changes.ts';
 import {
   type Command,
   type Decision,
@@ -175,7 +175,7 @@ export class GroupCheckers {
   }
 
   /** group-sim/apply-once. */
-  answered(key: string, answer: RequestAnswer): void {
+  answered(key: string, answer: RequestResult): void {
     const [known, text] = [this.#answers.get(key), JSON.stringify(answer)];
     if (known !== text)
       throw new SimulationFailure(`${key} was answered ${text}, but its entry led to ${known}`);

@@ -7,7 +7,7 @@ import { assert } from '../../core/base/assert.ts';
 import { integerBetween, Prng } from '../../core/base/prng.ts';
 import type { ClientRequest } from '../../core/model/requests.ts';
 import type { ReplicaRole } from '../../core/model/views/replicas.ts';
-import type { RequestAnswer } from '../../core/orchestrator/state/changes.ts';
+import type { RequestResult } from '../../core/orchestrator/state/changes.ts';
 import type { Membership, Replica, ReplicaId } from '../../core/raft/membership.ts';
 import type { Print } from '../../core/raft/testing/digest.ts';
 import type { RaftLogComponents } from '../../drivers/replica/raft-log-components.ts';
@@ -78,7 +78,7 @@ export class GroupWorld extends NodeWorld<GroupKnobs> {
   /** Sends a request, and lets time pass until it is answered. */
   async submit(request: ClientRequest): Promise<void> {
     const key = `world-${++this.#requests}`;
-    let answer: RequestAnswer | null = null;
+    let answer: RequestResult | null = null;
     this.repeat(
       1_000,
       (answered) => {
@@ -97,8 +97,8 @@ export class GroupWorld extends NodeWorld<GroupKnobs> {
   /** Repeats a request until its answer is final. */
   repeat(
     everyMs: number,
-    send: (answered: (answer: RequestAnswer) => void) => void,
-    done: (answer: RequestAnswer) => void,
+    send: (answered: (answer: RequestResult) => void) => void,
+    done: (answer: RequestResult) => void,
   ): void {
     let isDone = false;
     const attempt = (): void => {
@@ -151,7 +151,7 @@ export class GroupWorld extends NodeWorld<GroupKnobs> {
   ask(
     to: GroupReplicaMachine,
     request: GroupRequest,
-    answered: (answer: RequestAnswer) => void,
+    answered: (answer: RequestResult) => void,
   ): void {
     const { clock, knobs, random } = this;
     const delayMs = (): number => knobs.latencyMs * (1 + random.next());
@@ -173,12 +173,12 @@ export class GroupWorld extends NodeWorld<GroupKnobs> {
   }
 
   /** Sends a read to a replica, and checks group-sim/no-stale-reads where it is served. */
-  read(to: GroupReplicaMachine, answered: (answer: RequestAnswer) => void): void {
+  read(to: GroupReplicaMachine, answered: (answer: RequestResult) => void): void {
     this.ask(to, { committedIndex: this.checkers.index, by: [] }, answered);
   }
 
   /** Forwards a request over the link between two replicas. */
-  forward(from: ReplicaProcess, to: ReplicaId, request: GroupRequest): Promise<RequestAnswer> {
+  forward(from: ReplicaProcess, to: ReplicaId, request: GroupRequest): Promise<RequestResult> {
     const target = this.replicas.find(({ name }) => name === to);
     if (!target) return Promise.resolve(refusal('unavailable'));
     const isBlocked = (): boolean => this.peers.wire(from.machine.name, to).blocked.size > 0;

@@ -6,7 +6,7 @@ import { refused } from '../../core/base/result.ts';
 import type { ErrorCode } from '../../core/model/errors.ts';
 import { mayForward } from '../../core/model/messages/leadership.ts';
 import type { ClientRequest } from '../../core/model/requests.ts';
-import type { RequestAnswer } from '../../core/orchestrator/state/changes.ts';
+import type { RequestResult } from '../../core/orchestrator/state/changes.ts';
 import type { ReplicaProcess } from './replica-process.ts';
 
 export type GroupRequest = {
@@ -18,12 +18,12 @@ export type GroupRequest = {
   | { readonly committedIndex: number }
 );
 
-const READ: RequestAnswer = { ok: true, value: { effect: 'unchanged', name: '' } };
+const READ: RequestResult = { ok: true, value: { effect: 'unchanged', name: '' } };
 
-export function respond(process: ReplicaProcess, sent: GroupRequest): Promise<RequestAnswer> {
+export function respond(process: ReplicaProcess, sent: GroupRequest): Promise<RequestResult> {
   const { group, name } = process.machine;
   const isRead = 'committedIndex' in sent;
-  const serve = async (): Promise<RequestAnswer> => {
+  const serve = async (): Promise<RequestResult> => {
     if (!isRead) return await process.driver.submit(sent.request, sent.key);
     if (group.knobs.leadership === 'standing') group.checkers.read(process, sent.committedIndex);
     return READ;
@@ -50,11 +50,11 @@ export function respond(process: ReplicaProcess, sent: GroupRequest): Promise<Re
   });
 }
 
-export function refusal(code: ErrorCode): RequestAnswer {
+export function refusal(code: ErrorCode): RequestResult {
   return refused({ code, what: '', details: [] });
 }
 
 /** Whether the client has to repeat the request, possibly to another replica. */
-export function isRetryable(answer: RequestAnswer): boolean {
+export function isRetryable(answer: RequestResult): boolean {
   return !answer.ok && ['unavailable', 'not_leading', 'no_quorum'].includes(answer.error.code);
 }

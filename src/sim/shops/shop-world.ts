@@ -6,7 +6,7 @@
 import { sleep } from '../../async/sleep.ts';
 import { must } from '../../core/base/assert.ts';
 import type { ClientRequest } from '../../core/model/requests.ts';
-import type { RequestAnswer } from '../../core/orchestrator/state/changes.ts';
+import type { RequestResult } from '../../core/orchestrator/state/changes.ts';
 import type { ViewContext } from '../../core/orchestrator/views/views.ts';
 import type { Print } from '../../core/raft/testing/digest.ts';
 import { topologySpecSchema } from '../../features/micro-clouds/core/topology.ts';
@@ -87,7 +87,7 @@ export class ShopWorld extends NodeWorld<ShopKnobs> {
   }
 
   /** Repeats the request until the orchestrator has answered it. */
-  async request(to: Box | Site, request: ClientRequest): Promise<RequestAnswer> {
+  async request(to: Box | Site, request: ClientRequest): Promise<RequestResult> {
     const key = this.newId('request');
     for (;;) {
       const answer = await this.tryRequest(to instanceof Site ? to.leader : to, request, key);
@@ -101,7 +101,7 @@ export class ShopWorld extends NodeWorld<ShopKnobs> {
     to: Box | undefined,
     request: ClientRequest,
     idempotencyKey?: string,
-  ): Promise<RequestAnswer | null> {
+  ): Promise<RequestResult | null> {
     const timeout = sleep(this.clock, REQUEST_TIMEOUT_MS).then(() => null);
     return Promise.race([timeout, to?.orchestrator?.submit(request, idempotencyKey) ?? timeout]);
   }

@@ -36,7 +36,7 @@ export const limits = {
    * from unauthenticated clients. A certificate request with the addresses of a machine is several
    * times smaller.
    */
-  strangerBodyBytes: 32 * 1024,
+  unauthenticatedBodyBytes: 32 * 1024,
   /** Time to send one request. Protects the API from clients that never finish theirs. */
   requestTimeoutMs: 30_000,
   /**
@@ -409,7 +409,7 @@ export const limits = {
   /** Time for a client to read the last response. Protects the server from idle connections. */
   lingerMs: 5_000,
   /** Time for a cluster to answer a forwarded request. Protects the waiting client. */
-  childAnswerMs: 3_000,
+  childResponseMs: 3_000,
   ...accessLimits,
   ...userLimits,
   ...gossipLimits,

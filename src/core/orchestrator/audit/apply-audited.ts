@@ -3,7 +3,7 @@
 import type { ClientRequest } from '../../model/requests.ts';
 import type { Sender } from '../../model/views/audit.ts';
 import { definitionOf } from '../requests/requests.ts';
-import type { RequestAnswer } from '../state/changes.ts';
+import type { RequestResult } from '../state/changes.ts';
 import type { OrchestratorState } from '../state/state.ts';
 import type { AuditTip } from './audit-trail.ts';
 import { differenceOf, shortened } from './difference.ts';
@@ -27,8 +27,8 @@ export function applyAudited(
   request: ClientRequest,
   { sender, tip }: AuditFacts,
   atMs: number,
-  run: () => RequestAnswer,
-): RequestAnswer {
+  run: () => RequestResult,
+): RequestResult {
   if (tip) state.audit.witness(tip, state.firstEpoch);
   const definition = definitionOf(request);
   const actions = [definition.audit(request)].flat();

@@ -21,7 +21,7 @@ import type { FeatureController } from '../feature.ts';
 import type { LeadershipRole } from '../leadership/leadership-role.ts';
 import type { ChildState } from '../state/records.ts';
 import { isAhead, isKnownVersion } from '../state/version-stamps.ts';
-import { newImageRetention, newsFor } from './child-settings.ts';
+import { newImageRetention, settingsUpdateFor } from './child-settings.ts';
 import { desiredSince, withoutChanges } from './desired.ts';
 import {
   HEARTBEAT_MS,
@@ -295,14 +295,14 @@ export class ChildSessions {
     link.heartbeatMs = isGreeting ? heartbeatMs : Math.max(link.heartbeatMs, heartbeatMs);
     link.sentHeartbeatMs = heartbeatMs;
     const cluster = this.#context.placeValues;
-    const news = newsFor(
+    const settings = settingsUpdateFor(
       this.#context,
       member,
       link,
       isGreeting || hasNewGroup ? this.#role.orchestrators() : null,
-      this.#takeFeatureNews(child, link, isGreeting),
+      this.#takeFeatureSettings(child, link, isGreeting),
     );
-    const context = { session, news, isResponse, heartbeatMs, cluster };
+    const context = { session, settings, isResponse, heartbeatMs, cluster };
     const messages = desiredSince(state, member, known, context);
     for (const message of messages) this.#context.emit({ type: 'sendToChild', child, message });
     link.sentVersion = member.version;
@@ -311,11 +311,11 @@ export class ChildSessions {
       for (const { set } of messages) this.#context.diskQuotas.sendFor(child, set, scopeOfInstance);
   }
 
-  #takeFeatureNews(child: string, link: ObservedChild, isGreeting: boolean) {
+  #takeFeatureSettings(child: string, link: ObservedChild, isGreeting: boolean) {
     let all: FeatureFields<'desired'> | null = null;
     for (const feature of this.#features) {
-      const news = feature.takeNewsFor?.(child, link, isGreeting);
-      if (news) all = Object.assign(all ?? {}, news);
+      const settings = feature.takeSettingsFor?.(child, link, isGreeting);
+      if (settings) all = Object.assign(all ?? {}, settings);
     }
     return all;
   }
@@ -335,11 +335,13 @@ export class ChildSessions {
 
   timePassed(): void {
     const { feed, nowMs, observations, state } = this.#context;
-    const withNews = new Set(this.#features.flatMap((feature) => feature.checkChildren?.() ?? []));
+    const withChanges = new Set(
+      this.#features.flatMap((feature) => feature.checkChildren?.() ?? []),
+    );
     this.#context.diskQuotas.timePassed();
     for (const child of this.#hellos.takeOverdue(nowMs)) this.#disconnect(child);
     for (const [child, link] of observations.children) {
-      if (withNews.has(child) && link.session !== null && link.via === null)
+      if (withChanges.has(child) && link.session !== null && link.via === null)
         this.#sendDesired(child, link.session, link.sentVersion);
       // A service may tolerate less than the time after which a child is silent. So its instances
       // are checked from the first missed heartbeat on.

@@ -7,20 +7,20 @@ import type { FeatureFields } from '../../model/messages/feature-fields.ts';
 import type { OrchestratorContext } from '../context.ts';
 import type { ChildState } from '../state/records.ts';
 import { imageRetentionOf } from './cleanup.ts';
-import type { ChildNews } from './desired.ts';
+import type { ChildSettingsUpdate } from './desired.ts';
 import type { ObservedChild } from './observed-child.ts';
 
 /**
  * Marks the returned settings as sent. `orchestrators` holds the addresses of the replicas, or null
  * if the child already has them. `ofFeatures` is null if features have nothing to add.
  */
-export function newsFor(
+export function settingsUpdateFor(
   context: OrchestratorContext,
   member: ChildState,
   link: ObservedChild,
   orchestrators: readonly string[] | null,
   ofFeatures: FeatureFields<'desired'> | null,
-): ChildNews | null {
+): ChildSettingsUpdate | null {
   const labels = newLabels(context, member, link);
   const imageRetentionMs = newImageRetention(context, link);
   const isNothingNew = labels === null && ofFeatures === null && imageRetentionMs === undefined;

@@ -83,13 +83,16 @@ export function withoutChanges(
 }
 
 /** The settings that a child needs besides its assignments. */
-export type ChildNews = Pick<DesiredMessage, 'orchestrators' | 'labels' | 'imageRetentionMs'> &
+export type ChildSettingsUpdate = Pick<
+  DesiredMessage,
+  'orchestrators' | 'labels' | 'imageRetentionMs'
+> &
   FeatureFields<'desired'>;
 
 interface DesiredContext {
   readonly session: string;
   /** Settings to send along, or null if there are none. */
-  readonly news: ChildNews | null;
+  readonly settings: ChildSettingsUpdate | null;
   /** Whether a message must be sent even if nothing has changed. */
   readonly isResponse: boolean;
   readonly heartbeatMs: number;
@@ -158,14 +161,14 @@ export function desiredSince(
     reached = to;
     start = end;
   }
-  const { news } = context;
+  const { settings } = context;
   if (
     messages.length === 0 &&
-    (context.isResponse || news !== null || reached < member.version || from !== known)
+    (context.isResponse || settings !== null || reached < member.version || from !== known)
   )
     messages.push(message({ from, to: member.version, more: false, set: [], unset: [] }));
   const [first, ...others] = messages;
-  return first && news ? [{ ...first, ...news }, ...others] : messages;
+  return first && settings ? [{ ...first, ...settings }, ...others] : messages;
 }
 
 /** One change of a desired state. */

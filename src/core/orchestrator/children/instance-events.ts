@@ -1,6 +1,6 @@
 /** Creates the events of an instance: that it runs, has failed or has to stop, and why. */
 
-import { presentVersion } from '../../../services/rollouts/core/versions.ts';
+import { currentVersion } from '../../../services/rollouts/core/versions.ts';
 import { must, unreachable } from '../../base/assert.ts';
 import { isEqual } from '../../base/equal.ts';
 import type { InstanceReport } from '../../model/messages/messages.ts';
@@ -65,7 +65,7 @@ function stopCause(
 }
 
 function updateCause(service: ServiceRecord): string {
-  const { cause, sameAs } = presentVersion(service) ?? {};
+  const { cause, sameAs } = currentVersion(service) ?? {};
   if (service.restartedAt === service.generation) return 'the service was restarted';
   if (cause === 'rollback') return `rollback to version ${sameAs}`;
   if (cause === 'failure') return `an update failed, rollback to version ${sameAs}`;

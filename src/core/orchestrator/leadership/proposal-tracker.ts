@@ -12,7 +12,7 @@ import type { OrchestratorInput } from '../contract.ts';
 import type { FeatureController } from '../feature.ts';
 import type { ParentSession } from '../parent/parent-session.ts';
 import { sinceOfRequest } from '../requests/requests.ts';
-import type { RequestAnswer } from '../state/changes.ts';
+import type { RequestResult } from '../state/changes.ts';
 import { type Command, encodeCommand } from '../state/commands.ts';
 
 type ReceivedRequest = Extract<OrchestratorInput, { type: 'requestReceived' }>;
@@ -88,7 +88,7 @@ export class ProposalTracker {
     }
   }
 
-  committed(proposal: number, answer: RequestAnswer | null): void {
+  committed(proposal: number, answer: RequestResult | null): void {
     this.#fromParent.delete(proposal);
     const ticket = this.#takeTicket(proposal);
     if (ticket === undefined) return;

@@ -8,7 +8,7 @@ import type { Permission } from '../../access/permissions.ts';
 import type { Principal, Scope } from '../../access/principal.ts';
 import type { RequestRefusal } from '../../model/requests.ts';
 import type { ServiceSpec } from '../../model/spec/service.ts';
-import type { Changes, RequestAnswer } from '../state/changes.ts';
+import type { Changes, RequestResult } from '../state/changes.ts';
 import type { OrchestratorState } from '../state/state.ts';
 export interface RequestDefinition<Request> {
   /** The protocol version that every replica needs in order to apply the request (ADR 0062). */
@@ -40,7 +40,7 @@ export interface RequestDefinition<Request> {
    */
   readonly createsIn: ((request: Request) => readonly string[]) | null;
   /** Applies the committed request, or changes nothing and returns why it is refused. */
-  apply(state: OrchestratorState, request: Request, changes: Changes, atMs: number): RequestAnswer;
+  apply(state: OrchestratorState, request: Request, changes: Changes, atMs: number): RequestResult;
 }
 
 /** Converts a spec to the form in which the log stores it, or back. */

@@ -2,7 +2,7 @@
 import { type Result, refused } from '../../base/result.ts';
 import type { ErrorCode } from '../../model/errors.ts';
 import type { ClientRequest, RequestRefusal } from '../../model/requests.ts';
-import type { Changes, RequestAnswer } from '../state/changes.ts';
+import type { Changes, RequestResult } from '../state/changes.ts';
 import type { OrchestratorState } from '../state/state.ts';
 
 export type RequestOf<T extends ClientRequest['type']> = Extract<ClientRequest, { type: T }>;
@@ -13,7 +13,7 @@ export type RequestHandler<T extends ClientRequest['type']> = (
   request: RequestOf<T>,
   changes: Changes,
   atMs: number,
-) => RequestAnswer;
+) => RequestResult;
 
 export function refuseRequest(code: ErrorCode, what: string): Result<never, RequestRefusal> {
   return refused({ code, what, details: [] });

@@ -10,7 +10,7 @@ import { refused } from '../../base/result.ts';
 import { findNamespace } from '../../kinds/namespace/rules.ts';
 import type { ClientRequest, RequestRefusal } from '../../model/requests.ts';
 import { AUDIT_REQUESTS } from '../audit/requests.ts';
-import type { Changes, RequestAnswer } from '../state/changes.ts';
+import type { Changes, RequestResult } from '../state/changes.ts';
 import type { OrchestratorState } from '../state/state.ts';
 import type { RequestDefinition, RequestDefinitions } from './definition.ts';
 import { MEMBERSHIP_REQUESTS } from './membership.ts';
@@ -65,7 +65,7 @@ export function applyRequest(
   request: ClientRequest,
   atMs: number,
   changes: Changes,
-): RequestAnswer {
+): RequestResult {
   const missing = findMissingNamespace(state, request);
   if (missing !== undefined) return refuseRequest('namespace_missing', missing);
   const refusal = findRefusal(state, request);

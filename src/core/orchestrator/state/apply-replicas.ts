@@ -15,7 +15,7 @@ import type { ReplicaRecord } from '../../model/views/replicas.ts';
 import { admitReplica, findToken, storeToken } from '../children/admission.ts';
 import { addChild } from '../children/children.ts';
 import { type RequestHandler, refuseRequest } from '../requests/request-handler.ts';
-import type { Changes, RequestAnswer } from './changes.ts';
+import type { Changes, RequestResult } from './changes.ts';
 import type { Command } from './commands.ts';
 import type { OrchestratorState } from './state.ts';
 
@@ -124,7 +124,7 @@ export function removeReplica(
   state: OrchestratorState,
   name: string,
   changes: Changes,
-): RequestAnswer | null {
+): RequestResult | null {
   const replica = replicaNamed(state, name);
   if (!replica) return null;
   if (replica.role === 'voter' && votersIn(state) === 1)

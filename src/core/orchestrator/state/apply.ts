@@ -27,7 +27,7 @@ import type { CleanupStep } from '../children/cleanup.ts';
 import type { CommandHandler, CommandHandlers } from '../feature.ts';
 import { applyRequest } from '../requests/requests.ts';
 import { applyRecovery, foundGroup } from './apply-replicas.ts';
-import { type AppliedChanges, Changes, type RequestAnswer } from './changes.ts';
+import { type AppliedChanges, Changes, type RequestResult } from './changes.ts';
 import type { Command, LoggedCommand } from './commands.ts';
 import type { ServiceRecord } from './records.ts';
 import type { OrchestratorState } from './state.ts';
@@ -150,8 +150,8 @@ function noteRequest(
 function answerOnce(
   state: OrchestratorState,
   key: string | undefined,
-  run: () => RequestAnswer,
-): RequestAnswer {
+  run: () => RequestResult,
+): RequestResult {
   if (key === undefined) return run();
   const before = state.remembered.get(key);
   if (before) return before;

@@ -4,12 +4,12 @@ import type { Result } from '../../base/result.ts';
 import type { RequestOutcome, RequestRefusal } from '../../model/requests.ts';
 import type { EventView } from '../../model/views/views.ts';
 
-export type RequestAnswer = Result<RequestOutcome, RequestRefusal>;
+export type RequestResult = Result<RequestOutcome, RequestRefusal>;
 export type NewEvent = Pick<EventView, 'level' | 'subject' | 'message'>;
 
 export interface AppliedChanges {
   /** Null if the entry was not a request. */
-  readonly answer: RequestAnswer | null;
+  readonly answer: RequestResult | null;
   /** Services to reconcile. */
   readonly changedServices: ReadonlySet<string>;
   /** Instances whose views may have changed. */
@@ -39,7 +39,7 @@ export interface AppliedChanges {
 export class Changes {
   /** The sender of the request, such as `token k3x9`. Undefined if no user sent it. */
   readonly actor: string | undefined;
-  answer: RequestAnswer | null = null;
+  answer: RequestResult | null = null;
   readonly changedServices = new Set<string>();
   readonly changedInstances = new Set<string>();
   readonly reassignedChildren = new Set<string>();

@@ -21,7 +21,7 @@ import { type Position, serviceSpecSchema } from '../../model/spec/service.ts';
 import type { InstanceView } from '../../model/views/views.ts';
 import type { OrchestratorEffect, OrchestratorInit, OrchestratorInput } from '../contract.ts';
 import { Orchestrator } from '../orchestrator.ts';
-import type { RequestAnswer } from '../state/changes.ts';
+import type { RequestResult } from '../state/changes.ts';
 import { assertState } from '../state/state.ts';
 import { instanceView } from '../views/views.ts';
 import { testInit } from './init.ts';
@@ -42,7 +42,7 @@ export class TestOrchestrator {
   readonly told = new Map<string, Map<string, SentAssignment>>();
   readonly versions = new Map<string, number>();
   readonly epochs = new Map<string, string>();
-  readonly answers: RequestAnswer[] = [];
+  readonly answers: RequestResult[] = [];
   readonly saidToParent: UpMessage[] = [];
   readonly saidToChildren: DesiredMessage[] = [];
   readonly vouches: Extract<OrchestratorEffect, { type: 'vouch' }>[] = [];
@@ -127,7 +127,7 @@ export class TestOrchestrator {
     request: ClientRequest,
     idempotencyKey?: string,
     actor?: string,
-  ): RequestAnswer | undefined {
+  ): RequestResult | undefined {
     this.#ticket += 1;
     const sender = actor === undefined ? undefined : { name: actor };
     this.step({ type: 'requestReceived', ticket: this.#ticket, request, idempotencyKey, sender });

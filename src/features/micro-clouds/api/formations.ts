@@ -14,8 +14,8 @@ import {
   type Formation,
   type FormationProblem,
   type FoundRequest,
-  formationAnswerSchema,
   formationProblemSchema,
+  formationResponseSchema,
   foundRequestSchema,
 } from '../core/formation.ts';
 
@@ -52,7 +52,7 @@ export function formationRoutes(
         operationId: 'getFormation',
         summary: 'Returns the cluster that the calling node belongs to',
         tags,
-        response: { 200: formationAnswerSchema },
+        response: { 200: formationResponseSchema },
       },
       config: { access: 'certificate', errors },
     },

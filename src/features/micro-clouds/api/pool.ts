@@ -3,7 +3,7 @@ import type { UserBackend } from '../../../api/access/user-backend.ts';
 import { inCluster, listsBelow } from '../../../api/child-clusters.ts';
 import { type Api, callSignal, type RouteContext } from '../../../api/context.ts';
 import { invalid } from '../../../api/errors.ts';
-import { type PoolAnswer, poolQuerySchema, poolResponseSchema } from '../../../api/schemas.ts';
+import { type PoolResponse, poolQuerySchema, poolResponseSchema } from '../../../api/schemas.ts';
 import { parsePosition } from '../../../core/base/position.ts';
 import { parseSelector } from '../../../core/model/selector.ts';
 import type { FreeNodeView } from '../../../core/model/views/views.ts';
@@ -51,7 +51,7 @@ export function poolRoutes(
             ...(limit === undefined ? {} : { limit: String(limit) }),
           },
           schema: poolResponseSchema,
-          withinMs: withinMs ?? context.limits.childAnswerMs,
+          withinMs: withinMs ?? context.limits.childResponseMs,
           signal: callSignal(reply, context.clock).signal,
         },
       );
@@ -74,9 +74,9 @@ function readQuery(text: string, place: string | undefined, isExact = false): Po
   return { selector: selector.value, near, isExact };
 }
 
-type Found = Pick<PoolAnswer, 'items' | 'nearest'>;
+type Found = Pick<PoolResponse, 'items' | 'nearest'>;
 
-function searchOwn(nodes: readonly PoolNode[], query: PoolQuery): PoolAnswer {
+function searchOwn(nodes: readonly PoolNode[], query: PoolQuery): PoolResponse {
   const viewOf = (node: PoolNode): FreeNodeView => ({
     name: node.name,
     labels: node.labels,

@@ -3,7 +3,7 @@ import {
   type ApplyOutcome,
   list,
   outcomeSchema,
-  type PoolAnswer,
+  type PoolResponse,
   poolResponseSchema,
 } from '../../../api/schemas.ts';
 import { accept } from '../../../cli/api/accept.ts';
@@ -28,7 +28,7 @@ export class MicroCloudClient {
   }
 
   /** The free nodes that match. */
-  async pool({ all, exact, limit, near, selector }: PoolRequest): Promise<PoolAnswer> {
+  async pool({ all, exact, limit, near, selector }: PoolRequest): Promise<PoolResponse> {
     const query = new URLSearchParams({
       ...(selector === undefined ? {} : { selector }),
       ...(near === undefined ? {} : { near }),

@@ -1,7 +1,7 @@
 /** `tendril query -l SELECTOR --near LAT,LON` */
 
 import { type Command, InvalidArgumentError } from 'commander';
-import type { PoolAnswer } from '../../../api/schemas.ts';
+import type { PoolResponse } from '../../../api/schemas.ts';
 import { cellContext } from '../../../cli/commands/get.ts';
 import { withClient } from '../../../cli/connect.ts';
 import { addExamples, addOutputOption, selectorOption, wholeNumber } from '../../../cli/options.ts';
@@ -87,7 +87,7 @@ function position(text: string): string {
   throw new InvalidArgumentError('Expected LATITUDE,LONGITUDE, for example 48.25,11.65.');
 }
 
-function formatNodes(answer: PoolAnswer, output: QueryFlags['output'], shell: Shell): string {
+function formatNodes(answer: PoolResponse, output: QueryFlags['output'], shell: Shell): string {
   const { items } = answer;
   if (output === 'json') return `${JSON.stringify(answer, null, 2)}\n`;
   if (output === 'name') return items.map(({ name }) => `node/${name}\n`).join('');
@@ -95,7 +95,7 @@ function formatNodes(answer: PoolAnswer, output: QueryFlags['output'], shell: Sh
   return formatTable(gridOf(freeNodeColumns, items, cellContext(shell, output)));
 }
 
-function explainNone({ nearest }: PoolAnswer): string {
+function explainNone({ nearest }: PoolResponse): string {
   if (nearest === null)
     return 'There are no free nodes.\n  hint: tendril token create --role free, then tendril up --join on each machine\n';
   return `No free node matches. The nearest is ${nearest.name}. It lacks ${printable(nearest.lacks.join(', '))}.\n`;

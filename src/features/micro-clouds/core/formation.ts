@@ -88,7 +88,7 @@ export type FormationReport = z.output<typeof formationReportSchema>;
  *   POST /v1/formation/found    the founder reports its cluster, and gets a certificate for it
  *   POST /v1/formation/problem  the node cannot do its part
  */
-export const formationAnswerSchema = tolerant(
+export const formationResponseSchema = tolerant(
   z.strictObject({ formation: z.nullable(formationSchema) }),
 );
 

@@ -14,7 +14,7 @@ import {
   runNode,
 } from '../../../server/up/run-node.ts';
 import { runWorker } from '../../../server/worker/worker.ts';
-import { type Formation, formationAnswerSchema, formationSchema } from '../core/formation.ts';
+import { type Formation, formationResponseSchema, formationSchema } from '../core/formation.ts';
 import { ClusterDirectory } from './cluster-directory.ts';
 import { ClusterFolder } from './cluster-folder.ts';
 import { PoolNode } from './pool-node.ts';
@@ -46,7 +46,7 @@ export async function startPoolNode(
       folder: new ClusterFolder(files, settings.profile.labels),
       home: {
         readFormation: async () =>
-          formationAnswerSchema.parse(await home.request('GET', '/v1/formation')).formation,
+          formationResponseSchema.parse(await home.request('GET', '/v1/formation')).formation,
         reportProblem: (problem) => home.request('POST', '/v1/formation/problem', problem),
       },
       startFree: (cluster) =>

@@ -33,7 +33,7 @@ async function readUpgradeOrder(
   let bytes = 0;
   for await (const chunk of (request.body ?? []) as AsyncIterable<Buffer>) {
     bytes += chunk.length;
-    if (bytes > limits.strangerBodyBytes)
+    if (bytes > limits.unauthenticatedBodyBytes)
       throw new CodedError('too_large', 'the upgrade request exceeds the size limit');
     chunks.push(chunk);
   }

@@ -60,7 +60,7 @@ export function prometheusRoutes(api: Api, context: RouteContext): void {
           'unavailable',
           'this server cannot connect to instances to read their metrics',
         );
-      const { signal } = callSignal(reply, clock, limits.childAnswerMs);
+      const { signal } = callSignal(reply, clock, limits.childResponseMs);
       const answer = await readInstanceMetrics(request.params.id, signal);
       const type = answer.headers['content-type'] ?? 'text/plain';
       await sendStream(reply, answer.statusCode ?? 502, { 'content-type': type }, answer, signal);

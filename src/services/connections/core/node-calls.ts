@@ -12,5 +12,5 @@ export const LIST_CONNECTIONS: NodeCall<object, readonly ConnectionView[]> = {
   path: '/v1/connections',
   input: z.object({}),
   output: z.array(connectionViewSchema),
-  timeoutMs: limits.childAnswerMs,
+  timeoutMs: limits.childResponseMs,
 };

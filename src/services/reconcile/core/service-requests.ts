@@ -18,7 +18,7 @@ import {
   type RequestOf,
   refuseRequest,
 } from '../../../core/orchestrator/requests/request-handler.ts';
-import type { Changes, RequestAnswer } from '../../../core/orchestrator/state/changes.ts';
+import type { Changes, RequestResult } from '../../../core/orchestrator/state/changes.ts';
 import {
   describeTarget,
   type InstanceRecord,
@@ -102,7 +102,7 @@ function checkService(
   state: OrchestratorState,
   { name, spec }: RequestOf<'applyService'>,
   added: number,
-): RequestAnswer | null {
+): RequestResult | null {
   if (wantedInstances(state) + added > limits.instances)
     return refuseRequest(
       'limit_reached',
@@ -287,7 +287,7 @@ function stayThere(
   state: OrchestratorState,
   instance: InstanceRecord,
   changes: Changes,
-): RequestAnswer {
+): RequestResult {
   if (instance.move === null) return ok({ effect: 'unchanged', name: instance.id });
   if (instance.move.live === 'switched')
     return refuseRequest('conflict', `the virtual machine of ${instance.id} has already moved`);

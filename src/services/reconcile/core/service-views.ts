@@ -15,7 +15,7 @@ import type {
 } from '../../../core/orchestrator/state/records.ts';
 import { stateOf, type ViewContext } from '../../../core/orchestrator/views/views.ts';
 import { explainWaitingCopies } from '../../../core/quotas/allowed-copies.ts';
-import { lastWorking, presentVersion, specOf } from '../../rollouts/core/versions.ts';
+import { currentVersion, lastWorking, specOf } from '../../rollouts/core/versions.ts';
 import { isUpdatingCopies } from '../../self-organising/core/copy-updates.ts';
 import { explainNoPlace } from './places.ts';
 
@@ -75,7 +75,7 @@ function wantedOf(
 }
 
 function failedUpdateOf(service: ServiceRecord): ServiceView['failedUpdate'] {
-  if (presentVersion(service)?.cause !== 'failure') return null;
+  if (currentVersion(service)?.cause !== 'failure') return null;
   const failed = service.versions?.findLast(({ outcome }) => outcome === 'failed');
   return failed ? { generation: failed.generation, reason: failed.reason ?? '' } : null;
 }
@@ -182,7 +182,7 @@ function phaseOfPlaces(
 ): { phase: ServicePhase; reason: string } {
   const missing = instances.filter((instance) => !context.observations.isReady(instance));
   // `apply --wait` must not report success while the version can still be rolled back.
-  if (missing.length === 0 && presentVersion(service)?.outcome === 'open' && lastWorking(service))
+  if (missing.length === 0 && currentVersion(service)?.outcome === 'open' && lastWorking(service))
     return { phase: 'UPDATING', reason: 'waiting for the new version to stay ready everywhere' };
   if (missing.length === 0) return { phase: 'RUNNING', reason: '' };
   return {

@@ -15,7 +15,7 @@ import {
   type ServiceRecord,
 } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
-import { addVersion, dropUnusedSpecs, presentVersion } from '../../rollouts/core/versions.ts';
+import { addVersion, currentVersion, dropUnusedSpecs } from '../../rollouts/core/versions.ts';
 import { withContents } from './contents.ts';
 
 /** A cluster runs one instance for each assignment, or one for each of its places. */
@@ -76,7 +76,7 @@ export function changeService(
     changes.event(`service/${service.key}`, `changed: version ${service.generation}`);
   } else {
     service.declared = declared;
-    const version = presentVersion(service);
+    const version = currentVersion(service);
     if (version) {
       version.declared = declared;
       version.cause = 'apply'; // the user wants this version now, whatever has failed before

@@ -12,7 +12,7 @@ import type {
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
 import { canUpdateCopies } from '../../self-organising/core/copy-updates.ts';
-import { lastWorking, presentVersion, versionOf } from './versions.ts';
+import { currentVersion, lastWorking, versionOf } from './versions.ts';
 
 /**
  * A version has failed once one of its instances has failed this many times. With the default
@@ -26,7 +26,7 @@ const FAILED_STARTS_MAX = 7;
  */
 export function judgeVersion(plan: ServicePlan): boolean {
   const { decisions, kept, service } = plan;
-  if (presentVersion(service)?.outcome !== 'open') return false;
+  if (currentVersion(service)?.outcome !== 'open') return false;
   const { generation, key, replicas } = service;
   const present = kept.filter((one) => one.generation === generation && plan.isUpdatable(one));
   const isDeferred = (one: InstanceRecord) => plan.context.observations.reportOf(one)?.isDeferred;
@@ -57,7 +57,7 @@ export function judgeVersion(plan: ServicePlan): boolean {
  */
 export function refusePlacelessVersion(plan: ServicePlan): boolean {
   const { context, decisions, kept, service, spec } = plan;
-  if (!isForEachPlace(spec) || presentVersion(service)?.outcome !== 'open') return false;
+  if (!isForEachPlace(spec) || currentVersion(service)?.outcome !== 'open') return false;
   const isMoved = (one: InstanceRecord) =>
     !plan.hasCurrentVersion(one) && !isSamePlace(context.state.specOf(one), spec);
   const to = returnTarget(plan);
@@ -94,7 +94,7 @@ function returnTarget(plan: ServicePlan): number | undefined {
 /** Whether the service's next step may depend on the time. */
 export function isUpdating(state: OrchestratorState, service: ServiceRecord): boolean {
   return (
-    presentVersion(service)?.outcome === 'open' ||
+    currentVersion(service)?.outcome === 'open' ||
     state.instancesOf(service.key).some(({ generation }) => generation !== service.generation)
   );
 }

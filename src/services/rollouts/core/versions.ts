@@ -76,7 +76,7 @@ export function versionOf(
   return versions?.findLast((version) => version.generation === generation);
 }
 
-export function presentVersion(service: ServiceRecord): VersionRecord | undefined {
+export function currentVersion(service: ServiceRecord): VersionRecord | undefined {
   return versionOf(service, service.generation);
 }
 
@@ -137,7 +137,7 @@ export function applyVerdict(
   changes: Changes,
 ): void {
   const service = state.services.get(decision.service);
-  const version = service && presentVersion(service);
+  const version = service && currentVersion(service);
   if (!service || service.generation !== decision.generation || version?.outcome !== 'open') return;
   if (decision.do === 'completeVersion') {
     version.outcome = 'worked';

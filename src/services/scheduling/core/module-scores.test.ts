@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { must } from '../../../core/base/assert.ts';
 import { ok, refused } from '../../../core/base/result.ts';
-import type { PolicyAnswer, PolicyQuery } from '../../../core/model/policy-module.ts';
+import type { PolicyQuery, PolicyResponse } from '../../../core/model/policy-module.ts';
 import { apply } from '../../../core/orchestrator/state/apply.ts';
 import { decodeCommand } from '../../../core/orchestrator/state/commands.ts';
 import { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
@@ -11,7 +11,7 @@ import { serviceView } from '../../reconcile/core/service-views.ts';
 const NODES = ['n1', 'n2', 'n3'];
 const HANGS = refused({ problem: 'did not respond within 2 s', isDown: true });
 
-type TestModule = (question: PolicyQuery) => PolicyAnswer;
+type TestModule = (question: PolicyQuery) => PolicyResponse;
 
 const scoring =
   (scores: Record<string, number>): TestModule =>

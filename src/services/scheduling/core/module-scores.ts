@@ -15,7 +15,11 @@ import { must } from '../../../core/base/assert.ts';
 import { backOffMs } from '../../../core/base/back-off.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { TokenBucket } from '../../../core/base/token-bucket.ts';
-import type { PolicyAnswer, PolicyQuery, PolicyScores } from '../../../core/model/policy-module.ts';
+import type {
+  PolicyQuery,
+  PolicyResponse,
+  PolicyScores,
+} from '../../../core/model/policy-module.ts';
 import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
 
 const NEW_MS = 5_000;
@@ -134,7 +138,7 @@ export class ModuleScores {
     return 'awaited';
   }
 
-  answered(answer: PolicyAnswer): void {
+  answered(answer: PolicyResponse): void {
     const { service, ...asked } = must(this.#open, 'an open question');
     const { nowMs } = this.#context;
     this.#open = null;

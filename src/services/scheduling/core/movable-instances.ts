@@ -11,7 +11,7 @@ import { refuseRequest } from '../../../core/orchestrator/requests/request-handl
 import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import { nameWithOwner } from '../../../core/orchestrator/state/records.ts';
 import type { MovableInstances, RebalanceInput } from '../../../core/placement/rebalance.ts';
-import { presentVersion } from '../../rollouts/core/versions.ts';
+import { currentVersion } from '../../rollouts/core/versions.ts';
 import { isBoundToData } from '../../volumes/core/shared-folders.ts';
 import { describeService } from './module-placer.ts';
 import type { Placer } from './placer.ts';
@@ -74,7 +74,7 @@ function reasonToStay(
       return 'is being updated';
     if (instances.length !== service.replicas || !instances.every(isSettled))
       return 'has instances that are not ready';
-    if (presentVersion(service)?.outcome === 'open') return 'has a version that is not yet stable';
+    if (currentVersion(service)?.outcome === 'open') return 'has a version that is not yet stable';
   }
   return null;
 }

@@ -8,7 +8,7 @@ import { ioErrorCode } from '../../../adapters/native/io-errors.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { parseJson } from '../../../core/base/parse-json.ts';
 import { ok, type Result, refused } from '../../../core/base/result.ts';
-import type { PolicyAnswer, PolicyQuery } from '../../../core/model/policy-module.ts';
+import type { PolicyQuery, PolicyResponse } from '../../../core/model/policy-module.ts';
 import type { PolicyModule } from '../../../ports/policy-module.ts';
 import { PolicyProcess, type PolicyProcessComponents } from './policy-process.ts';
 
@@ -37,7 +37,7 @@ export class PolicyFile implements PolicyModule {
     this.#path = path;
   }
 
-  ask(question: PolicyQuery): Promise<PolicyAnswer> {
+  ask(question: PolicyQuery): Promise<PolicyResponse> {
     return this.#inTurn(async () => {
       const loaded = await this.#loaded();
       const reply = loaded.ok ? await request(loaded.value, question) : loaded;

@@ -1,5 +1,5 @@
 /** The topologies, and the pool of free nodes from which they form clusters. */
-import type { PoolAnswer } from '../../../../src/api/schemas.ts';
+import type { PoolResponse } from '../../../../src/api/schemas.ts';
 import { scopeOfName } from '../../../../src/core/access/scopes.ts';
 import { parseBytes } from '../../../../src/core/base/quantity.ts';
 import type { FreeNodeView } from '../../../../src/core/model/views/views.ts';
@@ -97,7 +97,7 @@ export function TopologyList() {
 }
 
 function PoolTable() {
-  const { value, error } = usePolling<PoolAnswer>('/v1/pool');
+  const { value, error } = usePolling<PoolResponse>('/v1/pool');
   if (value === null) return error ? <ErrorNotice error={error} /> : <Loading />;
   return (
     <Table

@@ -11,7 +11,7 @@ import type { FormationStep } from './formation-steps.ts';
 import { Formations } from './formations.ts';
 
 /** Within this time, a node that is cut off from its cluster has queried its home. */
-const AWAY_MS = 60_000;
+const CUT_OFF_MS = 60_000;
 
 interface OwnFormationContext extends FormationView {
   readonly nowMs: number;
@@ -78,6 +78,6 @@ function hasLeft(
   // A node that could not start its part has joined, but never connected.
   const lastHeardMs = link?.lastHeardMs ?? joinedAtMs;
   return (
-    (link !== undefined && context.sessions.wasSent(link, own)) || nowMs - lastHeardMs > AWAY_MS
+    (link !== undefined && context.sessions.wasSent(link, own)) || nowMs - lastHeardMs > CUT_OFF_MS
   );
 }

@@ -84,8 +84,8 @@ export class FormationController implements FeatureController {
       this.#touch();
   }
 
-  takeNewsFor(child: string, link: ObservedChild, isGreeting: boolean) {
-    return this.#sessions.takeNewsFor(child, link, isGreeting);
+  takeSettingsFor(child: string, link: ObservedChild, isGreeting: boolean) {
+    return this.#sessions.takeSettingsFor(child, link, isGreeting);
   }
 
   /** If another node founds a cluster again, this tells the former cluster to dissolve. */

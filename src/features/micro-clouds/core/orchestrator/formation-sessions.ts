@@ -13,7 +13,7 @@ import { ClusterGossip } from './cluster-gossip.ts';
 import { Formations } from './formations.ts';
 
 /** What a child has been sent in its latest session with this replica. */
-interface SentNews {
+interface SentSettings {
   /** The `formationVersion`. */
   readonly formation: string | undefined;
   readonly gossip: GossipSettings | undefined;
@@ -23,7 +23,7 @@ export class FormationSessions {
   readonly gossip: ClusterGossip;
   readonly #context: OrchestratorContext;
   /** An entry is dropped together with the kernel's observations of the child. */
-  readonly #sent = new WeakMap<ObservedChild, SentNews>();
+  readonly #sent = new WeakMap<ObservedChild, SentSettings>();
   #report: FormationReport | undefined;
 
   constructor(context: OrchestratorContext) {
@@ -42,13 +42,13 @@ export class FormationSessions {
     return this.#sent.get(link)?.formation === formationVersion(formation);
   }
 
-  takeNewsFor(
+  takeSettingsFor(
     child: string,
     link: ObservedChild,
     isGreeting: boolean,
   ): FeatureFields<'desired'> | null {
     if (isGreeting) this.#sent.delete(link);
-    const news = this.#newsFor(child, link);
+    const news = this.#settingsUpdateFor(child, link);
     if (news === null) return null;
     const before = this.#sent.get(link);
     this.#sent.set(link, {
@@ -68,11 +68,12 @@ export class FormationSessions {
     this.gossip.timePassed();
     const due: string[] = [];
     for (const [child, link] of observations.children)
-      if (link.session !== null && link.via === null && this.#newsFor(child, link)) due.push(child);
+      if (link.session !== null && link.via === null && this.#settingsUpdateFor(child, link))
+        due.push(child);
     return due;
   }
 
-  #newsFor(child: string, link: ObservedChild): FeatureFields<'desired'> | null {
+  #settingsUpdateFor(child: string, link: ObservedChild): FeatureFields<'desired'> | null {
     const member = this.#context.state.children.get(child);
     if (!member) return null;
     const formation = formationFor(this.#context, member);

@@ -6,7 +6,7 @@ import { ok, refused } from '../../../../../core/base/result.ts';
 import type { Declaration, ResourceRules } from '../../../../../core/kinds/kind.ts';
 import { DEFAULT_QUEUE } from '../../../../../core/model/operation-limits.ts';
 import type { RequestHandler } from '../../../../../core/orchestrator/requests/request-handler.ts';
-import type { RequestAnswer } from '../../../../../core/orchestrator/state/changes.ts';
+import type { RequestResult } from '../../../../../core/orchestrator/state/changes.ts';
 import type { OrchestratorState } from '../../../../../core/orchestrator/state/state.ts';
 import { formationLimits } from '../../limits.ts';
 import { checkNodeQuota } from '../../node-quota.ts';
@@ -36,7 +36,7 @@ export const topologyRules: ResourceRules<TopologySpec> = {
   apply: (state, declaration, atMs, changes) =>
     findRefusal(state, declaration) ?? change({ atMs, changes, state }, declaration),
 
-  delete(state, name, atMs, changes): RequestAnswer {
+  delete(state, name, atMs, changes): RequestResult {
     const context = { atMs, changes, state };
     const present = state.resource(KIND, name);
     if (!present) return refused({ code: 'not_found', what: `topology ${name}`, details: [] });
@@ -105,7 +105,7 @@ function isSameAsBefore(state: OrchestratorState, { name, spec }: Declaration<To
 function findRefusal(
   state: OrchestratorState,
   declaration: Declaration<TopologySpec>,
-): RequestAnswer | null {
+): RequestResult | null {
   const { labels, name, spec } = declaration;
   const formations = state.part(Formations);
   const present = state.resource(KIND, name);
@@ -135,7 +135,7 @@ function findRefusal(
       });
 }
 
-function change(context: ChangeContext, declaration: Declaration<TopologySpec>): RequestAnswer {
+function change(context: ChangeContext, declaration: Declaration<TopologySpec>): RequestResult {
   const { atMs, changes, state } = context;
   const { labels, name, spec } = declaration;
   const present = state.resource(KIND, name);
@@ -155,6 +155,6 @@ function change(context: ChangeContext, declaration: Declaration<TopologySpec>):
   return ok({ effect, name });
 }
 
-function refuse(what: string): RequestAnswer {
+function refuse(what: string): RequestResult {
   return refused({ code: 'conflict', what, details: [] });
 }
