@@ -154,7 +154,9 @@ test('port-forward passes connections to a declared port', async () => {
   }
   forward.child.kill('SIGINT');
   expect(await forward.exitCode).toBe(130);
-  expect((await cli('port-forward', 'echo', ':22')).stderr).toMatch(/port 22; it has echo \(\d+\)/);
+  expect((await cli('port-forward', 'echo', ':22')).stderr).toMatch(
+    /port 22; its ports: echo \(\d+\)/,
+  );
   const events = await site.api('root').events();
   expect(events.filter(({ message }) => message.includes('to port echo'))).toHaveLength(1);
 });
