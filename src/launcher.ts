@@ -34,14 +34,14 @@ await import(
 
 async function tryVersion(folders: VersionFolders, version: string): Promise<void> {
   const { runTrial } = await import('./adapters/versions/trial.ts');
-  const { upgradeLimits } = await import('./features/upgrades/core/limits.ts');
+  const { versionLimits } = await import('./core/base/limits/version-limits.ts');
   const stopped = new AbortController();
   const stop = () => stopped.abort();
   process.on('SIGINT', stop).on('SIGTERM', stop);
   const failure = await runTrial({
     words: [folders.programOf(version), ...words],
     env: { ...process.env, [LAUNCH.previous]: previous },
-    timeoutMs: upgradeLimits.upgradeTrialMs,
+    timeoutMs: versionLimits.upgradeTrialMs,
     stopped: stopped.signal,
     accept: () => folders.makeCurrent(version),
   });

@@ -6,9 +6,8 @@ import { gunzip } from 'node:zlib';
 import * as z from 'zod/mini';
 import { limits } from '../../core/base/limits/limits.ts';
 import { parseJson } from '../../core/base/parse-json.ts';
+import { type PackageFacts, VERSION_PATTERN } from '../../core/base/versions.ts';
 import { CodedError } from '../../core/model/errors.ts';
-import type { PackageFacts } from '../../features/upgrades/core/node-upgrade.ts';
-import { releaseSchema } from '../../features/upgrades/core/schema.ts';
 import { readTar, segmentsOf } from '../../formats/tar.ts';
 import { PROGRAM_PATH } from './version-folders.ts';
 
@@ -19,7 +18,7 @@ export interface PackageContents extends PackageFacts {
 
 const manifestSchema = z.object({
   name: z.literal('tendril'),
-  version: releaseSchema,
+  version: z.string().check(z.regex(VERSION_PATTERN)),
   os: z.tuple([z.string()]),
   cpu: z.tuple([z.string()]),
 });

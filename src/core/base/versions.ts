@@ -3,6 +3,13 @@
 /** A version is also the name of a folder. */
 export const VERSION_PATTERN = /^\d{1,6}\.\d{1,6}\.\d{1,6}(?:-[0-9A-Za-z.-]{1,32})?$/;
 
+/** What a package contains. */
+export interface PackageFacts {
+  readonly version: string;
+  /** `linux-x64` */
+  readonly platform: string;
+}
+
 /** Precedence as in item 11 of the specification. */
 export function isNewer(version: string, other: string): boolean {
   const [own, others] = [partsOf(version), partsOf(other)];

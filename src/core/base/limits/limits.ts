@@ -21,6 +21,7 @@ import { quotaLimits } from './quota-limits.ts';
 import { readingLimits } from './reading-limits.ts';
 import { treeLimits } from './tree-limits.ts';
 import { userLimits } from './user-limits.ts';
+import { versionLimits } from './version-limits.ts';
 import { vmLimits } from './vm-limits.ts';
 import { volumeLimits } from './volume-limits.ts';
 
@@ -132,11 +133,7 @@ export const limits = {
    * Idle WebAssembly processes on one node. Protects the node's memory, because they reserve none.
    */
   wasmIdleProcesses: 8,
-  /**
-   * The size of a tendril package, both packed and unpacked. Protects the memory of a node that
-   * unpacks it.
-   */
-  packageBytes: 64 * 1024 * 1024,
+  ...versionLimits,
   /**
    * Time for which the instances of a node that restarts are not replaced. An upgrade renews it.
    * Protects services from an upgrade that was interrupted.

@@ -1,14 +1,10 @@
 /** Takes one node through its upgrade. `features/upgrades/core/node-upgrade.ts` decides. */
 import { setTimeout as delay } from 'node:timers/promises';
 import type { ClusterPath } from '../../../cli/context/cluster-path.ts';
+import type { PackageFacts } from '../../../core/base/versions.ts';
 import { CodedError, type ErrorCode } from '../../../core/model/errors.ts';
 import type { FileBlob } from '../../../core/model/spec/artifact.ts';
-import {
-  NodeUpgrade,
-  type PackageFacts,
-  type UpgradeMove,
-  type UpgradeOutcome,
-} from '../core/node-upgrade.ts';
+import { NodeUpgrade, type UpgradeMove, type UpgradeOutcome } from '../core/node-upgrade.ts';
 import type { NodeToUpgrade } from '../core/schedule.ts';
 import type { UpgradeOrder, UpgradeReport } from '../core/schema.ts';
 import type { UpgradeClient } from './upgrade-client.ts';

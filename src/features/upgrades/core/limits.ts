@@ -1,10 +1,5 @@
 /** Limits of upgrades (ADR 0035). */
 export const upgradeLimits = {
-  /**
-   * Time in which a new version of tendril has to report back. Protects a node from a version that
-   * hangs.
-   */
-  upgradeTrialMs: 120_000,
   /** Nodes that one upgrade works on at the same time. Protects the streams of orchestrators. */
   parallelUpgrades: 20,
   /** Time for the upgrade of one node, with its download. Protects it from a node that stalls. */

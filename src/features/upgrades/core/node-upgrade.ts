@@ -4,15 +4,10 @@
  */
 
 import { unreachable } from '../../../core/base/assert.ts';
+import { limits } from '../../../core/base/limits/limits.ts';
+import type { PackageFacts } from '../../../core/base/versions.ts';
 import { upgradeLimits } from './limits.ts';
 import type { UpgradeOrder, UpgradeReport } from './schema.ts';
-
-/** What a package contains. */
-export interface PackageFacts {
-  readonly version: string;
-  /** `linux-x64` */
-  readonly platform: string;
-}
 
 export type UpgradeOutcome =
   | { readonly type: 'upgraded'; readonly from: string }
@@ -27,7 +22,7 @@ export type UpgradeMove =
   | UpgradeOutcome;
 
 /** The launcher waits for the whole trial, and then the old version has to connect again. */
-const SILENCE_MS = upgradeLimits.upgradeTrialMs + 60_000;
+const SILENCE_MS = limits.upgradeTrialMs + 60_000;
 /**
  * Applies before the first order. The previous restart may have caused an election on the route to
  * the node.

@@ -8,7 +8,7 @@ import { limits } from '../../../core/base/limits/limits.ts';
 import { VERSION_PATTERN } from '../../../core/base/versions.ts';
 import { fileBlobSchema } from '../../../core/model/spec/artifact.ts';
 
-export const releaseSchema = z.string().check(z.regex(VERSION_PATTERN));
+const releaseSchema = z.string().check(z.regex(VERSION_PATTERN));
 
 /**
  * Each order can be repeated.

@@ -30,7 +30,7 @@ export function register(program: Command, shell: Shell): void {
     .description(
       'Rolls out a version of tendril to all nodes below the orchestrator, and to its replicas last. ' +
         'Instances keep running. A node rolls back to its old version if the new one does not ' +
-        `report back within ${upgradeLimits.upgradeTrialMs / 60_000} minutes, and the upgrade stops ` +
+        `report back within ${limits.upgradeTrialMs / 60_000} minutes, and the upgrade stops ` +
         'there. Run it again to continue.',
     )
     .requiredOption('-f, --file <package>', 'the .tgz file that `npm run package` builds')
