@@ -1,5 +1,6 @@
 /** The commands that need the code of a node. src/main.ts adds them to those of src/cli. */
 import type { CommandEntry } from '../cli/command-list.ts';
+import { UP_FEATURES } from '../features/up.ts';
 
 export const NODE_COMMANDS: readonly CommandEntry[] = [
   {
@@ -9,12 +10,7 @@ export const NODE_COMMANDS: readonly CommandEntry[] = [
     isLocal: true,
     load: () => import('./up/up-command.ts'),
   },
-  {
-    name: 'upgrade',
-    group: 'Nodes and clusters:',
-    summary: 'upgrade tendril on all nodes',
-    load: () => import('../features/upgrades/node/upgrade-command.ts'),
-  },
+  ...UP_FEATURES.flatMap(({ commands = [] }) => commands),
   {
     name: 'recover',
     group: 'Recovery and certificates:',

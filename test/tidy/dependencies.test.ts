@@ -153,6 +153,7 @@ const LAYER_OF_LIST: Readonly<Record<string, string>> = {
   'manifest-formats.ts': 'cli',
   'node.ts': 'node',
   'replica.ts': 'node',
+  'up.ts': 'node',
 };
 
 const FOLDER_FILES_MAX = 32;

@@ -1,7 +1,6 @@
 /** Runs a node with the given settings, as an orchestrator or as a worker. */
-import type { Formation } from '../../features/micro-clouds/core/formation.ts';
-import type { ClusterListener } from '../../features/micro-clouds/node/cluster-listener.ts';
-import type { Upgrader } from '../../features/upgrades/node/upgrader.ts';
+
+import { UP_FEATURES } from '../../features/up.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Logger } from '../../ports/logger.ts';
 import type { Store } from '../../ports/store.ts';
@@ -9,6 +8,7 @@ import type { InstanceHome, RunningAgent } from '../worker/agent.ts';
 import { startWorker } from '../worker/worker.ts';
 import { isAnyAddress, parseListen } from './listen.ts';
 import type { Profile } from './profile.ts';
+import type { ProcessServices } from './up-feature.ts';
 
 export interface NodeComponents {
   readonly clock: Clock;
@@ -20,14 +20,9 @@ export interface NodeSettings {
   readonly profile: Profile;
   readonly directory: string;
   readonly machine: InstanceHome;
-  /** For a member of a formed cluster. */
-  readonly cluster?: ClusterListener | undefined;
-  /** The cluster that the node founds. */
-  readonly formation?: Formation | undefined;
   readonly software: string;
   readonly protocol: number;
-  /** Returns the same upgrader on every call. */
-  readonly openUpgrader: () => Promise<Upgrader>;
+  readonly services: ProcessServices;
   readonly dockerHost: string | undefined;
   readonly certificateLifetimeMs: number | undefined;
   /** Called when the node cannot continue. The process should exit. */
@@ -55,9 +50,9 @@ export async function runNode(
   components: NodeComponents,
   settings: NodeSettings,
 ): Promise<NodeParts> {
-  if (settings.profile.parent?.isFree) {
-    const { startPoolNode } = await import('../../features/micro-clouds/node/start-pool-node.ts'); // ordinary workers need no home
-    return startPoolNode(components, settings);
+  for (const feature of UP_FEATURES) {
+    const running = feature.runNode?.(components, settings);
+    if (running) return running;
   }
   if (!settings.profile.orchestrates)
     return { ...(await startWorker(components, settings)), api: null };

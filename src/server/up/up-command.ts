@@ -3,13 +3,11 @@
 import type { Command } from 'commander';
 import { chooseDataDirectory } from '../../adapters/file-store/choose-directory.ts';
 import { jsonLogger, LOG_LEVELS, textLogger } from '../../adapters/log-lines/logger.ts';
-import { systemClock } from '../../adapters/system-clock/clock.ts';
 import { takeLaunch } from '../../adapters/versions/launch.ts';
 import { Exit } from '../../cli/exit-codes.ts';
 import { addExamples } from '../../cli/options.ts';
 import type { Shell } from '../../cli/shell.ts';
 import { FIRST_PROTOCOL_VERSION, PROTOCOL_VERSION } from '../../core/model/protocol-version.ts';
-import type { Upgrader } from '../../features/upgrades/node/upgrader.ts';
 import type { Logger } from '../../ports/logger.ts';
 import { type RunningNode, up } from './up.ts';
 import { addFlags, oneOf, parseFlags, type UpFlags } from './up-flags.ts';
@@ -54,7 +52,6 @@ async function runUp(flags: UpFlags, token: string | undefined, shell: Shell): P
   const { previous } = launch;
   if (previous !== undefined) stopWithLauncher(() => stopped.abort());
   let replaceProcess = (): void => undefined;
-  let upgrader: Promise<Upgrader> | undefined;
   const restart = (replace: () => never) => {
     replaceProcess = replace;
     stopped.abort();
@@ -71,20 +68,7 @@ async function runUp(flags: UpFlags, token: string | undefined, shell: Shell): P
         PROTOCOL_VERSION,
         Number(previous ?? PROTOCOL_VERSION) || FIRST_PROTOCOL_VERSION,
       ),
-      openUpgrader: (logger) => {
-        // A version must not pass its trial before all of its parts have started.
-        upgrader ??= Promise.all([
-          import('../../features/upgrades/node/upgrader.ts'),
-          starting,
-        ]).then(
-          ([{ Upgrader }]) =>
-            new Upgrader(
-              { clock: systemClock, logger, restart },
-              { directory, launch, version: shell.software },
-            ),
-        );
-        return upgrader;
-      },
+      control: { launch, restart, untilStarted: () => starting },
       onFailure: (error) => {
         failure ??= error;
         stopped.abort();

@@ -7,11 +7,11 @@ import { openDataDirectory } from '../../adapters/file-store/data-directory.ts';
 import { FileStore } from '../../adapters/file-store/store.ts';
 import { systemClock } from '../../adapters/system-clock/clock.ts';
 import { closeAll } from '../../drivers/close-all.ts';
-import type { Upgrader } from '../../features/upgrades/node/upgrader.ts';
 import type { Logger } from '../../ports/logger.ts';
 import type { Store } from '../../ports/store.ts';
 import { type Profile, readProfile, writeProfile } from './profile.ts';
 import { type NodeParts, runNode } from './run-node.ts';
+import { type ProcessControl, ProcessServices } from './up-feature.ts';
 import { tokenProblem, type UpOptions, updateProfile } from './update-profile.ts';
 
 export interface UpContext {
@@ -23,7 +23,7 @@ export interface UpContext {
    * (upgrade/trial-writes-compatible).
    */
   readonly protocol: number;
-  readonly openUpgrader: (logger: Logger) => Promise<Upgrader>;
+  readonly control: ProcessControl;
   readonly onFailure: (error: Error) => void;
 }
 
@@ -53,7 +53,13 @@ export async function up(options: UpOptions, context: UpContext): Promise<Runnin
         machine: { directory: directory.path, uid: profile.uid },
         software: context.software,
         protocol: context.protocol,
-        openUpgrader: () => context.openUpgrader(logger),
+        services: new ProcessServices({
+          ...context.control,
+          clock,
+          logger,
+          directory: directory.path,
+          software: context.software,
+        }),
         dockerHost: options.dockerHost,
         certificateLifetimeMs: options.certificateLifetimeMs,
         onFailure: context.onFailure,

@@ -13,11 +13,13 @@ import { operationView } from '../core/orchestrator/operation-view.ts';
 import { PoolIndex } from '../core/orchestrator/pool-index.ts';
 import { observeHomeLink } from './cluster-listener.ts';
 import { FormationHandler } from './formation-handler.ts';
+import { microCloudsInProcess } from './up.ts';
 
 export const microCloudsOnReplica: ReplicaFeature = {
-  coreInit: ({ formation }) => ({ formation }),
+  coreInit: ({ services }) => ({ formation: services.get(microCloudsInProcess).formation }),
   create({ clock, core, driver, events, group, identity }, settings) {
-    const { certificateLifetimeMs, cluster, profile } = settings;
+    const { certificateLifetimeMs, profile, services } = settings;
+    const { listener } = services.get(microCloudsInProcess);
     // Only a formed cluster needs to know its voters
     // (../core/orchestrator/decide-own-formation.ts).
     if (profile.formation !== undefined)
@@ -33,7 +35,7 @@ export const microCloudsOnReplica: ReplicaFeature = {
         operations: () => [...core.state.part(Formations).operations.values()].map(operationView),
       }),
       refuseRequest: (request) => refuseOwnServices(request, () => core.viewContext(clock.nowMs())),
-      wrapUplink: (uplink) => observeHomeLink(uplink, cluster),
+      wrapUplink: (uplink) => observeHomeLink(uplink, listener),
     };
   },
 };

@@ -18,6 +18,7 @@ import { type Formation, formationResponseSchema, formationSchema } from '../cor
 import { ClusterDirectory } from './cluster-directory.ts';
 import { ClusterFolder } from './cluster-folder.ts';
 import { PoolNode } from './pool-node.ts';
+import { microCloudsInProcess } from './up.ts';
 
 const FORMATION = 'formation.json';
 
@@ -34,6 +35,7 @@ export async function startPoolNode(
     );
   const home = await openMembership(components, { name, parent });
   const files = new ClusterDirectory({ clock, home }, settings.directory, settings.profile);
+  const current = settings.services.get(microCloudsInProcess);
   const node = new PoolNode<Profile, Omit<NodeParts, 'api'>>(
     {
       clock,
@@ -49,13 +51,19 @@ export async function startPoolNode(
           formationResponseSchema.parse(await home.request('GET', '/v1/formation')).formation,
         reportProblem: (problem) => home.request('POST', '/v1/formation/problem', problem),
       },
-      startFree: (cluster) =>
-        runWorker({ ...components, membership: home }, { ...settings, cluster }),
-      startMember: ({ formation }, profile, cluster) =>
-        runNode(
+      startFree: (listener) => {
+        current.listener = listener;
+        current.formation = undefined;
+        return runWorker({ ...components, membership: home }, settings);
+      },
+      startMember: ({ formation }, profile, listener) => {
+        current.listener = listener;
+        current.formation = formation;
+        return runNode(
           { ...components, store: files.store },
-          { ...settings, cluster, profile, directory: files.directory, formation },
-        ),
+          { ...settings, profile, directory: files.directory },
+        );
+      },
       onFailure: settings.onFailure,
     },
     name,

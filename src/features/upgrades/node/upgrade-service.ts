@@ -18,6 +18,7 @@ import type { UpgradeRouter } from '../api/routes.ts';
 import { upgradeEventOf } from '../core/events.ts';
 import { ORDER_UPGRADE } from '../core/node-calls.ts';
 import { type UpgradeOrder, type UpgradeReport, upgradeReportSchema } from '../core/schema.ts';
+import { upgradesInProcess } from './up.ts';
 
 export interface UpgradeServiceComponents extends ChildDialer {
   readonly clock: Clock;
@@ -26,7 +27,7 @@ export interface UpgradeServiceComponents extends ChildDialer {
   readonly artifacts: Pick<ArtifactService, 'childReads' | 'read'>;
 }
 
-type UpgradeServiceInit = Pick<NodeSettings, 'openUpgrader' | 'profile' | 'software'>;
+type UpgradeServiceInit = Pick<NodeSettings, 'profile' | 'services' | 'software'>;
 
 export class UpgradeService implements UpgradeRouter {
   readonly #components: UpgradeServiceComponents;
@@ -60,8 +61,8 @@ export class UpgradeService implements UpgradeRouter {
   /** A version has reported back when its announcement has gone through the log of the group. */
   async carryOut(order: UpgradeOrder): Promise<UpgradeReport> {
     const { artifacts, core } = this.#components;
-    const { openUpgrader, profile, software } = this.#init;
-    const upgrader = await openUpgrader();
+    const { profile, services, software } = this.#init;
+    const upgrader = await services.get(upgradesInProcess);
     const fetch = (blob: BlobReference) => artifacts.read(blob, 0);
     const announced = core.state.replicas.get(profile.uid)?.software ?? '';
     if (announced === software) return upgrader.carryOut(order, fetch);
