@@ -1,6 +1,6 @@
 /**
- * The process of a node with a home: the real `PoolNode` and `ClusterFolder` on simulated files,
- * requests and parts. The process can be killed between any two operations.
+ * The process of a node with a home: the real `PoolNodeDriver` and `ClusterFolder` on simulated
+ * files, requests and parts. The process can be killed between any two operations.
  */
 import { must } from '../../core/base/assert.ts';
 import { integerBetween } from '../../core/base/prng.ts';
@@ -10,7 +10,7 @@ import type { Formation } from '../../features/micro-clouds/core/formation.ts';
 import type { ClusterPart, NodePart } from '../../features/micro-clouds/core/node-part.ts';
 import { ClusterFolder } from '../../features/micro-clouds/node/cluster-folder.ts';
 import type { ClusterListener } from '../../features/micro-clouds/node/cluster-listener.ts';
-import { PoolNode, type RunningPart } from '../../features/micro-clouds/node/pool-node.ts';
+import { PoolNodeDriver, type RunningPart } from '../../features/micro-clouds/node/pool-node.ts';
 import type { Clock } from '../../ports/clock.ts';
 import { silentLogger } from '../../ports/logger.ts';
 import { SimulationFailure } from '../kernel/failure.ts';
@@ -83,7 +83,7 @@ export class NodeProcess {
     );
   }
 
-  #createNode(): PoolNode<SimulatedProfile, RunningPart> {
+  #createNode(): PoolNodeDriver<SimulatedProfile, RunningPart> {
     const world = this.#world;
     const machine = this.#machine;
     const { labels, name } = machine;
@@ -91,7 +91,7 @@ export class NodeProcess {
       await this.pause(world.knobs.syncMs);
       machine.formation = formation;
     };
-    return new PoolNode(
+    return new PoolNodeDriver(
       {
         clock: this.#clock,
         logger: silentLogger,

@@ -20,7 +20,7 @@ export interface RunningPart {
 }
 
 /** Operations reject with a `CodedError` when they fail. */
-export interface PoolNodeComponents<Profile, Running extends RunningPart> {
+export interface PoolNodeDriverComponents<Profile, Running extends RunningPart> {
   readonly clock: Clock;
   readonly logger: Logger;
   /** Stores the formation of the node's cluster. The file is absent while the node is free. */
@@ -46,8 +46,8 @@ export interface PoolNodeComponents<Profile, Running extends RunningPart> {
   readonly onFailure: (error: Error) => void;
 }
 
-export class PoolNode<Profile, Running extends RunningPart> {
-  readonly #components: PoolNodeComponents<Profile, Running>;
+export class PoolNodeDriver<Profile, Running extends RunningPart> {
+  readonly #components: PoolNodeDriverComponents<Profile, Running>;
   readonly #life: NodeLife;
   /** Serialises changes of the node's part. */
   readonly #changes = new SerialQueue();
@@ -61,7 +61,7 @@ export class PoolNode<Profile, Running extends RunningPart> {
   #isStopped = false;
 
   /** `name`: the node's name at its home. */
-  constructor(components: PoolNodeComponents<Profile, Running>, name: string) {
+  constructor(components: PoolNodeDriverComponents<Profile, Running>, name: string) {
     this.#components = components;
     this.#life = new NodeLife(name);
     this.#timer = new WakeTimer(

@@ -1,4 +1,4 @@
-/** Runs a `PoolNode` with real files, HTTP requests to its home, and real parts. */
+/** Runs a `PoolNodeDriver` with real files, HTTP requests to its home, and real parts. */
 import * as z from 'zod/mini';
 import { parseJson } from '../../../core/base/parse-json.ts';
 import { tolerant } from '../../../core/model/compatibility.ts';
@@ -17,7 +17,7 @@ import { runWorker } from '../../../server/worker/worker.ts';
 import { type Formation, formationResponseSchema, formationSchema } from '../core/formation.ts';
 import { ClusterDirectory } from './cluster-directory.ts';
 import { ClusterFolder } from './cluster-folder.ts';
-import { PoolNode } from './pool-node.ts';
+import { PoolNodeDriver } from './pool-node.ts';
 import { microCloudsInProcess } from './up.ts';
 
 const FORMATION = 'formation.json';
@@ -36,7 +36,7 @@ export async function startPoolNode(
   const home = await openMembership(components, { name, parent });
   const files = new ClusterDirectory({ clock, home }, settings.directory, settings.profile);
   const current = settings.services.get(microCloudsInProcess);
-  const node = new PoolNode<Profile, Omit<NodeParts, 'api'>>(
+  const node = new PoolNodeDriver<Profile, Omit<NodeParts, 'api'>>(
     {
       clock,
       logger,
