@@ -24,14 +24,23 @@ export function textLogger(level: LogLevel, write: (line: string) => void): Logg
     const rest = Object.entries(fields)
       .filter(([, value]) => value !== '' && value !== undefined)
       .map(([key, value]) => ` ${key}=${quoted(value)}`);
-    write(`${new Date().toISOString().slice(11, 23)} ${at.padEnd(5)} ${message}${rest.join('')}\n`);
+    const text = escapeControls(`${message}${rest.join('')}`);
+    write(`${new Date().toISOString().slice(11, 23)} ${at.padEnd(5)} ${text}\n`);
   };
   return { debug: line('debug'), info: line('info'), warn: line('warn'), error: line('error') };
 }
 
 /**
- * Reasons and names come from other machines. Their control characters must not reach the terminal.
+ * Reasons and names come from other machines, so their control characters must not reach the
+ * terminal. JSON escapes only those below U+0020.
  */
+function escapeControls(text: string): string {
+  return text.replace(
+    /\p{Cc}/gu,
+    (control) => `\\u${control.charCodeAt(0).toString(16).padStart(4, '0')}`,
+  );
+}
+
 function quoted(value: unknown): string {
   const text = typeof value === 'string' ? value : JSON.stringify(value);
   return /^[\w./:@+-]*$/.test(text) ? text : JSON.stringify(text);
