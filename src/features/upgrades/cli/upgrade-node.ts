@@ -68,17 +68,25 @@ function moveAfter(error: unknown, upgrade: NodeUpgrade): UpgradeMove {
  * Resolves after the first restart notice, and repeats the notice until `ended` aborts. A replica's
  * restart is also announced to the parent, because its cluster may go silent there.
  */
-async function announceRestart(
-  client: UpgradeClient,
-  { cluster, isReplica, name }: NodeToUpgrade,
+export async function announceRestart(
+  client: Pick<UpgradeClient, 'expectRestart'>,
+  { cluster, isReplica, name }: Pick<NodeToUpgrade, 'cluster' | 'isReplica' | 'name'>,
   ended: AbortSignal,
 ): Promise<void> {
   const renew = async (parent: ClusterPath, child: string): Promise<void> => {
     if (ended.aborted) return;
-    await client.expectRestart(parent, child).catch(() => undefined); // it may restart itself
-    setTimeout(() => void renew(parent, child), RENEWAL_MS).unref();
+    const notice = client.expectRestart(parent, child).catch(() => undefined);
+    // A notice that goes through the restarting replica may hang, and must not delay the next one.
+    void Promise.race([notice, waitForRenewal()])
+      .then(waitForRenewal)
+      .then(() => renew(parent, child));
+    await notice;
   };
   const clusterName = isReplica ? cluster.at(-1) : undefined;
   if (clusterName !== undefined) await renew(cluster.slice(0, -1), clusterName);
   await renew(cluster, name);
+}
+
+function waitForRenewal(): Promise<void> {
+  return new Promise((resolve) => setTimeout(resolve, RENEWAL_MS).unref());
 }
