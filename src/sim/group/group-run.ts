@@ -9,6 +9,7 @@ import type { LeadershipMode } from '../../core/model/views/replicas.ts';
 import { unseenLostAfterMs } from '../../core/orchestrator/children/failure-detection.ts';
 import type { Print } from '../../core/raft/testing/digest.ts';
 import type { RaftLogComponents } from '../../drivers/replica/raft-log-components.ts';
+import { currentVersion } from '../../services/rollouts/core/versions.ts';
 import { SimulationFailure } from '../kernel/failure.ts';
 import type { RunSummary } from '../kernel/simulated-world.ts';
 import { GroupClient } from './group-client.ts';
@@ -115,6 +116,12 @@ async function idle(world: GroupWorld): Promise<void> {
   const isOnDemand = world.knobs.leadership === 'on-demand';
   const children = world.nodes.length + world.replicas.length;
   if (isOnDemand) await world.run(unseenLostAfterMs(children, false) + ELECTION_MS);
+  // The leader records a version as complete only after its instances have run for a while.
+  const areVersionsJudged = (): boolean =>
+    [...world.checkers.state.services.values()].every(
+      (service) => service.replicas === 0 || currentVersion(service)?.outcome !== 'open',
+    );
+  await world.until(areVersionsJudged, SETTLED_WITHIN_MS, 'all rollouts are complete');
   await world.run(2_000); // the last acknowledgements
   const frames = world.replicas.map((replica) => ({ replica, before: replica.frames }));
   const syncs = world.machines().map(({ name, disk }) => ({ name, disk, before: disk.syncs }));
