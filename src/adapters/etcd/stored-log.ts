@@ -11,7 +11,7 @@ import { CodedError } from '../../core/model/errors.ts';
 import type { Keys } from './keys.ts';
 import type { EtcdMap, KeyValue, Page } from './map.ts';
 
-const FORMAT_VERSION = 1;
+const FORMAT_VERSION = 2;
 
 const formatSchema = z.object({ version: z.number(), id: z.string() });
 const leaderSchema = z.object({ id: z.string(), name: z.string(), process: z.string() });

@@ -145,7 +145,7 @@ describe('opening', () => {
 
   it('refuses an older, a newer and an unreadable format, and releases the lock', async () => {
     const file = join(root, 'format.json');
-    for (const format of [2, 4]) {
+    for (const format of [3, 5]) {
       const text = JSON.stringify({ format, since: 'tomorrow' });
       await writeFile(file, text);
       await expect(openDataDirectory(root)).rejects.toMatchObject({
@@ -158,7 +158,7 @@ describe('opening', () => {
       await writeFile(file, text);
       await expect(openDataDirectory(root)).rejects.toMatchObject({ code: 'data_dir_corrupt' });
     }
-    await writeFile(file, '{"format":3}');
+    await writeFile(file, '{"format":4}');
     await (await openDataDirectory(root)).release();
   });
 });

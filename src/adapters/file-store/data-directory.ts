@@ -14,7 +14,7 @@ import { isLockFile, lockDirectory } from './directory-lock.ts';
 import { codedFileError, makePrivateDirectory, readWhole, writeWhole } from './files.ts';
 
 /** Increase this for each change to stored files that an older version would misread. */
-const FORMAT_VERSION = 3;
+const FORMAT_VERSION = 4;
 const FORMAT_FILE = 'format.json';
 const FORMAT_FILE_BYTES = 4096;
 /** Later versions may add fields. */
