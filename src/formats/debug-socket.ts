@@ -2,11 +2,11 @@
 
 import { Readable } from 'node:stream';
 import type { WebSocket } from 'ws';
-import { debugLimits } from '../features/debug/core/limits.ts';
+import { limits } from '../core/base/limits/limits.ts';
 
 export const SOCKET_OPTIONS = {
   perMessageDeflate: false,
-  maxPayload: debugLimits.debugFrameBytes,
+  maxPayload: limits.debugFrameBytes,
   // A pager may read the last frames much later. The heartbeats detect an end that has vanished.
   closeTimeout: 2 ** 31 - 1,
 };
@@ -32,13 +32,13 @@ export class DebugSocket {
       });
     // Both ends send pings, because a paused end does not respond to any.
     const heartbeats = setInterval(() => {
-      silentMs = socket.isPaused ? 0 : silentMs + debugLimits.debugHeartbeatMs;
-      if (silentMs >= debugLimits.debugSilenceMs) socket.terminate();
+      silentMs = socket.isPaused ? 0 : silentMs + limits.debugHeartbeatMs;
+      if (silentMs >= limits.debugSilenceMs) socket.terminate();
       else {
         socket.ping();
         onHeartbeat();
       }
-    }, debugLimits.debugHeartbeatMs);
+    }, limits.debugHeartbeatMs);
     socket.on('message', (frame) => frames.push(frame) || socket.pause());
     socket.on('error', () => socket.terminate());
     socket.once('close', () => {

@@ -1,8 +1,6 @@
-/** Dependencies point one way: ARCHITECTURE.md, "Import rules". */
-import { readFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { dirname } from 'node:path';
 import { expect, test } from 'vitest';
-import { type Import, isForTests, root, type SourceFile, sourceFiles } from './source-files.ts';
+import { type Import, isForTests, type SourceFile, sourceFiles } from './source-files.ts';
 
 interface Rule {
   /** Modules that may be imported, in addition to the module's own files. */
@@ -172,7 +170,7 @@ test.each(Object.entries(rules))('%s imports only what it may', (module, rule) =
   expect(files.flatMap((file) => forbiddenImports(file, module, rule))).toEqual([]);
 });
 
-test('only the feature lists import features, apart from the known exceptions', () => {
+test('only the feature lists import features', () => {
   const found = shipped
     .filter(({ path }) => !/^src\/(sim\/|demo\/|features\/[^/]+$)/.test(path))
     .flatMap(({ imports, path }) => {
@@ -183,10 +181,7 @@ test('only the feature lists import features, apart from the known exceptions', 
         .filter((feature) => !allowed.includes(feature))
         .map((feature) => `${feature} ${path}`);
     });
-  const known = readFileSync(join(root, 'test/tidy/feature-imports.txt'), 'utf8')
-    .split('\n')
-    .filter((line) => line !== '' && !line.startsWith('#'));
-  expect([...new Set(found)].sort()).toEqual(known.sort());
+  expect(found).toEqual([]);
 });
 
 test('the simulation reaches no real adapter, even indirectly', () => {

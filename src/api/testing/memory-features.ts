@@ -1,10 +1,11 @@
 /** The features of the API, over a MemoryBackend and a blob store in memory. */
-import { MemoryBlobStore } from '../../features/artifacts/node/blob-store/memory-blob-store.ts';
+
 import { systemClock } from '../../adapters/system-clock/clock.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type { BlobService } from '../../features/artifacts/api/components.ts';
 import { createArtifactApi } from '../../features/artifacts/api/index.ts';
 import { BlobCache } from '../../features/artifacts/node/blob-cache.ts';
+import { MemoryBlobStore } from '../../features/artifacts/node/blob-store/memory-blob-store.ts';
 import { createDebugApi } from '../../features/debug/api/index.ts';
 import { createMicroCloudApi } from '../../features/micro-clouds/api/index.ts';
 import { createTaskApi } from '../../features/tasks/api/index.ts';

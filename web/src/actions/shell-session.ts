@@ -1,5 +1,6 @@
 /** A shell in an instance, over a WebSocket. docs/how-to/debugging.md describes the frames. */
-import type { DebugControl, TerminalSize } from '../../../src/features/debug/core/schema.ts';
+import type { DebugControl } from '../../../src/features/debug/core/schema.ts';
+import type { TerminalSize } from '../../../src/ports/runtime.ts';
 import { openWebSocket, request } from '../api/client.ts';
 import { toRequestError } from '../api/error.ts';
 import type { HealthCondition } from '../state/health.ts';

@@ -143,6 +143,18 @@ export const limits = {
    * Operations that a queue runs at once, or starts in a burst. Protects users from a typing error.
    */
   queueOperations: 100,
+  /** One message of `exec`, `cp` or `port-forward`. Protects the memory of each level. */
+  debugFrameBytes: 256 * 1024,
+  /**
+   * Time between the heartbeats of an `exec`, `cp` or `port-forward` session. Protects the session
+   * from NAT routers that drop idle connections.
+   */
+  debugHeartbeatMs: 10_000,
+  /**
+   * Time for which a debug session may go without a heartbeat. Protects a node from commands whose
+   * client has vanished.
+   */
+  debugSilenceMs: 30_000,
   ...blobLimits,
   ...diskLimits,
   ...connectionLimits,

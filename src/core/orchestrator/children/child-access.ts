@@ -39,12 +39,10 @@ export function assignedBlobs(state: OrchestratorState, child: string): readonly
 }
 
 function assignedPrograms(state: OrchestratorState, child: string): readonly AssignedProgram[] {
-  const instances = state
-    .instancesOn(child)
-    .map((instance) => ({
-      id: instance.id,
-      spec: state.specOf(instance),
-      scope: scopeOfInstance(instance.id),
-    }));
+  const instances = state.instancesOn(child).map((instance) => ({
+    id: instance.id,
+    spec: state.specOf(instance),
+    scope: scopeOfInstance(instance.id),
+  }));
   return [...instances, ...featureProgramsOn(state, child)];
 }

@@ -5,10 +5,10 @@
  */
 
 import type { Writable } from 'node:stream';
+import { limits } from '../../../core/base/limits/limits.ts';
 import { parseJson } from '../../../core/base/parse-json.ts';
 import { CodedError, withoutTitle } from '../../../core/model/errors.ts';
 import { ChunkReader } from '../../../formats/chunk-reader.ts';
-import { debugLimits } from '../core/limits.ts';
 import {
   type DebugControl,
   type DebugOrder,
@@ -26,7 +26,7 @@ export type DebugFrame = { readonly type: DataChannel; readonly bytes: Buffer } 
 export const END_OF_INPUT = Buffer.of(CHANNELS.indexOf('input'));
 
 export function* dataFrames(channel: DataChannel, bytes: Uint8Array): Generator<Buffer> {
-  const step = debugLimits.debugFrameBytes - 1;
+  const step = limits.debugFrameBytes - 1;
   for (let at = 0; at < bytes.length; at += step)
     yield Buffer.concat([Buffer.of(CHANNELS.indexOf(channel)), bytes.subarray(at, at + step)]);
 }
@@ -70,7 +70,7 @@ export async function* readFrames(stream: AsyncIterable<Uint8Array>): AsyncGener
   const reader = new ChunkReader(stream, incomplete);
   while (await reader.hasMore()) {
     const length = (await reader.take(LENGTH_BYTES)).readUInt32BE();
-    if (length > debugLimits.debugFrameBytes)
+    if (length > limits.debugFrameBytes)
       throw new CodedError('too_large', 'a frame of the debug session exceeds the size limit');
     yield await reader.take(length);
   }

@@ -1,10 +1,10 @@
 /** The node's end of one debug session: turns frames into input, and output into frames. */
 
 import { type Duplex, PassThrough } from 'node:stream';
+import { limits } from '../../../core/base/limits/limits.ts';
 import type { CodedError } from '../../../core/model/errors.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { TerminalSize } from '../../../ports/runtime.ts';
-import { debugLimits } from '../core/limits.ts';
 import type { DebugControl } from '../core/schema.ts';
 import {
   controlFrame,
@@ -73,7 +73,7 @@ export class DebugSession {
   /** A broken link is not noticeable by itself, so the first orchestrator sends heartbeats. */
   async #receive(): Promise<void> {
     const startTimer = () =>
-      this.#clock.startTimer(debugLimits.debugSilenceMs, () => this.#stream.destroy());
+      this.#clock.startTimer(limits.debugSilenceMs, () => this.#stream.destroy());
     let cancelTimer = startTimer();
     try {
       const chunks = this.#stream.iterator({ destroyOnReturn: false });
@@ -93,7 +93,7 @@ export class DebugSession {
    */
   async #passInput(bytes: Buffer): Promise<void> {
     const startTimer = (): (() => void) =>
-      this.#clock.startTimer(debugLimits.debugHeartbeatMs, () => {
+      this.#clock.startTimer(limits.debugHeartbeatMs, () => {
         sendHeartbeat(this.#stream);
         cancelTimer = startTimer();
       });
