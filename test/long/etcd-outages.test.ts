@@ -234,7 +234,7 @@ describe('a log whose etcd has lost something', () => {
       )[0] ?? '';
     await etcd.control(['put', record, 'is corrupt']);
     expect((await refusal(at.replica())).message).toContain('record 1 is corrupt');
-    await etcd.control(['put', `tendril/${name}/format`, '{"version":2,"id":"x"}']);
+    await etcd.control(['put', `tendril/${name}/format`, '{"version":3,"id":"x"}']);
     expect((await refusal(at.replica())).code).toBe('etcd_foreign');
   });
 

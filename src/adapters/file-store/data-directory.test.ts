@@ -140,7 +140,7 @@ describe('opening', () => {
     await mkdir(join(root, 'lost+found'));
     await writeFile(join(root, '.format.json.new'), '{"for');
     await (await openDataDirectory(root)).release();
-    expect(JSON.parse(await readFile(join(root, 'format.json'), 'utf8'))).toEqual({ format: 3 });
+    expect(JSON.parse(await readFile(join(root, 'format.json'), 'utf8'))).toEqual({ format: 4 });
   });
 
   it('refuses an older, a newer and an unreadable format, and releases the lock', async () => {
