@@ -72,13 +72,14 @@ export async function announceRestart(
   client: Pick<UpgradeClient, 'expectRestart'>,
   { cluster, isReplica, name }: Pick<NodeToUpgrade, 'cluster' | 'isReplica' | 'name'>,
   ended: AbortSignal,
+  wait = waitForRenewal,
 ): Promise<void> {
   const renew = async (parent: ClusterPath, child: string): Promise<void> => {
     if (ended.aborted) return;
     const notice = client.expectRestart(parent, child).catch(() => undefined);
     // A notice that goes through the restarting replica may hang, and must not delay the next one.
-    void Promise.race([notice, waitForRenewal()])
-      .then(waitForRenewal)
+    void Promise.race([notice, wait()])
+      .then(wait)
       .then(() => renew(parent, child));
     await notice;
   };
