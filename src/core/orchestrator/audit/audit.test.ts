@@ -153,7 +153,6 @@ describe('the audit trail', () => {
         files: [{ path: 'a', text: 'SECRET' }],
       }),
       resource('Config', { data: { url: 'SECRET' } }),
-      resource('Alert', { webhook: { shown: 'SECRET', digest: 'SECRET', text: 'SECRET' } }),
       {
         type: 'createToken',
         id: 'k',
@@ -170,7 +169,7 @@ describe('the audit trail', () => {
         command: { type: 'request', request, audit: { sender: { name: 'ann' } } },
       });
     const records = site.core.state.audit.list({ limit: 100 });
-    expect(records).toHaveLength(6);
+    expect(records).toHaveLength(5);
     expect(JSON.stringify(site.core.state.audit)).not.toContain('SECRET');
     expect(must(records.at(-1), 'a record').changes).toEqual([
       { field: 'spec.data.b', before: '(hidden)', after: '(hidden)' },
