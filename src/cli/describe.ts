@@ -10,7 +10,8 @@ import { type EventView, type InstanceView, STOP_EVENT } from '../core/model/vie
 import { connectionTable, openPortTable } from '../services/connections/cli/connection-table.ts';
 import { userSections } from '../services/self-organising/cli/user-sections.ts';
 import type { ApiClient } from './api/api-client.ts';
-import { readAlongPath } from './child-path.ts';
+import { inCluster } from './api/in-cluster.ts';
+import { unlessForbidden } from './api/unless-forbidden.ts';
 import { formatUsage } from './node-usage.ts';
 import { formatAge, formatTime } from './output/age.ts';
 import { readableBytes, readableCpu, readablePercent } from './output/amounts.ts';
@@ -219,6 +220,50 @@ export async function describeChild(
     section('Instances', childInstances(child.instances, here, context)),
     eventSection(events, new Set([`${kind}/${name}`]), context),
   ].join('');
+}
+
+interface ChildActivity {
+  /** Null if the user may not list them. */
+  readonly instances: readonly InstanceView[] | null;
+  readonly events: readonly EventView[];
+}
+
+/**
+ * Reads the instances and events of a node or a cluster such as `eu/munich/n1`. Each orchestrator
+ * on this path may have declared instances that run there, and only the last one has its events. As
+ * in `top`, an instance of a cluster's own service has its id prefixed with the cluster.
+ */
+async function readAlongPath(
+  client: ApiClient,
+  kind: ChildKind,
+  path: string,
+): Promise<ChildActivity> {
+  const names = path.split('/');
+  const ask = <T>(depth: number, read: (at: ApiClient) => Promise<T>): Promise<T> =>
+    depth === 0
+      ? read(client)
+      : inCluster(client, [...client.transport.cluster, ...names.slice(0, depth)], read);
+  const instancesAt = async (depth: number): Promise<InstanceView[]> => {
+    const prefix = names
+      .slice(0, depth)
+      .map((name) => `${name}/`)
+      .join('');
+    const rest = path.slice(prefix.length);
+    return (await ask(depth, (at) => at.instances()))
+      .filter(({ child, node }) => child === rest || node === rest || node.startsWith(`${rest}/`))
+      .filter(({ assignment }) => depth === 0 || assignment === undefined)
+      .map((one) => ({ ...one, id: prefix + one.id, node: prefix + (one.node || rest) }));
+  };
+  const [events, ...instances] = await Promise.all([
+    ask(names.length - 1, (at) => at.events()),
+    ...names.map((_, depth) => unlessForbidden(instancesAt(depth), null)),
+  ]);
+  return {
+    instances: instances.at(-1) === null ? null : instances.flatMap((list) => list ?? []),
+    events: events
+      .filter(({ subject }) => subject === `${kind}/${names.at(-1)}`)
+      .map((event) => ({ ...event, subject: `${kind}/${path}` })),
+  };
 }
 
 /** `instances`: null if the user may not list them. */

@@ -36,7 +36,6 @@ import type {
   RuntimeListener,
   StartRequest,
 } from '../../ports/runtime.ts';
-import { detectLauncher } from './detect-launcher.ts';
 import { marks } from './environment.ts';
 import { leaderExit, missedExit } from './exit-file.ts';
 import { NativeInstance } from './instance.ts';
@@ -47,10 +46,11 @@ import { InstanceStarter } from './instance-starter.ts';
 import { fileFailure } from './io-errors.ts';
 import type { Launcher } from './launcher.ts';
 import { Cgroups } from './linux/cgroup.ts';
-import { Isolation, type IsolationInit } from './linux/isolation.ts';
+import { detectProtection, Isolation, type IsolationInit } from './linux/isolation.ts';
 import { Listeners } from './linux/listeners.ts';
 import { bootId, signalProcess } from './linux/proc.ts';
 import { ProcessKiller } from './linux/process-killer.ts';
+import { probeUser } from './linux/service-user.ts';
 import { LogChecks } from './logs/log-checks.ts';
 import { readRecord } from './record.ts';
 import { removeFolder } from './remove-folder.ts';
@@ -396,4 +396,28 @@ export class NativeRuntime implements Runtime {
     this.#cgroups ??= Cgroups.detect(`tendril-${this.#init.nodeUid}-${this.name}`);
     return this.#cgroups;
   }
+}
+
+/** Detects whether this machine can run the launcher's instances, and how it confines them. */
+async function detectLauncher(
+  launcher: Launcher,
+  describeLimits: () => string,
+): Promise<Detection> {
+  if (process.platform !== 'linux') return { available: false, detail: 'needs Linux' };
+  const missing = launcher.findMissing?.();
+  if (missing) return { available: false, detail: missing };
+  const protection = await detectProtection();
+  if (protection.kind === 'unable')
+    return {
+      available: false,
+      detail: protection.detail,
+      warning: `only containers can run here: ${protection.detail}`,
+    };
+  const isIsolated = protection.kind === 'isolated';
+  const detection = await launcher.detect(isIsolated ? probeUser() : null);
+  if (!detection.available) return detection;
+  const detail = `${detection.detail}; ${describeLimits()}`;
+  return isIsolated
+    ? { available: true, detail: `${detail}; ${protection.detail}` }
+    : { available: true, detail, warning: protection.detail, isUnisolated: true };
 }

@@ -22,10 +22,11 @@ import { type WebSocket, WebSocketServer } from 'ws';
 import { limits } from '../../core/base/limits/limits.ts';
 import type { Random } from '../../core/base/prng.ts';
 import { CodedError, type ErrorCode } from '../../core/model/errors.ts';
+import { DialRoute } from '../../core/raft/dial-route.ts';
 import type { Membership, Replica, ReplicaId } from '../../core/raft/membership.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { PeerLink, PeerListener } from '../../ports/peer-link.ts';
-import { outranks, parseDialNumber } from './dial-rank.ts';
+import { type DialRank, outranks, parseDialNumber } from './dial-rank.ts';
 import {
   BACK_HEADER,
   DIAL_HEADER,
@@ -37,7 +38,6 @@ import {
 } from './peer-dial.ts';
 import { openRelayed, PeerRelay, RELAY_PATH, type RelayRequest } from './peer-relay.ts';
 import { closeWithError, PeerSocket } from './peer-socket.ts';
-import { abandonDial, type Dial, newPeer, type PeerState } from './peer-state.ts';
 
 const WELCOME = 'welcome';
 /** Followed by the id of the replica that wants the stream. */
@@ -78,6 +78,31 @@ export interface WebSocketPeerLinkInit {
    * retried while a connection is relayed. Default: 15 s.
    */
   readonly patienceMs?: number;
+}
+
+interface Dial {
+  readonly rank: DialRank;
+  readonly webSocket: WebSocket;
+  readonly relay: ReplicaId | null;
+}
+
+/** Another replica and the state of the link to it. */
+interface PeerState {
+  replica: Replica;
+  socket: PeerSocket | null;
+  /** Null if `socket` is a direct connection. */
+  relay: ReplicaId | null;
+  /** Whether the peer dialled `socket` and dials streams back. */
+  dialsBack: boolean;
+  connectedAtMs: number;
+  readonly dialRoute: DialRoute;
+  dial: Dial | null;
+  cancelPause: () => void;
+  failures: number;
+  /** The highest dial number seen between the two replicas. */
+  lastDialNumber: number;
+  /** The last reason that was logged, so that each is logged once. */
+  lastWarning: string;
 }
 
 export class WebSocketPeerLink implements PeerLink {
@@ -403,4 +428,27 @@ export class WebSocketPeerLink implements PeerLink {
       if (this.#listener !== null) event(this.#listener);
     });
   }
+}
+
+function newPeer(replica: Replica, nowMs: number): PeerState {
+  return {
+    replica,
+    socket: null,
+    relay: null,
+    dialsBack: false,
+    connectedAtMs: 0,
+    dialRoute: new DialRoute(nowMs),
+    dial: null,
+    cancelPause: () => undefined,
+    failures: 0,
+    lastDialNumber: 0,
+    lastWarning: '',
+  };
+}
+
+/** Aborts a dial whose result no longer matters. */
+function abandonDial(peer: PeerState): void {
+  const { dial } = peer;
+  peer.dial = null;
+  dial?.webSocket.terminate();
 }

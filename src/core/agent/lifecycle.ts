@@ -13,6 +13,7 @@ import {
   isHeldByMigration,
   noteProcess,
 } from '../../services/live-migration/core/migration-orders.ts';
+import { isEqual } from '../base/equal.ts';
 import { limits } from '../base/limits/limits.ts';
 import type { Random } from '../base/prng.ts';
 import type { DiskVerdict } from '../model/messages/disk-use.ts';
@@ -29,7 +30,6 @@ import type { AgentInput, EmitEffect, RecoveredInstance } from './contract.ts';
 import { CrashedStarts } from './crashed-starts.ts';
 import type { DesiredState } from './desired-state.ts';
 import { HealthChecks } from './health.ts';
-import { applyChangesInPlace } from './in-place-changes.ts';
 import type { InstanceOnNode } from './instance-on-node.ts';
 import type { ParentAbsence } from './parent-absence.ts';
 import { countFailures, restartBackOffMs } from './restart.ts';
@@ -356,4 +356,23 @@ export class InstanceLifecycle {
     const endpoints = [...(instance.health?.endpoints ?? instance.endpoints)];
     instance.setState('FAILED', nowMs, { reason, exitCode, endpoints });
   }
+}
+
+/**
+ * Applies changes of an assignment to its running instance without a restart. Settings that only
+ * the agent reads, such as the restart policy, take effect with the new assignment. Files have to
+ * be written by the runtime.
+ */
+function applyChangesInPlace(instance: InstanceOnNode, emit: EmitEffect): void {
+  const { assignment, runtimeAssignment } = instance;
+  // A start writes the files itself.
+  if (!instance.isProcessRunning || instance.isChangingFiles) return;
+  const { files, sealed } = assignment.spec;
+  const written = instance.areFilesWritten ? runtimeAssignment?.spec : undefined;
+  const hasSameFiles = written?.files === files || isEqual(written?.files ?? [], files);
+  if (hasSameFiles && isEqual(written?.sealed?.used, sealed?.used)) return;
+  instance.runtimeAssignment = assignment;
+  instance.areFilesWritten = true;
+  instance.isChangingFiles = true;
+  emit({ type: 'changeFiles', assignment });
 }

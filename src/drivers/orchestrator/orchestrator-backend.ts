@@ -18,6 +18,7 @@ import type { ChainVerdict, DecisionRecord } from '../../core/model/views/decisi
 import type { LongList } from '../../core/model/views/long-list.ts';
 import type { ReadingSubject, ReadingsView } from '../../core/model/views/readings-view.ts';
 import type { RebalancePlan, RebalanceRequest } from '../../core/model/views/rebalance.ts';
+import type { GroupView } from '../../core/model/views/replicas.ts';
 import type {
   ChildView,
   ChosenInstance,
@@ -48,13 +49,20 @@ import {
   type InstanceOutputsComponents,
   type OutputHooks,
 } from './instance-outputs.ts';
-import type { ChangedView } from './orchestrator-driver.ts';
+import type { ChangedView, OrchestratorDriver } from './orchestrator-driver.ts';
 import {
   RequestChecker,
   type RequestCheckerComponents,
   type RequestHooks,
 } from './request-checker.ts';
-import { type StatusViewComponents, statusView } from './status-view.ts';
+
+interface StatusViewComponents {
+  readonly driver: OrchestratorDriver;
+  /** Null for a root. */
+  readonly parentUrl: () => string | null;
+  /** Null if the orchestrator does not know its replicas. */
+  readonly group: (() => GroupView) | null;
+}
 
 export interface BackendComponents
   extends Omit<RequestCheckerComponents, 'children'>,
@@ -348,4 +356,51 @@ export class OrchestratorBackend {
   precheck(request: ClientRequest): Result<RequestOutcome, RequestRefusal> | null {
     return this.#checker.precheck(request);
   }
+}
+
+/** Summarises an orchestrator, its children and its services, for `tendril status`. */
+function statusView(
+  components: StatusViewComponents,
+  { software, startedAtMs }: Pick<StatusView, 'software' | 'startedAtMs'>,
+  children: readonly ChildView[],
+  services: readonly ServiceView[],
+): StatusView {
+  const { driver } = components;
+  const { state } = driver.core;
+  const ofKind = (kind: ChildView['kind']) => {
+    const all = children.filter((child) => child.kind === kind);
+    return {
+      known: all.length,
+      connected: all.filter((child) => child.lastHeardMs !== null && isConnected(child)).length,
+    };
+  };
+  const wanted = services.reduce((sum, service) => sum + service.wanted, 0);
+  const running = services.reduce((sum, service) => sum + service.running, 0);
+  const parentUrl = components.parentUrl();
+  return {
+    name: state.name,
+    level: parentUrl === null ? 'root' : 'cluster',
+    epoch: state.epoch,
+    software,
+    startedAtMs,
+    parent:
+      parentUrl === null
+        ? null
+        : {
+            url: parentUrl,
+            connected: driver.parentConnected,
+            sinceMs: driver.parentSinceMs,
+            problem: driver.parentProblem,
+          },
+    nodes: ofKind('node'),
+    clusters: ofKind('cluster'),
+    services: services.length,
+    instances: {
+      wanted,
+      running,
+      waiting: [...state.instances.values()].filter((instance) => instance.child === null).length,
+    },
+    log: driver.core.logPosition,
+    group: components.group?.() ?? null,
+  };
 }

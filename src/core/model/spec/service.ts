@@ -11,6 +11,7 @@ import { limits } from '../../base/limits/limits.ts';
 import { FULL_NAME_PATTERN } from '../../base/namespaces.ts';
 import { forManifests } from '../compatibility.ts';
 import { labelsSchema } from '../labels.ts';
+import { connectionScopeSchema, TARGET_CHOICES } from '../messages/connections.ts';
 import { fullNameSchema, metadataSchema, sharedWithSchema } from '../names.ts';
 import { objectUseSchema } from '../object.ts';
 import type { InstanceBlob } from './artifact.ts';
@@ -19,13 +20,12 @@ import { checkDeclaredSpec } from './declared-spec.ts';
 import { deviceCountsSchema } from './devices.ts';
 import { cpuSchema, durationSchema, filePathSchema, memorySchema, words } from './fields.ts';
 import { checkHealthPorts, healthSchema } from './health.ts';
+import { nearnessSchema } from './nearness.ts';
 import { pathSchema } from './paths.ts';
 import { publishSchema } from './publish.ts';
 import { DEFAULT_STOP_GRACE_MS } from './runtime-abilities.ts';
 import type { UsedSecrets } from './secrets.ts';
 import { checkUserPorts, selfOrganisingSchema } from './self-organising.ts';
-import { disconnectSchema, restartSchema, updateSchema } from './update-and-restart.ts';
-import { usesSchema } from './uses.ts';
 import { checkHasVariants, checkVariants, variantsSchema } from './variant-schema.ts';
 import { checkVm } from './vm.ts';
 import { checkVolumes, volumesSchema } from './volume.ts';
@@ -80,6 +80,34 @@ const portsSchema = z
     ),
   );
 
+const portNameSchema = z.string().check(z.regex(NAME_PATTERN, `expected ${NAME_HINT}`));
+const hostNameSchema = z
+  .string()
+  .check(
+    z.regex(
+      /^[A-Za-z0-9_](?:[A-Za-z0-9_.-]{0,251}[A-Za-z0-9_])?$/,
+      'a host name may contain only letters, digits and ". _ -"',
+    ),
+  );
+const useSchema = z.strictObject({
+  service: fullNameSchema,
+  /** Additional host names under which the program can reach the used service. */
+  names: z._default(z.array(hostNameSchema).check(maxItems(limits.usedServiceNames)), []),
+  /** Which instance of the used service gets a connection. */
+  choose: z._default(z.enum(TARGET_CHOICES), 'any'),
+  near: z.optional(nearnessSchema),
+  scope: connectionScopeSchema,
+  /** The name of a port of the used service. Defaults to its first port. */
+  port: z.optional(portNameSchema),
+});
+const usesSchema = z.array(useSchema).check(
+  maxItems(limits.usedServices),
+  z.refine((uses) => {
+    const all = uses.flatMap(({ names, service }) => [service, ...names]);
+    return new Set(all).size === all.length;
+  }, 'contains a duplicate name'),
+);
+
 export const PLACEMENT_POLICIES = [
   'first-fit',
   'least-loaded',
@@ -108,6 +136,60 @@ const placementSchema = z.strictObject({
   cluster: z.optional(nameSchema),
   /** The name of the only accepted node. */
   node: z.optional(nameSchema),
+});
+
+/** What happens to instances of a disconnected child, as in the `disconnect` block of Nomad. */
+const disconnectSchema = z.strictObject({
+  /** The time after which the instances of a disconnected child count as lost. */
+  lostAfter: z.optional(durationSchema),
+  /** Whether a lost instance is replaced on another child. */
+  replace: z._default(z.boolean(), true),
+  /**
+   * A node stops the instance after this long without contact with its parent. If omitted, it never
+   * does.
+   */
+  stopOnNodeAfter: z.optional(durationSchema),
+});
+
+const UPDATE_STRATEGIES = ['rolling', 'recreate', 'canary'] as const;
+
+const updateSchema = z.strictObject({
+  /**
+   * `rolling` replaces one instance after the other. `recreate` stops all old instances first.
+   * `canary` starts one new instance and then waits for `tendril promote`.
+   */
+  strategy: z._default(z.enum(UPDATE_STRATEGIES), 'rolling'),
+  /**
+   * Whether the new instance starts before or after the old one stops. Defaults to start-first if
+   * there is capacity for both, and to stop-first otherwise. A fixed host port on a single node
+   * needs stop-first.
+   */
+  order: z.optional(z.enum(['start-first', 'stop-first'])),
+  /** The number of instances that are replaced at the same time. */
+  maxParallel: z._default(z.int().check(z.minimum(1), z.maximum(limits.replicas)), 1),
+  /**
+   * How long the first new instance of an update must be ready before it replaces an old one
+   * (Nomad's `min_healthy_time`), so that a program that crashes soon after its start replaces
+   * nothing. Later instances only have to become ready.
+   */
+  provenAfter: z._default(durationSchema, 10_000),
+  /**
+   * If a new instance is not ready within this time, the update fails, and the service rolls back
+   * to the last version that worked (Nomad's `healthy_deadline` and `auto_revert`).
+   */
+  deadline: z._default(durationSchema, 300_000),
+});
+
+const restartSchema = z.strictObject({
+  /**
+   * The back-off before the second restart, which doubles with each failure. The first restart is
+   * immediate.
+   */
+  backoff: z._default(durationSchema, 1_000),
+  /** The upper limit of the back-off. */
+  maxBackoff: z._default(durationSchema, 60_000),
+  /** The back-off is reset once the instance has run for this long. */
+  resetAfter: z._default(durationSchema, 30_000),
 });
 
 /** The memory that an instance reserves by default. */

@@ -12,17 +12,18 @@ import {
 } from '../../../services/connections/core/firewall-events.ts';
 import { scopeOfInstance } from '../../access/scopes.ts';
 import { must } from '../../base/assert.ts';
+import type { LabelChanges } from '../../model/labels.ts';
 import { type FeatureFields, observedFieldsOf } from '../../model/messages/feature-fields.ts';
 import type { DesiredMessage, Hello, Report, UpMessage } from '../../model/messages/messages.ts';
-import { isSameExceptLoad } from '../../model/messages/summary.ts';
+import { isSameExceptLoad, type Summary } from '../../model/messages/summary.ts';
 import { AccessSender } from '../access/access-sender.ts';
 import type { OrchestratorContext } from '../context.ts';
 import type { FeatureController } from '../feature.ts';
 import type { LeadershipRole } from '../leadership/leadership-role.ts';
 import type { ChildState } from '../state/records.ts';
 import { isAhead, isKnownVersion } from '../state/version-stamps.ts';
-import { newImageRetention, settingsUpdateFor } from './child-settings.ts';
-import { desiredSince, withoutChanges } from './desired.ts';
+import { imageRetentionOf } from './cleanup.ts';
+import { type ChildSettingsUpdate, desiredSince, withoutChanges } from './desired.ts';
 import {
   HEARTBEAT_MS,
   heartbeatMsFor,
@@ -30,7 +31,6 @@ import {
   isLate,
   isSilent,
 } from './failure-detection.ts';
-import { noticeFullDisk } from './full-disk.ts';
 import { HelloParts } from './hello-parts.ts';
 import { noteFailure, noteReport } from './instance-events.ts';
 import { NodeContentsSender } from './node-contents.ts';
@@ -379,4 +379,71 @@ export class ChildSessions {
     this.#hellos.forget(child);
     this.#context.emit({ type: 'disconnectChild', child });
   }
+}
+
+/**
+ * The settings that a child needs besides its assignments, and has not yet been sent in this
+ * session. Marks the returned settings as sent. `orchestrators` holds the addresses of the
+ * replicas, or null if the child already has them. `ofFeatures` is null if features have nothing to
+ * add.
+ */
+function settingsUpdateFor(
+  context: OrchestratorContext,
+  member: ChildState,
+  link: ObservedChild,
+  orchestrators: readonly string[] | null,
+  ofFeatures: FeatureFields<'desired'> | null,
+): ChildSettingsUpdate | null {
+  const labels = newLabels(context, member, link);
+  const imageRetentionMs = newImageRetention(context, link);
+  const isNothingNew = labels === null && ofFeatures === null && imageRetentionMs === undefined;
+  if (!orchestrators && isNothingNew) return null;
+  if (imageRetentionMs !== undefined) link.sentImageRetentionMs = imageRetentionMs;
+  return {
+    ...(orchestrators?.length ? { orchestrators: [...orchestrators] } : {}),
+    ...(labels ? { labels } : {}),
+    ...ofFeatures,
+    ...(imageRetentionMs === undefined ? {} : { imageRetentionMs }),
+  };
+}
+
+/** Undefined if the child already has the current retention. */
+function newImageRetention(
+  context: OrchestratorContext,
+  link: ObservedChild,
+): number | null | undefined {
+  const retentionMs = imageRetentionOf(context.state);
+  const isKnown = link.sentImageRetentionMs === retentionMs;
+  return isKnown ? undefined : retentionMs;
+}
+
+/** Null if the child knows its labels, or is a cluster. */
+function newLabels(
+  context: OrchestratorContext,
+  { labels, record }: ChildState,
+  link: ObservedChild,
+): LabelChanges | null {
+  if (link.sentLabels === labels || record.kind !== 'node') return null;
+  link.sentLabels = labels;
+  // The node may have refused a service because of a missing label.
+  context.observations.capacityChanged(record.name, context.nowMs);
+  return labels ?? {};
+}
+
+/** `before` and `now` are what the child reported previously and what it reports now. */
+function noticeFullDisk(
+  context: Pick<OrchestratorContext, 'addEvent'>,
+  { record }: ChildState,
+  before: Summary | null,
+  now: Summary,
+): void {
+  if (now.isDiskFull === before?.isDiskFull) return;
+  const disk = record.kind === 'cluster' ? 'the disk of a node' : 'the disk';
+  context.addEvent({
+    level: now.isDiskFull ? 'warning' : 'info',
+    subject: `${record.kind}/${record.name}`,
+    message: now.isDiskFull
+      ? `${disk} is full: nothing new can start there`
+      : `${disk} has free space again`,
+  });
 }

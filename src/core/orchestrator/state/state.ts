@@ -18,18 +18,23 @@
  */
 
 import { FEATURE_QUERIES, FEATURE_STATE } from '../../../features/state.ts';
-import { DecisionChain } from '../../../services/scheduling/core/decision-chain.ts';
+import {
+  DecisionChain,
+  type StoredChain,
+} from '../../../services/scheduling/core/decision-chain.ts';
+import type { StoredVolumeIds } from '../../../services/volumes/core/volume-id-table.ts';
 import { assertVolumes, VolumeTable } from '../../../services/volumes/core/volumes.ts';
 import { AccessTable } from '../../access/access-table.ts';
 import { assert, must } from '../../base/assert.ts';
 import { convertLazily } from '../../base/json-texts.ts';
+import type { AccessEntry } from '../../model/access.ts';
 import type { TokenRecord } from '../../model/messages/membership.ts';
 import type { NodeContents } from '../../model/messages/node-contents.ts';
 import type { PublishedPort } from '../../model/spec/publish.ts';
 import type { ServiceSpec } from '../../model/spec/service.ts';
 import { readSpec, writeSpec } from '../../model/spec/stored-spec.ts';
 import type { ReplicaRecord } from '../../model/views/replicas.ts';
-import { AuditTrail } from '../audit/audit-trail.ts';
+import { AuditTrail, type StoredAudit } from '../audit/audit-trail.ts';
 import type { Hash } from './hash-chain.ts';
 import type { StateQueries } from './queries.ts';
 import {
@@ -41,8 +46,8 @@ import {
   type RememberedRequest,
   type ResourceRecord,
   type ServiceRecord,
+  type VersionRecord,
 } from './records.ts';
-import type { StoredState } from './stored-state.ts';
 
 /** The part of the replicated state that belongs to one feature. */
 export interface StatePart {
@@ -58,6 +63,37 @@ export interface StatePart {
 export type StatePartClass<Part extends StatePart = StatePart> = new (init: {
   readonly hash: Hash;
 }) => Part;
+
+/** The replicated state of an orchestrator as JSON, in snapshots. */
+interface StoredState {
+  epoch: string;
+  firstEpoch: string;
+  name: string;
+  createdAtMs: number;
+  nextNumber: number;
+  upstream: ParentVersion | null;
+  parentImageRetentionMs: number | null;
+  services: (Omit<ServiceRecord, 'specs' | 'declared' | 'versions'> & {
+    specs: [number, unknown][];
+    declared?: unknown;
+    versions?: (Omit<VersionRecord, 'declared'> & { declared?: unknown })[];
+  })[];
+  resources: ResourceRecord[];
+  parentContents: NodeContents[];
+  parentPublished: readonly PublishedPort[];
+  parentAccess: AccessEntry[];
+  /** The state of each feature, keyed by its name in `src/features/state.ts`. */
+  features: Record<string, unknown>;
+  instances: InstanceRecord[];
+  children: ChildState[];
+  tokens: TokenRecord[];
+  replicas: ReplicaRecord[];
+  remembered: [string, RememberedRequest['answer']][];
+  volumes: ReturnType<VolumeTable['toJSON']>;
+  volumeIds: StoredVolumeIds;
+  decisions: StoredChain;
+  audit: StoredAudit;
+}
 
 export class OrchestratorState {
   /**

@@ -1,6 +1,9 @@
 /** Serves `exec`, `cp`, `port-forward` and `top` on a node. Loaded at the first use (ADR 0033). */
+
+import { cpus, totalmem } from 'node:os';
 import { posix } from 'node:path';
 import { addAbortSignal } from 'node:stream';
+import { loadBetween, readCpuTimes, readMemoryUse } from '../../../adapters/os-meter/os-meter.ts';
 import { dialTcp } from '../../../adapters/streams/dial-tcp.ts';
 import type { StreamRequest } from '../../../adapters/streams/tunnel.ts';
 import { sleep } from '../../../async/sleep.ts';
@@ -16,7 +19,6 @@ import { type NodeTop, TOP_INTERVAL_MS } from '../core/top.ts';
 import { parseOrder } from '../formats/debug-frames.ts';
 import { DebugSession } from './debug-session.ts';
 import { archivesOf } from './instance-archives.ts';
-import { beginMachineUse } from './machine-use.ts';
 
 export interface NodeDebuggerComponents {
   readonly clock: Clock;
@@ -187,4 +189,22 @@ export class NodeDebugger {
 
 function instanceEnded(): CodedError {
   return new CodedError('instance_ended');
+}
+
+/**
+ * Measures the machine's CPU and memory usage for `tendril top`. Returns a function that reports
+ * the usage since this call.
+ */
+function beginMachineUse(): () => NodeTop['machine'] {
+  const before = readCpuTimes();
+  return () => {
+    const totalCpuMilli = 1000 * cpus().length;
+    const totalMemoryBytes = totalmem();
+    return {
+      cpuMilli: Math.round(totalCpuMilli * loadBetween(before, readCpuTimes())),
+      memoryBytes: Math.round(totalMemoryBytes * readMemoryUse()),
+      totalCpuMilli,
+      totalMemoryBytes,
+    };
+  };
 }

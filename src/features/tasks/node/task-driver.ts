@@ -9,8 +9,9 @@ import { must, unreachable } from '../../../core/base/assert.ts';
 import { ZERO } from '../../../core/capacity/vectors.ts';
 import { CodedError, type ErrorCode } from '../../../core/model/errors.ts';
 import type { DiskVerdict } from '../../../core/model/messages/disk-use.ts';
+import type { Assignment } from '../../../core/model/messages/messages.ts';
 import { type BlobReference, blobOf, type FileBlob } from '../../../core/model/spec/artifact.ts';
-import type { RuntimeName } from '../../../core/model/spec/service.ts';
+import type { RuntimeName, ServiceSpec } from '../../../core/model/spec/service.ts';
 import { assignmentCompleter } from '../../../drivers/agent/complete-assignment.ts';
 import { type InstanceHook, InstanceHooks } from '../../../drivers/agent/instance-hooks.ts';
 import { NODE_UNABLE } from '../../../drivers/agent/instance-runner.ts';
@@ -37,9 +38,9 @@ import {
   type NodeTaskInput,
   NodeTasks,
   type TaskExit,
+  type TaskNote,
 } from '../core/node-tasks.ts';
 import type { TaskOrders } from '../core/task-messages.ts';
-import { type KnownTask, readNote, writeNote } from './task-notes.ts';
 import { TaskReporter } from './task-reporter.ts';
 
 export interface TaskDriverComponents {
@@ -53,6 +54,15 @@ export interface TaskDriverComponents {
   readonly artifacts: Pick<ArtifactLoader, 'keep' | 'retain'>;
   readonly host: WorkloadHost;
 }
+
+/** What the driver needs to know about a task while its files are on disk. */
+interface KnownTask {
+  /** Needed to keep the task's secrets out of its results, and its artifacts from being removed. */
+  readonly spec: Pick<ServiceSpec, 'blobs' | 'sealed'> & Partial<Pick<ServiceSpec, 'objects'>>;
+}
+
+/** The note that a runtime keeps with a task, from which the node restores it after a restart. */
+type StoredNote = TaskNote & KnownTask;
 
 /** A task that succeeded while the node was off, and whose output files are not stored yet. */
 interface UnreadTask {
@@ -381,4 +391,21 @@ export class TaskDriver {
   #failed(error: Error): void {
     if (!this.#isClosed) this.#components.host.failed(error);
   }
+}
+
+/** Notes store wall-clock time, because the monotonic clock restarts with the process. */
+function writeNote(clock: Clock, note: TaskNote, { spec }: Assignment): string {
+  const { blobs, objects, sealed } = spec;
+  const stored: StoredNote = {
+    ...note,
+    startedMs: clock.nowMs(),
+    spec: { blobs, objects, sealed },
+  };
+  return JSON.stringify(stored);
+}
+
+function readNote(clock: Clock, text: string): StoredNote {
+  const note = JSON.parse(text) as StoredNote; // this node has written it
+  const ranMs = Math.max(0, clock.nowMs() - note.startedMs);
+  return { ...note, startedMs: clock.elapsedMs() - ranMs };
 }
