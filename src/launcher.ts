@@ -10,7 +10,8 @@ import { isNewer } from './core/base/versions.ts';
 
 declare const TENDRIL_VERSION: string;
 
-// By default Node opens a debugger on this signal, and every user of the machine can connect to it.
+// Ignore SIGUSR1. By default, Node responds to it by opening a debugger that any local user can
+// connect to.
 process.on('SIGUSR1', () => undefined);
 
 const words = process.argv.slice(2);

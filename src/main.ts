@@ -6,8 +6,8 @@ import { NODE_COMMANDS } from './server/commands.ts';
 
 declare const TENDRIL_VERSION: string;
 
-// By default Node opens a debugger on this signal, and every user of the machine can connect to it.
-// Other programs reopen their logs on it, so an administrator may send it.
+// Ignore SIGUSR1. By default, Node responds to it by opening a debugger that any local user can
+// connect to. Administrators may well send it, because other programs use it to reopen their logs.
 process.on('SIGUSR1', () => undefined);
 
 process.exitCode = await runProgram(

@@ -66,7 +66,7 @@ import { senderHeader, senderOf } from './sender.ts';
 import { OpenStreams } from './streams.ts';
 
 export interface ApiServer {
-  /** For the TLS port. */
+  /** The request handler that the TLS port calls. */
   readonly handler: RequestListener;
   /**
    * Serves HTTP on an existing connection to the parent, which is trusted to identify its users.
@@ -76,7 +76,7 @@ export interface ApiServer {
   isTrusted(request: IncomingMessage): boolean;
   /** Whether a user may upgrade a connection at this path. `handler` then gets the request. */
   acceptsUpgrade(path: string): boolean;
-  /** A request without a network, for tests. */
+  /** Handles a request in memory, without a network. Used by tests. */
   inject(options: InjectOptions): Promise<LightMyRequestResponse>;
   /** All routes, such as `GET /v1/services/:name`. */
   readonly routes: readonly string[];
@@ -113,7 +113,7 @@ export async function createApi(
     exposeHeadRoutes: false,
     schemaController,
     return503OnClosing: false,
-    // The name of a node can have several levels, and is URL-encoded.
+    // A node's URL-encoded name can span several cluster levels, so parameters may be long.
     routerOptions: { maxParamLength: 1024 },
     frameworkErrors: (error, request, reply) => respondWithError(context, error, request, reply),
   }).withTypeProvider<ZodTypeProvider>();
@@ -227,7 +227,10 @@ function addBodyParser(app: Api): void {
 interface Senders {
   readonly backend: Backend;
   readonly isTrusted: (request: IncomingMessage) => boolean;
-  /** Throws a CodedError. `address`: the client's address, if this counts as a use of its token. */
+  /**
+   * Returns the sender of a request, or throws a CodedError. Pass the client's `address` to record
+   * the request as a use of its token.
+   */
   readonly identify: (request: FastifyRequest, address?: string) => Principal;
 }
 

@@ -48,7 +48,9 @@ export interface Backend {
    * its result. Throws `unavailable` if this replica lacks the key.
    */
   seal(kind: ResourceKind, declaration: Declaration): Declaration;
-  /** The declared spec as users may see it, next to the current view. */
+  /**
+   * Returns the declared spec in the form that users may see, for comparison with the current view.
+   */
   preview(kind: ResourceKind, declaration: Declaration): unknown;
   /** What applying this would do to running instances. */
   impactOf(kind: ResourceKind, declaration: Declaration): InstanceImpact;
@@ -56,11 +58,14 @@ export interface Backend {
   warningFor(kind: ResourceKind, declaration: Declaration): string | null;
   services(): readonly ServiceView[];
   service(name: string): ServiceView | null;
-  /** Null if there is no such service. */
+  /** The versions of a service, or null if there is no such service. */
   versions(service: string): readonly VersionView[] | null;
-  /** Null if there is no such service, or if it is not self-organising. */
+  /**
+   * The users of a self-organising service. Null if there is no such service, or if it is not
+   * self-organising.
+   */
   usersOf(service: string): ServiceUsersView | null;
-  /** Null if there is no such service. */
+  /** The versions of a service, or null if there is no such service. */
   directory(service: string): ServiceDirectory | null;
   /** The instance for a user with this address. Throws `not_found` or `unavailable`. */
   resolve(service: string, user: string): ChosenInstance;
@@ -72,7 +77,9 @@ export interface Backend {
   child(name: string): ChildView | null;
   /** The node's resource usage over time. */
   usageOf(node: string): NodeUsageView;
-  /** Empty for a subject that does not exist. */
+  /**
+   * The recorded resource usage of a node, cluster or service. Empty if the subject does not exist.
+   */
   readingsOf(subject: ReadingSubject): ReadingsView;
   tokens(): readonly TokenView[];
   volumes(): readonly VolumeView[];
@@ -91,19 +98,20 @@ export interface Backend {
   decision(number: number): DecisionRecord | null;
   verifyDecisions(): ChainVerdict;
   readonly audit: {
-    /** Oldest first. */
+    /** The audit records that match the filter, oldest first. */
     list(filter: AuditFilter): AuditRecord[];
     verify(): AuditVerdict;
   };
   /** Only plans the moves, without carrying them out. */
   planRebalance(request: RebalanceRequest): Promise<Result<RebalancePlan, RequestRefusal>>;
-  /** Called after each change until the returned function is called. */
+  /** Calls `listener` after each change. Returns a function that unsubscribes it. */
   subscribe(listener: (change: ViewChange) => void): () => void;
   /** Returns the result if it needs no log entry, or null if the request must go to the log. */
   precheck(request: ClientRequest): Result<RequestOutcome, RequestRefusal> | null;
   /**
-   * A request that is retried with the same key is applied once and gets the same result, as long
-   * as the key is remembered. `sender` is recorded in events and the audit trail.
+   * Submits a request to the log. A retry with the same idempotency key is applied only once and
+   * gets the same result, as long as the key is remembered. `sender` is recorded in events and the
+   * audit trail.
    */
   submit(
     request: ClientRequest,
@@ -125,15 +133,18 @@ export interface Backend {
    */
   dialChild(child: string): Promise<Duplex>;
   /**
-   * The user behind a bearer token. `address`: the client's address, if this counts as a use of the
-   * token.
+   * Returns the user that a bearer token belongs to. Pass the client's `address` to record this as
+   * a use of the token.
    */
   authenticate(tokenText: string, address?: string): Result<Principal, RequestRefusal>;
   /** The rights of a user at this orchestrator. An unknown user has none. */
   principalOf(identity: Identity): Principal;
-  /** Returns null if the request neither grants nor revokes a right that the principal lacks. */
+  /**
+   * Returns a refusal if the request would grant or revoke a right that the principal lacks, and
+   * null otherwise.
+   */
   refuseEscalation(principal: Principal, request: ClientRequest): RequestRefusal | null;
   rateLimitOf(namespace: string): RateLimit | undefined;
-  /** Prometheus text format. */
+  /** Returns the metrics in the Prometheus text format. */
   metrics(withServices: boolean): Promise<string>;
 }

@@ -50,8 +50,8 @@ export async function nodesBelow(
 ): Promise<NodeList> {
   const request = { path: '/v1/nodes', schema: nodeListSchema, withinMs, signal };
   const { lists, unanswered } = await listsBelow(context, request, clusters);
-  // Clients build a tree from the paths, and a path with thousands of levels would break the view
-  // of all clusters.
+  // Rejects overlong node paths. Clients build a tree from the paths, so one with thousands of
+  // levels would break the view of all clusters.
   const isPossible = ({ name }: ChildView) => name.length <= limits.nodePathLength;
   return {
     items: lists.flatMap(({ cluster, list }) => inCluster(cluster, list.items.filter(isPossible))),
@@ -59,7 +59,7 @@ export async function nodesBelow(
   };
 }
 
-/** Adds the prefix to the names. */
+/** Prefixes the names with the name of the cluster. */
 export function inCluster<T extends { readonly name: string }>(
   cluster: string,
   items: readonly T[],
@@ -91,7 +91,10 @@ export async function listsBelow<L extends { readonly unanswered: Unanswered }>(
   };
 }
 
-/** Resolves to the reason if there is no response. */
+/**
+ * Requests a list from one cluster. If the cluster does not respond, resolves to the reason
+ * instead.
+ */
 export async function listOf<L>(
   context: ChildContext,
   child: ChildView,
@@ -143,7 +146,8 @@ async function callWithin(
   const abort = () => controller.abort();
   request.signal.addEventListener('abort', abort, { once: true });
   let cancelTimer = () => {};
-  // `dialChild` cannot be aborted, and the child may never open the connection.
+  // Race the call against a timeout, because `dialChild` cannot be aborted and the child may never
+  // open the connection.
   const late = new Promise<never>((_, reject) => {
     cancelTimer = context.clock.startTimer(withinMs, () => {
       abort();

@@ -38,7 +38,7 @@ import type { OpenStreams } from './streams.ts';
 
 declare module 'fastify' {
   interface FastifyRequest {
-    /** `ANONYMOUS` on routes that need no token. */
+    /** The sender of the request, or `ANONYMOUS` on routes that need no token. */
     principal: Principal;
     backend: UserBackend;
   }
@@ -64,9 +64,9 @@ export interface JoinService {
   readonly caPem: string;
   /** The owner of the client's certificate, or null if the client presented none. */
   peerOf(socket: unknown): ChildPeer | { readonly refused: string } | null;
-  /** Rejects with a CodedError. */
+  /** Renews a child's certificate. Rejects with a CodedError. */
   join(body: unknown): Promise<JoinResponse>;
-  /** Rejects with a CodedError. */
+  /** Renews a child's certificate. Rejects with a CodedError. */
   renew(peer: ChildPeer, body: unknown): Promise<RenewResponse>;
 }
 
@@ -88,7 +88,7 @@ export interface ReplicaGroup {
 
 export interface MintedToken {
   readonly id: string;
-  /** sha256, hex. */
+  /** The SHA-256 hash of the token's secret, in hex. */
   readonly secretHash: string;
   /** Set for a user's token; see `TokenRecord`. */
   readonly siteKey?: string | undefined;
@@ -119,7 +119,8 @@ export interface ApiComponents {
   /** If undefined, there are no routes for joining. */
   readonly admission?: JoinService | undefined;
   /**
-   * If undefined, there are no routes for replicas, because they do not keep the log themselves.
+   * Undefined if the log is kept in an external store, in which case there are no routes for
+   * replicas.
    */
   readonly replicas?: ReplicaGroup | undefined;
   /** The name of this orchestrator, and the address of a client, for the audit trail. */
@@ -168,7 +169,10 @@ export async function submit(
   return { effect: outcome.value.effect, name: outcome.value.name };
 }
 
-/** Throws `invalid_request`. */
+/**
+ * Returns the request's idempotency key, if it has one. Throws `invalid_request` if the key is
+ * malformed.
+ */
 export function idempotencyKey(request: FastifyRequest): string | undefined {
   const header = request.headers['idempotency-key'];
   if (header === undefined) return undefined;
@@ -189,7 +193,7 @@ export function callSignal(
   reply.raw.once('close', abort);
   return {
     signal: controller.signal,
-    /** Cancels the timeout once the response has begun. */
+    /** Cancels the timeout. Call it once the response has begun. */
     settle: cancelTimer,
   };
 }

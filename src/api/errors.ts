@@ -22,7 +22,7 @@ export function invalid(field: string, message: string): CodedError {
   return new CodedError('invalid_request', '', [{ field, message }]);
 }
 
-/** Errors of Fastify, by its codes. */
+/** Maps Fastify's error codes to API errors. */
 const FASTIFY: Readonly<
   Record<string, { readonly code: ErrorCode; readonly details: readonly ErrorDetail[] }>
 > = {
@@ -49,7 +49,10 @@ const FASTIFY: Readonly<
   },
 };
 
-/** Returns null for an unexpected error, which is not the client's fault. */
+/**
+ * Converts a thrown value to a CodedError. Returns null for an unexpected error, which is not the
+ * client's fault.
+ */
 export function knownError(error: unknown): CodedError | null {
   if (error instanceof CodedError) return error;
   const code = error instanceof Error && 'code' in error ? String(error.code) : '';

@@ -35,7 +35,7 @@ export class EventStream {
   readonly #reply: FastifyReply;
   readonly #clock: Clock;
   readonly #limits: EventStreamLimits;
-  /** By key, in the order of the first change. */
+  /** The queued events by key, in the order in which each key first changed. */
   readonly #waiting = new Map<string, OutgoingEvent>();
   #start: Iterator<OutgoingEvent> | null;
   #unreadHeartbeats = 0;
@@ -43,7 +43,7 @@ export class EventStream {
   #isAwaitingTurn = false;
   #cancelTimer: () => void = () => {};
 
-  /** `start`: events to send first, before those of `put`. */
+  /** The events in `start` are sent first, before any that are passed to `put`. */
   constructor(
     reply: FastifyReply,
     signal: AbortSignal,
@@ -59,7 +59,7 @@ export class EventStream {
     reply.raw.writeHead(200, {
       'content-type': 'text/event-stream; charset=utf-8',
       'cache-control': 'no-store',
-      // Otherwise nginx buffers the events.
+      // Tell nginx not to buffer the events.
       'x-accel-buffering': 'no',
     });
     reply.raw.flushHeaders();
@@ -74,7 +74,10 @@ export class EventStream {
     this.#flush();
   }
 
-  /** `key` identifies what has changed. A newer event with the same key replaces a queued one. */
+  /**
+   * Queues an event. `key` identifies what has changed, and a newer event replaces a queued one
+   * with the same key.
+   */
   put(key: string, event: OutgoingEvent): void {
     if (this.#ended) return;
     this.#waiting.set(key, event);
@@ -82,7 +85,10 @@ export class EventStream {
     else this.#flush();
   }
 
-  /** There can be many initial events, so they take turns with lists (paging/one-part-per-turn). */
+  /**
+   * Writes the pending events. There can be many initial events, so they are written in batches
+   * that take turns with list responses (paging/one-part-per-turn).
+   */
   #flush(): void {
     if (this.#start === null) this.#writeUntil(Number.POSITIVE_INFINITY);
     else if (!this.#isAwaitingTurn && !this.#reply.raw.writableNeedDrain) {

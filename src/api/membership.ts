@@ -1,4 +1,4 @@
-/** Shared by the routes for children and for replicas. */
+/** Helpers shared by the routes for children and for replicas. */
 import type { FastifyRequest } from 'fastify';
 import { CodedError, type ErrorCode } from '../core/model/errors.ts';
 import { FORWARDED_HEADER } from '../core/model/messages/leadership.ts';
@@ -24,7 +24,8 @@ export function authenticatedPeer<Peer extends { readonly name: string }>(
   { raw, headers }: FastifyRequest,
   authenticator: Authenticator<Peer>,
 ): Peer {
-  // A forwarded request carries the certificate of the replica that forwarded it.
+  // Refuse forwarded requests, because they carry the certificate of the forwarding replica rather
+  // than the client's.
   if (headers[FORWARDED_HEADER] !== undefined) throw new CodedError('not_leading');
   const peer = authenticator.peerOf(raw.socket);
   if (peer === null)

@@ -10,7 +10,10 @@ import { ERRORS, type ErrorCode } from '../core/model/errors.ts';
 import { schemaController } from './compilers.ts';
 import type { Api } from './context.ts';
 
-/** `addRoutes` adds the routes to a separate server, which only generates the document. */
+/**
+ * Builds the OpenAPI document. `addRoutes` registers the routes on a separate server, which exists
+ * only for this purpose.
+ */
 export async function makeOpenApiDocument(addRoutes: (routes: Api) => void): Promise<object> {
   const app = fastify({ schemaController }).withTypeProvider<ZodTypeProvider>();
   await app.register(swagger, openApiOptions);

@@ -58,7 +58,7 @@ export function list<T extends z.core.$ZodType>(item: T) {
   return z.strictObject({ items: z.array(item) });
 }
 
-/** `next`: the cursor of the next page, if there is one. */
+/** The schema of one page of a list. `next` is the cursor of the next page, if there is one. */
 export function page<T extends z.core.$ZodType>(item: T) {
   return z.extend(list(item), { next: z.optional(z.string()) });
 }
@@ -66,7 +66,8 @@ export function page<T extends z.core.$ZodType>(item: T) {
 /** A whole number in a query string. */
 export function integerText(max: number, min = 0) {
   const text = z.string().check(z.regex(/^\d{1,15}$/, 'expected a whole number'));
-  // The OpenAPI document shows a number.
+  // Describe the parameter as an integer in the OpenAPI document, although it is parsed from a
+  // string.
   z.globalRegistry.add(text, { type: 'integer', minimum: min, maximum: max, pattern: undefined });
   return z.pipe(
     text,
@@ -92,7 +93,7 @@ export const readNameSchema = z
     z.regex(new RegExp(`^(?:${FULL_NAME_SOURCE}|${PARENT_KEY_SOURCE})$`), `expected ${NAME_HINT}`),
   );
 export const readParamsSchema = z.strictObject({ name: readNameSchema });
-/** `n2` or `garching/n2`, URL-encoded. */
+/** The path parameter for a node: a URL-encoded name such as `n2` or `garching/n2`. */
 export const nodeParamsSchema = z.strictObject({
   name: z
     .string()
@@ -106,7 +107,7 @@ export const nodeParamsSchema = z.strictObject({
 export const instanceParamsSchema = z.strictObject({
   id: z.string().check(z.regex(ID_PATTERN, 'expected an instance such as web-3')),
 });
-/** URL-encoded. */
+/** The path parameter for a volume, whose name is URL-encoded. */
 export const volumeParamsSchema = z.strictObject({
   name: z.string().check(z.regex(VOLUME_PATTERN, 'expected a volume such as db/data')),
 });
@@ -153,11 +154,11 @@ export const migrateBodySchema = z.strictObject({
 export const cordonBodySchema = z.strictObject({ cordoned: z.boolean() });
 export const drainBodySchema = z.strictObject({
   draining: z.boolean(),
-  /** Also if a per-site or per-node service has no other node at its site. */
+  /** Drain even if a per-site or per-node service has no other node at its site. */
   force: z.optional(z.boolean()),
 });
 export const removeChildQuerySchema = z.strictObject({
-  /** Also if the node or cluster has volumes or host folders. */
+  /** Remove the node or cluster even if it holds volumes or host folders. */
   acceptLoss: z.optional(z.literal('true')),
 });
 export const replicaRoleBodySchema = z.strictObject({ role: z.enum(REPLICA_ROLES) });
@@ -168,7 +169,7 @@ export const nodeConnectionsSchema = z.strictObject({
   name: z.string(),
   connections: z.array(connectionViewSchema),
 });
-/** As Prometheus expects it: `http_sd_config`. */
+/** Scrape targets in the format of Prometheus's `http_sd_config`. */
 export const prometheusTargetsSchema = z.array(
   z.strictObject({
     targets: z.array(z.string()),
@@ -182,11 +183,11 @@ export const nodesQuerySchema = z.strictObject({
   withinMs: z.optional(integerText(30_000)),
 });
 export const poolQuerySchema = z.strictObject({
-  /** For example `os=linux,memory>=2GB`. */
+  /** A label selector, such as `os=linux,memory>=2GB`. */
   selector: z._default(boundedString(limits.selectorLength), ''),
-  /** LATITUDE,LONGITUDE: the nearest nodes come first. */
+  /** A position as `LATITUDE,LONGITUDE`. The nodes nearest to it are listed first. */
   near: z.optional(boundedString(64)),
-  /** Only nodes with as many labels as the selector has conditions. */
+  /** Match only nodes that have exactly as many labels as the selector has conditions. */
   exact: z.optional(flag),
   limit: z.optional(integerText(limits.children)),
   ...nodesQuerySchema.shape,
@@ -267,10 +268,10 @@ const declaredSchema = z.strictObject({ labels: labelsSchema, spec: z.unknown() 
 
 /** One for each resource, in the order of the request. */
 export const applyResultSchema = z.strictObject({
-  /** As in manifests. */
+  /** The kind as it is written in manifests, such as `Service`. */
   kind: z.string(),
   name: z.string(),
-  /** For `refused`, see `error`. The other resources are still applied. */
+  /** If the effect is `refused`, `error` has the reason. The other resources are still applied. */
   effect: z.enum(['created', 'changed', 'unchanged', 'refused']),
   error: z.optional(errorBodySchema.shape.error),
   /**

@@ -13,7 +13,10 @@ const SENDER_HEADER_LENGTH = 2_000;
 
 type SenderContext = Pick<ApiComponents, 'addressOf' | 'name'>;
 
-/** Call this after access has been checked. Returns undefined on routes that need no token. */
+/**
+ * Describes the sender of a request for the audit trail. Call it after access has been checked.
+ * Returns undefined on routes that need no token.
+ */
 export function senderOf(context: SenderContext, request: FastifyRequest): Sender | undefined {
   const { name } = request.principal;
   if (name === '') return undefined;
@@ -25,7 +28,7 @@ export function senderOf(context: SenderContext, request: FastifyRequest): Sende
   return { name, token: token.ok ? token.value.id : undefined, address };
 }
 
-/** For a request that is forwarded to a cluster. */
+/** Builds the header that tells a cluster who originally sent a forwarded request. */
 export function senderHeader(
   context: SenderContext,
   request: FastifyRequest,

@@ -115,7 +115,8 @@ export async function sendStream(
   signal: AbortSignal,
 ): Promise<void> {
   reply.hijack();
-  // A child may send any status. Node throws for one below 100, and 101 is not a final response.
+  // Replace a status below 200 with 502. A child may send any status, but Node throws for one below
+  // 100, and 101 is not a final response.
   reply.raw.writeHead(status < 200 ? 502 : status, { ...headers, ...INERT_HEADERS });
   reply.raw.flushHeaders();
   try {

@@ -20,8 +20,8 @@ export function shareConnections(
   let count = 0;
   return (connection) => {
     const { remoteAddress: address = 'unknown' } = connection;
-    // The port would not be a unique id, because a client can use one port for several addresses of
-    // this machine.
+    // Identify connections by a counter. The client's port is not unique, because a client can use
+    // the same port to connect to several addresses of this machine.
     const id = count++;
     if (!limit.admit(address, id, 0, () => connection.destroy())) return false;
     connection.once('close', () => limit.release(address, id));

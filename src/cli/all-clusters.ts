@@ -13,8 +13,8 @@ import { unlessForbidden } from './api/unless-forbidden.ts';
 import { isClusterPath } from './context/cluster-path.ts';
 
 /**
- * Each cluster has two requests in flight, and one token may have only
- * `limits.openStreamsPerToken`.
+ * How many clusters are queried concurrently. Each takes two requests, and one token may have only
+ * `limits.openStreamsPerToken` open.
  */
 const CLUSTERS_AT_ONCE = 24;
 /** The default, unless the user gives `--request-timeout`. */
@@ -26,7 +26,10 @@ export interface ClusterResponses<T> {
   readonly unanswered: readonly { readonly cluster: string; readonly reason: string }[];
 }
 
-/** Rejects only if the orchestrator itself fails, or if the user lacks permission everywhere. */
+/**
+ * Queries the orchestrator and every cluster below it. Rejects only if the orchestrator itself
+ * fails, or if the user lacks permission everywhere.
+ */
 export async function askAllClusters<T>(
   client: ApiClient,
   ask: (client: ApiClient) => Promise<T>,
@@ -35,7 +38,7 @@ export async function askAllClusters<T>(
   const answers: { cluster: string; answer: T }[] = [];
   const unanswered: { cluster: string; reason: string }[] = [];
   const waiting: string[] = [];
-  // A user's roles may apply only in some clusters.
+  // Hold back a permission error for now, because the user's roles may apply only in some clusters.
   let refused: Promise<T> | undefined;
   const visit = async (cluster: string, at: ApiClient) => {
     const asked = ask(at);

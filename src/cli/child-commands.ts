@@ -105,13 +105,15 @@ function registerDrain(group: Command, shell: Shell, kind: ChildKind, example: s
     (names: string[], flags: WaitFlags & { force?: boolean }, called: Command) =>
       withClient(shell, called, async (client) => {
         const paths = names.map((written) => nameOf(kind, written));
-        // Cordon all of them before waiting, so that no instance moves from one to the next.
+        // Cordon all the children before waiting for any, so that no instance moves to one that is
+        // drained next.
         for (const path of paths) {
           await client.drain(kind, path, true, flags.force);
           shell.stdout.write(`${kind}/${path} draining\n`);
         }
         for (const path of paths) {
-          // The orchestrator of the child also knows the services that its site has declared.
+          // Ask the child's own orchestrator, because it also knows the services that were declared
+          // at its site.
           const cluster = [...client.transport.cluster, ...path.split('/')];
           const child = { kind, name: cluster.pop() ?? path };
           await inCluster(client, cluster, (at) =>

@@ -15,7 +15,10 @@ import { loadViewSource } from './view-source.ts';
 /** Short, because the user is waiting for the completion. */
 const PATIENCE_MS = 1_000;
 
-/** `words`: the arguments of the program; the last one is incomplete or empty. */
+/**
+ * Prints the completions for the last of `words`, the program's arguments. That word is incomplete
+ * or empty.
+ */
 export async function complete(
   program: Command,
   shell: Shell,
@@ -116,7 +119,8 @@ async function ofArgument(
 }
 
 async function names(shell: Shell, command: Command, kind: KindName): Promise<string[]> {
-  // Not AbortSignal.any with AbortSignal.timeout: Node 20 may collect the timeout before it fires.
+  // Avoid AbortSignal.any with AbortSignal.timeout, because Node 20 may garbage-collect the timeout
+  // before it fires.
   const timeout = new AbortController();
   const timer = setTimeout(() => timeout.abort(), PATIENCE_MS);
   try {
@@ -133,7 +137,8 @@ async function names(shell: Shell, command: Command, kind: KindName): Promise<st
       await client.close();
     }
   } catch {
-    // Without an orchestrator there are no names. An error would disturb the command line.
+    // Offer no names if the orchestrator is unavailable, because an error message would garble the
+    // user's prompt.
     return [];
   } finally {
     clearTimeout(timer);

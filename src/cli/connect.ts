@@ -46,13 +46,14 @@ export async function withTransport<T>(
   }
 }
 
-/** For a command that needs its namespace before it connects. */
+/** Returns the command's namespace without connecting to the orchestrator. */
 export async function chooseNamespace(shell: Shell, command: Command): Promise<string> {
   try {
     const { namespace } = await chooseTarget(shell, command.optsWithGlobals<GlobalFlags>());
     return namespace ?? DEFAULT_NAMESPACE;
   } catch (error) {
-    // The command reports this error when it connects, so that errors in its files come first.
+    // Ignore a missing context for now, so that errors in the user's files are reported first. The
+    // command reports it when it connects.
     if (error instanceof CodedError && error.code === 'no_context') return DEFAULT_NAMESPACE;
     throw error;
   }
@@ -63,8 +64,8 @@ async function clientOf(transport: ApiTransport): Promise<ApiClient> {
 }
 
 /**
- * Replaces the general hint, which is about the connection to the server. That connection works
- * here.
+ * If the error says that a cluster on the path is offline, replaces its generic hint, which would
+ * wrongly blame the connection to the server.
  */
 function explainSilence(cluster: ClusterPath, error: unknown): unknown {
   if (!(error instanceof CodedError) || error.code !== 'unavailable') return error;
@@ -85,7 +86,7 @@ async function remember(
   try {
     await saveServers(context, servers, shell);
   } catch (error) {
-    // The command has succeeded, even if the file cannot be written.
+    // Ignore a failure to write the config file, because the command itself has succeeded.
     if (!(error instanceof CodedError) && !isIoError(error)) throw error;
   }
 }

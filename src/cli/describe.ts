@@ -88,7 +88,7 @@ function instanceTable(instances: readonly InstanceView[], context: CellContext)
   return formatTable(gridOf(narrow, instances, { ...context, wide: false }));
 }
 
-/** For kinds without their own format. */
+/** Formats the description of a resource whose kind has no format of its own. */
 export async function describeResource(
   client: ApiClient,
   kind: ResourceKind,
@@ -100,7 +100,7 @@ export async function describeResource(
   const fields = head.map(
     (title, index): Field => [
       title === 'CPU' ? title : title.charAt(0) + title.slice(1).toLowerCase(),
-      // The spec already lists the permissions, one per line.
+      // Omit the permissions here, because the spec below already lists them one per line.
       title === 'PERMISSIONS' ? '' : (rows[0]?.[index] ?? ''),
     ],
   );
@@ -266,7 +266,9 @@ async function readAlongPath(
   };
 }
 
-/** `instances`: null if the user may not list them. */
+/**
+ * Formats the instances on a node or cluster. `instances` is null if the user may not list them.
+ */
 function childInstances(
   count: number,
   instances: readonly InstanceView[] | null,
@@ -276,7 +278,7 @@ function childInstances(
   return instances.length === 0 ? 'none\n' : instanceTable(instances, context);
 }
 
-/** Null: the orchestrator has no readings of this node. */
+/** Fetches a node's resource usage. Returns null if the orchestrator has no readings for it. */
 async function usageOf(client: ApiClient, node: string): Promise<NodeUsageView | null> {
   try {
     return await client.usageOf(node);
@@ -331,7 +333,10 @@ function state(text: string, { paint }: CellContext): string {
   return paint[toneOf(text)](text);
 }
 
-/** Values from other machines may contain escape sequences. */
+/**
+ * Builds a field that is omitted if its value is empty. The value is sanitised, because values from
+ * other machines may contain escape sequences.
+ */
 function optional(name: string, value: string): Field[] {
   return value === '' ? [] : [[name, printable(value)]];
 }

@@ -17,7 +17,7 @@ export interface CliFeature {
   readonly commands: readonly CommandEntry[];
   readonly listings?: readonly ListingEntry[];
   readonly resources?: readonly ResourceEntry[];
-  /** For the feature's own errors, if the exit code is not 1. */
+  /** The exit codes for the feature's own error codes, where they are not 1. */
   readonly exitCodes?: Readonly<Partial<Record<ErrorCode, ExitName>>>;
 }
 
@@ -34,7 +34,8 @@ export interface ListingEntry {
   readonly load: () => Promise<{ readonly listing: KindListing }>;
 }
 
-// Methods, not fields, so that a list can hold listings with different views.
+// The members are methods rather than function fields, so that TypeScript lets one array hold
+// listings with different view types.
 export interface KindListing<View extends object = object> {
   readonly columns: readonly KindColumn<View>[];
   name(view: View): string;
@@ -42,12 +43,12 @@ export interface KindListing<View extends object = object> {
   /** The name that `get --service` filters by. Without it, the option is refused. */
   service?(view: View): string;
   all(client: ApiClient): Promise<readonly View[]>;
-  /** Throws `not_found`. */
+  /** Fetches one entry by name. Throws `not_found`. */
   one(client: ApiClient, name: string): Promise<View>;
   describe(view: View, context: CellContext): string;
 }
 
-/** A resource kind that needs more than `apply`, `delete` and `describe` do for every kind. */
+/** A resource kind that extends the generic behaviour of `apply`, `delete` and `describe`. */
 export interface ResourceEntry {
   /** The singular name in commands. */
   readonly kind: string;
@@ -79,7 +80,10 @@ export interface ResourceHooks {
     manifests: readonly Manifest[],
     apply: () => Promise<T>,
   ): Promise<T>;
-  /** For `apply --wait`, before the wait for services. Resolves to the lines to print. */
+  /**
+   * Waits for the applied resources in `apply --wait`, before the command waits for services.
+   * Resolves to the lines to print.
+   */
   waitUntilApplied?(
     context: HookContext,
     names: readonly string[],
@@ -97,7 +101,10 @@ export interface ResourceHooks {
     options: DeleteOptions,
     remove: () => Promise<unknown>,
   ): Promise<string | null>;
-  /** For `delete` without `--no-wait`, after the wait for services. */
+  /**
+   * Waits for the deleted resources to be gone, after the command has waited for services. Skipped
+   * with `--no-wait`.
+   */
   waitUntilDeleted?(
     context: HookContext,
     names: readonly string[],

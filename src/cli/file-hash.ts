@@ -5,7 +5,10 @@ import { pipeline } from 'node:stream/promises';
 import type { BlobReference } from '../core/model/spec/artifact.ts';
 import type { UploadGuard } from './upload-guard.ts';
 
-/** With `guard`, rejects if the file contains a token of the user. */
+/**
+ * Computes a file's size and hash. With `guard`, rejects if the file contains one of the user's
+ * tokens.
+ */
 export async function hashOf(
   path: string,
   guard?: UploadGuard,

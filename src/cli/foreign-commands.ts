@@ -101,7 +101,7 @@ function forChildren(kind: string): Record<string, string> {
   ]);
 }
 
-/** `words`: `ps`, or `node ls`. */
+/** Returns the Tendril equivalent of another tool's command, such as `ps` or `node ls`. */
 export function translateCommand(words: string): string | undefined {
   return lookUp(ELSEWHERE, words) ?? lookUp(BELOW_COMMAND, words);
 }
@@ -120,7 +120,10 @@ const FOREIGN_OPTIONS: readonly (readonly [RegExp, string])[] = [
   [/^--wait=false$/, 'use --no-wait for delete; other commands wait only with --wait'],
 ];
 
-/** `error`: the message of the parser about an unknown option or value. */
+/**
+ * Returns the Tendril equivalent of another tool's option. `error` is the parser's message about
+ * the unknown option or value.
+ */
 export function translateOption(error: string): string | undefined {
   const [, quoted = ''] = /(?:unknown option|' argument) '([^']*)'/.exec(error) ?? [];
   return FOREIGN_OPTIONS.find(([pattern]) => pattern.test(quoted))?.[1];

@@ -36,12 +36,12 @@ const SHORT: Readonly<Record<KindName, readonly string[]>> = {
   event: ['ev'],
 };
 
-/** `topologies`, as in commands and paths. */
+/** Returns the plural of a kind as used in commands and paths, such as `topologies`. */
 export function pluralOf(kind: KindName): string {
   return RESOURCE_KINDS.find(({ singular }) => singular === kind)?.plural ?? `${kind}s`;
 }
 
-/** `singular`: the kind's name in commands. */
+/** Looks up a resource kind by the singular name that commands use. */
 export function resourceKind(singular: string): ResourceKind {
   return must(
     RESOURCE_KINDS.find((kind) => kind.singular === singular),
@@ -53,13 +53,16 @@ export function findListing(kind: KindName): ListingEntry | undefined {
   return LISTINGS.find((listing) => listing.kind === kind);
 }
 
-/** Most kinds have no hooks, and load nothing. */
+/** Loads the hooks of a kind. Most kinds have none, so nothing is loaded for them. */
 export async function loadHooks(kind: KindName): Promise<ResourceHooks> {
   const entry = RESOURCE_ENTRIES.find((resource) => resource.kind === kind);
   return entry ? (await entry.load()).hooks : {};
 }
 
-/** `service/web`; manifests and the API write the kind as `Service`. */
+/**
+ * Formats a reference such as `service/web`. It takes the kind as manifests and the API write it,
+ * such as `Service`.
+ */
 export function referenceTo({
   kind,
   name,
@@ -105,8 +108,8 @@ export interface Reference {
 }
 
 /**
- * `KIND NAME...` or `KIND/NAME...`; a node of a cluster has a slash in its name:
- * `node/garching/n2`.
+ * Parses arguments of the form `KIND NAME...` or `KIND/NAME...`. The name of a node in a cluster
+ * itself contains a slash, as in `node/garching/n2`.
  */
 export function parseReferences(words: readonly string[], kinds: readonly KindName[]): Reference[] {
   const [first = '', ...rest] = words;
@@ -134,10 +137,11 @@ export function checkPrefix(text: string, kinds: readonly KindName[]): void {
   if (slash >= 0) parseKind(text.slice(0, slash), kinds);
 }
 
-/** The name in `web` or `service/web`. */
+/** Strips the optional kind prefix, so that both `web` and `service/web` yield `web`. */
 export function nameOf(kind: KindName, text: string): string {
   const slash = text.indexOf('/');
-  // A volume's name itself contains a slash, and its service may be called `vol`.
+  // A volume's name already contains a slash, and its service may be called `vol`, so strip a
+  // prefix only if there is a second slash.
   if (slash < 0 || (kind === 'volume' && text.indexOf('/', slash + 1) < 0)) return text;
   const prefix = text.slice(0, slash);
   return prefix === kind || prefix === pluralOf(kind) || (SHORT[kind] ?? []).includes(prefix)

@@ -9,7 +9,7 @@ import { HintedError } from './hinted-error.ts';
 
 export const LOOPBACK = '127.0.0.1';
 
-/** Resolves to the port. Port 0 selects any free port. */
+/** Starts listening on loopback, and resolves to the port. Port 0 selects any free port. */
 export async function listenOnLoopback(server: Server, port: number): Promise<number> {
   await once(server.listen(port, LOOPBACK), 'listening').catch((error: Error) => {
     const { code } = listenError('', error);

@@ -22,7 +22,7 @@ export async function explainMissing(client: ApiClient, error: unknown): Promise
   const kind = named === 'node or cluster' ? 'node' : named;
   if (!KINDS.includes(kind)) return error;
   const { cluster } = client.transport;
-  // If `--cluster` names it, the cluster above it knows the right names.
+  // If the missing cluster is part of `--cluster`, ask its parent, which knows the valid names.
   const level = kind === 'cluster' ? cluster.indexOf(name) : -1;
   const asked = level < 0 ? cluster : cluster.slice(0, level);
   return inCluster(client, asked, async (at) => {
@@ -60,7 +60,8 @@ async function explanation(client: ApiClient, kind: string, name: string): Promi
     return `${shortName(name)} exists in another namespace. Add: -n ${namespaceOf(namesake)}`;
   const gone = await fateOf(client, name);
   if (gone !== null) return gone;
-  // A cluster has one service for each instance of its parent: `parent:web-1` for `web`.
+  // In a cluster, each instance that the parent assigns is a separate service, so suggest
+  // `parent:web-1` to a user who asks for `web`.
   const ofParent = views.find(
     ({ assignment }) => assignment && [assignment, serviceOfId(assignment)].includes(name),
   );
@@ -104,7 +105,10 @@ async function explainChild(
   return nodes.includes(name) ? `${name} is a node` : meant([...clusters, ...nodes], name);
 }
 
-/** A path also matches by its last part, because users often omit the cluster. */
+/**
+ * Suggests the path that is most similar to `name`. A path also matches by its last segment,
+ * because users often omit the cluster.
+ */
 function meant(paths: readonly string[], name: string): string | null {
   const lastParts = paths.map((path) => path.slice(path.lastIndexOf('/') + 1));
   const near = nearest(name, [...lastParts, ...paths]);

@@ -13,13 +13,16 @@ import type { ApiTransport } from './api/transport.ts';
 import { type KindName, LISTINGS, nameOf } from './kinds.ts';
 
 interface NamespacedNames {
-  /** `written`: the name as a user in `namespace` has written it. */
+  /** Returns the full name for `written`, a name as a user in `namespace` typed it. */
   full(written: string, namespace: string): string;
   short(full: string): string;
   namespaceOf(full: string): string;
 }
 
-/** A name of another form, such as the key of an assigned service, is complete as it is. */
+/**
+ * Converts between the short and full names of resources. Other names, such as the key of a service
+ * that the parent has assigned, are left unchanged.
+ */
 const OF_RESOURCES: NamespacedNames = {
   full: (written, namespace) =>
     FULL_NAME_PATTERN.test(written) ? fullName(written, namespace) : written,
@@ -33,7 +36,10 @@ const OF_IDS: NamespacedNames = {
   namespaceOf: (id) => scopeOfInstance(id).namespace,
 };
 
-/** The service in `db.shop/data`, or in `db.shop.1/data` of the parent. */
+/**
+ * Matches the service in a volume name such as `db.shop/data`, or `db.shop.1/data` for a volume of
+ * the parent.
+ */
 const VOLUME_SERVICE = /^[^./]+(?:\.[a-z][^./]*)?/;
 const OF_VOLUMES: NamespacedNames = {
   full: (written, namespace) =>
@@ -56,12 +62,15 @@ const NAMES: Readonly<Record<KindName, NamespacedNames>> = {
   volume: OF_VOLUMES,
 };
 
-/** Returns undefined if names of this kind have no namespace. */
+/** Returns the name conversions for a kind, or undefined if its names have no namespace. */
 export function namesOfKind(kind: KindName): NamespacedNames | undefined {
   return NAMES[kind];
 }
 
-/** The name for the API. `written`: such as `web`, `svc/web` or `db.shop`. */
+/**
+ * Converts a name as the user typed it, such as `web`, `svc/web` or `db.shop`, to the full name
+ * that the API expects.
+ */
 export function fullNameIn(
   { transport }: { readonly transport: Pick<ApiTransport, 'namespace'> },
   kind: KindName,

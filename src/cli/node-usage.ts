@@ -34,7 +34,10 @@ function percent(amount: number | null | undefined): string {
   return amount === null || amount === undefined ? '' : `${amount}%`;
 }
 
-/** `0012334`: the highest reading of every three minutes, in tens of percent. */
+/**
+ * Formats the readings as digits such as `0012334`. Each digit is the highest reading in three
+ * minutes, in tens of percent.
+ */
 function digitsOf(readings: readonly (number | null)[]): string {
   const lastHour = readings.slice(-READINGS_PER_HOUR);
   let digits = '';

@@ -33,7 +33,7 @@ export function fileOption(text: string, before: readonly string[] | undefined):
 export const OUTPUT_FORMATS = ['table', 'wide', 'json', 'yaml', 'name'] as const;
 export type OutputFormat = (typeof OUTPUT_FORMATS)[number];
 
-/** The first format is the default. */
+/** Adds the `--output` option. The first of the formats is the default. */
 export function addOutputOption(
   command: Command,
   formats: readonly string[] = OUTPUT_FORMATS,
@@ -43,7 +43,7 @@ export function addOutputOption(
   );
 }
 
-/** Command lines at the end of `--help` and in docs/reference/cli.md. */
+/** Adds example command lines, which appear at the end of `--help` and in docs/reference/cli.md. */
 export function addExamples(command: Command, ...lines: readonly string[]): Command {
   const title = lines.length > 1 ? 'Examples' : 'Example';
   return command.addHelpText(
@@ -52,7 +52,10 @@ export function addExamples(command: Command, ...lines: readonly string[]): Comm
   );
 }
 
-/** `condition`: what `--wait` waits for. */
+/**
+ * Adds `--wait` and its timeout option. `condition` describes what `--wait` waits for, for the help
+ * text.
+ */
 export function addWaitOptions(command: Command, condition: string): Command {
   return command
     .option('--wait', `wait until ${condition}`)

@@ -14,7 +14,7 @@ export async function ownService(client: ApiClient, text: string): Promise<strin
 }
 
 export async function checkOwner(client: ApiClient, name: string): Promise<void> {
-  // A service with a valid full name was declared here, which saves the request.
+  // Skip the request for a valid full name, because only services that were declared here have one.
   if (!FULL_NAME_PATTERN.test(name) && (await client.service(name)).owner === 'parent')
     throw new CodedError('conflict', `the parent owns service ${name}; change it there`);
 }

@@ -5,7 +5,8 @@ import type { ApiClient } from './api/api-client.ts';
 import { HintedError } from './hinted-error.ts';
 
 /**
- * The instance itself if it has terminated or has an earlier run, and otherwise its predecessor.
+ * Returns the instance itself if it has terminated or has an earlier run, and otherwise its
+ * predecessor.
  */
 export async function findPreviousOf(client: ApiClient, id: string): Promise<string> {
   const instance = (await client.instances()).find((one) => one.id === id);
@@ -37,7 +38,8 @@ export async function findPreviousOfService(
 async function hasEndedRun(client: ApiClient, instance: InstanceView): Promise<boolean> {
   if (instance.restarts > 0 || instance.state === 'FAILED') return true;
   if (instance.state !== 'RUNNING') return false;
-  // A node counts restarts only since its own start, but it still has the output.
+  // Ask for the previous output too, because a node that has restarted forgets the restart count
+  // but keeps the output.
   for await (const _ of client.logs(instance.id, { follow: false, previous: true, tail: 1 }))
     return true;
   return false;

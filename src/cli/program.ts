@@ -122,7 +122,7 @@ export async function runProgram(
   options: ProgramOptions = {},
 ): Promise<number> {
   try {
-    // The words of a completion are incomplete, so commander cannot parse them.
+    // Handle completion before commander, which cannot parse an incomplete command line.
     if (words[0] === '__complete') {
       const { complete } = await import('./complete.ts');
       const program = await buildProgram(shell, words, { ...options, whole: true });
@@ -140,12 +140,14 @@ export async function runProgram(
     return EXIT_CODES.ok.code;
   } catch (error) {
     if (error instanceof Exit) return error.exitCode;
-    // Thrown by an action. Commander prints only the errors of its own parser.
+    // Print this error here, because it came from an action, and commander prints only the errors
+    // of its own parser.
     if (error instanceof InvalidArgumentError)
       shell.stderr.write(
         `error: ${error.message}\n  hint: tendril ${calledCommand(words)} --help\n`,
       );
-    // Commander has printed the message. `--help` and `--version` are errors with code 0.
+    // Commander has already printed the message. It also throws for `--help` and `--version`, with
+    // exit code 0.
     if (error instanceof CommanderError)
       return error.exitCode === 0 ? EXIT_CODES.ok.code : EXIT_CODES.usage.code;
     reportError(shell, error, `tendril ${calledCommand(words)} --help`);
@@ -153,7 +155,10 @@ export async function runProgram(
   }
 }
 
-/** In `logs`, `-n 20` is a number of lines, as in tail(1). A namespace begins with a letter. */
+/**
+ * Rewrites `-n 20` in `logs` to mean a number of lines, as in tail(1). This cannot be confused with
+ * a namespace, which begins with a letter.
+ */
 function withTailOption(words: readonly string[]): string[] {
   if (calledCommand(words) !== 'logs') return [...words];
   return words.map((word, at) => {
@@ -162,7 +167,7 @@ function withTailOption(words: readonly string[]): string[] {
   });
 }
 
-/** Never suggested for a mistyped word, because their effects are drastic. */
+/** Commands that are never suggested for a mistyped word, because their effects are drastic. */
 const DRASTIC = new Set(['up', 'upgrade', 'recover', 'delete', 'remove', 'revoke']);
 
 /** Adds hints to the errors of commander. */

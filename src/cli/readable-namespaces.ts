@@ -10,8 +10,8 @@ import { HintedError } from './hinted-error.ts';
 import { findListing, type KindName, pluralOf, resourceKind } from './kinds.ts';
 
 /**
- * Returns null if all namespaces are readable, or if the orchestrator does not say. Without
- * `permission`, every role counts.
+ * Returns the namespaces that the user may read, or null if all are readable or the orchestrator
+ * does not report them. Without `permission`, any role in a namespace is enough.
  */
 export async function readableNamespaces(
   { transport }: ApiClient,
@@ -24,7 +24,8 @@ export async function readableNamespaces(
     if (grants.some(({ namespaces }) => namespaces === null)) return null;
     return [...new Set(grants.flatMap(({ namespaces }) => namespaces ?? []))];
   } catch (error) {
-    // This only improves a message, so the request that follows reports the error.
+    // Ignore the error: this lookup only improves a message, and the request that follows reports
+    // the same failure.
     if (error instanceof CodedError) return null;
     throw error;
   }

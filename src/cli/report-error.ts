@@ -6,7 +6,10 @@ import { painter } from './output/painter.ts';
 import { printable, type Shell, wantsColour } from './shell.ts';
 import { formatDetail } from './texts/error-details.ts';
 
-/** `help`: the command that explains the usage, as the hint for an invalid request. */
+/**
+ * Prints an error. `help` is the command that explains the usage, and is suggested if the request
+ * was invalid.
+ */
 export function reportError(
   shell: Pick<Shell, 'env' | 'stderr'>,
   error: unknown,
@@ -20,7 +23,10 @@ export function reportError(
   shell.stderr.write(formatError(error, labels, hint));
 }
 
-/** A file with a thousand errors usually has one or two causes. */
+/**
+ * The maximum number of details to print. A file with a thousand errors usually has only one or two
+ * causes.
+ */
 const DETAILS_SHOWN = 20;
 
 export function formatError(
@@ -37,7 +43,7 @@ export function formatError(
     lines.push(`  ${printable(formatDetail(detail))}`);
   if (error.details.length > DETAILS_SHOWN)
     lines.push(`  ... and ${error.details.length - DETAILS_SHOWN} more`);
-  // A hint that only points to the details is not needed below them.
+  // Omit a hint that only refers to the details, because they are printed just above.
   if (hint && !pointsToDetails(error)) lines.push(`  ${labels.hintLabel} ${printable(hint)}`);
   return `${lines.join('\n')}\n`;
 }

@@ -13,10 +13,10 @@ import { HintedError } from './hinted-error.ts';
 
 export type RoleInScope = Pick<RoleBindingSpec, 'clusters' | 'namespaces' | 'role'>;
 
-/** Leaves space for a numeric suffix. */
+/** The maximum length of a generated binding name, which leaves room for a numeric suffix. */
 const NAME_LENGTH = 56;
 
-/** Returns false if the user already has this role in this scope. */
+/** Grants a role to a user. Returns false if the user already has this role in this scope. */
 export async function grantRole(
   client: ApiClient,
   user: string,
@@ -35,8 +35,8 @@ export async function grantRole(
 }
 
 /**
- * Without namespaces and clusters, revokes the role in all its scopes. Returns the roles that the
- * user has lost.
+ * Revokes a role from a user, in all scopes unless namespaces or clusters are given. Returns the
+ * roles that the user has lost.
  */
 export async function revokeRole(
   client: ApiClient,
@@ -71,8 +71,8 @@ function isSame(a: RoleInScope, b: RoleInScope): boolean {
 }
 
 /**
- * Checks a nested cluster, because the orchestrator knows only its own children. An offline cluster
- * is not an error.
+ * Throws `not_found` if a nested cluster does not exist. The orchestrator cannot check this itself,
+ * because it knows only its direct children. An offline cluster is not an error.
  */
 async function checkCluster(client: ApiClient, path: string): Promise<void> {
   if (!path.includes('/')) return;

@@ -20,7 +20,7 @@ export interface StoredDecisions {
 }
 
 export interface IsolationFinding {
-  /** `unable`: isolation is possible on this machine, but a program for it is missing. */
+  /** `unable` means that the machine supports isolation, but a required program is missing. */
   readonly kind: 'isolated' | 'unprotected' | 'unable';
   readonly detail: string;
 }
@@ -42,11 +42,19 @@ export interface Shell {
   dataDirectory(option: string | undefined): Promise<string>;
   /** Whether a node of this user could protect its files from services outside containers. */
   isolation(): Promise<IsolationFinding>;
-  /** The Python that a node of this user would use. `detail`: its version, or the problem. */
+  /**
+   * Finds the Python that a node run by this user would use. `detail` is its version, or the
+   * problem.
+   */
   python(): Promise<{ readonly available: boolean; readonly detail: string }>;
-  /** The container engine that a node would use. `advice`: what to do if it cannot. */
+  /**
+   * Finds the container engine that a node would use. `advice` says what to do if none is usable.
+   */
   containers(env: Shell['env']): Promise<{ readonly finding: string; readonly advice?: string }>;
-  /** The QEMU that a node of this user would use. `advice`: what to do if something is missing. */
+  /**
+   * Finds the QEMU that a node run by this user would use. `advice` says what to do if something is
+   * missing.
+   */
   virtualMachines(): Promise<{ readonly finding: string; readonly advice?: string }>;
   /** How a node of this user would measure the round trips of users. */
   latency(): Promise<{ readonly available: boolean; readonly detail: string }>;
@@ -54,7 +62,7 @@ export interface Shell {
   storedDecisions(directory: string): Promise<StoredDecisions>;
 }
 
-/** See https://no-color.org. */
+/** Whether output should be coloured. Honours `NO_COLOR` (https://no-color.org). */
 export function wantsColour(
   shell: Pick<Shell, 'env'> & Partial<Pick<Shell, 'stdout'>>,
   output = shell.stdout,
@@ -92,7 +100,8 @@ export function processShell(
     output.on('error', (error: NodeJS.ErrnoException) => {
       // The reader has closed the pipe, as in `tendril get ... | head`, which is not an error.
       if (error.code === 'EPIPE') process.exit(0);
-      // For example: the output is redirected to a file on a full disk.
+      // Any other write error is a real failure, for example when the output is redirected to a
+      // file on a full disk.
       if (output === process.stdout)
         process.stderr.write(`error: the output cannot be written: ${error.message}\n`);
       process.exit(1);

@@ -16,7 +16,9 @@ import { printable, type Shell } from './shell.ts';
 
 export type UploadShell = Pick<Shell, 'cwd' | 'env' | 'home' | 'stderr'>;
 
-/** Anything shorter is not a real credential, and could match ordinary data. */
+/**
+ * Shorter secrets are ignored, because they are not real credentials and could match ordinary data.
+ */
 const SECRET_LENGTH_MIN = 16;
 
 export class UploadGuard {
@@ -58,7 +60,8 @@ export class UploadGuard {
   }
 
   /**
-   * Admits a path from the command line. Shows where a link leads, and returns the absolute path.
+   * Allows the upload of a path that the user gave on the command line, and returns its absolute
+   * form. If it is a link, shows the user its target.
    */
   async admitArgument(written: string, cwd = this.#shell.cwd): Promise<string> {
     const path = resolve(cwd, written);
@@ -70,9 +73,9 @@ export class UploadGuard {
   }
 
   /**
-   * Admits a path that a file in `folder` names, or an entry of `folder`, and returns the absolute
-   * path. Throws if a link leads outside the folder, and shows the user any path that explicitly
-   * points outside.
+   * Allows the upload of a path that a file in `folder` refers to, or of an entry of `folder`, and
+   * returns its absolute form. Throws if a link leads outside the folder, and shows the user any
+   * path that explicitly points outside.
    */
   async admitFrom(folder: string, written: string): Promise<string> {
     const path = resolve(folder, written);
@@ -130,7 +133,7 @@ function isWithin(folder: string, path: string): boolean {
   return !isAbsolute(way) && way.split(sep)[0] !== '..';
 }
 
-/** Null if the file does not exist. */
+/** Identifies a file by its device and inode. Returns null if the file does not exist. */
 async function identityOf(path: string): Promise<string | null> {
   const found = await stat(path, { bigint: true }).catch(() => null);
   return found && `${found.dev}:${found.ino}`;

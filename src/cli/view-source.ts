@@ -42,9 +42,15 @@ import { writtenResource } from './written-service.ts';
 export interface ViewEntry {
   readonly name: string;
   readonly view: object;
-  /** A selector matches if one of these matches. A cluster has several, one for each group. */
+  /**
+   * The entry's label sets. A selector matches the entry if it matches any of them. A cluster has
+   * one set for each group of nodes.
+   */
   readonly labels: readonly Labels[];
-  /** The name that `--service` matches: for an instance, its service, whose labels it has. */
+  /**
+   * The name that `--service` is compared with. For an instance, this is its service, whose labels
+   * it inherits.
+   */
   readonly service: string | null;
   /** Null if the entry belongs to no namespace. */
   readonly namespace: string | null;
@@ -70,7 +76,8 @@ export interface ViewSource {
     notes: string[],
   ): Promise<ViewEntry[]>;
   /**
-   * Returns null if the change belongs to another kind. A null `entry` means that it was deleted.
+   * Converts a change from a watch to an entry. Returns null if the change belongs to another kind.
+   * A null `entry` means that it was deleted.
    */
   fromChange(
     change: ViewChange,

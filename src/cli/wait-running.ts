@@ -18,7 +18,7 @@ const STABLE_AFTER_MS = 2_000;
 /** The maximum number of services in a progress line, and of warnings about a service. */
 const SHOWN_MAX = 8;
 
-/** What the user should know after `waitForServices`. */
+/** Returns the message to print for a service once `waitForServices` has succeeded. */
 export async function runningMessage(client: ApiClient, name: string): Promise<string> {
   const { isCanaryReady, reason, wanted } = await client.service(name);
   if (isCanaryReady) return `service/${name} ${reason}`;
@@ -28,8 +28,8 @@ export async function runningMessage(client: ApiClient, name: string): Promise<s
 }
 
 /**
- * The warnings that nodes report for running instances, for example that they cannot close a port,
- * and the used services that do not exist.
+ * Returns the warnings to print for a service: those that nodes report for its running instances,
+ * such as a port that cannot be closed, and any services that it uses but that do not exist.
  */
 export async function warningsAbout(client: ApiClient, name: string): Promise<string> {
   const instances = await client.instances(name);
@@ -44,8 +44,8 @@ export async function warningsAbout(client: ApiClient, name: string): Promise<st
 }
 
 /**
- * Only a root can tell that a used service does not exist. In a cluster, the name may refer to a
- * service above.
+ * Returns the services that this service uses but that do not exist. Only the root can tell,
+ * because in a cluster the name may refer to a service at a higher level.
  */
 async function unknownUses(client: ApiClient, name: string): Promise<readonly string[]> {
   const namespace = namespaceOf(name);
@@ -61,7 +61,10 @@ async function unknownUses(client: ApiClient, name: string): Promise<readonly st
   return unknown.length > 0 && (await client.status()).parent === null ? unknown : [];
 }
 
-/** Throws `timed_out` with the reasons. */
+/**
+ * Waits until the services are ready. Throws `timed_out` with the reasons if they are not ready in
+ * time.
+ */
 export async function waitForServices(
   client: ApiClient,
   shell: Shell,
@@ -70,10 +73,15 @@ export async function waitForServices(
 ): Promise<void> {
   const services = new Map<string, ServiceView>();
   const instances = new Map<string, InstanceView>();
-  /** Updates that had failed before. */
+  /**
+   * The update failures that predate this wait, by service, so that they are not reported as new.
+   */
   const failedBefore = new Map<string, number | undefined>();
   const proof = new ReadySince(shell.nowMs());
-  /** 0 if the service is ready, and Infinity if only a change can make it ready. */
+  /**
+   * The time until the service counts as ready: 0 if it already does, and Infinity if waiting alone
+   * is not enough.
+   */
   const remainingMs = (name: string) => {
     const service = services.get(name);
     return runs(service) ? proof.lacksMs(service, instances) : Number.POSITIVE_INFINITY;
@@ -94,7 +102,8 @@ export async function waitForServices(
   let arriving = messages.next();
   try {
     for (;;) {
-      // Computed once: a second call could return 0 meanwhile, and then no timer would be set.
+      // Compute the remaining times only once. A second call could return 0, and then no timer
+      // would be set.
       const openMs = names.map(remainingMs).filter((ms) => ms > 0);
       if (synced) throwFailedUpdate(names, services, failedBefore);
       if (synced && openMs.length === 0) return;
@@ -124,7 +133,8 @@ export async function waitForServices(
     clearTimeout(timer);
     clearTimeout(proven);
     progress.end();
-    // Not awaited: the generator may be waiting for the network. It ends when the client closes.
+    // Do not await this, because the generator may be blocked on the network. It ends when the
+    // client closes.
     arriving.catch(() => {});
     messages.return(undefined).catch(() => {});
   }
@@ -166,7 +176,7 @@ class ReadySince {
   readonly #startedMs: number;
   readonly #runs = new Map<string, { readonly run: string; readonly sinceMs: number }>();
 
-  /** `startedMs`: the time at the start of the watch. */
+  /** `startedMs` is the time at which the watch started. */
   constructor(startedMs: number) {
     this.#startedMs = startedMs;
   }
@@ -233,8 +243,8 @@ function waitingFor(
 }
 
 /**
- * `web 1/3 ready, SCALING (web-3 REQUESTED: no node has 4 cores free)`; `trouble`: the instance
- * in the parentheses.
+ * Formats a service's progress, such as `web 1/3 ready, SCALING (web-3 REQUESTED: no node has 4
+ * cores free)`. `trouble` is the instance to describe in the parentheses.
  */
 function outline(
   service: ServiceView | undefined,
@@ -257,8 +267,8 @@ function outline(
 }
 
 /**
- * If all instances should be running, counts them directly, because their views may be newer than
- * the service's.
+ * Returns the number of ready instances. If all instances should be running, it counts their own
+ * views, which may be newer than the service's view.
  */
 function countReady(service: ServiceView, instances: ReadonlyMap<string, InstanceView>): number {
   if (!runs(service)) return service.running;
@@ -289,7 +299,7 @@ function timedOut(
         field: `instance/${instance.id}`,
         message: `${stateOf(instance)}${instance.reason ? `: ${instance.reason}` : ''}`,
       });
-      // With only one candidate, its refusal would repeat the reason above.
+      // Skip the list of refusals if there is only one, because it would repeat the reason above.
       if (instance.refusals.length < 2) continue;
       for (const { child, detail } of instance.refusals)
         details.push({ field: `instance/${instance.id}`, message: `${child}: ${detail}` });

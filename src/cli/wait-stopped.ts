@@ -29,17 +29,20 @@ interface DrainedChild {
 
 /** A service or an instance that is still there. */
 interface Remainder {
-  /** `instance/web-3` */
+  /** A reference such as `instance/web-3`. */
   readonly subject: string;
   readonly reason: string;
   /**
-   * `none`: it will go away. `now`: something is currently holding it up. `lasting`: waiting does
-   * not help.
+   * What keeps it from going away: nothing (`none`), a temporary obstacle (`now`), or one that
+   * waiting will not resolve (`lasting`).
    */
   readonly obstacle: 'none' | 'now' | 'lasting';
 }
 
-/** Throws `timed_out` with the instances that are left. */
+/**
+ * Waits until the deleted services and their instances are gone. Throws `timed_out` with the
+ * instances that are left.
+ */
 export async function waitUntilDeleted(
   client: ApiClient,
   shell: Shell,
@@ -62,7 +65,10 @@ export async function waitUntilDeleted(
   throw new HintedError('timed_out', what, detailsOf(left), hint);
 }
 
-/** Throws with the instances that are left. */
+/**
+ * Waits until the drained node or cluster has no instances. If it does not become empty, throws an
+ * error that lists those that are left.
+ */
 export async function waitUntilDrained(
   client: ApiClient,
   shell: Shell,
@@ -90,7 +96,10 @@ export async function waitUntilDrained(
   throw new HintedError('timed_out', what, detailsOf(left), hint);
 }
 
-/** A provider sees no instances, only their number. */
+/**
+ * Polls the child's instance count until it reaches zero. This is for roles such as provider, which
+ * can see the count but not the instances.
+ */
 async function waitForHidden(
   client: ApiClient,
   { kind, name }: DrainedChild,
@@ -180,7 +189,10 @@ async function waitForNone(
   }
 }
 
-/** Also true if nothing is left. */
+/**
+ * Whether further waiting is pointless, because everything that is left has a lasting obstacle.
+ * Also true if nothing is left.
+ */
 function isStuck(left: readonly Remainder[]): boolean {
   return left.every(({ obstacle }) => obstacle === 'lasting');
 }

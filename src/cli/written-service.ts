@@ -20,7 +20,10 @@ export interface ManifestService {
   readonly spec: unknown;
 }
 
-/** `kind`: as manifests write it, for example `Service`. */
+/**
+ * Converts a resource to the form in which a user would write its manifest. `kind` is spelt as in
+ * manifests, for example `Service`.
+ */
 export function writtenResource(
   kind: string,
   name: string,
@@ -40,7 +43,10 @@ function writtenName(kind: string, name: string): { name: string; namespace?: st
   return namespace === DEFAULT_NAMESPACE ? { name } : { name: shortName(name), namespace };
 }
 
-/** The API has checked the spec with the schema of this kind. */
+/**
+ * Converts a spec to the form in which a user would write it. The API has already validated `spec`
+ * with the schema of this kind.
+ */
 export function writtenSpecOf(kind: string, spec: unknown): unknown {
   if (kind === 'Service') return writtenSpec(spec as ServiceSpec);
   if (kind === 'Namespace') return writtenNamespace(spec as NamespaceSpec);
@@ -127,8 +133,8 @@ export function writtenSpec(spec: ServiceSpec): Record<string, unknown> {
 }
 
 /**
- * An empty `command` or `entrypoint` replaces that of the image, so it is kept. All other empty
- * values are defaults.
+ * Removes empty values, because they equal the defaults. An empty `command` or `entrypoint` is
+ * kept, because it overrides that of the image.
  */
 function withoutEmpty(value: object): Record<string, unknown> {
   return Object.fromEntries(

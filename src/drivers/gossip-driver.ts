@@ -69,13 +69,19 @@ export class GossipDriver {
     await this.#components.link.close();
   }
 
-  /** The list must include this member. Members may receive it at different times. */
+  /**
+   * Replaces the member list, which must include this member. Other members may receive the new
+   * list at different times.
+   */
   updateMembers(members: MemberList): void {
     this.#components.link.setMembers(members);
     this.#step({ type: 'membersChanged', members });
   }
 
-  /** Old keys stay valid for a while, because members get the new one at different times. */
+  /**
+   * Switches to a new gossip key. Old keys stay valid for a while, because members get the new one
+   * at different times.
+   */
   changeKey(key: GossipKey): void {
     const { clock, link } = this.#components;
     if (this.#keys.some(({ number }) => number >= key.number)) return;

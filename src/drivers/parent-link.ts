@@ -1,18 +1,18 @@
 /**
- * The child's end of the link with its parent, for nodes and clusters. It names each session, and
- * passes each message on by its type.
+ * The child's end of the link with its parent, for nodes and clusters. It gives each session an id,
+ * and dispatches incoming messages by type.
  */
 import type { DownMessage, UpMessage } from '../core/model/messages/messages.ts';
 import type { Uplink } from '../ports/uplink.ts';
 
 export interface ParentLinkComponents {
-  /** The uplink must not be open yet. */
+  /** The uplink to the parent, which must not be open yet. */
   readonly uplink: Uplink;
-  /** Ids must be unique, also across restarts. */
+  /** Generates a session id, which must be unique even across restarts. */
   readonly newSessionId: () => string;
   /** The round-trip time to the parent in milliseconds, or undefined if it is not known. */
   readonly roundTripMs?: () => number | undefined;
-  /** The parent has sent the URLs of its replicas, the leader first. */
+  /** Called when the parent sends the URLs of its replicas, with the leader first. */
   readonly onOrchestrators?: (orchestrators: readonly string[]) => void;
 }
 

@@ -3,7 +3,10 @@ import type { Random } from '../core/base/prng.ts';
 import { renewAtMs, renewRetryDelayMs, type Validity } from '../core/model/messages/renewal.ts';
 import type { Clock } from '../ports/clock.ts';
 
-/** Timers do not notice when the clock is set, so the date is compared this often. */
+/**
+ * How often to compare the current date with the renewal date. A single long timer would miss
+ * changes of the system clock.
+ */
 const CHECK_INTERVAL_MS = 5_000;
 
 /**
@@ -15,7 +18,7 @@ const PAUSE_MS = 5_000;
 export interface RenewalComponents {
   readonly clock: Clock;
   readonly random: Random;
-  /** Returns the validity of the new certificate. */
+  /** Renews the certificate, and returns the validity of the new one. */
   readonly renew: () => Promise<Validity>;
   readonly onFailure: (error: unknown) => void;
 }
@@ -25,7 +28,7 @@ export class Renewal {
   readonly #jitter: number;
   readonly #checkIntervalMs: number;
   #validity: Validity;
-  /** The elapsed time before which no attempt begins. */
+  /** The earliest time for the next attempt, on the monotonic clock. */
   #pausedUntilMs = 0;
   #failures = 0;
   #cancelTimer: () => void = () => undefined;
@@ -76,7 +79,7 @@ export class Renewal {
     const { clock, random, renew, onFailure } = this.#components;
     try {
       const { notAfterMs } = await renew();
-      // Counted by this machine's clock, which may differ from the issuer's.
+      // Take the issue time from this machine's clock, which may differ from the issuer's.
       this.#validity = { issuedAtMs: clock.nowMs(), notAfterMs };
       this.#pausedUntilMs = clock.elapsedMs() + PAUSE_MS;
       this.#failures = 0;

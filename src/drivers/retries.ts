@@ -25,7 +25,10 @@ export class Retries {
     this.#logger = components.logger;
   }
 
-  /** `name` describes the action in the log. Rejects only after `close`. */
+  /**
+   * Retries `action` until it succeeds, and rejects only after `close`. `name` describes the action
+   * in log messages.
+   */
   async untilDone(name: string, action: () => Promise<void>): Promise<void> {
     for (let failures = 0; ; failures += 1) {
       const pauseMs = backOffMs(failures, PAUSE_MS, PAUSE_MAX_MS);
@@ -33,7 +36,8 @@ export class Retries {
         await action();
         return;
       } catch (error) {
-        // A shutdown does not wait for a disk or for Docker. The next start does what is left.
+        // Stop retrying on shutdown rather than wait for the disk or Docker. The next start
+        // finishes the remaining work.
         if (this.#isClosed) throw error;
         if (error instanceof CodedError)
           this.#logger.warn(

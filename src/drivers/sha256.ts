@@ -1,4 +1,4 @@
-/** The hash of decision records, for the core. */
+/** The SHA-256 implementation that the core uses to hash decision records. */
 import { hash } from 'node:crypto';
 
 export function sha256(text: string): string {

@@ -1,5 +1,5 @@
 /**
- * A timer for a core that says when it needs its next input. That time usually moves later, so the
+ * Wakes a core at the time when it needs its next input. That time usually moves later, so the
  * timer is reset only if it would fire too late.
  */
 import type { Clock } from '../ports/clock.ts';

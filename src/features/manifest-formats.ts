@@ -1,4 +1,7 @@
-/** The foreign file formats of features. The dashboard loads this list too. */
+/**
+ * The third-party file formats that features can convert to manifests. The dashboard loads this
+ * list too.
+ */
 import type { ForeignFormat } from '../cli/manifest/foreign-format.ts';
 import { constellationsFormat } from './micro-clouds/cli/constellations-format.ts';
 

@@ -10,7 +10,7 @@ import { formationQueries } from './micro-clouds/core/orchestrator/queries.ts';
 import { taskQueries } from './tasks/core/orchestrator/queries.ts';
 import { TaskQueue } from './tasks/core/task-queue.ts';
 
-/** By their names in a snapshot. */
+/** The state class of each feature, keyed by its name in snapshots. */
 export const FEATURE_STATE: Readonly<Record<string, StatePartClass>> = {
   alerts: AlertTable,
   formations: Formations,

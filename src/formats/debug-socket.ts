@@ -7,7 +7,8 @@ import { limits } from '../core/base/limits/limits.ts';
 export const SOCKET_OPTIONS = {
   perMessageDeflate: false,
   maxPayload: limits.debugFrameBytes,
-  // A pager may read the last frames much later. The heartbeats detect an end that has vanished.
+  // Effectively disables the close timeout, because a pager may read the last frames much later.
+  // Heartbeats detect a dead peer instead.
   closeTimeout: 2 ** 31 - 1,
 };
 
@@ -30,7 +31,7 @@ export class DebugSocket {
       socket.on(event, () => {
         silentMs = 0;
       });
-    // Both ends send pings, because a paused end does not respond to any.
+    // Both ends send pings, because an end that has paused reading cannot respond to the other's.
     const heartbeats = setInterval(() => {
       silentMs = socket.isPaused ? 0 : silentMs + limits.debugHeartbeatMs;
       if (silentMs >= limits.debugSilenceMs) socket.terminate();
@@ -56,7 +57,9 @@ export class DebugSocket {
     return new Promise((resolve) => this.#socket.send(frame, () => resolve()));
   }
 
-  /** The other end gets all frames that were sent. */
+  /**
+   * Closes the socket gracefully, so that the other end still receives all frames that were sent.
+   */
   close(): void {
     this.#socket.removeAllListeners('message').resume();
     this.#socket.close(1000);

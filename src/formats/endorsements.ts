@@ -8,7 +8,10 @@ import { sign, verify, X509Certificate } from 'node:crypto';
 import type { Endorsement } from '../core/model/messages/join.ts';
 import { isPinnedCa } from './pinned-ca.ts';
 
-/** `member`: the identity of the cluster at its parent. */
+/**
+ * Signs a cluster's CA certificate with the key of `member`, the identity that the cluster's parent
+ * issued to it.
+ */
 export function endorse(
   caPem: string,
   member: { readonly caPem: string; readonly certificatePem: string; readonly keyPem: string },
@@ -53,7 +56,10 @@ function isValid(endorsement: Endorsement, name: string, caPem: string, nowMs: n
   }
 }
 
-/** The prefix keeps the signature from being valid for another use of the key. */
+/**
+ * Returns the bytes that an endorsement signs. The prefix prevents the signature from being valid
+ * in any other context that uses the same key.
+ */
 function signedBytes(caPem: string): Buffer {
   return Buffer.from(`tendril endorsement\n${caPem}`);
 }

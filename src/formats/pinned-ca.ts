@@ -6,7 +6,7 @@ export function isPinnedCa(caPem: string, fingerprint: string): boolean {
   return fingerprintOfCa(caPem) === fingerprint;
 }
 
-/** Null unless `caPem` is exactly one certificate. */
+/** Returns the CA's fingerprint, or null unless `caPem` contains exactly one certificate. */
 export function fingerprintOfCa(caPem: string): string | null {
   // `X509Certificate` reads only the first certificate in a PEM string, but TLS trusts all of them.
   if (caPem.lastIndexOf('-----BEGIN') !== 0) return null;

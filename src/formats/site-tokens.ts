@@ -18,8 +18,7 @@ export function siteKeyOf(secret: string): string {
 }
 
 /**
- * `token` is a user's token, and `caFingerprint` identifies the cluster that is to accept the
- * result.
+ * Derives, from a user's token, a site token that only the cluster with `caFingerprint` accepts.
  */
 export function deriveSiteToken({ id, secret }: Token, caFingerprint: string): string {
   const signature = sign(null, signedBytes(id, caFingerprint), privateKeyOf(secret));
@@ -27,8 +26,8 @@ export function deriveSiteToken({ id, secret }: Token, caFingerprint: string): s
 }
 
 /**
- * `caFingerprint` must be that of the verifying cluster. The fingerprint in the token is only a
- * claim.
+ * Checks a site token's signature. `caFingerprint` must be the verifying cluster's own, because the
+ * fingerprint in the token is untrusted.
  */
 export function verifySiteToken(token: Token, siteKey: string, caFingerprint: string): boolean {
   try {
@@ -40,7 +39,10 @@ export function verifySiteToken(token: Token, siteKey: string, caFingerprint: st
   }
 }
 
-/** The prefix makes the seed differ from the hash of the secret, which is in the log. */
+/**
+ * Derives the Ed25519 private key from a token's secret. The prefix makes the seed differ from the
+ * secret's hash, which is stored in the log.
+ */
 function privateKeyOf(secret: string) {
   const seed = createHash('sha256').update(`tendril site key\n${secret}`).digest();
   const key = Buffer.concat([PKCS8_PREFIX, seed]);

@@ -5,7 +5,7 @@ import { ChunkReader } from './chunk-reader.ts';
 
 export interface TarHeader {
   readonly path: string;
-  /** `other`: a device, a pipe, or a kind that this reader does not know. */
+  /** `other` covers devices, pipes and entry types that this reader does not recognise. */
   readonly kind: 'file' | 'folder' | 'symlink' | 'hardlink' | 'other';
   readonly mode: number;
   readonly uid: number;
@@ -14,7 +14,10 @@ export interface TarHeader {
   readonly modifiedMs: number;
   /** The target of a link. */
   readonly target: string;
-  /** Of a device file: its type and numbers, such as `c 1:3` or `b 8:0`. Never written. */
+  /**
+   * The type and numbers of a device file, such as `c 1:3` or `b 8:0`. Only set when reading an
+   * archive.
+   */
   readonly device?: string;
 }
 
@@ -39,14 +42,15 @@ const DEVICE_TYPES: Readonly<Record<string, string>> = { '3': 'c', '4': 'b' };
 
 export const TAR_END: Uint8Array = Buffer.alloc(2 * BLOCK);
 
-/** The parts of a path, without empty ones and `.`. */
+/** Splits a path into segments, omitting empty segments and `.`. */
 export function segmentsOf(path: string): readonly string[] {
   return path.split('/').filter((segment) => segment !== '' && segment !== '.');
 }
 
 /**
- * Only files get content. Other readers ignore the size of a folder or a link, and would take its
- * content for further entries, which no caller has checked.
+ * Writes the entries as a tar archive. Content is only written for files: other tar readers ignore
+ * the size of a folder or link, and would parse its content as extra entries that were never
+ * validated.
  */
 export async function* writeTar(entries: AsyncIterable<TarEntry>): AsyncGenerator<Uint8Array> {
   for await (const given of entries) {
@@ -58,7 +62,10 @@ export async function* writeTar(entries: AsyncIterable<TarEntry>): AsyncGenerato
   yield TAR_END;
 }
 
-/** A long name needs an extended header. */
+/**
+ * Encodes an entry's header, preceded by a pax extended header if the path or link target is too
+ * long.
+ */
 export function formatHeader(header: TarHeader): Buffer {
   const records = Object.entries({ path: header.path, linkpath: header.target })
     .filter(([, value]) => Buffer.byteLength(value) > NAME_BYTES)
@@ -74,7 +81,10 @@ export function paddingOf(bytes: number): Buffer {
   return Buffer.alloc((BLOCK - (bytes % BLOCK)) % BLOCK);
 }
 
-/** Reads the source to its end. Rejects if the archive is damaged or incomplete. */
+/**
+ * Yields the entries of a tar archive, and consumes the source to its end. Rejects if the archive
+ * is corrupt or truncated.
+ */
 export async function* readTar(archive: AsyncIterable<Uint8Array>): AsyncGenerator<TarEntry> {
   const incomplete = () => new CodedError('runtime_failed', 'the archive is incomplete');
   const reader = new ChunkReader(archive, incomplete);
@@ -95,7 +105,10 @@ export async function* readTar(archive: AsyncIterable<Uint8Array>): AsyncGenerat
   await reader.discardRest();
 }
 
-/** An empty name is not the end: Go omits all non-ASCII characters from the name in the block. */
+/**
+ * Whether the block marks the end of the archive. An empty name is not enough to tell, because Go's
+ * tar writer strips non-ASCII characters from the name field.
+ */
 function isEnd(block: Buffer): boolean {
   return block.every((byte) => byte === 0);
 }
@@ -164,7 +177,10 @@ function textIn(block: Buffer, at: number, length: number): string {
   return block.toString('utf8', at, at + length).split('\0', 1)[0] ?? '';
 }
 
-/** Numbers are octal. A number that is too large for that is binary, with its first bit set. */
+/**
+ * Parses a numeric header field. Fields are octal, except that values too large for octal are
+ * binary with the top bit set.
+ */
 function numberIn(block: Buffer, at: number, length: number): number {
   if ((block[at] ?? 0) & 0x80) return block.readUIntBE(at + length - 6, 6);
   return Number.parseInt(textIn(block, at, length), 8) || 0;
@@ -176,7 +192,7 @@ function writeNumber(block: Buffer, at: number, length: number, value: number): 
   else block.fill(0x80, at, at + 1).writeUIntBE(value, at + length - 6, 6);
 }
 
-/** `LENGTH KEY=VALUE\n`, where the length includes its own digits. */
+/** Formats a pax record as `LENGTH KEY=VALUE\n`, where the length includes its own digits. */
 function paxRecord(key: string, value: string): string {
   const rest = ` ${key}=${value}\n`;
   let length = Buffer.byteLength(rest);

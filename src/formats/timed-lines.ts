@@ -10,7 +10,7 @@ export function formatTimestamp(atMs: number): Buffer {
   return Buffer.from(`${new Date(atMs).toISOString()} `);
 }
 
-/** As in `LogQuery`. */
+/** Selects output lines. The fields have the same meaning as in `LogQuery`. */
 export interface LineSelection {
   readonly sinceMs?: number | undefined;
   readonly tailLines?: number | undefined;
@@ -38,7 +38,7 @@ function last<T>(items: readonly T[], count: number): T[] {
   return items.slice(Math.max(0, items.length - count));
 }
 
-/** The lines that each chunk completes, with their line endings. */
+/** For each chunk, yields the lines that it completes, including their line endings. */
 async function* linesOf(
   output: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
 ): AsyncGenerator<readonly Buffer[]> {

@@ -30,7 +30,10 @@ const errorBodySchema = z.object({
   }),
 });
 
-/** Resolves to the parsed JSON, or undefined if the body is empty. Throws the error in the body. */
+/**
+ * Resolves to the parsed JSON body, or undefined if the body is empty. Throws if the response is an
+ * API error.
+ */
 export async function readResponse(response: IncomingMessage, host: string): Promise<unknown> {
   const body = await readBody(response, limits.responseBodyBytes).catch((error: unknown) => {
     throw error instanceof BodyTooLarge
@@ -86,8 +89,8 @@ export function asCoded(error: unknown, host: string): CodedError {
 }
 
 /**
- * The body of a response. Everything that arrives while the reader is busy becomes one chunk, so
- * that the reader makes few, large writes to its disk.
+ * Yields the body of a response. Data that arrives while the consumer is busy is merged into one
+ * chunk, so that it can write to disk in fewer, larger writes.
  */
 export async function* chunksOf(
   response: IncomingMessage,

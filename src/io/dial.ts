@@ -7,8 +7,8 @@ import type { Duplex } from 'node:stream';
 import { type ConnectionOptions, connect as connectTls, type TLSSocket } from 'node:tls';
 
 /**
- * Starts to connect to `{ host, port }` or `{ path }`, and returns the socket at once. The socket
- * emits `connect` or `error`, and with `tls` also `secureConnect`.
+ * Starts connecting to `{ host, port }` or `{ path }`, and returns the socket immediately. The
+ * socket emits `connect` or `error`, and with `tls` also `secureConnect`.
  */
 export function dial(to: NetConnectOpts): Socket;
 export function dial(to: TcpNetConnectOpts, tls: ConnectionOptions): TLSSocket;

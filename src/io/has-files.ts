@@ -1,10 +1,10 @@
-/** Tells a folder with data from an empty one, such as a new file system. */
+/** Distinguishes a folder that contains data from an empty one, such as a new file system. */
 import { opendir } from 'node:fs/promises';
 import { systemCode } from './system-code.ts';
 
 /**
- * `lost+found` does not count, and a folder that does not exist has no files. A folder that is
- * closed to this user counts as having some. Other errors are Node's own.
+ * Whether the folder contains anything other than `lost+found`. A missing folder counts as empty,
+ * and one that this user may not read as non-empty. Other errors are rethrown unchanged.
  */
 export async function hasFiles(folder: string): Promise<boolean> {
   try {

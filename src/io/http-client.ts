@@ -1,6 +1,6 @@
 /**
- * The HTTP client. It uses `node:http`, because `fetch` costs 20 MB and 40 ms more. Errors are
- * Node's own: each caller knows best what a failure means to its user.
+ * The HTTP client. It uses `node:http`, because `fetch` costs an extra 20 MB and 40 ms. Node's
+ * errors are passed through unchanged, because only the caller can explain a failure to its user.
  */
 import {
   type Agent,
@@ -21,7 +21,10 @@ import { type Duplex, finished, Readable } from 'node:stream';
 import type { ConnectionOptions } from 'node:tls';
 import { dial } from './dial.ts';
 
-/** Informational responses, such as "103 Early Hints", that may precede the final one. */
+/**
+ * The maximum number of informational responses, such as "103 Early Hints", before the final
+ * response.
+ */
 const INFORMATIONAL_MAX = 8;
 
 export interface HttpRequest {
@@ -31,12 +34,12 @@ export interface HttpRequest {
   readonly method?: string | undefined;
   /** Includes the query. Default: the path and query of the URL. */
   readonly path?: string | undefined;
-  /** With names in lower case. `upgrade` asks for a switch of protocols. */
+  /** Header names must be lower case. An `upgrade` header requests a protocol switch. */
   readonly headers?: OutgoingHttpHeaders | undefined;
   /** A stream is sent as it arrives. */
   readonly body?: string | Uint8Array | Readable | undefined;
   readonly tls?: ConnectionOptions | undefined;
-  /** From `createAgent`, to reuse connections. By default a request has its own connection. */
+  /** A connection pool from `createAgent`. By default, each request opens its own connection. */
   readonly agent?: Agent | undefined;
   /** Aborts the request, also while the body of the response is arriving. */
   readonly signal?: AbortSignal | undefined;
@@ -82,7 +85,7 @@ export function sendRequest(request: HttpRequest): Promise<IncomingMessage> {
     if (onSocket) outgoing.once('socket', (socket) => onSocket(socket, outgoing.reusedSocket));
     if (idleTimeoutMs)
       outgoing.once('timeout', () => outgoing.destroy(new Error('no response in time')));
-    // Once the response has begun, its reader gets the error.
+    // This only rejects before the response arrives. Later errors go to the reader of the response.
     outgoing.on('error', reject);
     outgoing.once('close', () => hasResponse || reject(new NoResponse('no response')));
     if (body instanceof Readable)
@@ -92,8 +95,8 @@ export function sendRequest(request: HttpRequest): Promise<IncomingMessage> {
 }
 
 /**
- * Reads a body to its end. Above `maxBytes` it destroys the stream and rejects with `BodyTooLarge`.
- * It uses events, which take half the time of an asynchronous iterator.
+ * Reads a whole body. If it exceeds `maxBytes`, destroys the stream and rejects with
+ * `BodyTooLarge`. Uses events, because they are twice as fast as an async iterator.
  */
 export function readBody(body: Readable, maxBytes: number): Promise<Buffer> {
   return new Promise((resolve, reject) => {
@@ -125,7 +128,10 @@ class PlainAgent extends HttpAgent {
 }
 
 class SecureAgent extends HttpsAgent {
-  /** The latest TLS session. `name` covers the server, the CA and the client's certificate. */
+  /**
+   * The latest TLS session, kept for resumption. `name` identifies the server, the CA and the
+   * client certificate that it is valid for.
+   */
   #resumable: { readonly name: string; readonly session: Buffer } | null = null;
 
   override createConnection(options: RequestOptions): Duplex {
@@ -160,8 +166,9 @@ function openRequest(request: HttpRequest): ClientRequest {
 }
 
 /**
- * Node sends the body of a GET or a DELETE without framing. The server would take that body for
- * the next request, and run it with the rights of this connection (RFC 9112, section 11.2).
+ * Returns the request headers, with framing added for the body. Node sends a GET or DELETE body
+ * unframed, so the server would parse it as the next request and run it with this connection's
+ * privileges (RFC 9112, section 11.2).
  */
 function withFraming({ body, headers = {} }: HttpRequest): OutgoingHttpHeaders {
   if (body === undefined || headers['content-length'] !== undefined) return headers;

@@ -3,8 +3,8 @@ import { constants } from 'node:fs';
 import { copyFile, link } from 'node:fs/promises';
 
 /**
- * The number of hard links to a file is limited (65,000 on ext4), and all teams share the same blob
- * files. A file that has run out of links is therefore copied.
+ * Hard-links `source` to `target`, or copies it if the file has reached the link limit (65,000 on
+ * ext4). That can happen because all teams share the same blob files.
  */
 export async function linkOrCopy(source: string, target: string): Promise<void> {
   try {

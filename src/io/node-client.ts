@@ -21,13 +21,13 @@ export interface NodeDialer {
 }
 
 export interface NodeCallOptions {
-  /** Ends the call, also while a stream is arriving. */
+  /** Aborts the call, even while a streamed response is arriving. */
   readonly signal?: AbortSignal | undefined;
-  /** Replaces the declared timeout. */
+  /** Overrides the timeout in the call's declaration. */
   readonly timeoutMs?: number | undefined;
 }
 
-/** `callNode`, with its dialer. */
+/** `callNode` with its `dial` argument already bound. */
 export type CallNode = <Input extends object, Output>(
   child: string,
   call: NodeCall<Input, Output>,
@@ -38,7 +38,7 @@ export type CallNode = <Input extends object, Output>(
 export interface ChildCall {
   readonly child: string;
   readonly method: string;
-  /** `/v1/nodes?recursive=true` */
+  /** The request path including the query, such as `/v1/nodes?recursive=true`. */
   readonly path: string;
   readonly headers?: Readonly<Record<string, string>>;
   /** A stream is forwarded as it arrives. */
@@ -158,7 +158,10 @@ class Deadline {
     });
   }
 
-  /** Allows the full time for each chunk. The time that the reader takes does not count. */
+  /**
+   * Yields the chunks, restarting the timeout for each one. Time spent in the consumer does not
+   * count.
+   */
   async *watch(chunks: ByteStream): AsyncGenerator<Uint8Array> {
     try {
       for await (const chunk of chunks) {

@@ -23,8 +23,8 @@ export interface NodeCallHandler {
 }
 
 /**
- * `respond` gets valid input, and a signal that aborts when the caller has gone. A `CodedError`
- * that it throws reaches the caller.
+ * Creates the handler for a call. `respond` receives validated input, and a signal that aborts when
+ * the caller disconnects. If it throws a `CodedError`, that error is sent to the caller.
  */
 export function handle<Input extends object, Output>(
   call: NodeCall<Input, Output>,
@@ -57,7 +57,10 @@ export class NodeServer {
     });
   }
 
-  /** For the orchestrator in the same process. The call has no connection and no timeout. */
+  /**
+   * Invokes a handler directly, without a connection or timeout. Used by an orchestrator in the
+   * same process.
+   */
   async call<Input extends object, Output>(
     call: NodeCall<Input, Output>,
     input: Input,

@@ -17,7 +17,7 @@ const metadataSchema = z.object({
 });
 export type ProviderMetadata = z.output<typeof metadataSchema>;
 
-/** Rejects with `provider_failed`. */
+/** Fetches the provider's discovery document. Rejects with `provider_failed`. */
 export async function discoverProvider(issuer: string): Promise<ProviderMetadata> {
   const url = `${issuer.replace(/\/$/, '')}/.well-known/openid-configuration`;
   const metadata = await askProvider(metadataSchema, url);

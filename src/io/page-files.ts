@@ -62,7 +62,7 @@ export async function servePageFile(
       'content-length': (await file.stat()).size,
       ...(encoding && { 'content-encoding': encoding.name }),
       vary: 'accept-encoding',
-      // The name of an asset contains the hash of its contents.
+      // Assets can be cached forever, because their names contain a content hash.
       'cache-control': asset === undefined ? 'no-cache' : 'public, max-age=31536000, immutable',
     });
     await pipeline(file.createReadStream(), response);

@@ -1,7 +1,8 @@
 /**
- * Replaces files atomically: the new content goes into a draft in the same folder, which is then
- * renamed. Readers see the old file or the new one, and a failed write leaves no draft behind.
- * Links at the path or at the draft are never followed. Errors are Node's own.
+ * Replaces files atomically by writing a temporary file (the draft) in the same folder and renaming
+ * it. Readers see either the old file or the new one, and a failed write leaves no draft behind.
+ * Symbolic links at the path or the draft are never followed. Node's errors are passed through
+ * unchanged.
  */
 import {
   closeSync,
@@ -29,7 +30,10 @@ export interface DraftOptions {
 export interface ReplaceOptions extends DraftOptions {
   /** Default: 0o600. The umask applies. */
   readonly mode?: number;
-  /** Default: true. False skips both syncs, so a power cut may leave the file empty or stale. */
+  /**
+   * Whether to sync the file and its folder. Defaults to true. If false, a power cut may leave the
+   * file empty or stale.
+   */
   readonly isDurable?: boolean;
 }
 
@@ -54,8 +58,9 @@ export async function replaceFile(
 }
 
 /**
- * Replaces `path` with the file or link that `create` makes at `draft`. Nothing is synced. If
- * `create` finds the draft of an interrupted write (`EEXIST`), it is called once more without it.
+ * Replaces `path` with the file or link that `create` makes at `draft`, without syncing. If
+ * `create` fails with `EEXIST` because an interrupted write left a draft behind, the draft is
+ * removed and `create` is retried once.
  */
 export async function replaceWith(
   path: string,
@@ -122,7 +127,7 @@ export function replaceWithSync(
     try {
       rmSync(draft, { force: true });
     } catch {
-      // Ignored, because the original error is the cause.
+      // Ignore clean-up failures, so that the original error is reported.
     }
     throw error;
   }

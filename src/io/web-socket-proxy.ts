@@ -9,7 +9,10 @@ import {
 } from 'node:http';
 import type { Duplex } from 'node:stream';
 
-/** A browser offers this subprotocol, and fails unless the server selects it. */
+/**
+ * The WebSocket subprotocol that the browser offers. The browser fails the handshake unless the
+ * server selects it.
+ */
 const SUBPROTOCOL = 'tendril';
 const CREDENTIAL_SUBPROTOCOL = /(?:^|,) *bearer\.([\w-]+) *(?:,|$)/;
 
@@ -37,9 +40,9 @@ export function asRequest(
 }
 
 /**
- * A browser cannot set `Authorization` on a WebSocket, so it sends the credential in base64url as a
- * subprotocol, as with Kubernetes. That subprotocol must not appear in a response or be forwarded
- * to a cluster.
+ * Moves a credential from the subprotocol list into the `Authorization` header. Browsers cannot set
+ * that header on a WebSocket, so they send the credential as a base64url subprotocol, as with
+ * Kubernetes. That subprotocol must not be echoed in a response or forwarded to a cluster.
  */
 function moveCredential({ headers }: IncomingMessage): void {
   const [, encoded] = CREDENTIAL_SUBPROTOCOL.exec(headers['sec-websocket-protocol'] ?? '') ?? [];
@@ -49,7 +52,10 @@ function moveCredential({ headers }: IncomingMessage): void {
   headers['sec-websocket-protocol'] = SUBPROTOCOL;
 }
 
-/** Node sets this property if it has handed the socket over. Headers alone do not show that. */
+/**
+ * Whether Node has handed over the request's socket for an upgrade. The headers alone do not prove
+ * this, so it checks the property that Node sets.
+ */
 export function isUpgrade(request: IncomingMessage): boolean {
   return 'upgrade' in request && request.upgrade === true;
 }
@@ -79,7 +85,8 @@ export function completeUpgrade(request: IncomingMessage, answer: IncomingMessag
       (isBrowser ? `Sec-WebSocket-Protocol: ${SUBPROTOCOL}\r\n` : '') +
       `Sec-WebSocket-Accept: ${headers['sec-websocket-accept']}\r\n\r\n`,
   );
-  // `pipeline` would add more listeners than Node accepts without a warning.
+  // Clean up manually, because `pipeline` would add enough listeners to trigger Node's leak
+  // warning.
   const end = (): void => {
     client.destroy();
     server.destroy();

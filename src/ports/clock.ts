@@ -1,6 +1,6 @@
 /**
- * The time, and timers. Drivers read the time once per input and pass it to the core as a number.
- * Simulations have a clock of virtual time.
+ * Provides the current time and timers. Drivers read the time once per input and pass it to the
+ * core as a number. Simulations use a virtual clock.
  */
 export interface Clock {
   /** Milliseconds since the Unix epoch. */

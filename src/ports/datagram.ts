@@ -32,11 +32,11 @@ export interface DatagramLink {
   /** Rejects with a `CodedError`, for example if the port is in use. */
   open(listener: DatagramListener): Promise<void>;
   setMembers(members: MemberList): void;
-  /** One key, or several during a key rotation. */
+  /** Sets the accepted keys: normally one, or several during a key rotation. */
   setKeys(keys: readonly GossipKey[]): void;
   /**
-   * `content` has at most `limits.datagramContentBytes`, and may change after the call. It is
-   * dropped if the member has no address.
+   * Sends a datagram, or drops it if the member has no address. `content` must not exceed
+   * `limits.datagramContentBytes`, and the caller may reuse it after the call.
    */
   send(to: string, content: Uint8Array): void;
   close(): Promise<void>;

@@ -23,7 +23,7 @@ export interface DeviceFile {
 export interface MachineDevices {
   /** Whether the result of `list` may have changed since its last call. Takes microseconds. */
   mayHaveChanged(): boolean;
-  /** In the order in which instances get them. */
+  /** Lists the devices in the order in which they are allocated to instances. */
   list(): readonly Device[];
   /** Returns null if there is no device file at this path. */
   inspect(path: string): DeviceFile | null;

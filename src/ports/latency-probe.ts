@@ -21,15 +21,15 @@ export interface WatchedInstance {
 
 export interface LatencyProbe {
   /**
-   * Watches the instance from now on, with the connections that are already open. Rejects if this
-   * machine does not allow it.
+   * Starts watching the instance, including its existing connections. Rejects if this machine does
+   * not allow it.
    */
   watch(instance: WatchedInstance): Promise<void>;
-  /** Does nothing if the instance is not watched. */
+  /** Stops watching the instance. Does nothing if it is not being watched. */
   unwatch(id: string): Promise<void>;
   /**
-   * Returns nothing if the instance is not watched. Reading several instances concurrently is
-   * cheaper than reading them one by one.
+   * Reads the instance's user connections. The result is empty if the instance is not being
+   * watched. Reading several instances concurrently is cheaper than reading them one by one.
    */
   read(id: string): Promise<UserConnections>;
   close(): Promise<void>;

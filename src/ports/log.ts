@@ -18,7 +18,10 @@
 import type { Leadership, ProposalFate } from '../core/model/messages/leadership.ts';
 
 export interface LogEntry {
-  /** Grows with each entry. Missing numbers belong to internal entries of the log. */
+  /**
+   * Increases with each entry. Gaps correspond to the log's internal entries, which are not
+   * delivered.
+   */
   readonly index: number;
   readonly data: Uint8Array;
   /** The number of the proposal, if this process proposed the entry. */
@@ -31,8 +34,8 @@ export interface LogListener {
   /** All committed entries have been delivered. Called again whenever the leadership changes. */
   ready(leadership: Leadership): void;
   /**
-   * The log has abandoned a proposal. With `never`, no replica receives it. With `unknown`,
-   * replicas may receive it, but this one is not notified.
+   * Called when the log abandons a proposal. If `fate` is `never`, no replica will receive it. If
+   * it is `unknown`, replicas may still receive it, but the proposer is not told the outcome.
    */
   dropped(proposal: number, reason: string, fate: ProposalFate): void;
   /**
@@ -50,11 +53,15 @@ export interface Log {
    */
   open(listener: LogListener): Promise<void>;
   /**
-   * Never throws: the listener receives the outcome. `proposal` is unique in this process. `data`
-   * has at most `limits.logEntryBytes`, and must not be changed afterwards.
+   * Proposes an entry. Never throws, because the outcome goes to the listener. `proposal` must be
+   * unique within this process. `data` must not exceed `limits.logEntryBytes` or be modified
+   * afterwards.
    */
   propose(proposal: number, data: Uint8Array): void;
-  /** Replaces the entries up to `index`, which was delivered, by a snapshot of the state there. */
+  /**
+   * Replaces the entries up to `index` with a snapshot of the state at that index. The entry at
+   * `index` must already have been delivered.
+   */
   compact(snapshot: Uint8Array, index: number): Promise<void>;
   /** Finishes the write in progress, drops the waiting proposals, and then resolves. */
   close(): Promise<void>;

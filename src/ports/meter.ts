@@ -14,17 +14,23 @@ export interface MachineInventory {
   readonly memoryBytes: number;
   readonly diskBytes: number;
   readonly hostname: string;
-  /** `linux`. */
+  /** The operating system, such as `linux`. */
   readonly os: string;
-  /** Null if there is none that programs can use. */
+  /** The vendor of the machine's GPU, or null if it has no usable GPU. */
   readonly gpu: GpuVendor | null;
 }
 
 /** Measures the disk of the data directory. */
 export interface DiskMeter {
-  /** Cheap. Both sizes are infinite if they cannot be measured. */
+  /**
+   * Returns the size of the disk and its free space. Cheap to call. Both values are infinite if
+   * they cannot be measured.
+   */
   space(): DiskCapacity;
-  /** Walks the folders, which may take long. Relative paths begin at the data directory. */
+  /**
+   * Measures disk usage by walking the folders, which can be slow. Relative paths are resolved
+   * against the data directory.
+   */
   measure(places: readonly WritablePlace[]): Promise<DiskUse>;
 }
 

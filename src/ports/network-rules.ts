@@ -12,18 +12,19 @@ import type { PortSpec } from '../core/model/spec/service.ts';
 export type Client = { readonly uid: number | null } | ContainerClient;
 
 /**
- * For a container that is not running. Unlike null, which admits every container, it matches none.
+ * The placeholder address of a container that is not running. It matches no container, whereas null
+ * matches all of them.
  */
 export const NO_ADDRESS = '0.0.0.0';
 
 export interface ContainerClient {
   readonly address: string | null;
   /**
-   * Only while it starts: the network in which it will get an address, such as `172.17.0.0/16`. Its
-   * closed ports then accept no new direct connections at any address of this network.
+   * The subnet from which a starting container will get its address, such as `172.17.0.0/16`. While
+   * this is set, new direct connections to its closed ports are blocked for the whole subnet.
    */
   readonly startsIn?: string | undefined;
-  /** The address of this machine in the container's network. Only while the container runs. */
+  /** This machine's address in the container's network. Only set while the container is running. */
   readonly gateway?: string | undefined;
   /**
    * The pid of the container's main process. Undefined if it is not running or not visible to this
@@ -36,19 +37,19 @@ export interface ContainerClient {
 export interface ContainerBridge {
   /** IPv4, such as `172.17.0.0/16`. */
   readonly subnet: string;
-  /** The address of the engine's machine in it. */
+  /** The address of the engine's host in this subnet. */
   readonly gateway: string;
-  /** Whether Docker says that it has firewall rules for it. */
+  /** Whether Docker reports that it manages firewall rules for this bridge. */
   readonly hasDockerRules: boolean;
 }
 
 export interface ServiceAddress {
-  /** Each TCP and UDP port of this address leads to the listener. */
+  /** Traffic to any TCP or UDP port of this address is redirected to `listener`. */
   readonly address: string;
   readonly listener: { readonly host: string; readonly port: number };
 }
 
-/** A port of an instance that not everyone may reach. */
+/** An instance's port with restricted access. */
 export interface ClosedPort extends Pick<PortSpec, 'protocol'> {
   readonly port: number;
   /**
@@ -56,13 +57,16 @@ export interface ClosedPort extends Pick<PortSpec, 'protocol'> {
    * port opens this one.
    */
   readonly containerPort?: number | undefined;
-  /** `node`: all programs of this machine. `services`: only tendril, which connects services. */
+  /**
+   * Who may connect: `node` allows all programs on this machine, and `services` allows only
+   * tendril, which proxies connections between services.
+   */
   readonly reach: Exclude<PortSpec['reach'], 'network'>;
 }
 
 export interface InstanceRules {
   readonly client: Client;
-  /** For this client only. */
+  /** The service addresses that only this client may connect to. */
   readonly services: readonly ServiceAddress[];
   readonly closed: readonly ClosedPort[];
 }
@@ -70,13 +74,16 @@ export interface InstanceRules {
 export interface NetworkRules {
   /** Why firewall rules cannot be set on this machine, or null if they can. */
   findObstacle(): Promise<string | null>;
-  /** Replaces all rules of the node at once. */
+  /** Atomically replaces all of the node's rules. */
   replace(rules: readonly InstanceRules[]): Promise<void>;
   /** Whether the kernel still has exactly the rules of the last `replace`. */
   isIntact(): Promise<boolean>;
   /** Whether Docker has lost its own rules for this bridge. Rejects if that is unknown. */
   lacksDockerRules?(bridge: ContainerBridge): Promise<boolean>;
-  /** Reports changes of the machine's firewall by any program. The returned function stops it. */
+  /**
+   * Notifies the listener when any program changes the machine's firewall. Returns a function that
+   * stops the watch.
+   */
   watch(listener: FirewallListener): () => void;
   /**
    * Closes ports in the network namespace of a running container, until it exits. Resolves to the

@@ -25,10 +25,13 @@ export interface PeerLink {
   open(listener: PeerListener): void;
   /**
    * Connects to these replicas and closes all other connections. An empty membership is ignored,
-   * because the log of a replica that has just joined contains no membership yet.
+   * because a newly joined replica's log does not contain one yet.
    */
   setPeers(membership: Membership): void;
-  /** `frame` has at most `limits.peerFrameBytes`. It is dropped if there is no connection. */
+  /**
+   * Sends a frame, or drops it if the peer is not connected. `frame` must not exceed
+   * `limits.peerFrameBytes`.
+   */
   send(peer: ReplicaId, frame: Uint8Array): void;
   /**
    * Closes the connection with `invalid_request`, because `peer` has sent an invalid frame. The

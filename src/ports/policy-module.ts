@@ -3,8 +3,8 @@ import type { PolicyQuery, PolicyResponse } from '../core/model/policy-module.ts
 
 export interface PolicyModule {
   /**
-   * Never rejects, and resolves in bounded time whatever the module does. The scores only name
-   * candidates from the query.
+   * Asks the module to score the query's candidates. Never rejects, and resolves in bounded time
+   * whatever the module does. The result only contains candidates from the query.
    */
   ask(question: PolicyQuery): Promise<PolicyResponse>;
 }

@@ -17,15 +17,16 @@ import type { RaftEntry, SnapshotMetadata } from '../core/raft/messages.ts';
 
 export interface RaftStorage {
   /**
-   * Rejects with a `CodedError` if the storage is locked, damaged, read-only or in a newer format.
+   * Loads the stored state. Rejects with a `CodedError` if the storage is locked, damaged,
+   * read-only or in a newer format.
    */
   load(): Promise<RestoredReplica>;
   /**
-   * Writes the hard state and the entries, which replace all entries from the index of the first
-   * one on. Rejects with a `CodedError`; after that, no further write is allowed.
+   * Writes the hard state and the entries, overwriting any stored entries from the first new index
+   * onwards. Rejects with a `CodedError`, after which no more writes are allowed.
    */
   persist(hard: HardState, entries: readonly RaftEntry[]): Promise<void>;
-  /** Returns at least one entry, and more up to `bytes`, for a follower that is behind. */
+  /** Reads entries for a lagging follower, up to a total of `bytes` but always at least one. */
   readEntries(fromIndex: number, toIndex: number, bytes: number): Promise<readonly RaftEntry[]>;
   /**
    * Saves a snapshot of this replica's state, and deletes the entries before `keepFromIndex`, which
@@ -33,7 +34,7 @@ export interface RaftStorage {
    */
   takeSnapshot(head: SnapshotMetadata, content: Uint8Array, keepFromIndex: number): Promise<void>;
   /**
-   * Returns one piece of the snapshot at `index`, of `limits.snapshotPieceBytes`; null if a newer
+   * Returns one piece (`limits.snapshotPieceBytes`) of the snapshot at `index`, or null if a newer
    * snapshot has replaced it.
    */
   readPiece(index: number, piece: number): Promise<Uint8Array | null>;
@@ -44,8 +45,8 @@ export interface RaftStorage {
    */
   keepPiece(head: SnapshotMetadata, piece: number, data: Uint8Array): Promise<void>;
   /**
-   * Makes the snapshot from the leader the current one, after its last piece. Deletes all entries.
-   * Returns the content.
+   * Installs the leader's snapshot once its last piece has been saved, deletes all entries, and
+   * returns the snapshot's content.
    */
   adoptSnapshot(head: SnapshotMetadata): Promise<Uint8Array>;
   close(): Promise<void>;

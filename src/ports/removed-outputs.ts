@@ -8,6 +8,9 @@ export interface RemovedOutputs {
    * are ignored, because an instance that has filled the disk must still be removed.
    */
   keep(id: string, output: Uint8Array): Promise<void>;
-  /** Returns null if there is no output, or if it has expired or been evicted. */
+  /**
+   * Returns the instance's saved output, or null if there is none or it has expired or been
+   * evicted.
+   */
   read(id: string): Uint8Array | null;
 }

@@ -69,7 +69,9 @@ export interface Detection {
    * Human-readable: the runtime's version if it is available, otherwise the reason why it is not.
    */
   readonly detail: string;
-  /** For the administrator of the node, for example if instances can read tendril's files. */
+  /**
+   * A warning for the node's administrator, for example that instances can read tendril's files.
+   */
   readonly warning?: string;
   /** Set if the runtime's instances run as the same user as tendril. */
   readonly isUnisolated?: true;
@@ -83,7 +85,10 @@ export interface InstanceSecrets extends Pick<SecretContents, 'env' | 'imageLogi
 
 /** A file or folder on this machine that an instance finds at `path`. */
 export interface PlacedArtifact {
-  /** Relative to the working folder of a process; absolute in a container. */
+  /**
+   * Where the instance sees the volume: relative to the working folder of a process, or absolute in
+   * a container.
+   */
   readonly path: string;
   readonly source: string;
 }
@@ -101,7 +106,7 @@ export interface InstanceNetwork {
 
 export interface StartRequest {
   readonly assignment: Assignment;
-  /** Undefined if the instance has no secrets. */
+  /** Undefined if the instance has none. */
   readonly artifacts?: readonly PlacedArtifact[] | undefined;
   /** Folders that outlive the instance. Undefined if it has none. */
   readonly volumes?: readonly PlacedVolume[] | undefined;
@@ -112,7 +117,7 @@ export interface StartRequest {
   readonly placeImageVolumes?: (() => Promise<string>) | undefined;
   /** The devices that the adapter lets the instance's user open. Undefined if there are none. */
   readonly devices?: ClaimedDevices | undefined;
-  /** Undefined if the instance has no secrets. */
+  /** Undefined if the instance has none. */
   readonly secrets?: InstanceSecrets | undefined;
   /**
    * The socket through which the instance accesses its objects. Undefined if there is none, or if a
@@ -135,7 +140,7 @@ export interface StartRequest {
   readonly note?: string | undefined;
   /** Called before a step that may take long, such as `pulling busybox`. */
   readonly onProgress?: ((step: string) => void) | undefined;
-  /** Called if the instance starts, but not quite as its spec says. */
+  /** Called if the instance starts, but part of its spec could not be honoured. */
   readonly onWarning?: ((warning: string) => void) | undefined;
 }
 
@@ -143,7 +148,10 @@ export type StageRequest = Pick<
   StartRequest,
   'assignment' | 'artifacts' | 'secrets' | 'onProgress' | 'onWarning'
 > & {
-  /** For an image with `VOLUME`s: rejects as `placeImageVolumes` would, and creates nothing. */
+  /**
+   * A dry run of `placeImageVolumes` for an image with `VOLUME`s. It rejects in the same cases, but
+   * creates nothing.
+   */
   readonly checkImageVolumes?: (() => Promise<void>) | undefined;
 };
 
@@ -187,7 +195,7 @@ export interface LogQuery {
   readonly sinceMs?: number | undefined;
   /** Each line begins with its time (src/formats/timed-lines.ts). */
   readonly timestamps?: boolean | undefined;
-  /** Only the output of runs that have ended. Never together with `follow`. */
+  /** Returns only the output of earlier runs that have exited. Cannot be combined with `follow`. */
   readonly previous?: boolean | undefined;
   readonly signal: AbortSignal;
   /**
@@ -217,13 +225,13 @@ export interface TerminalSpec extends TerminalSize {
   readonly type: string;
 }
 
-/** Connects a command with a user. */
+/** The streams that connect a command to an interactive user. */
 export interface CommandStreams {
   /** The runtime stops reading while the command accepts no more input. */
   readonly input: AsyncIterable<Uint8Array>;
   /** Receives the standard error. The command may block until this resolves. */
   readonly writeErrors: (bytes: Uint8Array) => Promise<void>;
-  /** A terminal merges the standard error into the output. */
+  /** If set, the command runs in a terminal, which merges standard error into the output. */
   readonly terminal?: TerminalSpec | undefined;
 }
 
@@ -244,20 +252,24 @@ export interface InstanceUse {
 
 /** Where an instance stores files on this machine. */
 export interface WritablePlace {
-  /** A folder. With `bytes`, any path on the same disk. */
+  /** The folder to measure. If `bytes` is set, this can be any path on the same disk. */
   readonly path: string;
   /** Set if the runtime knows the size. */
   readonly bytes?: number;
   /**
-   * Counts only if it is on the disk of the data directory, and does not contain that directory.
+   * Set for a host folder, which only counts towards disk usage if it is on the same disk as the
+   * data directory and does not contain that directory.
    */
   readonly isHostFolder?: boolean;
 }
 
-/** The files of an instance as tar archives. Relative paths begin at its working directory. */
+/**
+ * Reads and writes an instance's files as tar archives. Relative paths are resolved against its
+ * working directory.
+ */
 export interface InstanceArchives {
   isFolder(path: string): Promise<boolean>;
-  /** The first entry is the file or folder itself. */
+  /** Streams `path` as a tar archive, whose first entry is the file or folder itself. */
   read(path: string): AsyncIterable<Uint8Array>;
   write(folder: string, archive: AsyncIterable<Uint8Array>): Promise<void>;
 }
@@ -276,7 +288,10 @@ export interface Runtime {
    * same machine. From now on, the listener is notified when a running one exits.
    */
   list(): Promise<readonly FoundInstance[]>;
-  /** Only for a runtime with its own downloads or mounts to check. Rejects as `start` does. */
+  /**
+   * Prepares an instance without starting it. Only implemented by runtimes that have their own
+   * downloads or mounts to check. Rejects in the same cases as `start`.
+   */
   stage?(request: StageRequest): Promise<void>;
   /** Resolves with the endpoints once the process runs. */
   start(request: StartRequest): Promise<readonly Endpoint[]>;
@@ -286,18 +301,28 @@ export interface Runtime {
    */
   closedPorts(id: string, ports: readonly PortSpec[]): Promise<readonly string[]>;
   /**
-   * `ports` are the service's ports. Returns null if the instance is not running on this machine.
+   * Finds the process that listens on the service's `ports`. Returns null if the instance is not
+   * running on this machine.
    */
   listeningProcess(id: string, ports: readonly PortSpec[]): Promise<ListeningProcess | null>;
-  /** `assignment` and `secrets` have the new files of a started instance. */
+  /** Updates the files of a started instance to those in `assignment` and `secrets`. */
   changeFiles(assignment: Assignment, secrets?: InstanceSecrets): Promise<void>;
-  /** `assignment` must be that of a running instance. Rejects if the command cannot be started. */
+  /**
+   * Runs a command in the running instance that `assignment` describes. Rejects if the command
+   * cannot be started.
+   */
   execute(assignment: Assignment, request: CommandRequest): Promise<RunningCommand>;
-  /** Null if the instance does not run. */
+  /** Returns the instance's resource usage, or null if it is not running. */
   measure(id: string): Promise<InstanceUse | null>;
-  /** Also works for a stopped instance. Excludes its volumes, host folders and output. */
+  /**
+   * Lists where the instance stores files, excluding its volumes, host folders and output. Also
+   * works for a stopped instance.
+   */
   writablePlaces?(id: string): Promise<readonly WritablePlace[]>;
-  /** For instances that may lack `sh` or `tar`. `signal` aborts the copies. */
+  /**
+   * Gives access to the files of an instance that may not have `sh` or `tar`. `signal` aborts any
+   * transfers.
+   */
   archives?(id: string, signal: AbortSignal): Promise<InstanceArchives>;
   stop(id: string, graceMs: number): Promise<void>;
   /** Terminates the instance if it is running, and deletes its files, container and logs. */
@@ -312,12 +337,20 @@ export interface Runtime {
    * (runtime/read-as-program).
    */
   readFile(id: string, path: string): AsyncIterable<Uint8Array>;
-  /** Where instances with a network of their own reach programs of this machine. */
+  /**
+   * Returns the address at which instances with their own network reach programs on this machine.
+   */
   hostAddress?(): Promise<string>;
-  /** The network of such instances. Null: it has no IPv4 addresses. */
+  /**
+   * Returns the bridge network that this runtime's instances are attached to, or null if it has no
+   * IPv4 addresses.
+   */
   bridge?(): Promise<ContainerBridge | null>;
-  /** For instances with their own address. Returns null if the instance is not running. */
+  /**
+   * Returns the firewall identity of an instance that has its own address, or null if it is not
+   * running.
+   */
   networkClient?(id: string): Promise<ContainerClient | null>;
-  /** Releases the resources of this process. The instances continue. */
+  /** Releases this process's resources. The instances keep running. */
   close(): Promise<void>;
 }

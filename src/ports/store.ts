@@ -16,13 +16,13 @@ export interface Store {
    * disk is full or read-only, or the content too large.
    */
   write(name: string, content: Uint8Array): Promise<void>;
-  /** Also resolves if there is no such document. */
+  /** Deletes the document. Succeeds even if it does not exist. */
   remove(name: string): Promise<void>;
 }
 
 /**
- * Valid as a file name on every file system: no separators, no leading dot, and no upper case,
- * which some file systems do not tell from lower case.
+ * Document names must be valid file names on every file system: no separators, no leading dot, and
+ * no upper case, because some file systems are case-insensitive.
  */
 const DOCUMENT_NAME = /^[a-z0-9](?:[a-z0-9._-]{0,126}[a-z0-9])?$/;
 

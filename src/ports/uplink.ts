@@ -36,13 +36,13 @@ export interface Uplink {
   send(message: UpMessage): void;
   /** Closes the broken session and reconnects. `closed` is called later. */
   reopen(reason: string): void;
-  /** The listener is not called any more. */
+  /** Closes the link for good. The listener is not called afterwards. */
   close(): Promise<void>;
 }
 
 export interface DownlinkListener {
   received(child: string, message: UpMessage): void;
-  /** The link of a child that has sent a hello was closed or timed out. */
+  /** Called when the link of a child that has sent a hello closes or times out. */
   closed(child: string): void;
 }
 

@@ -4,12 +4,13 @@ import type { Position } from '../core/model/spec/service.ts';
 
 export interface UserPositions {
   /**
-   * `network` has the format of core/base/networks.ts. Returns null if the file does not list it.
+   * Returns the position of a network (in the format of core/base/networks.ts), or null if the file
+   * does not list it.
    */
   positionOf(network: string): Position | null;
 }
 
-/** `positions` is null if the operator supplied no file. */
+/** Looks up a user's position by address. `positions` is null if the operator supplied no file. */
 export function locateUser(
   address: string,
   positions: UserPositions | null,

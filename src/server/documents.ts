@@ -6,7 +6,9 @@ import { limits } from '../core/base/limits/limits.ts';
 import { SERVER_ADDRESS_FORM } from '../core/base/urls.ts';
 import type { Store } from '../ports/store.ts';
 
-/** A separate file, because the parent may send new URLs at any time. */
+/**
+ * The parent's URLs are stored in their own file, because the parent may send new ones at any time.
+ */
 const PARENT_URLS = 'parent-urls.json';
 const parentUrlsSchema = z.array(
   boundedString(limits.addressLength).check(z.regex(SERVER_ADDRESS_FORM)),

@@ -49,7 +49,7 @@ export const parentIdentitySchema = z.object({
 });
 export type ParentIdentity = z.output<typeof parentIdentitySchema>;
 
-/** Creates the key if there is none. */
+/** Reads this member's private key, generating one if none exists. */
 export async function readMemberKey(store: Store): Promise<string> {
   const stored = await readText(store, KEY);
   const keyPem = stored ?? (await makeKey());
@@ -57,12 +57,12 @@ export async function readMemberKey(store: Store): Promise<string> {
   return keyPem;
 }
 
-/** For a node whose key the parent knows already. */
+/** Stores an existing private key, for a node that the parent already knows by that key. */
 export function writeMemberKey(store: Store, keyPem: string): Promise<void> {
   return writeText(store, KEY, keyPem);
 }
 
-/** Null without a parent. */
+/** Reads this cluster's identity at its parent. Returns null if there is no parent. */
 export async function readParentIdentity(store: Store): Promise<ParentIdentity | null> {
   const parent = (await readProfile(store))?.parent ?? null;
   if (parent === null) return null;
@@ -70,7 +70,10 @@ export async function readParentIdentity(store: Store): Promise<ParentIdentity |
   return { url, name, ...(broker === undefined ? {} : { broker }), ...(await readIdentity(store)) };
 }
 
-/** The profile is written last, because it says whether there is a parent. */
+/**
+ * Stores this cluster's identity at its parent. The profile is written last, because it is what
+ * marks the cluster as having a parent.
+ */
 export async function writeParentIdentity(store: Store, parent: ParentIdentity): Promise<void> {
   const { url, name, broker } = parent;
   await writeParentUrls(store, []); // they may belong to another parent
@@ -85,7 +88,7 @@ export async function writeParentIdentity(store: Store, parent: ParentIdentity):
     });
 }
 
-/** For a replica that is no longer a voter. */
+/** Deletes the stored parent identity. Called when a replica is no longer a voter. */
 export async function removeParentIdentity(store: Store): Promise<void> {
   const profile = await readProfile(store);
   if (profile?.parent) await writeProfile(store, { ...profile, parent: null });
@@ -123,7 +126,7 @@ export async function join(
 }
 
 export interface ParentMembership {
-  /** A new link. Only one may be open at a time. */
+  /** Opens a new link to the parent. Only one may be open at a time. */
   openLink(): ParentLinkComponents;
   /** The private key of this child. It stays the same when the certificate is renewed. */
   readonly keyPem: string;
@@ -132,7 +135,7 @@ export interface ParentMembership {
   /** Dials the stream with this id, which the parent has requested. */
   dialBack(id: string): Promise<Duplex>;
   readonly request: RequestParent;
-  /** For the connections of services. */
+  /** Opens a tunnel to the parent, which carries connections between services. */
   openTunnel(): Promise<Tunnel>;
   /** The current certificate of this child. */
   readonly identity: ChildIdentity;
@@ -152,7 +155,10 @@ export type RequestParent = (
   timeoutMs?: number,
 ) => Promise<unknown>;
 
-/** `urls` lists all replicas. */
+/**
+ * Creates a function that sends a request to the parent, trying each of its replicas in `urls` in
+ * turn.
+ */
 export function requestTo(
   urls: () => readonly string[],
   identity: () => ChildIdentity,
@@ -296,7 +302,10 @@ class RenewedIdentity {
   }
 }
 
-/** Returns the first success. If there is none, rejects with the first failure. */
+/**
+ * Tries each URL in turn and returns the first successful result. If all fail, rejects with the
+ * first error.
+ */
 async function tryEach<T>(
   urls: readonly string[],
   attempt: (url: string) => Promise<T>,

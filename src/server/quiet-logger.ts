@@ -8,8 +8,8 @@ const BURST = 50;
 const SUBJECTS_MAX = 4_096;
 
 /**
- * Limits lines with a `subject`, a `child` or an `instance` among their fields. The first line
- * after a gap says how many were left out.
+ * Wraps `logger` to rate-limit lines that have a `subject`, `child` or `instance` field. The first
+ * line after a gap reports how many were dropped.
  */
 export function quietLogger(logger: Logger, clock: Clock): Logger {
   const subjects = new Map<string, { readonly lines: TokenBucket; omitted: number }>();

@@ -16,7 +16,7 @@ export interface Subsystem {
   stop?(): Promise<void> | void;
 }
 
-/** Returns a function that stops them. */
+/** Starts the subsystems in order, and returns a function that stops them. */
 export async function startSubsystems(
   subsystems: readonly Subsystem[],
 ): Promise<() => Promise<void>> {

@@ -7,7 +7,7 @@ export class NetworkRates {
   readonly #buckets = new Map<string, TokenBucket>();
   readonly #groupOf: (address: string) => string | null;
 
-  /** `groupOf`: addresses with the same result share a limit. */
+  /** `groupOf` maps an address to its group. Addresses in the same group share one limit. */
   constructor(groupOf = networkOf) {
     this.#groupOf = groupOf;
   }

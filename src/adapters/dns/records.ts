@@ -40,8 +40,9 @@ export function addressRecords(
 }
 
 /**
- * `target`: the DNS name of the instance, used if its node has no host name. `port`: null if the
- * instance has no such port.
+ * Builds the SRV record for an instance's port, or no records if `port` is null. The record points
+ * to the node's host name or, if the node has only an IP address, to `target`, the DNS name of the
+ * instance.
  */
 export function portRecords(
   name: string,

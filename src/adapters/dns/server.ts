@@ -105,11 +105,13 @@ export class DnsServer {
     if (port === 0) return;
     const nowMs = this.#components.clock.elapsedMs();
     const isAllowed = this.#datagrams.take(address, nowMs);
-    // The shared limit comes last, so that one network cannot use it up.
+    // Check the per-network limits before the global one, so that a single network cannot exhaust
+    // the global limit.
     if (!isAllowed && !this.#truncations.take(address, nowMs)) return;
     if (!this.#allDatagrams.take(nowMs)) return;
     const send = (answer: Buffer | null) => {
-      // A response can wait several seconds for an instance, and sending on a closed socket throws.
+      // Check that the socket is still open: a response can wait several seconds for an instance,
+      // and sending on a closed socket throws.
       if (answer && !this.#isClosed) this.#udp.send(answer, port, address, () => undefined);
     };
     if (isAllowed) {
@@ -122,7 +124,7 @@ export class DnsServer {
     send(truncatedResponse(bytes));
   }
 
-  /** Returns null if no response should be sent. */
+  /** Builds the response to a query. Returns null if no response should be sent. */
   async #answer(
     bytes: Buffer,
     sender: string,
@@ -187,8 +189,8 @@ export class DnsServer {
 }
 
 /**
- * Each message is prefixed with its length (RFC 1035, section 4.2.2). Stops at a message over the
- * limit.
+ * Splits a TCP stream into DNS messages, each of which is prefixed with its length (RFC 1035,
+ * section 4.2.2). Stops at the first message that exceeds the size limit.
  */
 async function* messagesOf(socket: Socket): AsyncGenerator<Buffer> {
   let rest = Buffer.alloc(0);

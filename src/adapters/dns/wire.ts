@@ -25,7 +25,7 @@ export const RCODES = {
   NXDOMAIN: 3,
   NOTIMP: 4,
   REFUSED: 5,
-  /** The upper bits of this code are in the EDNS record. */
+  /** An extended response code, whose upper bits are sent in the EDNS record. */
   BADVERS: 16,
 } as const;
 export type Rcode = keyof typeof RCODES;
@@ -35,8 +35,9 @@ const HEADER_BYTES = 12;
 const PLAIN_DATAGRAM_BYTES = 512;
 const CLIENT_SUBNET = 8;
 /**
- * Names may contain any byte, but those of services are printable, and others would not survive
- * decoding. A label that begins or ends with a dot would become an empty one.
+ * Matches the query names that are accepted: non-empty labels of printable ASCII. DNS allows any
+ * byte in a label, but service names are printable, and other bytes would not survive decoding. A
+ * dot at either end of a label would decode as an extra, empty label.
  */
 const NAME = /^(\.|[!-\-/-~]+(\.[!-\-/-~]+)*)$/;
 /**
@@ -75,7 +76,7 @@ export interface DnsResponse {
 
 /** Parses a query. On failure, returns the error response to send, or null to send nothing. */
 export function readQuery(bytes: Buffer): Result<DnsQuery, Buffer | null> {
-  // Responding to a response could start an endless loop.
+  // Ignore anything but a query, because responding to a response could start an endless loop.
   if (!isQuery(bytes)) return refused(null);
   if (((bytes.readUInt8(2) >> 3) & 15) !== 0) return refused(errorResponse(bytes, 'NOTIMP'));
   const malformed = refused(errorResponse(bytes, 'FORMERR'));
@@ -116,7 +117,7 @@ export function truncatedResponse(bytes: Buffer): Buffer | null {
   return answer;
 }
 
-/** A header without any section. */
+/** Builds an error response to `query` that consists of only a header. */
 function errorResponse(query: Buffer, rcode: Rcode): Buffer {
   const answer = Buffer.alloc(HEADER_BYTES);
   query.copy(answer, 0, 0, 3);
@@ -132,7 +133,10 @@ function readEdns(record: OptAnswer): NonNullable<DnsQuery['edns']> | 'malformed
   return { datagramBytes: record.udpPayloadSize, version: record.ednsVersion, subnet };
 }
 
-/** RFC 7871, section 6. The bits after the prefix must be zero. */
+/**
+ * Parses the EDNS client subnet option (RFC 7871, section 6). The address bits after the prefix
+ * must be zero.
+ */
 function readSubnet(option: Buffer): ClientSubnet | 'malformed' {
   if (option.length < 4) return 'malformed';
   const family = option.readUInt16BE(0);
@@ -151,7 +155,10 @@ function readSubnet(option: Buffer): ClientSubnet | 'malformed' {
   return { address: addressText(bytes), option };
 }
 
-/** With `isDatagram`, a response that is too long is truncated, and the client retries over TCP. */
+/**
+ * Encodes a response. With `isDatagram`, a response that is too long is truncated, so that the
+ * client retries over TCP.
+ */
 export function writeResponse(
   query: DnsQuery,
   answer: DnsResponse,
@@ -199,7 +206,10 @@ function encodeResponse(
   });
 }
 
-/** Tells the resolver for which users it may cache the response. */
+/**
+ * Builds the client subnet option for a response. Its scope tells the resolver which users may be
+ * served the cached response.
+ */
 function scopedOption({ address, option }: ClientSubnet, isForNetwork: boolean): PacketOpt {
   const data = Buffer.from(option);
   if (isForNetwork && address !== '') data.writeUInt8(SCOPES[option.readUInt16BE(0)] ?? 0, 3);

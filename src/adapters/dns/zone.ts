@@ -60,8 +60,8 @@ export class DnsZone {
   }
 
   /**
-   * `user`: the address of the client, or of the user on whose behalf a resolver asks. Rejects when
-   * `directoryFor` does.
+   * Answers one question. `user` is the address of the client, or of the user on whose behalf a
+   * resolver asks. Rejects if `directoryFor` rejects.
    */
   answer(question: Question, user: string): Promise<DnsResponse> | DnsResponse {
     const { type } = question;
@@ -78,7 +78,8 @@ export class DnsZone {
     }
     if (!FULL_NAME_PATTERN.test(service)) return this.#notFound();
     if (!this.#components.services.isKnown(service)) {
-      // Resolvers ask for `ns.ZONE` and `NAMESPACE.ZONE` on their way to longer names.
+      // `ns.ZONE` and `NAMESPACE.ZONE` must exist, because resolvers query them while resolving
+      // longer names.
       if (below === '' && (service === 'ns' || this.#components.services.hasNamespace(service)))
         return this.#found([]);
       return this.#components.hasParent() ? emptyResponse('SERVFAIL') : this.#notFound();
@@ -87,7 +88,10 @@ export class DnsZone {
     return recordsOf ? this.#forUser(service, user, recordsOf) : this.#found([]);
   }
 
-  /** The last two labels name the service. In `default`, the last one does. */
+  /**
+   * Splits a name into the service and the labels before it. The service is named by the last two
+   * labels or, in the namespace `default`, by the last one.
+   */
   #findService(labels: readonly string[]): { readonly service: string; readonly below: string } {
     const full = fullName(labels.slice(-2).join('.'), DEFAULT_NAMESPACE);
     const isFull =
@@ -122,7 +126,8 @@ export class DnsZone {
           address: destination.address,
           port: portOf(destination, port, protocol),
         });
-    // Resolvers ask for `_tcp.SERVICE` on their way to the whole name, so it has to exist.
+    // `_tcp.SERVICE` must exist even though it has no records, because resolvers query it while
+    // resolving the full SRV name.
     if (below.startsWith('_') || (type !== 'A' && type !== 'AAAA')) return null;
     return (destination) => ({
       answers:
@@ -140,8 +145,9 @@ export class DnsZone {
   ): Promise<DnsResponse> {
     const user = locateUser(address, this.#components.positions);
     const directory = await this.#components.services.directoryFor(service, user);
-    // Resolvers would cache an empty response. After SERVFAIL they try the zone's next server,
-    // which for a per-site service would return the instance of another site.
+    // With no instance to offer, return SERVFAIL so that resolvers try the zone's next server
+    // instead of caching an empty response. Per-site services are exempt, because the next server
+    // would return another site's instance.
     if (directory.destinations.length === 0 && !directory.published && !directory.staysInSite)
       return emptyResponse('SERVFAIL');
     const hasRecords = (destination: Destination) => recordsOf(destination).answers.length > 0;
@@ -167,8 +173,9 @@ export class DnsZone {
 }
 
 /**
- * The instance's part of a host name. An instance at another site is identified by ADDRESS:PORT,
- * but resolvers reject host names with a colon or an underscore.
+ * Converts an instance id to DNS labels. Colons and underscores become hyphens, because resolvers
+ * reject host names that contain them, and an instance at another site is identified by
+ * ADDRESS:PORT.
  */
 function labelsOf({ instance }: Destination): string {
   return instance.replace(/[:_]/g, '-');

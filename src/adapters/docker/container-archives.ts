@@ -33,7 +33,7 @@ export async function openArchives(
   const { text } = succeeded(await engine.call(inspection));
   const { Config, HostConfig } = parseReply(configSchema, text);
   const pid = parseReply(containerSchema, text).State.Pid;
-  // Without this capability, root has to respect permissions too.
+  // Without CAP_DAC_OVERRIDE, even root is subject to file permissions.
   const isLimited = HostConfig.CapDrop?.some((name) => /ALL|DAC_OVERRIDE/i.test(name));
   const isRoot = /^(|root|0)(:|$)/.test(Config.User) && !isLimited;
   const user = isRoot ? null : ContainerUser.of(isHere({ containerId, pid }) ? pid : null);
@@ -69,7 +69,8 @@ export async function openArchives(
     },
     async write(given, archive) {
       const folder = await locate(given);
-      // The engine never gets the client's bytes, which its own parser might read differently.
+      // Parse and re-encode the archive instead of forwarding the client's bytes, because the
+      // engine's parser might interpret them differently.
       const entries = refuseSpecialFiles(readTar(archive));
       const allowed = writeTar(user ? user.writable(folder, entries) : entries);
       const body = Readable.from(allowed, { objectMode: false });
@@ -80,7 +81,10 @@ export async function openArchives(
   };
 }
 
-/** The engine would create a device file, which the container itself may not (no `MKNOD`). */
+/**
+ * Passes entries through, but rejects special files. Otherwise the engine would create device files
+ * for a container that may not create them itself (it lacks `MKNOD`).
+ */
 async function* refuseSpecialFiles(entries: AsyncIterable<TarEntry>): AsyncGenerator<TarEntry> {
   for await (const entry of entries) {
     if (entry.kind === 'other')

@@ -21,9 +21,14 @@ import { LogFrames } from './engine/log-frames.ts';
 /** Kills a process and all its descendants. */
 export type EndProcesses = (pid: number) => Promise<void>;
 
-/** The engine reports a command's exit shortly after its output ends. */
+/**
+ * How often to poll for a command's exit, which the engine reports shortly after the output ends.
+ */
 const EXIT_POLL_MS = 10;
-/** A command that was aborted before its start may never get a process. */
+/**
+ * How many times to poll for a command's pid. A command that was aborted before it started may
+ * never get one.
+ */
 const PID_ATTEMPTS = 200;
 
 type CommandEngine = Pick<EngineExecs, 'create' | 'start' | 'resize' | 'inspect'>;
@@ -55,7 +60,10 @@ export class ContainerCommands {
     }
   }
 
-  /** Also sets the initial size, because engines before API 1.42 ignore it at the start. */
+  /**
+   * Returns a function that resizes the command's terminal. Also applies the initial size, because
+   * engines before API 1.42 ignore the size given at the start.
+   */
   #resizer(exec: string, first: TerminalSize): (size: TerminalSize) => void {
     let resizing = Promise.resolve();
     const resize = (size: TerminalSize): void => {
@@ -95,7 +103,10 @@ function isStarting({ Running, ExitCode, Pid }: InspectedExec): boolean {
   return Pid === 0 && (Running || ExitCode === null);
 }
 
-/** Avoids `pipeline`, because an error on the input must not close the output. */
+/**
+ * Copies the command's input to the connection. Does not use `pipeline`, because an input error
+ * must not close the output.
+ */
 function passInput(input: AsyncIterable<Uint8Array>, connection: Duplex): void {
   const source = Readable.from(input, { objectMode: false });
   source.on('error', () => connection.end()).pipe(connection);

@@ -1,6 +1,6 @@
 /**
- * The container of an instance: its name, labels, limits and ports, in the form of POST
- * /containers/create.
+ * Builds the POST /containers/create request for an instance's container: its name, labels, limits
+ * and ports.
  */
 
 import { createHash } from 'node:crypto';
@@ -24,10 +24,10 @@ import type { EngineInfo } from './engine/engine-api.ts';
 export const NODE_LABEL = 'tendril.node';
 export const INSTANCE_LABEL = 'tendril.instance';
 const SERVICE_LABEL = 'tendril.service';
-/** See `StartRequest`. */
+/** The label that stores `StartRequest.note`, so that the note survives a restart of tendril. */
 const NOTE_LABEL = 'tendril.note';
 const ENDPOINTS_LABEL = 'tendril.endpoints';
-/** The folder with the data in the `VOLUME`s of its image. */
+/** The label that names the host folder in which the data of the image's `VOLUME`s is stored. */
 export const IMAGE_VOLUMES_LABEL = 'tendril.image-volumes';
 /** A container whose fingerprint has changed is replaced instead of restarted. */
 const FINGERPRINT_LABEL = 'tendril.fingerprint';
@@ -80,8 +80,8 @@ export interface ImageArchive {
 }
 
 /**
- * The name is unique on the machine. Node ids are hashed because they may be long and share a
- * prefix.
+ * Returns a container name for the instance that is unique on the machine. The node id is hashed
+ * because node ids may be long and share a prefix.
  */
 export function containerName(node: string, id: string): string {
   return `tendril-${createHash('sha256').update(node).digest('hex').slice(0, 10)}-${id}`;
@@ -239,10 +239,13 @@ function mountsOf(
   }));
 }
 
-/** Empty for a spec without these fields, whose fingerprint must not change. */
+/**
+ * Returns the `HostConfig` fields for tmpfs mounts, capabilities and host networking. Fields that
+ * the spec does not use are omitted, so that they do not change the container's fingerprint.
+ */
 function hostAccessOf({ capabilities, hostNetwork, tmpfs }: ContainerSpec): object {
-  // Without a mode, a tmpfs inherits the mode of the image's folder. Old versions of runc do that
-  // in any case.
+  // Set the mode explicitly, or the tmpfs would inherit the mode of the image's folder. Old
+  // versions of runc inherit it regardless.
   const folders = tmpfs?.map(({ path, size }) => [
     requirePath(path, 'mountPoint'),
     `mode=1777${size ? `,size=${size}` : ''}`,
@@ -255,14 +258,16 @@ function hostAccessOf({ capabilities, hostNetwork, tmpfs }: ContainerSpec): obje
 }
 
 /**
- * With MKNOD, a container could create a file for the node's disk in a volume, and a process could
- * open that file later. With NET_RAW, it could forge the frames of its neighbours (ADR 0055).
+ * Returns the capabilities to drop: those the spec drops, plus MKNOD and NET_RAW by default. With
+ * MKNOD, a container could create a device file for the node's disk in a volume, for a process to
+ * open later. With NET_RAW, it could forge the frames of neighbouring containers (ADR 0055).
  */
 function droppedCapabilities({ capabilities, hostNetwork }: ContainerSpec): readonly string[] {
   const { add = [], drop = [] } = capabilities ?? {};
   const has = (list: readonly string[], name: string) =>
     list.some((one) => ['ALL', name].includes(one.replace(/^CAP_/, '')));
-  // Both need a permission, and such images expect raw sockets, for example for iptables or DHCP.
+  // Keep NET_RAW with host networking or NET_ADMIN. Both already require a permission, and images
+  // that use them expect raw sockets, for example for iptables or DHCP.
   const managesNetwork = hostNetwork || has(add, 'NET_ADMIN');
   const unsafe = managesNetwork ? ['MKNOD'] : ['MKNOD', 'NET_RAW'];
   return [...drop, ...unsafe.filter((name) => !has([...add, ...drop], name))];
@@ -272,7 +277,10 @@ function wordsOf(env: Readonly<Record<string, string>>): string[] {
   return Object.entries(env).map(([name, value]) => `${name}=${value}`);
 }
 
-/** Empty for a service without secrets, whose fingerprint must not change. */
+/**
+ * Joins the digests of the secrets that are passed as environment variables. Empty for a service
+ * without secrets, so that its fingerprint does not change.
+ */
 function digestsOfVariables({ sealed }: ContainerSpec): string {
   const variables = sealed?.used.filter((use) => use.folder === undefined && isForProgram(use));
   return (variables ?? []).map(({ digest }) => digest).join();
@@ -302,7 +310,7 @@ export function endpointsOf(labels: ContainerLabels): readonly Endpoint[] {
 interface PublishedPort extends Pick<PortSpec, 'name' | 'reach'> {
   readonly host: number;
   readonly container: number;
-  /** `80/tcp` */
+  /** The port and protocol inside the container, such as `80/tcp`. */
   readonly inside: string;
 }
 
@@ -316,7 +324,8 @@ function bindings(
   ports: readonly PublishedPort[],
   { isPodman }: EngineInfo,
 ): Record<string, { HostIp: string; HostPort: string }[]> {
-  // Podman 4 forwards only packets addressed to the given address, even if that is 0.0.0.0.
+  // Leave the address empty for Podman, because Podman 4 forwards only packets sent to exactly the
+  // given address, even if that is 0.0.0.0.
   const anyAddress = isPodman ? '' : '0.0.0.0';
   const byInside: Record<string, { HostIp: string; HostPort: string }[]> = {};
   for (const { inside, host, reach } of ports) {

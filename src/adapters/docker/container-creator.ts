@@ -19,7 +19,10 @@ interface ContainerCreatorComponents extends ImageTransfersComponents {
   readonly imageVolumes: ImageVolumes;
 }
 
-/** `config`: as it was sent to the engine, with the volumes of the image. */
+/**
+ * The outcome of creating a container, with the configuration that was sent to the engine,
+ * including the mounts for the image's volumes.
+ */
 type Creation = CreateOutcome & { readonly config: ContainerConfig };
 
 export class ContainerCreator {
@@ -62,7 +65,8 @@ export class ContainerCreator {
       }
       const present = await engine.inspectContainer(name);
       if (present === null) continue;
-      // The node may have lost power between creating this container and checking its image.
+      // Check the image of a container that never started, because the node may have lost power
+      // between creating the container and checking its image.
       if (present.State.Status === 'created') await this.#removeIfUnsafe(present, signal);
       const fingerprint = fingerprintOf(present.Config.Labels);
       const adopted = await this.#instances.adopt(id, present.Id, present.Config.Labels);
@@ -76,7 +80,7 @@ export class ContainerCreator {
   }
 
   /**
-   * Throws `runtime_failed` if the engine has not created what `config` asks for
+   * Removes the container and throws `runtime_failed` if it differs from what `config` requested
    * (docker/inspect-before-start).
    */
   async #removeIfDifferent(config: ContainerConfig, created: InspectedContainer): Promise<void> {
@@ -90,7 +94,8 @@ export class ContainerCreator {
   }
 
   /**
-   * Throws unless the image of this new container has passed its check (docker/no-image-devices).
+   * Checks the image of a new container. If the check fails, removes the container and throws
+   * (docker/no-image-devices).
    */
   async #removeIfUnsafe(container: InspectedContainer, signal: AbortSignal): Promise<void> {
     try {
@@ -107,7 +112,10 @@ export class ContainerCreator {
     return findDifferences(body, container, isPodman);
   }
 
-  /** Gets and checks the image as `create` would, but creates no instance. Null: it is gone. */
+  /**
+   * Fetches and checks the image as `create` would, without creating an instance. Returns null if
+   * the image has disappeared since it was fetched.
+   */
   async fetchImage(
     name: string,
     request: ImageRequest,
@@ -146,7 +154,10 @@ export class ContainerCreator {
     return image;
   }
 
-  /** By default `latest` is pulled again, unless a user has put the image on the node. */
+  /**
+   * Whether an image that the node already has should be pulled again. By default only `latest` is,
+   * unless a user put that image on the node.
+   */
   async #needsRenewal(container: string, image: ImageRequest): Promise<boolean> {
     const { engine, images } = this.#components;
     if (this.#staged.get(container) === image.name) return false;
@@ -186,7 +197,10 @@ export class ContainerCreator {
     return second;
   }
 
-  /** Returns null if the engine does not have the image. */
+  /**
+   * Returns the configuration with mounts for the image's volumes, or null if the engine does not
+   * have the image.
+   */
   async #withVolumes(
     config: ContainerConfig,
     name: string,

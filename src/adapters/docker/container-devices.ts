@@ -15,9 +15,9 @@ interface DevicePath {
 }
 
 /**
- * `paths`: the spec's `devices` field. `reserved`: the devices that the node chose for
- * `resources.devices`. Empty if there are neither, so that the fingerprint of such a container does
- * not change.
+ * Returns the `HostConfig` fields for the devices in `paths` (the spec's `devices` field) and
+ * `reserved` (those the node chose for `resources.devices`). Empty if there are neither, so that
+ * the container's fingerprint does not change.
  */
 export function devicesOf(
   paths: readonly DevicePath[] | undefined,

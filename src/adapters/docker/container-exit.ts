@@ -12,8 +12,8 @@ export function runs(state: string): boolean {
 }
 
 /**
- * Explains the exit of a container. Its exit code does not distinguish a signal from a program that
- * returns the same number.
+ * Converts a container's exit code to a `RuntimeExit`. The code alone cannot distinguish
+ * termination by a signal from a program that exits with the same number.
  */
 export function containerExit(exitCode: number, outOfMemory: boolean): RuntimeExit {
   const signal = Object.entries(constants.signals).find(
@@ -25,13 +25,17 @@ export function containerExit(exitCode: number, outOfMemory: boolean): RuntimeEx
 
 export const CONTAINER_GONE: RuntimeExit = { exitCode: null, reason: 'its container was removed' };
 
-/** The engine passes on the messages of runc and crun, which have no error codes. */
+/**
+ * Converts the engine's message about a failed start to a coded error. It matches on text, because
+ * the engine relays messages from runc and crun, which have no error codes.
+ */
 export function startRefusal(message: string): CodedError {
   if (isMissingProgram(message)) return new CodedError('command_not_found', message);
   if (/port is already allocated|address already in use/i.test(message))
     // Strip the start of the message: it names an endpoint whose id differs with each attempt.
     return new CodedError('port_in_use', message.replace(/^.*\([0-9a-f]{64}\): /, ''));
-  // Docker looks for devices at the start, Podman when it creates the container.
+  // Docker reports a missing device when it starts the container, and Podman when it creates it,
+  // each with its own wording.
   const device =
     /custom device "([^"]+)": (.+)/.exec(message) ??
     /stat (\/dev\/\S+): (no such file.*)/.exec(message);
@@ -43,7 +47,7 @@ export function startRefusal(message: string): CodedError {
   return source === undefined ? new CodedError('runtime_failed', message) : missingSource(source);
 }
 
-/** `source`: the host path of a mount. */
+/** The error for a mount whose host path, `source`, does not exist. */
 export function missingSource(source: string): CodedError {
   return new CodedError(
     'runtime_failed',

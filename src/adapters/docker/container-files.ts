@@ -34,7 +34,8 @@ export class ContainerFiles {
   ): Promise<void> {
     const before = this.#present.get(containerId);
     await this.put(containerId, files);
-    // After a restart of tendril the changes are unknown.
+    // After a restart of tendril the previous contents are unknown, so treat all files as
+    // unchanged.
     const texts = new Map((before ?? files).map(({ path, text }) => [path, text]));
     const changed = files.filter(({ path, text }) => texts.get(path) !== text);
     if ([...changed, ...changedSecrets].some(({ onChange }) => onChange === 'signal'))

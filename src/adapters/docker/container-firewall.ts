@@ -1,6 +1,7 @@
 /**
- * Keeps the closed ports of a container closed while it starts (ADR 0055). The engine gives it an
- * address and a network namespace only when its program already runs.
+ * Starts a container behind temporary firewall rules, so that its closed ports are not exposed
+ * during the start (ADR 0055). The final rules need the container's address and network namespace,
+ * which the engine assigns only once the program is running.
  */
 
 import { hasOwnNetwork } from '../../core/model/spec/container.ts';
@@ -25,8 +26,8 @@ export async function startBehindFirewall<Result>(
     if (warning) onWarning?.(warning);
     return result;
   } catch (error) {
-    // The rules for the start block its port numbers for other containers, and let those reach the
-    // services that it uses.
+    // The start failed, so withdraw the temporary rules. They would keep blocking this container's
+    // port numbers for other containers, and let those containers reach the services that it uses.
     await network.admit({ address: NO_ADDRESS }).catch(() => undefined);
     throw error;
   }

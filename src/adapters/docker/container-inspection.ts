@@ -57,12 +57,15 @@ const inspectionSchema = z.object({
 
 /** The engine generates such a name for an anonymous volume, as for a `VOLUME` of the image. */
 const GENERATED_NAME = /^[0-9a-f]{64}$/;
-/** The modes in which a container has its own network namespace, on the engine's default terms. */
+/**
+ * The network modes that give a container its own network namespace with the engine's default
+ * settings.
+ */
 const PRIVATE_NETWORK_MODES = ['', 'default', 'bridge', 'private', 'slirp4netns', 'pasta'];
 
 /**
- * `body`: as sent to POST /containers/create. `container`: from GET /containers/{id}/json. Returns
- * one phrase for each difference, such as `it is privileged`.
+ * Compares `body`, as sent to POST /containers/create, with `container`, as returned by GET
+ * /containers/{id}/json. Returns one phrase for each difference, such as `it is privileged`.
  */
 export function findDifferences(body: object, container: object, isPodman: boolean): string[] {
   const request = requestSchema.parse(body);
@@ -115,8 +118,9 @@ function describeTmpfs({ Tmpfs }: HostConfig): string[] {
 }
 
 /**
- * Podman expands a folder of devices, reports no permissions, and derives the host path from the
- * device number. With Podman, only the path inside the container can therefore be compared.
+ * Finds devices that the container has but that were not requested. With Podman only the path
+ * inside the container is compared, because Podman expands device folders, reports no permissions,
+ * and derives the host path from the device number.
  */
 function findExtraDevices(wanted: HostConfig, actual: HostConfig, isPodman: boolean): string[] {
   const asFolder = (path: string) => `${toAbsolutePath(path)}/`;
@@ -133,7 +137,10 @@ function findExtraDevices(wanted: HostConfig, actual: HostConfig, isPodman: bool
   return extra.map((device) => `it has the device ${device.PathOnHost}`);
 }
 
-/** Podman reports both lists relative to its defaults, so only additions can be compared. */
+/**
+ * Finds capabilities that the container has but that were not requested. Podman reports added and
+ * dropped capabilities relative to its defaults, so only additions can be compared.
+ */
 function findExtraCapabilities(
   wanted: HostConfig,
   actual: HostConfig,
@@ -148,7 +155,10 @@ function findExtraCapabilities(
   return [...added, ...kept].map((name) => `it has the capability ${name}`);
 }
 
-/** Podman reports `bridge` for any named network. */
+/**
+ * Whether the container has the requested network mode, allowing for Podman reporting any named
+ * network as `bridge`.
+ */
 function hasWantedNetwork({ NetworkMode: wanted }: HostConfig, actual: HostConfig): boolean {
   if (actual.NetworkMode === wanted) return true;
   return (

@@ -46,7 +46,10 @@ export interface ContainerInstance {
 
 export interface ContainerInstancesComponents {
   readonly engine: EngineApi;
-  /** The instance was started, or may have been while the event stream was interrupted. */
+  /**
+   * Called when an instance has started, or may have started while the event stream was
+   * interrupted.
+   */
   readonly onChanged: (id: string) => void;
   readonly onExited: (id: string, exit: RuntimeExit) => void;
 }
@@ -180,7 +183,7 @@ export class ContainerInstances {
   }
 }
 
-/** A time in the form of the engine's log query. */
+/** Formats a time as seconds since the epoch, as the engine's log query expects. */
 export function toSeconds(epochMs: number): string {
   return (epochMs / 1000).toFixed(9);
 }

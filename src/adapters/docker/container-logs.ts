@@ -1,4 +1,4 @@
-/** Reads the output of an instance from the engine, through all runs of its container. */
+/** Reads an instance's output from the engine, across all runs of its container. */
 
 import { CodedError } from '../../core/model/errors.ts';
 import { selectLines } from '../../formats/timed-lines.ts';
@@ -61,7 +61,10 @@ export async function* readContainerLogs(
   }
 }
 
-/** The engine applies `tail` before `until`, so this function selects the last lines itself. */
+/**
+ * Reads the output of the container's finished runs. Selects the last lines itself, because the
+ * engine applies `tail` before `until`.
+ */
 async function* readEndedRuns(
   engine: ContainerLogsComponents['engine'],
   { Id, State }: Container,
@@ -70,7 +73,8 @@ async function* readEndedRuns(
   const finishedMs = Date.parse(State.FinishedAt);
   // The engine reports the year 1 for a container that has never exited.
   if (!(finishedMs > 0)) return;
-  // The engine may timestamp a run's last line after its exit, and its first line before its start.
+  // Split the runs halfway between the exit and the next start, because the engine may timestamp a
+  // run's last line after its exit, and its first line before its start.
   const betweenMs = (finishedMs + Date.parse(State.StartedAt)) / 2;
   const { signal, sinceMs, tailLines, timestamps } = query;
   const timed = await engine.containerLogs(Id, {

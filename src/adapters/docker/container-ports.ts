@@ -25,7 +25,8 @@ export interface MainProcess {
 }
 
 /**
- * Returns no ports if the container is not visible, for example because it is on another machine.
+ * Returns the ports on which the container is not listening. Empty if that cannot be determined,
+ * for example because the container is on another machine.
  */
 export async function closedPortsOf(
   main: MainProcess,
@@ -41,7 +42,10 @@ export async function closedPortsOf(
   });
 }
 
-/** Null if the container is not running, or is on another machine. */
+/**
+ * Returns the container's main process and the ports on which it listens. Null if the container is
+ * not running or is on another machine.
+ */
 export function listeningProcessOf(
   main: MainProcess,
   ports: readonly PortSpec[],
@@ -52,12 +56,16 @@ export function listeningProcessOf(
   return {
     pid,
     ports: ports.map((spec) => portInContainer(main, spec)),
-    // The engine publishes ports in this machine's network, which tendril is in as well.
+    // The engine's proxy listens in the host's network namespace. Tendril is in that namespace too,
+    // so its own pid identifies it.
     proxy: gateway === '' ? undefined : { pid: process.pid, ports: published, address: gateway },
   };
 }
 
-/** Null if the container has no address, as after its exit. */
+/**
+ * Returns the container's address, gateway and local pid. Null if it has no address, for example
+ * after it has exited.
+ */
 export function clientOf(container: InspectedContainer | null): ContainerClient | null {
   const [own] = Object.values(container?.NetworkSettings?.Networks ?? {});
   if (!container || !own?.IPAddress) return null;

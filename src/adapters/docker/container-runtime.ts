@@ -395,7 +395,7 @@ export class ContainerRuntime implements Runtime {
         await this.#engine.removeContainer(instance.containerId);
         throw startRefusal(outcome.message);
       }
-      // The container was removed from outside.
+      // The container was removed by something other than tendril.
       instance = await recreate();
     }
     this.#instances.started(instance);

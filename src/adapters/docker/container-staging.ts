@@ -1,4 +1,7 @@
-/** Finds out, while the old instance still runs, whether its successor could get its mounts. */
+/**
+ * Checks that a new instance's mounts are available while the instance that it replaces is still
+ * running.
+ */
 import { access } from 'node:fs/promises';
 import { CodedError } from '../../core/model/errors.ts';
 import { requirePath, toAbsolutePath } from '../../core/model/spec/paths.ts';
@@ -39,9 +42,10 @@ function hasUncoveredVolume(image: InspectedImage, spec: ContainerSpec): boolean
 }
 
 /**
- * The engine may see a path that this process cannot, for example when Tendril itself runs in a
- * container, so the engine has the last word. At creation, Docker checks only mounts. Podman checks
- * only devices, and would create the source of a mount.
+ * Whether a host path is missing. If this process cannot see the path, it asks the engine, which
+ * may see it, for example when Tendril itself runs in a container. The path is tested as a mount
+ * with Docker and as a device with Podman, because that is all each checks at creation; Podman
+ * would create a missing mount source.
  */
 async function isAbsent(engine: EngineApi, check: MountCheck, path: string): Promise<boolean> {
   const isVisible = await access(path).then(
@@ -57,7 +61,8 @@ async function isAbsent(engine: EngineApi, check: MountCheck, path: string): Pro
     return false;
   } catch (error) {
     if (!(error instanceof CodedError)) throw error;
-    // Any other refusal concerns the check itself, such as a folder in the place of a device.
+    // Only these messages mean that the path is missing. Other errors are caused by the test
+    // itself, such as passing a folder as a device.
     return [`${path} does not exist`, `${path}: no such file`].some((phrase) =>
       error.message.includes(phrase),
     );

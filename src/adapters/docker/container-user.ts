@@ -28,12 +28,15 @@ export class ContainerUser {
     accessSync(`${this.#root}/`);
   }
 
-  /** `pid`: the container's first process, or null if the container is not on this machine. */
+  /**
+   * Looks up the user of the container's main process. Throws `copy_failed` if the process cannot
+   * be inspected, or if `pid` is null because the container is on another machine.
+   */
   static of(pid: number | null): ContainerUser {
     try {
       if (pid !== null) return new ContainerUser(pid);
     } catch {
-      // Tendril does not run as root.
+      // Inspecting the process fails if tendril is not running as root.
     }
     throw new CodedError(
       'copy_failed',
@@ -41,7 +44,10 @@ export class ContainerUser {
     );
   }
 
-  /** `entries`: an archive of something in `folder`. Rejects at the first forbidden entry. */
+  /**
+   * Passes through the entries of an archive taken from `folder`, and rejects at the first one that
+   * this user may not read.
+   */
   async *readable(folder: string, entries: AsyncIterable<TarEntry>): AsyncGenerator<TarEntry> {
     this.#checkFolder(folder, ENTER);
     for await (const entry of entries) {

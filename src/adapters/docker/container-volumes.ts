@@ -23,9 +23,9 @@ interface VolumeUser {
 }
 
 /**
- * Gives the empty volumes of an instance its predecessor's data or the image's files, and returns
- * `config` with a mount for each `VOLUME` of the image that the spec does not cover. Rejects with
- * a CodedError.
+ * Fills an instance's empty volumes with its predecessor's data or with the image's files. Returns
+ * `config` with an added mount for each `VOLUME` of the image that the spec does not cover. Rejects
+ * with a CodedError.
  */
 export async function prepareVolumes(
   components: ContainerVolumesComponents,
@@ -69,7 +69,7 @@ export async function prepareVolumes(
 }
 
 interface TakeOver {
-  /** Contains the volumes of the service. */
+  /** The directory that contains the service's volumes. */
   readonly directory: string;
   readonly id: string;
   /** The `VOLUME`s of the image that the spec does not cover. */
@@ -77,8 +77,9 @@ interface TakeOver {
 }
 
 /**
- * docker/inherit-released-folder and docker/move-before-start. Returns the instance's folder in
- * `image-volumes`, or null if it needs none.
+ * Hands the predecessor's data over to a new instance (docker/inherit-released-folder,
+ * docker/move-before-start). Returns the instance's folder in `image-volumes`, or null if it needs
+ * none.
  */
 async function takeOverData(
   imageVolumes: ImageVolumes,
@@ -120,7 +121,7 @@ async function takeOverData(
   return claimed;
 }
 
-/** The image is untrusted input, and its paths become mount points. */
+/** Validates the image's `VOLUME` paths, which are untrusted input and become mount points. */
 function checkPaths(paths: readonly string[]): void {
   if (paths.length > limits.volumes)
     throw new CodedError('runtime_failed', `the image has more than ${limits.volumes} volumes`);

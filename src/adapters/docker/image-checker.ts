@@ -1,7 +1,7 @@
 /**
  * Refuses images that contain device files (ADR 0044). The engine unpacks them as root, and only
- * the container's device cgroup keeps them closed. A process on the node is outside that cgroup,
- * and a container can hand it the file: through /proc/PID/root, or as a descriptor.
+ * the container's device cgroup prevents them from being opened. A process on the node is outside
+ * that cgroup, and a container can pass it the file through /proc/PID/root or as a descriptor.
  *
  *  - docker/no-image-devices: A container starts only if its image has no device file besides the
  *    standard ones.
@@ -15,7 +15,9 @@ import type { EngineApi } from './engine/engine-api.ts';
 import { readRefusal, succeeded } from './engine/engine-http.ts';
 import type { InspectedContainer } from './engine/engine-schemas.ts';
 
-/** Every user of a machine may open these. Base images and chroots have them in a folder `dev`. */
+/**
+ * Harmless devices that any user may open. Base images and chroots contain them in a `dev` folder.
+ */
 const STANDARD_DEVICES = new Map([
   ['dev/null', 'c 1:3'],
   ['dev/zero', 'c 1:5'],
@@ -25,14 +27,20 @@ const STANDARD_DEVICES = new Map([
   ['dev/tty', 'c 5:0'],
   ['dev/ptmx', 'c 5:2'],
 ]);
-/** debootstrap creates it. Docker replaces it with an empty file, and Podman mounts over it. */
+/**
+ * The console device that debootstrap adds to images. It is harmless, because Docker replaces it
+ * with an empty file and Podman mounts over it.
+ */
 const CONSOLE = { path: 'dev/console', device: 'c 5:1' };
-/** Marks a deleted file in an overlay file system, and has no driver. */
+/**
+ * The whiteout device, which marks a deleted file in an overlay file system. It is harmless because
+ * it has no driver.
+ */
 const WHITEOUT = 'c 0:0';
 
 export class ImageChecker {
   readonly #engine: EngineApi;
-  /** By image id. Null: the image is safe. */
+  /** The problem found in each checked image, by image id, or null if the image is safe. */
   readonly #problems = new Map<string, string | null>();
   readonly #queue = new KeyedQueue();
 
@@ -41,8 +49,8 @@ export class ImageChecker {
   }
 
   /**
-   * Reads all files of a container that has never run, once for each image. Rejects with
-   * `runtime_failed` if the image is unsafe.
+   * Checks an image by scanning the files of one of its containers that has never run. Each image
+   * is scanned only once. Rejects with `runtime_failed` if the image is unsafe.
    */
   async checkContainer({ Id, Image }: InspectedContainer, signal: AbortSignal): Promise<void> {
     await this.#queue.run(Image, async () => {
@@ -55,7 +63,10 @@ export class ImageChecker {
     });
   }
 
-  /** The same for the image with this id, in a temporary container named after `container`. */
+  /**
+   * Like `checkContainer`, but takes an image id and scans a temporary container named after
+   * `container`.
+   */
   async checkImage(Image: string, container: string, signal: AbortSignal): Promise<void> {
     if (this.#problems.has(Image)) return this.#refuseIfUnsafe(Image);
     const helper = `${container}-check`;
@@ -107,7 +118,8 @@ function findFileProblem({ path, kind, target, device }: TarHeader): string | nu
   const segments = segmentsOf(path);
   const name = segments.join('/');
   const shown = JSON.stringify(`/${name.slice(0, 100)}`);
-  // The engine silently leaves out the files whose paths exceed the kernel's limit.
+  // Treat a very long path as unsafe, because the engine's export silently omits files whose paths
+  // exceed the kernel's limit.
   if (Buffer.byteLength(path) > limits.imagePathBytes)
     return `the image has a path of more than ${limits.imagePathBytes} bytes, which begins with ${shown}; remove it from the image`;
   const isAllowed =

@@ -28,7 +28,7 @@ export class ImageCleaner {
   #retentionMs: number | null = null;
   #cancelTimer: (() => void) | null = null;
 
-  /** `dockerHost`: as for the runtime. */
+  /** `dockerHost` is the value of `DOCKER_HOST`, the same one that the container runtime uses. */
   constructor(components: ImageCleanerComponents, dockerHost: string | undefined) {
     this.#components = components;
     const socket = engineSocketPath(dockerHost);

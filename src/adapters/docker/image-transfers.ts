@@ -32,7 +32,10 @@ export interface ImageTransfersComponents {
   readonly images: PulledImages;
 }
 
-/** The engine passes on the messages of registries, without their error codes. */
+/**
+ * Matches a registry's message about a refused login. The engine relays only the text, not the
+ * error code.
+ */
 const LOGIN_REFUSED =
   /unauthorized|authentication required|access(?: to the resource is)? denied|denied:|no basic auth/i;
 const IMAGE_UNKNOWN =
@@ -44,7 +47,10 @@ const GZIP_MAGIC = Buffer.from([0x1f, 0x8b]);
 export class ImageTransfers {
   readonly #components: ImageTransfersComponents;
   readonly #transfers = new Map<string, Promise<void>>();
-  /** Archives that lack their image, by `archiveTag`. Loading them again would not help. */
+  /**
+   * The errors for archives that did not contain the expected image, by `archiveTag`. They are
+   * cached because loading the archive again would not help.
+   */
   readonly #mismatches = new Map<string, CodedError>();
   /** Loads run one at a time, so that each starts with the correct image names. */
   readonly #loads = new SerialQueue();
@@ -63,7 +69,10 @@ export class ImageTransfers {
     await this.#share(key, () => this.#pull(image, login), signal);
   }
 
-  /** Returns the name under which the engine has `image` of this archive. */
+  /**
+   * Loads `image` from the archive if necessary, and returns the name under which the engine stores
+   * it.
+   */
   async load(image: string, archive: ImageArchive, signal: AbortSignal): Promise<string> {
     const tag = archiveTag(image, archive);
     const mismatch = this.#mismatches.get(tag);
@@ -80,7 +89,10 @@ export class ImageTransfers {
     if (this.#loadCount > 0) await unlessStopped(this.#loads.settled(), signal);
   }
 
-  /** `signal` aborts the wait but not the transfer, because other callers may need the image. */
+  /**
+   * Joins the running transfer for `key`, or starts one. `signal` aborts the wait but not the
+   * transfer, because other callers may need the image.
+   */
   async #share(key: string, start: () => Promise<void>, signal: AbortSignal): Promise<void> {
     const transfer = this.#transfers.get(key) ?? start().finally(() => this.#transfers.delete(key));
     this.#transfers.set(key, transfer);
@@ -128,7 +140,8 @@ export class ImageTransfers {
   }
 
   /**
-   * `loaded`: the image names in the archive. Undefined if the load failed and did not report them.
+   * Undoes the changes that loading an archive made to the engine's image names. `loaded` lists the
+   * names in the archive, and is undefined if the load failed without reporting them.
    */
   async #restoreNames(
     before: ReadonlyMap<string, string>,
@@ -141,7 +154,8 @@ export class ImageTransfers {
       const former = before.get(name);
       if (id === former || name === tag || loaded?.includes(name) === false) continue;
       if (!(await engine.images.remove(name))) {
-        // A container uses the image, so it needs another name.
+        // The engine refuses to remove the last name of an image that a container uses, so give the
+        // image a spare name first.
         const spare = archiveTag(id, archive);
         await engine.images.tag(id, spare);
         await images.add(spare, id);
@@ -228,15 +242,17 @@ async function unlessStopped(work: Promise<unknown>, signal: AbortSignal): Promi
 }
 
 /**
- * The name in the archive is not enough: the next archive may have another image with the same
- * name, and a rollback needs the old image.
+ * Returns a unique tag for an image from an archive. The image's own name is not enough, because
+ * the next archive may contain a different image with that name, and a rollback needs the old one.
  */
 function archiveTag(image: string, { sha256 }: ImageArchive): string {
   const hash = createHash('sha256').update(`${sha256} ${image}`).digest('hex');
   return `localhost/tendril-archive:${hash.slice(0, 32)}`;
 }
 
-/** Decompresses gzip, because Podman 4 does not. */
+/**
+ * Opens an archive and decompresses it if it is gzipped, because Podman 4 does not do that itself.
+ */
 async function openArchive(path: string): Promise<Readable> {
   const file = await open(path);
   const { buffer } = await file.read(Buffer.alloc(GZIP_MAGIC.length), 0, GZIP_MAGIC.length, 0);

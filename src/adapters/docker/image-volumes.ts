@@ -48,7 +48,8 @@ export class ImageVolumes {
       const volumes = paths.map((path) => ({ path, source: join(folder, folderNameOf(path)) }));
       for (const { source } of volumes)
         if (await mkdir(source, { recursive: true })) await chmod(source, 0o777); // as any volume
-      // If a power cut undid the rename, another replica could take over the instance's data.
+      // Sync the rename, because if a power cut undid it, another replica could take over the
+      // instance's data.
       if (paths.length > 0) await syncFolder(folder);
       await syncFolder(directory);
       return { folder, volumes };
@@ -64,12 +65,15 @@ export class ImageVolumes {
     return this.#components.hasContainer(instance);
   }
 
-  /** For a container that was created before this program started. */
+  /** Registers the folder of an instance whose container was created before tendril started. */
   adopt(id: string, folder: string | undefined): void {
     if (folder) this.#claims.set(id, folder);
   }
 
-  /** Keeps the data. The folder's modification time records the order of releases. */
+  /**
+   * Releases the instance's folder, with its data, for a successor to take over. The folder's
+   * modification time records the order of releases.
+   */
   async release(id: string): Promise<void> {
     const folder = this.#claims.get(id);
     if (folder === undefined) return;
@@ -78,7 +82,11 @@ export class ImageVolumes {
     this.#claims.delete(id);
   }
 
-  /** The clock may be behind an earlier release, for example after a boot without a battery. */
+  /**
+   * Gives the folder a later modification time than all its siblings. The current time is not
+   * enough, because the clock may have gone back, for example after booting without a clock
+   * battery.
+   */
   async #markNewest(folder: string): Promise<void> {
     const directory = dirname(folder);
     let atMs = this.#components.clock.nowMs();
@@ -103,7 +111,10 @@ export class ImageVolumes {
   }
 }
 
-/** Such as `var-lib-mysql-1f2e3d4c`. The hash tells `/a/b` from `/a-b`. */
+/**
+ * Returns the folder name for a volume path, such as `var-lib-mysql-1f2e3d4c`. The hash
+ * distinguishes `/a/b` from `/a-b`.
+ */
 export function folderNameOf(path: string): string {
   const readable = partsOf(path)
     .join('-')

@@ -9,7 +9,10 @@ export class InstanceQueue {
   readonly #starts = new Map<string, Set<AbortController>>();
   readonly #followers = new Map<string, Set<() => void>>();
 
-  /** The signal aborts when `runEnd` is called for the same instance. */
+  /**
+   * Queues a start of the instance. The signal passed to `start` aborts when `runEnd` is called for
+   * the same instance.
+   */
   async runStart<T>(id: string, start: (signal: AbortSignal) => Promise<T>): Promise<T> {
     const abort = new AbortController();
     const starts = this.#starts.get(id) ?? new Set();
@@ -44,7 +47,10 @@ export class InstanceQueue {
     });
   }
 
-  /** The instance was started or removed, or may have been while no events arrived. */
+  /**
+   * Wakes the callers of `nextChange`. Call this when the instance was started or removed, or may
+   * have been while the event stream was down.
+   */
   notifyChanged(id: string): void {
     for (const wake of [...(this.#followers.get(id) ?? [])]) wake();
   }

@@ -59,7 +59,8 @@ export class PulledImages {
         const stored: unknown = JSON.parse(content ? new TextDecoder().decode(content) : '{}');
         return new Map(Object.entries(z.record(z.string(), pulledImageSchema).parse(stored)));
       })
-      // A corrupt document must not keep instances from starting. The images it listed are kept.
+      // Treat a corrupt document as empty, so that instances can still start. The images it listed
+      // are then never removed.
       .catch(() => new Map());
     return this.#images;
   }

@@ -30,7 +30,7 @@ export async function fillVolume(
 ): Promise<void> {
   if (await hasFiles(source)) return;
   const [helper, copy] = [`${container}-fill`, `${source}.filling`];
-  // A crash may have left these behind.
+  // Remove any helper container and volume that a crash left behind.
   await removeHelper(engine, helper);
   await rm(copy, { recursive: true, force: true });
   await mkdir(copy);
@@ -81,7 +81,10 @@ async function removeHelper(engine: EngineApi, name: string): Promise<void> {
   found(await engine.calls.call({ method: 'DELETE', path: `/volumes/${name}` }));
 }
 
-/** A process on the node could open a device file that an image has put into a volume. */
+/**
+ * Recursively deletes the device files that an image has put into a volume, because a process on
+ * the node could open them.
+ */
 async function removeDevices(folder: string): Promise<void> {
   for (const entry of await readdir(folder, { withFileTypes: true })) {
     const path = join(folder, entry.name);
@@ -90,7 +93,10 @@ async function removeDevices(folder: string): Promise<void> {
   }
 }
 
-/** Atomic. Returns false if `volume` is a mount point or a link, or contains anything. */
+/**
+ * Atomically replaces the empty folder `volume` with `copy`. Returns false if `volume` is a mount
+ * point or a link, or is not empty.
+ */
 async function replace(volume: string, copy: string): Promise<boolean> {
   try {
     await rename(copy, volume);

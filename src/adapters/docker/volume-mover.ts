@@ -28,11 +28,14 @@ type VolumeMount = z.output<typeof mountsSchema>[number];
 const JOURNAL = 'move.json';
 const journalSchema = z.object({ from: z.string(), to: z.string() });
 
-/** Use one at a time for each service. */
+/**
+ * Moves data between the volume folders of one service. Only one mover may be active per service at
+ * a time.
+ */
 export class VolumeMover {
   readonly #directory: string;
 
-  /** `directory`: contains the volumes of one service. No container can write to it. */
+  /** `directory` contains the volumes of one service. No container can write to it. */
   constructor(directory: string) {
     this.#directory = directory;
   }
@@ -45,7 +48,10 @@ export class VolumeMover {
     return mounts;
   }
 
-  /** A full disk must not prevent a start, so a failed write is left to the next start. */
+  /**
+   * Records where the instance's declared volumes are mounted. A failed write is ignored and
+   * retried at the next start, because a full disk must not prevent a start.
+   */
   async recordMounts(instance: string, volumes: readonly PlacedVolume[]): Promise<void> {
     const current = volumes.map(({ path, source }) => ({
       name: basename(source),
@@ -61,14 +67,15 @@ export class VolumeMover {
   }
 
   /**
-   * Moves the entries and not the folder, because a node recognises a volume by its inode. `to` is
-   * empty. Rejects with a CodedError.
+   * Moves the contents of `from` into the empty folder `to`. The folder itself stays, because a
+   * node recognises a volume by its inode. Rejects with a CodedError.
    */
   async move(from: string, to: string): Promise<void> {
     const journal = { from: relative(this.#directory, from), to: relative(this.#directory, to) };
     await this.#write(JOURNAL, journal);
     try {
-      // Postgres, for one, refuses a folder with another owner or mode.
+      // Copy the owner and mode too, because programs such as Postgres refuse a data folder if they
+      // differ.
       const { gid, mode, uid } = await stat(from);
       await chown(to, uid, gid);
       await chmod(to, mode & 0o7777);
@@ -93,7 +100,10 @@ export class VolumeMover {
     await this.#endMove();
   }
 
-  /** A journal that returned after a power cut would undo the move under a running instance. */
+  /**
+   * Deletes the journal durably. If it reappeared after a power cut, the move would be undone
+   * underneath a running instance.
+   */
   async #endMove(): Promise<void> {
     await rm(join(this.#directory, JOURNAL));
     await syncFolder(this.#directory);
@@ -110,7 +120,10 @@ export class VolumeMover {
   }
 }
 
-/** rename(2) follows no link that a container has left in the folder. */
+/**
+ * Moves each entry of `from` into `to`. It uses rename(2), which does not follow any links that a
+ * container has left in the folder.
+ */
 async function moveEntries(from: string, to: string): Promise<void> {
   const within = (folder: string, name: Buffer) => Buffer.concat([Buffer.from(`${folder}/`), name]);
   for (const name of await readdir(from, { encoding: 'buffer' }))

@@ -1,6 +1,6 @@
 /**
- * Measures users with an eBPF program in the kernel, which records each connection that has
- * changed. An idle connection costs nothing.
+ * Measures users' round-trip times with an eBPF program in the kernel, which records each
+ * connection that has changed. An idle connection costs nothing.
  *
  * The program is attached to the root cgroup rather than to the cgroups of the instances, because a
  * socket stays in the cgroup in which it was created, and an instance may run without a v2 cgroup.
@@ -134,7 +134,8 @@ function readChanges(watched: Watched): readonly UserRoundTrip[] {
   const { connected } = watched;
   const changes = watched.changes.takeAll(connected);
   if (changes.length >= limits.changedConnections) {
-    // The map was full, so some changes are missing.
+    // The map was full, so some changes were lost. Forget the known connections and list them
+    // again.
     connected.clear();
     watched.older = null;
   }
@@ -145,7 +146,10 @@ function readChanges(watched: Watched): readonly UserRoundTrip[] {
   });
 }
 
-/** The round trips of connections that the program has not seen, while there are any. */
+/**
+ * Returns new round-trip measurements for the open connections that the eBPF program has not seen.
+ * Stops querying the kernel once all of those have closed.
+ */
 function readOlder(watched: Watched): readonly UserRoundTrip[] {
   const { connected, older, ports, socket } = watched;
   if (older?.size === 0) return [];

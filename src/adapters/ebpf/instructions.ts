@@ -11,7 +11,7 @@ interface Instruction {
   readonly code: number;
   readonly to?: Register;
   readonly from?: Register | undefined;
-  /** A label for jumps. */
+  /** The instruction's offset field. For a jump, it can be the name of the target label. */
   readonly offset?: number | string;
   readonly value?: number;
 }

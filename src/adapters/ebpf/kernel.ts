@@ -56,7 +56,9 @@ export interface BpfAttributes {
   readonly pointers: readonly Buffer[];
 }
 
-/** The fields are given by their offsets. */
+/**
+ * Builds a `union bpf_attr` from 32-bit numbers and buffer pointers, each keyed by its byte offset.
+ */
 export function bpfAttributes(
   numbers: Readonly<Record<number, number>>,
   pointers: Readonly<Record<number, Buffer>> = {},

@@ -40,7 +40,10 @@ export class ConnectionMap {
     12: limits.changedConnections,
   });
 
-  /** Empties the map. `addresses`: the addresses of already known connections, by cookie. */
+  /**
+   * Removes and returns all entries of the map. `addresses` holds the addresses of already known
+   * connections, by cookie.
+   */
   takeAll(addresses: ReadonlyMap<number, string>): readonly ConnectionChange[] {
     const taken: ConnectionChange[] = [];
     const position = Buffer.alloc(8);
@@ -89,8 +92,8 @@ function addressAt(at: number): string {
 }
 
 /**
- * The watched ports, each with the connections of its instance. A change takes some milliseconds,
- * because the kernel waits until no program uses the old entry.
+ * The eBPF map from each watched port to its instance's `ConnectionMap`. An update takes a few
+ * milliseconds, because the kernel waits until no program uses the old entry.
  */
 export class PortMap {
   readonly fd: number;

@@ -48,17 +48,17 @@ const FIELD = {
   state: 88,
 } as const;
 
-/** A watched port: the cookie of its network namespace, and the port. */
+/** The size of a port key: the cookie of the network namespace, followed by the port. */
 export const PORT_KEY_BYTES = 16;
-/** The cookie of the connection. */
+/** The size of a connection key, which is the connection's socket cookie. */
 export const CONNECTION_KEY_BYTES = 8;
-/** The newest state of a connection. */
+/** The size of the map value that holds a connection's latest state. */
 export const CONNECTION_BYTES = 32;
 export const CONNECTION_FIELD = {
   family: 0,
   ipv4: 4,
   ipv6: 8,
-  /** Smoothed, in eighths of a microsecond. */
+  /** The smoothed round-trip time, in eighths of a microsecond. */
   roundTrip: 24,
   isClosed: 28,
 } as const;
@@ -68,7 +68,10 @@ const PORT_KEY = -PORT_KEY_BYTES;
 const CONNECTION_KEY = PORT_KEY - CONNECTION_KEY_BYTES;
 const CONNECTION = CONNECTION_KEY - CONNECTION_BYTES;
 
-/** `ports`: a map from the watched ports to the map of their instance. */
+/**
+ * Assembles the program. `ports` is the file descriptor of the map from watched ports to their
+ * instances' connection maps.
+ */
 export function assembleProgram(ports: number): Buffer {
   return assemble([
     copy(6, 1), // R6: the event

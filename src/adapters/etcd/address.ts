@@ -42,7 +42,7 @@ function parseEndpoint(text: string, part: string): EtcdEndpoint {
   const url = URL.canParse(`http://${part}`) ? new URL(`http://${part}`) : null;
   if (url === null || url.host === '' || url.pathname !== '/' || /[?#\s]/.test(part))
     throw refusal(text, `"${part}" is not HOST:PORT`);
-  // A URL omits the default port of its scheme.
+  // `URL` drops port 80 as the default for http, so check the original text for it.
   const port = url.port === '' ? (/:80$/.test(part) ? 80 : DEFAULT_PORT) : Number(url.port);
   return { host: url.hostname.replace(/^\[|\]$/g, ''), port };
 }

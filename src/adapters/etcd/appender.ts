@@ -60,7 +60,8 @@ export async function append(
       outcome = await map.transact(conditions, puts, gets, lease.expired);
     } catch (error) {
       if (!isExpected(error)) throw error;
-      // This attempt did nothing, but an earlier one may have succeeded and lost its response.
+      // A refusal is conclusive only on the first attempt. An earlier attempt may have succeeded
+      // even though its response was lost.
       if (isRefusal(error) && failures === 0)
         return { type: 'dropped', fate: 'never', reason: error.message };
       if (isRefusal(error) || lease.expired.aborted || closing.aborted) {
@@ -83,7 +84,8 @@ function explainFailure(
   const [leader, record, head] = found.map(({ items }) => items[0]);
   if (record !== undefined && termOf(firstRecord, record.value) === lease.term)
     return { type: 'appended', revision: record.revision };
-  // No other replica writes in this term.
+  // This replica is still the leader, so no other replica can have written. The previous record
+  // must have been modified from outside.
   if (leader?.revision === lease.term)
     throw new CodedError('etcd_damaged', `record ${firstRecord - 1} was modified`);
   const reason = 'another replica is the leader';

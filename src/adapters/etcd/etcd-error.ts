@@ -1,6 +1,6 @@
 /**
- * The failures of requests to etcd, by their consequences. They are recognised by etcd's messages
- * (its package `rpctypes`), because its gateway sends little else.
+ * Classifies failed etcd requests by what they mean for the caller. Failures are recognised by
+ * etcd's error messages (its package `rpctypes`), because its gateway sends little else.
  */
 import {
   CERTIFICATE_OUT_OF_DATE,
@@ -65,7 +65,8 @@ const ERROR_KINDS: readonly (readonly [RegExp, EtcdErrorKind])[] = [
   [/requested lease not found/, 'leaseGone'],
   [/database space exceeded/, 'full'],
   [/invalid auth token|auth store is old|revision in header is old/, 'tokenGone'],
-  // Sent by a member that has just lost its cluster or is starting. Code 14 covers most cases.
+  // Messages from a member that has just lost its cluster or is starting. Most of these also have
+  // gRPC code 14 (UNAVAILABLE).
   [
     /no leader|leader changed|not leader|timed out|server stopped|too many requests|context (canceled|deadline)/,
     'away',
@@ -94,7 +95,10 @@ function isAboutTls(code: string): boolean {
   return code === 'EPROTO' || code.startsWith('ERR_SSL_') || code.startsWith('ERR_TLS_');
 }
 
-/** Converts a connection failure. `hint`: a possible cause if the peer closed the connection. */
+/**
+ * Converts a connection failure to an etcd error. `hint` suggests a cause if the peer closed the
+ * connection.
+ */
 export function connectionError(host: string, error: unknown, hint = ''): EtcdError | CodedError {
   if (error instanceof EtcdError || error instanceof CodedError) return error;
   const { code = '', message = '' } =
@@ -110,7 +114,10 @@ export function connectionError(host: string, error: unknown, hint = ''): EtcdEr
   return new EtcdError('away', `${host} (${code === '' ? message : code})${suffix}`, error);
 }
 
-/** `...:SSL routines:ssl3_get_record:wrong version number:../deps/...` */
+/**
+ * Extracts the reason from an OpenSSL message such as `...:SSL routines:ssl3_get_record:wrong
+ * version number:../deps/...`.
+ */
 function sslReason(message: string): string {
   return /SSL routines:[^:]*:([^:]+)/.exec(message)?.[1] ?? 'EPROTO';
 }

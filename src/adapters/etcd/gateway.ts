@@ -79,7 +79,8 @@ export class EtcdGateway {
   }
 
   /**
-   * When `signal` aborts, the request may still be carried out. Throws `EtcdError` or `CodedError`.
+   * Sends one request to etcd. Even if `signal` aborts, etcd may still execute it. Throws
+   * `EtcdError` or `CodedError`.
    */
   async call<T>(
     path: string,
@@ -150,7 +151,10 @@ export class EtcdGateway {
     this.#agent.destroy();
   }
 
-  /** If only one side uses TLS, the connection is closed without an explanation. */
+  /**
+   * A hint to check the TLS settings, or '' once etcd has responded. If only one side uses TLS, the
+   * connection closes without an explanation.
+   */
   get #tlsHint(): string {
     if (this.#hasAnswered) return '';
     return this.#access.tls === null
@@ -214,7 +218,7 @@ export class EtcdGateway {
         throw new CodedError('unreachable', `${nameOf(endpoint)} returned no token`);
       });
       this.#token = token;
-      // The next request tries again.
+      // Do not cache a failed token request, so that the next request tries again.
       token.catch(() => {
         if (this.#token === token) this.#token = null;
       });
@@ -236,8 +240,8 @@ export class EtcdGateway {
     const cancelTimer = this.#clock.startTimer(limits.etcdRequestTimeoutMs, () =>
       abort(`did not respond within ${limits.etcdRequestTimeoutMs / 1_000} s`),
     );
-    // Not AbortSignal.any: `signal` lives as long as the leadership, and would keep a reference to
-    // every request.
+    // Avoid AbortSignal.any: `signal` lives as long as the leadership, and would keep a reference
+    // to every request.
     signal?.addEventListener('abort', onAbort);
     if (signal?.aborted) onAbort();
     try {

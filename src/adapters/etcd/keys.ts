@@ -18,7 +18,7 @@ const digits = (number: number, width: number): string => number.toString(16).pa
 
 export interface KeyRange {
   readonly key: string;
-  /** Exclusive. */
+  /** The end of the key range, exclusive. */
   readonly end: string;
 }
 
@@ -35,7 +35,7 @@ export class Keys {
     this.format = `${this.#prefix}format`;
     this.head = `${this.#prefix}head`;
     this.leader = `${this.#prefix}leader`;
-    // '0' follows '/'.
+    // '0' is the character after '/', so this range covers every key with the prefix.
     this.all = { key: this.#prefix, end: `tendril/${name}0` };
     this.leaderAndRecords = { key: this.leader, end: `${this.#prefix}log0` };
   }
@@ -52,7 +52,7 @@ export class Keys {
     return { key: `${this.#prefix}log/`, end: this.record(number) };
   }
 
-  /** Returns null for other keys. */
+  /** Returns the record number in `key`, or null if it is not a record's key. */
   recordNumber(key: string): number | null {
     const start = `${this.#prefix}log/`;
     return key.startsWith(start) && key.length === start.length + WIDTH

@@ -80,7 +80,10 @@ export class LeaderLease {
     return this.#expired.signal;
   }
 
-  /** Whether no other replica can have appended anything before this call. */
+  /**
+   * Confirms with etcd that this replica is still the leader, which proves that no other replica
+   * appended anything before this call.
+   */
   async isCurrent(): Promise<boolean> {
     const { map, keys } = this.#stored;
     try {
@@ -101,7 +104,10 @@ export class LeaderLease {
     if (!this.#over.signal.aborted) this.#over.abort(reason);
   }
 
-  /** Lets another replica lead without delay. */
+  /**
+   * Gives up leadership, so that another replica can take over without waiting for the lease to
+   * expire.
+   */
   async resign(): Promise<void> {
     this.end('this replica resigned');
     await this.#renewing;

@@ -55,7 +55,10 @@ export interface EtcdLogInit {
   readonly access: EtcdAccess;
   /** The name of the log. Its keys are under `tendril/NAME/`. */
   readonly name: string;
-  /** The id comes from the data directory, so no two running processes share it. */
+  /**
+   * Identifies this replica. The id comes from the data directory, so no two running processes
+   * share it.
+   */
   readonly replica: { readonly id: string; readonly name: string };
   /** How long the log waits for etcd when it opens. Default: `limits.etcdOpenMs`. */
   readonly openMs?: number;
@@ -63,8 +66,8 @@ export interface EtcdLogInit {
 
 const CLOSED = 'the log is closed';
 /**
- * Added to the log's id once entries are lost. When a supervisor restarts the replica, it must not
- * continue with the rest of the log.
+ * A suffix added to the stored log id when etcd is found to have lost entries. It keeps the replica
+ * from continuing with the damaged log after a supervisor restarts it.
  */
 const LOST = ' has lost something';
 
@@ -120,8 +123,8 @@ export class EtcdLog implements Log {
   }
 
   /**
-   * Does nothing, and keeps the entries, if this replica is not the leader or loses leadership
-   * meanwhile.
+   * Replaces the entries up to `index` with a snapshot. Does nothing if this replica is not the
+   * leader or loses leadership meanwhile.
    */
   compact(snapshot: Uint8Array, index: number): Promise<void> {
     const replica = must(this.#replica, 'an open log');
@@ -144,8 +147,8 @@ export class EtcdLog implements Log {
    */
   confirmRead(): Promise<boolean> {
     if (this.#nextLeaderCheck === null) {
-      // All calls share the next check. The current check proves nothing, because it may have
-      // started before this call.
+      // Concurrent calls share the next leadership check. A check that is already running does not
+      // count, because it may have started before this call.
       const check = this.#leaderCheck.then(() => {
         this.#leaderCheck = check;
         this.#nextLeaderCheck = null;
@@ -189,7 +192,8 @@ export class EtcdLog implements Log {
       this.#end('the log could not be opened');
       await this.#lease?.resign();
       this.#gateway.close();
-      // The log was closed meanwhile, so no caller waits for the result.
+      // Ignore an expected error if the log was closed while opening, because no caller is waiting
+      // for the result.
       if (reason === null || !isExpected(error)) throw error;
     }
   }
@@ -220,7 +224,8 @@ export class EtcdLog implements Log {
       try {
         return await work();
       } catch (error) {
-        // If one of several members is untrusted, the others are still worth trying.
+        // The error may be specific to one etcd member, such as an untrusted certificate, so the
+        // other members are still worth trying.
         const isOneMember = isExpected(error) && !isRefusal(error) && !isFatal(error);
         const isTried = error instanceof CodedError && failures + 1 >= this.#members;
         if (!isOneMember || isTried || this.#closedReason !== null) throw error;
@@ -233,6 +238,7 @@ export class EtcdLog implements Log {
   }
 
   /**
+   * The replica's main loop, which alternates between following and leading until the log closes.
    * An error thrown by the listener is a broken invariant, so the rejection is meant to crash the
    * process.
    */
@@ -359,7 +365,7 @@ export class EtcdLog implements Log {
   }
 
   #reportFollowing(leader: LogLeader | null): void {
-    // The key may still name this replica, although it no longer leads.
+    // Report no leader if the leader key still names this process, which no longer leads.
     const name = leader?.process === this.#candidate.process ? null : (leader?.name ?? null);
     this.#report({ leads: false, term: leader?.term ?? this.#reported?.term ?? 0, leader: name });
   }

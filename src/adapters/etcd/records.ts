@@ -216,7 +216,7 @@ export class RecordReader {
     return begun;
   }
 
-  /** Skips records that this replica has appended. */
+  /** Advances past records that this replica has appended itself, without reading them back. */
   appended(append: Append): void {
     this.nextRecord = append.firstRecord + append.records.length;
     this.index = append.entries.at(-1)?.index ?? this.index;

@@ -1,6 +1,6 @@
 /**
  * Delivers the log to one replica. It reads the state at one revision, then follows a watch, and
- * delivers each entry at once and in order. It also detects when etcd has lost entries.
+ * delivers each entry immediately and in order. It also detects when etcd has lost entries.
  */
 
 import { sleep } from '../../async/sleep.ts';
@@ -43,7 +43,7 @@ export class EtcdReplica {
   #isNew = true;
   head: StoredHead | null = null;
 
-  /** `logId` never changes. */
+  /** `logId` identifies the log that this replica follows, and never changes. */
   constructor(clock: Clock, stored: StoredLog, logId: string, listener: ReplicaListener) {
     this.#clock = clock;
     this.#stored = stored;
@@ -158,7 +158,8 @@ export class EtcdReplica {
   /** Restores the snapshot if this replica needs it. Returns whether it did. */
   async #restore({ head, revision }: LogPage, signal: AbortSignal): Promise<boolean> {
     if (head === null || !(this.#isNew || head.oldestRecord > this.nextRecord)) return false;
-    // The deleted records can contain only the beginning of an entry that was never completed.
+    // Skip loading the snapshot if this replica already has all its entries. The deleted records
+    // then held only the beginning of an entry that was never completed.
     const isNewer = this.#isNew || head.index > this.index;
     const content = isNewer ? await this.#stored.snapshotAt(head, revision, signal) : null;
     const previous = await this.#stored.revisionOf(head.nextRecord - 1, revision, signal);
@@ -216,8 +217,8 @@ export class EtcdReplica {
   }
 
   /**
-   * Returns when there is no leader, or when a record exists that the watch has not delivered since
-   * the last check.
+   * Periodically checks that the watch is keeping up. Returns when there is no leader, or when the
+   * watch has failed to deliver a record that existed at the previous check.
    */
   async #check(signal: AbortSignal): Promise<void> {
     const { map, keys } = this.#stored;

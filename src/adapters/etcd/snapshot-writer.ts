@@ -45,7 +45,8 @@ export async function writeSnapshot(
     if (!outcome?.succeeded) return null;
   }
   const head: Head = { ...task, bytes: content.length, checksum: crc32(content) };
-  // A delayed request must not restore an older head, whose pieces are deleted.
+  // Require that the head is unchanged, so that a delayed request cannot restore an older head
+  // whose pieces have been deleted.
   const whileBefore = { key: keys.head, revision: before?.revision ?? 0 };
   const { key, end } = keys.recordsBefore(head.oldestRecord);
   const outcome = await retryTransaction(

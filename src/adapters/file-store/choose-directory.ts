@@ -7,7 +7,7 @@ import { homedir } from 'node:os';
 import { dirname, isAbsolute, join, resolve } from 'node:path';
 
 export interface DirectoryOptions {
-  /** `--data-dir`. */
+  /** The value of `--data-dir`, if given. */
   readonly option?: string | undefined;
   readonly environment: Readonly<Record<string, string | undefined>>;
 }

@@ -28,7 +28,7 @@ export async function onceForEachCopy(
   await writeWhole(directory, RECORD, Buffer.from(await changeTimeOfMarker(directory)));
 }
 
-/** Empty if the marker is missing. */
+/** Returns the marker file's change time, or '' if the file is missing. */
 function changeTimeOfMarker(directory: string): Promise<string> {
   return stat(join(directory, MARKER), { bigint: true }).then(
     ({ ctimeNs }) => String(ctimeNs),

@@ -54,7 +54,10 @@ export async function openDataDirectory(directory: string): Promise<DataDirector
   return { path, release };
 }
 
-/** Another user with write access could replace keys and settings, or create them in advance. */
+/**
+ * Throws `data_dir_shared` if another user owns the directory or can write to it, because that user
+ * could replace keys and settings, or plant them in advance.
+ */
 async function checkOwner(path: string): Promise<void> {
   const { uid, gid, mode } = await stat(path);
   const own = process.geteuid?.();

@@ -40,8 +40,8 @@ export function isLockFile(name: string): boolean {
 }
 
 /**
- * Resolves with a function that releases the lock. Rejects with `data_dir_locked` at once if
- * another process has it.
+ * Locks the directory, and resolves with a function that releases the lock. Rejects immediately
+ * with `data_dir_locked` if another process holds it.
  */
 export async function lockDirectory(directory: string): Promise<() => Promise<void>> {
   const handle = await open(directory, 'r').catch((error: unknown) => {
@@ -61,8 +61,8 @@ export async function lockDirectory(directory: string): Promise<() => Promise<vo
 }
 
 /**
- * A socket path is limited to about a hundred characters. On Linux, an open directory can also be
- * reached by a short path.
+ * Returns a short path to the open directory, through /proc on Linux, because socket paths are
+ * limited to about a hundred characters.
  */
 function shortPathOf(directory: string, { fd }: FileHandle): string {
   return process.platform === 'linux' ? `/proc/self/fd/${fd}` : directory;
@@ -115,8 +115,9 @@ class Claim {
   }
 
   /**
-   * The file gets its final name only once the process listens, or it would look like the file of a
-   * process that has exited. Returns null if another process has the lock and has removed the file.
+   * Listens on a new socket file in the directory `place`. The file gets its final name only once
+   * the process is listening, or it would look stale. Returns null if another process holds the
+   * lock and has removed the file.
    */
   static async open(place: string): Promise<Claim | null> {
     const id = randomBytes(8).toString('hex');

@@ -16,7 +16,10 @@ import { limits } from '../../core/base/limits/limits.ts';
 import type { Clock } from '../../ports/clock.ts';
 
 const PIECE_BYTES = 256 * 1024;
-/** For metadata, and for the small documents that a change writes besides the log. */
+/**
+ * Extra space to free for each write. It covers file system metadata and the small documents that
+ * are written along with the log.
+ */
 const WRITE_MARGIN_BYTES = 128 * 1024;
 /**
  * The space that a start needs in addition to a copy of the log, which LevelDB may compact when it
@@ -25,7 +28,9 @@ const WRITE_MARGIN_BYTES = 128 * 1024;
 const START_BYTES = 2 * 1024 * 1024;
 /** The reserve takes at most this share of a small disk. */
 const DISK_SHARE = 1 / 8;
-/** With this much free space, requests do not wait for the log to be measured. */
+/**
+ * Above this much free space the disk is never considered low, so requests skip measuring the log.
+ */
 const ROOMY_BYTES = 1024 ** 3;
 const REFILL_MS = 5_000;
 /**
@@ -50,8 +55,8 @@ export class DiskReserve {
   }
 
   /**
-   * Whether the disk is nearly full, and the reserve holds little more than a copy of the log. The
-   * rest is for deletions and for the next start.
+   * Whether the disk is nearly full and the reserve has shrunk to little more than the size of the
+   * log. What remains of the reserve is kept for deletions and for the next start.
    */
   get isLow(): boolean {
     const freeBytes = this.#freeBytes();
@@ -121,7 +126,10 @@ export class DiskReserve {
     });
   }
 
-  /** Counts the pieces first, because a power cut or a person may have removed some. */
+  /**
+   * Queues an action on the reserve and ignores its errors. Recounts the reserve's files first,
+   * because a power cut or an operator may have removed some.
+   */
   #run(action: () => Promise<void>): Promise<void> {
     return this.#queue
       .run(async () => {
@@ -132,7 +140,9 @@ export class DiskReserve {
       .catch(() => undefined);
   }
 
-  /** Stops at the first piece that does not fit. */
+  /**
+   * Grows the reserve to `count` files, stopping at the first one that does not fit on the disk.
+   */
   async #growTo(count: number): Promise<void> {
     if (this.#pieces >= count) return;
     const content = randomBytes(PIECE_BYTES); // a file system that compresses stores no zeros

@@ -15,7 +15,7 @@ const FILE = 'events.jsonl';
 
 export class EventFile {
   readonly #directory: string;
-  /** All events that the orchestrator still has, oldest first. */
+  /** Returns all events that the orchestrator still retains, oldest first. */
   readonly #present: () => readonly EventView[];
   readonly #queue = new SerialQueue();
   #unwritten: EventView[] = [];
@@ -31,7 +31,10 @@ export class EventFile {
     this.#present = present;
   }
 
-  /** Oldest first. Skips damaged lines, because an orchestrator can start without its events. */
+  /**
+   * Reads the stored events, oldest first. Skips damaged lines, because an orchestrator can start
+   * without its events.
+   */
   async read(): Promise<readonly EventView[]> {
     const content = await readWhole(join(this.#directory, FILE), limits.documentBytes).catch(() => {
       this.#isDamaged = true;
@@ -43,7 +46,9 @@ export class EventFile {
     return lines.flatMap(parseLine);
   }
 
-  /** Events that arrive during a write go into the next write together. */
+  /**
+   * Appends an event to the file. Events that arrive during a write are batched into the next one.
+   */
   add(event: EventView): void {
     if (this.#unwritten.push(event) === 1) void this.#queue.run(() => this.#write());
   }

@@ -36,7 +36,8 @@ export class FileRemovedOutputs implements RemovedOutputs {
   keep(id: string, output: Uint8Array): Promise<void> {
     const path = this.#pathOf(id);
     return this.#queue.run(async () => {
-      // An orchestrator that has lost its state reuses ids.
+      // A file for this id may already exist, because an orchestrator that has lost its state
+      // reuses ids.
       if (this.#files.has(path)) await this.#remove(path);
       if (output.length === 0) return;
       this.#files.set(path, { bytes: output.length, keptMs: this.#clock.nowMs() });

@@ -1,7 +1,8 @@
 /**
- * Keeps the notes on starts in one small file, which is overwritten in place. That takes about ten
- * microseconds, and the kernel flushes it to disk later. The write is synchronous, so that it
- * completes before the start that it describes.
+ * Records which instances are starting, so that after a crash tendril can find the start that may
+ * have caused it. The record is one small file that is overwritten in place, which takes about ten
+ * microseconds; the kernel flushes it to disk later. The write is synchronous, so that it completes
+ * before the start that it describes.
  */
 import { closeSync, constants, openSync, readFileSync, writeSync } from 'node:fs';
 import * as z from 'zod/mini';
@@ -18,8 +19,8 @@ export class FileStartNotes implements StartNotes {
   readonly #writer: string;
 
   /**
-   * `software` is tendril's version. Crashes under another version or in another boot do not count,
-   * because the start may succeed now.
+   * `software` is tendril's version. Crashes recorded by another version or before a reboot are
+   * ignored, because the start may succeed now.
    */
   constructor(path: string, software: string) {
     this.#path = path;
@@ -28,7 +29,8 @@ export class FileStartNotes implements StartNotes {
 
   read(): NotedStarts {
     try {
-      // Anything after the first line is left over from earlier, longer notes.
+      // Read only the first line. The file is never truncated, so the rest is left over from
+      // earlier, longer writes.
       const [line = ''] = readFileSync(this.#path, 'utf8').split('\n', 1);
       const { life, starts, unready } = notesSchema.parse(JSON.parse(line));
       const crashes = new Map(life === this.#writer ? Object.entries(starts) : []);
@@ -58,7 +60,8 @@ export class FileStartNotes implements StartNotes {
         closeSync(file);
       }
     } catch {
-      // Probably the disk is full. The notes only help after a crash.
+      // The disk is probably full. Ignore the error, because this file is only needed after a
+      // crash.
     }
   }
 }

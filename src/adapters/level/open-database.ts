@@ -72,7 +72,10 @@ async function restoreSetAside(directory: string): Promise<void> {
       await rename(join(directory, name), join(directory, name.slice(0, -aside('').length)));
 }
 
-/** If CURRENT is lost, LevelDB would start an empty database and delete all data files. */
+/**
+ * Throws if the directory has data files but no CURRENT file, because LevelDB would then start an
+ * empty database and delete them.
+ */
 async function refuseHeadless(directory: string): Promise<void> {
   const names = await readdir(directory).catch((error: NodeJS.ErrnoException): string[] => {
     if (error.code === 'ENOENT') return [];

@@ -154,7 +154,7 @@ export class LevelRaftStorage implements RaftStorage {
         content.subarray(start, start + limits.snapshotPieceBytes),
       );
     }
-    // Meanwhile a newer snapshot may have arrived from the leader.
+    // Discard this snapshot if a newer one arrived from the leader while it was being written.
     if (head.index <= (this.#snapshot?.index ?? 0))
       return this.#write(deletePieces(slot, head.bytes));
     const firstIndex = Math.max(this.#firstIndex, Math.min(keepFromIndex, head.index + 1));
@@ -234,7 +234,8 @@ export class LevelRaftStorage implements RaftStorage {
         throw corrupt(`entry ${this.#lastIndex + 1} is missing`);
     }
     const hard = await readHard(database);
-    // A replica that has lost its term could vote a second time in it.
+    // The stored term cannot be older than the log. Refuse to start if it is, because a replica
+    // that has lost its term could vote twice in that term.
     if (hard.term < Math.max(snapshot?.term ?? 0, entries.at(-1)?.term ?? 0))
       throw corrupt('the record of its term is missing or older than its entries');
     return { hard, snapshot: snapshot && headOf(snapshot), entries };
@@ -277,7 +278,7 @@ export class LevelRaftStorage implements RaftStorage {
   }
 
   async #writeAll(): Promise<void> {
-    // Wait for a moment, so that all writes of one step share the sync.
+    // Yield first, so that all writes requested in the same tick share one sync.
     await Promise.resolve();
     while (this.#waiting.length > 0) {
       const group = this.#waiting.splice(0);
@@ -295,8 +296,9 @@ export class LevelRaftStorage implements RaftStorage {
   }
 
   /**
-   * Adds operations one at a time, because a list of 4,096 would block the thread for 50 ms, while
-   * single calls take 4 ms (classic-level 3).
+   * Writes the operations as one synced batch. They are added one at a time, because passing an
+   * array of 4,096 would block the thread for 50 ms, while single calls take 4 ms (classic-level
+   * 3).
    */
   async #commit(operations: readonly Operation[]): Promise<void> {
     let bytes = 0;

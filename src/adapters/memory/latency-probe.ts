@@ -1,11 +1,11 @@
-/** Reports the fictitious users of a test or a simulation. */
+/** A latency probe that reports made-up users, for tests and simulation. */
 import type { LatencyProbe, UserConnections, WatchedInstance } from '../../ports/latency-probe.ts';
 
 export class MemoryLatencyProbe implements LatencyProbe {
   readonly #watched = new Map<string, WatchedInstance>();
   readonly #usersOf: (instance: WatchedInstance) => UserConnections;
 
-  /** `usersOf`: called at each read. */
+  /** `usersOf` supplies an instance's user connections, and is called on every read. */
   constructor(usersOf: (instance: WatchedInstance) => UserConnections) {
     this.#usersOf = usersOf;
   }

@@ -18,7 +18,7 @@ export class MemoryLog implements Log {
   #listener: LogListener | null = null;
   #isReady = false;
   #isAppending = false;
-  /** Unfinished writes. The log releases the disk when there are none. */
+  /** The number of unfinished writes. The log releases the disk only when this is 0. */
   #writes = 0;
   /** Why the log is closed, or null while it is open. */
   #closedReason: string | null = null;

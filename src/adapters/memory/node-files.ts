@@ -1,4 +1,4 @@
-/** The files of a simulated node, by config or secret. */
+/** In-memory config and secret files for a simulated node. */
 import type { NodeFiles } from '../../ports/node-files.ts';
 
 type Values = Readonly<Record<string, string>>;

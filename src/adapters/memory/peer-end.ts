@@ -75,7 +75,8 @@ export class PeerEnd implements PeerLink {
   }
 
   began(connection: PeerNetworkConnection, peer: ReplicaId): void {
-    // The peer has closed the previous connection without this side noticing.
+    // A new connection means that the peer has closed the previous one without this side noticing,
+    // so report the old one as ended.
     for (const [old, other] of [...this.#unreported]) if (other === peer) this.ended(old);
     this.#unreported.set(connection, peer);
     this.#listener?.connected(peer);

@@ -107,7 +107,7 @@ export class PeerNetwork {
     Object.assign(this.wire(a, b), { latencyMs, jitterMs });
   }
 
-  /** Returns false if there was no connection. */
+  /** Breaks the connection between two replicas. Returns false if there was none. */
   break(a: ReplicaId, b: ReplicaId): boolean {
     const wire = this.wire(a, b);
     const { connection } = wire;
@@ -123,7 +123,10 @@ export class PeerNetwork {
       this.#later(this.#delayMs(wire), () => end.ended(connection));
   }
 
-  /** Relays are used only between severed replicas. */
+  /**
+   * Prevents two replicas from connecting directly, so that they need a relay. The simulation uses
+   * relays only for such pairs.
+   */
   sever(a: ReplicaId, b: ReplicaId): void {
     this.wire(a, b).isSevered = true;
   }
@@ -185,7 +188,7 @@ export class PeerNetwork {
     this.#put(connection, flow, new Uint8Array(frame));
   }
 
-  /** Closes the connection on this side at once. The other side learns of it later. */
+  /** Closes the connection on this side immediately. The other side learns of it later. */
   hangUp(end: PeerEnd, connection: PeerNetworkConnection): void {
     if (!connection.open.delete(end)) return;
     for (const flow of connection.flows) if (flow.from === end) this.#put(connection, flow, null);
@@ -198,7 +201,10 @@ export class PeerNetwork {
     return [...this.#ends.keys()].filter((id) => this.#isDirect(end.id, id));
   }
 
-  /** Calls `done` with the result of the attempt. */
+  /**
+   * Simulates a connection attempt, directly or through the relay `via`, and calls `done` with the
+   * result.
+   */
   dial(
     from: PeerEnd,
     to: ReplicaId,

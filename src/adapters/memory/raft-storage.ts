@@ -116,7 +116,8 @@ export class MemoryRaftStorage implements RaftStorage {
     const { pieces } = must(this.#incoming, 'a snapshot that comes in');
     assert(pieces.length === piece, `piece ${piece} follows the one before`);
     pieces.push(new Uint8Array(data));
-    // A restart discards unfinished snapshots, so only the duration of the sync matters.
+    // Write nothing and only simulate the sync's delay, because a restart discards unfinished
+    // snapshots anyway.
     return this.#write(() => {});
   }
 

@@ -1,4 +1,4 @@
-/** For nodes of tests and simulations, whose services have no secrets. */
+/** Stub secrets for test and simulation nodes, whose services have none. */
 import type { SecretFiles } from '../../ports/secret-files.ts';
 
 const files: SecretFiles = {

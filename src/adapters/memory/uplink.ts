@@ -43,7 +43,7 @@ export class MemoryDownlink implements Downlink {
     this.#components = components;
   }
 
-  /** Returns the child's side. Each child has one at a time. */
+  /** Creates the child's side of the uplink. A child can have only one at a time. */
   uplink(child: string): Uplink {
     return {
       open: (listener) => this.#dial(child, listener),

@@ -32,8 +32,8 @@ const KEEPALIVE_S = 30;
  */
 const SILENCE_MS = 10_000;
 /**
- * The silence limit when there are other addresses. It is shorter, so that the child leaves a
- * frozen parent before others take over its work.
+ * The silence timeout when there are other addresses to try. It is shorter, so that a child fails
+ * over from a frozen parent before its work is reassigned.
  */
 const SILENCE_OF_SEVERAL_MS = 5_000;
 /** How many round trips are remembered. */
@@ -48,15 +48,15 @@ export interface BrokerLinkOptions {
   readonly clientId: string;
   readonly subscriptions: readonly string[];
   /**
-   * The last will. The broker publishes it when the link breaks, and the link itself when it is
-   * closed.
+   * The MQTT last will. The broker publishes it if the link breaks, and the link publishes it
+   * itself on a clean close.
    */
   readonly will: { readonly topic: string; readonly payload: string; readonly retain: boolean };
   /** Called for every connection, so that the next one uses a renewed certificate. */
   readonly tls: () => TlsOptions;
   /**
-   * MQTT sends a ping after this many seconds of silence, and closes the link if no response
-   * arrives within half as long again.
+   * The MQTT keep-alive interval. The client sends a ping after this many seconds of silence, and
+   * closes the link if no response arrives within another half interval.
    */
   readonly keepaliveS?: number | undefined;
 }
@@ -65,8 +65,8 @@ export interface BrokerLinkListener {
   opened(): void;
   received(topic: string, payload: Buffer): void;
   /**
-   * Also called after a round of failed attempts, without an earlier `opened`. `silentMs`: how long
-   * the broker had been silent.
+   * Called when a session ends, and after a round of failed connection attempts even without an
+   * earlier `opened`. `silentMs` is how long the broker had been silent.
    */
   closed(reason: string, silentMs: number): void;
 }
@@ -120,8 +120,8 @@ export class BrokerLink {
   }
 
   /**
-   * The shortest recent round trip, because a busy broker responds late. In whole milliseconds,
-   * rounded up. Undefined before the first measurement.
+   * The shortest recent round-trip time, rounded up to whole milliseconds, or undefined before the
+   * first measurement. The minimum is used because a busy broker responds late.
    */
   get roundTripMs(): number | undefined {
     const { roundTripsMs = [] } = this.#session ?? {};
@@ -144,13 +144,16 @@ export class BrokerLink {
       session.unacknowledged -= 1;
       if (!error) session.roundTripsMs.push(this.#components.clock.elapsedMs() - sentMs);
       if (session.roundTripsMs.length > ROUND_TRIPS) session.roundTripsMs.shift();
-      // When a session ends, all unacknowledged messages fail with this error. The session reports
-      // its own reason afterwards.
+      // Ignore 'Connection closed', which all unacknowledged messages fail with when a session
+      // ends. The session reports the real reason afterwards.
       if (error && error.message !== 'Connection closed') this.#fail(session, error.message);
     });
   }
 
-  /** Uses one timer for the session instead of one for each message. */
+  /**
+   * Ends the session if the broker stays silent while messages are unacknowledged. Uses one timer
+   * per session instead of one per message.
+   */
   #watchSilence(session: Session, fromMs: number): void {
     const { clock } = this.#components;
     const silenceMs = this.#options.addresses.isOnly ? SILENCE_MS : SILENCE_OF_SEVERAL_MS;
@@ -213,7 +216,8 @@ export class BrokerLink {
       reconnectPeriod: 0,
       connectTimeout: 2 * DIAL_TIMEOUT_MS,
       will: { topic: will.topic, payload: Buffer.from(will.payload), qos: 1, retain: will.retain },
-      // The library's cache of all 65,536 numbers takes 18 MB and saves only a few allocations.
+      // Disable the library's cache of all 65,536 encoded 16-bit numbers. It takes 18 MB and saves
+      // only a few allocations.
       writeCache: false,
       timerVariant: 'native',
     });
@@ -236,7 +240,8 @@ export class BrokerLink {
     this.#watchDial(session, addresses.connectMs);
     client.on('connect', () => this.#subscribe(session));
     client.on('message', (topic, payload, packet) => {
-      // Within a clean session a duplicate always follows the original.
+      // Drop redelivered messages, because within a clean session the original has always arrived
+      // first.
       if (this.#session === session && !packet.dup) this.#listener.received(topic, payload);
     });
     client.on('error', (error) => {
@@ -251,8 +256,8 @@ export class BrokerLink {
   }
 
   /**
-   * `connectMs`: the timeout for the TCP connection, or null if there are no other addresses to
-   * try.
+   * Fails the session if connecting takes too long. `connectMs` is a shorter timeout for the TCP
+   * connection alone, or null if there are no other addresses to try.
    */
   #watchDial(session: Session, connectMs: number | null): void {
     const { clock } = this.#components;

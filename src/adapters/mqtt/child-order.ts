@@ -6,7 +6,10 @@
  */
 import type { UpMessage } from '../../core/model/messages/messages.ts';
 
-/** `broken`: a message is missing. The session must end and begin again with a hello. */
+/**
+ * How a child's message fits into its session. `broken` means that a message is missing, so the
+ * session must end and restart with a hello.
+ */
 export type SequenceVerdict = 'begins' | 'follows' | 'duplicate' | 'broken';
 
 export class ChildOrder {
@@ -30,7 +33,7 @@ export class ChildOrder {
     return this.#sessions.has(child);
   }
 
-  /** Returns whether there was a session. */
+  /** Ends the child's session. Returns whether it had one. */
   end(child: string): boolean {
     return this.#sessions.delete(child);
   }

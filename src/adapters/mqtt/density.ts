@@ -11,7 +11,7 @@ const OBJECT = 0x7b;
 
 export function isTooDense(json: Uint8Array): boolean {
   let left = limits.uplinkMessageValues + Math.floor(json.length / limits.uplinkValueBytes);
-  // A message as short as a heartbeat cannot be too dense.
+  // Skip the scan for a short message, such as a heartbeat, which cannot exceed the limit.
   if (json.length <= left) return false;
   let isText = false;
   for (let at = 0; at < json.length; at++) {

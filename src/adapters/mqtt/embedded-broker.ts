@@ -83,7 +83,7 @@ export class EmbeddedBroker implements Downlink {
   readonly #connections = new Map<string, number>();
   /** The links of the nodes, by name (broker/only-node-publishes). */
   readonly #links = new Map<string, Client>();
-  /** The last message to each child, until aedes has written it. */
+  /** For each child, a promise that resolves when aedes has written the last message sent to it. */
   readonly #sending = new Map<string, Promise<void>>();
   readonly #order = new ChildOrder();
   #watchers = 0;
@@ -96,15 +96,16 @@ export class EmbeddedBroker implements Downlink {
   }
 
   async open(listener: DownlinkListener): Promise<void> {
-    // The library's cache of all 65,536 numbers takes 18 MB and saves only a few allocations.
+    // Disable the library's cache of all 65,536 encoded 16-bit numbers. It takes 18 MB and saves
+    // only a few allocations.
     mqttPacket.writeToStream.cacheNumbers = false;
     this.#listener = listener;
     this.#sockets = newSocketServer();
     const aedes = await Aedes.createBroker({
       mq: new FanOut(),
       concurrency: 0,
-      // A slow link that makes progress stays open. broker/disconnect-slow-reader and MQTT's
-      // keep-alive detect stalled links.
+      // Disable aedes' drain timeout, so that a slow link stays open as long as it makes progress.
+      // broker/disconnect-slow-reader and MQTT's keep-alive detect stalled links.
       drainTimeout: 0,
       connectTimeout: CONNECT_TIMEOUT_MS,
       keepaliveLimit: KEEPALIVE_MAX_S,
@@ -166,7 +167,10 @@ export class EmbeddedBroker implements Downlink {
     });
   }
 
-  /** Flushes pending messages first, so that a removed child learns what to stop. */
+  /**
+   * Closes the child's link. Flushes pending messages first, so that a removed child learns which
+   * instances to stop.
+   */
   disconnect(child: string): void {
     const link = this.#links.get(child);
     if (!link) return;
@@ -181,8 +185,8 @@ export class EmbeddedBroker implements Downlink {
     if (aedes === null) return;
     const closed = new Promise<void>((resolve) => aedes.close(resolve));
     await Promise.race([closed, delay(FLUSH_TIMEOUT_MS, undefined, { ref: false })]);
-    // A client behind a broken link does not respond to a close, and must not delay the next start
-    // of this broker.
+    // Terminate the remaining sockets, because a client behind a broken link never responds to a
+    // close and would delay the broker's next start.
     for (const webSocket of this.#sockets.clients) webSocket.terminate();
     await closed;
     this.#sockets.close();
@@ -284,7 +288,7 @@ export class EmbeddedBroker implements Downlink {
     else done(new Error('a report is missing from the session'));
   }
 
-  /** Returns false if the session is broken. */
+  /** Handles a hello or a report from a child. Returns false if the session is broken. */
   #received(child: string, leaf: 'hello' | 'report', payload: Buffer | string): boolean {
     const bytes = typeof payload === 'string' ? Buffer.from(payload) : payload;
     const message = decode(upMessageSchema, leaf, bytes, this.counters, (problem) =>

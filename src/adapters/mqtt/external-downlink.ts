@@ -33,7 +33,10 @@ export interface ExternalDownlinkOptions {
   readonly url: string;
   /** The name of the orchestrator, and its client id at the broker. */
   readonly name: string;
-  /** Called for every connection. */
+  /**
+   * Returns the TLS options. Called for every connection, so that a renewed certificate takes
+   * effect.
+   */
   readonly tls: () => TlsOptions;
   readonly keepaliveS?: number | undefined;
 }

@@ -54,8 +54,8 @@ function childLevel(topic: string): string {
 }
 
 /**
- * MQTT 3.1.1, section 4.7: `+` matches one level, and `#` at the end matches the parent and all
- * levels below.
+ * Whether the topic filter matches `topic`. `+` matches one level, and a trailing `#` matches the
+ * parent and all levels below it (MQTT 3.1.1, section 4.7).
  */
 export function covers(filter: string, topic: string): boolean {
   if (!/[+#]/.test(filter)) return filter === topic;

@@ -26,11 +26,12 @@ export function newCounters(): UplinkCounters {
 export type Warn = (message: string, details: Readonly<Record<string, string | number>>) => void;
 
 /**
- * Reports only the first issue. A message with a hundred thousand invalid instances has a million
- * issues, for which zod throws a RangeError. `abortEarly` is not a documented option, but zod's own
- * `validate` sets it. The type requires a documented one: `reportInput`, which is off by default.
- * zod copies this object for each message and sets `async`. If that were a new field, the copy
- * would take longer than the check of a heartbeat.
+ * Parse options that make zod stop at the first issue. Otherwise a message with a hundred thousand
+ * invalid instances has a million issues, and zod throws a RangeError. `abortEarly` is
+ * undocumented, but zod's own `validate` sets it. `reportInput` is at its default, and is only
+ * there because the type requires a documented option. `async` is preset because zod copies this
+ * object and sets that field for each message, and adding a new field would take longer than
+ * validating a heartbeat.
  */
 const FIRST_ISSUE = { reportInput: false, abortEarly: true, async: false };
 
@@ -73,7 +74,10 @@ export function decode<T extends { readonly type: string }>(
     : refuse(`a ${parsed.data.type} message arrived on the topic for ${type} messages`);
 }
 
-/** Returns null if the message is larger than the receiver accepts, and counts it. */
+/**
+ * Encodes a message as JSON. If it is larger than the receiver accepts, counts it as dropped and
+ * returns null.
+ */
 export function encode(message: UpMessage | DownMessage, counters: UplinkCounters): Buffer | null {
   const payload = Buffer.from(encodeMessage(message));
   if (payload.length > limits.uplinkMessageBytes) {

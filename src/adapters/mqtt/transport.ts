@@ -81,7 +81,10 @@ function overWebSocket(url: URL, socket: TLSSocket, faults: ConnectionDiagnosis)
   return stream;
 }
 
-/** An orchestrator's refusal has a few hundred bytes. */
+/**
+ * How much of an error response is read. An orchestrator's error responses are only a few hundred
+ * bytes long.
+ */
 const REFUSAL_BYTES = 4096;
 
 /**

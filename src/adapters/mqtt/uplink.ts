@@ -30,7 +30,10 @@ export interface MqttUplinkOptions {
   readonly addresses: Addresses;
   /** The name of the child, which is the common name in its certificate. */
   readonly name: string;
-  /** Called for every connection. */
+  /**
+   * Returns the TLS options. Called for every connection, so that a renewed certificate takes
+   * effect.
+   */
   readonly tls: () => TlsOptions;
   readonly keepaliveS?: number | undefined;
 }
@@ -130,7 +133,7 @@ export class MqttUplink implements Uplink {
       const parsed = presenceSchema.safeParse(JSON.parse(payload.toString('utf8')));
       if (parsed.success) parent = parsed.data.parent;
     } catch {
-      // An invalid message does not prove that an orchestrator is connected.
+      // Treat an invalid message as meaning that no orchestrator is connected.
     }
     if (parent === null) {
       this.#parent = null;

@@ -14,13 +14,14 @@ export function nodePath(): string {
   return process.env.PATH || DEFAULT_PATH;
 }
 
-/** Marks all processes that a node has started. */
+/** The environment variables that mark a process as started by this node. */
 export function nodeMark(nodeUid: string): Record<string, string> {
   return { TENDRIL_NODE: nodeUid };
 }
 
 /**
- * Marks the processes of an instance, so that they can be found even without the instance's record.
+ * The environment variables that mark an instance's processes, so that they can be found even
+ * without the instance's record.
  */
 export function marks(nodeUid: string, runtime: RuntimeName, id?: string): Record<string, string> {
   return {

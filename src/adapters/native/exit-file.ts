@@ -20,8 +20,8 @@ const SIGNAL_BASE = 128;
 const READ_BYTES = 8;
 
 /**
- * Returns the file's path in the instance's mount namespace. The instance's user may only write to
- * the file.
+ * Creates the exit file, and returns its path in the instance's mount namespace. The instance's
+ * user may only write to it.
  */
 export function createExitFile({ own }: InstanceFolders, runAs: RunAs): string {
   const file = join(own, EXIT_FILE);
@@ -38,7 +38,10 @@ export function createExitFile({ own }: InstanceFolders, runAs: RunAs): string {
   return join(runAs.folders.own, EXIT_FILE);
 }
 
-/** The exit of a leader that is a child of tendril. */
+/**
+ * Describes the exit of an instance's leader (its main process) from the code or signal that
+ * tendril received as its parent.
+ */
 export function leaderExit(
   { note }: NativeInstance,
   { cgroups }: InstanceRun,
@@ -49,7 +52,10 @@ export function leaderExit(
   return isShell ? shellExit(code, cgroups) : exitOf(code, signal, cgroups);
 }
 
-/** The exit of a leader that was not a child of tendril when it exited. */
+/**
+ * Describes the exit of an instance's leader (its main process) when tendril was not its parent and
+ * so received no exit code. Uses the exit file if there is one.
+ */
 export function missedExit(
   instance: NativeInstance,
   { cgroups }: InstanceRun,
@@ -58,7 +64,10 @@ export function missedExit(
   return readExit(instance, cgroups) ?? unwitnessedExit(when, cgroups);
 }
 
-/** Null if the instance has no such file, or if its shell was killed before it wrote the code. */
+/**
+ * Reads the exit from the instance's exit file. Returns null if there is no such file, or if the
+ * shell was killed before it wrote the code.
+ */
 function readExit(
   { folders, note }: NativeInstance,
   cgroups: readonly string[],
@@ -73,7 +82,9 @@ export function readExitCode({ own }: InstanceFolders): number | null {
   return /^\d{1,3}\n$/.test(text) ? Number(text) : null;
 }
 
-/** For a program that was killed before it could write its code. */
+/**
+ * Writes the exit code on behalf of a program that was killed before the code could be recorded.
+ */
 export function writeExitCode({ own }: InstanceFolders, exitCode: number): void {
   try {
     writeFileSync(join(own, EXIT_FILE), `${exitCode}\n`);

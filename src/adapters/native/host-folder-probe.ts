@@ -10,7 +10,10 @@ import type {
 } from '../../services/volumes/core/host-folder-check.ts';
 import { ioErrorCode } from './io-errors.ts';
 
-/** An overlay is the root of a read-only system, or of a container in which Tendril runs. */
+/**
+ * File system types whose contents may not persist. An overlay is included because it is typically
+ * the root of a read-only system, or of a container in which Tendril runs.
+ */
 const VOLATILE_TYPES = ['tmpfs', 'ramfs', 'overlay'];
 const ATTEMPTS = 3;
 
@@ -32,7 +35,7 @@ export class HostFolderProbe {
   readonly #previous = new Map<string, HostFolderOnDisk>();
   #isHanging = false;
 
-  /** Never rejects. */
+  /** Reports which file system `path` is on and whether it has files. Never rejects. */
   inspect(path: string): Promise<HostFolderOnDisk> {
     return this.#queue.run(async () => {
       if (!this.#isHanging) await this.#refresh(path);
@@ -58,7 +61,8 @@ export class HostFolderProbe {
 
 async function probe(path: string): Promise<HostFolderOnDisk> {
   try {
-    // A disk that is mounted or unmounted meanwhile would pair one location with another's files.
+    // Retry if a disk is mounted or unmounted during the probe, because the result would mix one
+    // disk's location with another's files.
     for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
       const before = await locate(path);
       const isEmpty = !(await containsFiles(before.location.realPath));
@@ -94,7 +98,10 @@ async function readMountTable(): Promise<string> {
   }
 }
 
-/** The innermost mount that contains `path`. `table`: see proc_pid_mountinfo(5). */
+/**
+ * Returns the innermost mount that contains `path`. `table` is in the format of
+ * proc_pid_mountinfo(5).
+ */
 function findMount(table: string, path: string): Mount {
   let found: Mount = { point: '/', root: '/', type: '' };
   for (const line of table.split('\n')) {
@@ -110,8 +117,9 @@ function findMount(table: string, path: string): Mount {
 }
 
 /**
- * Empty subfolders do not count, because setup scripts also create them below a bare mount point.
- * A path that is itself a file counts, and so does a folder that cannot be searched completely.
+ * Whether there are any files at or below `path`. Empty subfolders are ignored, because setup
+ * scripts create them even when the disk is not mounted. A folder that cannot be searched
+ * completely is assumed to have files.
  */
 async function containsFiles(path: string): Promise<boolean> {
   const folders = [path];

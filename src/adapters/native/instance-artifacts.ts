@@ -14,7 +14,10 @@ import type { InstanceFolders, RunAs } from './launcher.ts';
 
 const FOLDER = 'artifacts';
 
-/** `folders`: as tendril sees them. */
+/**
+ * Makes the artifacts available in the instance's working folder. The `InstanceFolders` argument
+ * has the paths as tendril sees them, not those in the instance's mount namespace.
+ */
 export async function provideArtifacts(
   artifacts: readonly PlacedArtifact[],
   { own, work }: InstanceFolders,
@@ -24,7 +27,8 @@ export async function provideArtifacts(
   await rm(folder, { recursive: true, force: true });
   await makeFolder(folder);
   const provide = user === null ? copy : linkOrCopy;
-  // An artifact at several paths is provided once, as it counts once towards the quota.
+  // An artifact that is used at several paths is linked or copied only once, because it counts only
+  // once towards the quota.
   const names = new Map<string, string>();
   for (const [index, { path, source }] of artifacts.entries()) {
     const name = names.get(source) ?? String(index);

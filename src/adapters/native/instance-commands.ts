@@ -123,7 +123,8 @@ export class InstanceCommands {
       };
       const abort = async (): Promise<void> => {
         await endProcessTree(this.#clock, tree);
-        // A process that was not found may keep the output open.
+        // Report the exit without waiting for the output to close, because a process that escaped
+        // the kill may keep it open.
         ended({ exitCode: null, reason: 'stopped' });
       };
       // As in a container, the remaining processes are terminated when the first one exits.

@@ -24,7 +24,10 @@ export async function closedPortsOf(
   });
 }
 
-/** The leader of the instance. Null if it is not running. */
+/**
+ * Returns the instance's main process and the ports on which it listens. Null if the instance is
+ * not running.
+ */
 export function listeningProcessOf(
   instance: NativeInstance | undefined,
   ports: readonly PortSpec[],

@@ -1,4 +1,7 @@
-/** Starts the leader of an instance: prepares folders, user and control groups, then executes. */
+/**
+ * Starts an instance's main process (its leader): prepares the folders, user and control groups,
+ * then spawns it.
+ */
 import type { ChildProcess } from 'node:child_process';
 import { chmodSync, closeSync, fchmodSync, fchownSync, mkdirSync } from 'node:fs';
 import { SerialQueue } from '../../async/serial-queue.ts';
@@ -47,7 +50,7 @@ export class InstanceStarter {
     this.#nodeUid = nodeUid;
   }
 
-  /** After a failure no process of the instance is left. */
+  /** Starts the instance. If the start fails, none of its processes are left running. */
   async start(instance: NativeInstance, request: StartRequest): Promise<void> {
     const { assignment, hostPorts, address, note } = request;
     const { launcher, isolation, killer, cgroups, onSpawned } = this.#components;
@@ -97,16 +100,18 @@ export class InstanceStarter {
   }
 
   /**
-   * Folders, control groups and `spawn` block the event loop. Many starts in one iteration would
-   * delay the heartbeats of a busy node, so each start gets its own iteration.
+   * Waits for a separate event loop iteration for this start. Creating folders and control groups
+   * and calling `spawn` all block, so many starts in one iteration would delay a busy node's
+   * heartbeats.
    */
   #takeTurn(): Promise<void> {
     return this.#turns.run(() => new Promise((resolve) => setImmediate(resolve)));
   }
 
   /**
-   * The instance's user owns only `work`. The parent folder holds the record, which the instance
-   * must not change.
+   * Creates and fills the instance's folders, and returns the user to run it as. That user owns
+   * only `work`, because the parent folder holds the instance's record, which the instance must not
+   * change.
    */
   async #prepareFolders(
     { id, folders }: NativeInstance,

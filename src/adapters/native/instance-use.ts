@@ -22,8 +22,8 @@ export function measureRun(
 }
 
 /**
- * The sum of utime, stime, cutime and cstime in proc(5), so the time of exited children still
- * counts.
+ * Returns the CPU time of a process in ticks, including that of its exited children: the sum of
+ * utime, stime, cutime and cstime in proc(5).
  */
 function cpuTicksOf(pid: number): number {
   const stat = readOrNull(`/proc/${pid}/stat`) ?? '';

@@ -15,12 +15,17 @@ export class NativeInstance {
   readonly log: LogFile;
   endpoints: readonly Endpoint[] = [];
   exitCode: number | null = null;
-  /** Set for a program that runs to completion, whose exit code is written to a file. */
+  /**
+   * The note from `StartRequest`. It is set only for a program that runs to completion, whose exit
+   * code is then written to a file.
+   */
   note: string | undefined;
   /** null when no process of the instance is left. */
   run: InstanceRun | null = null;
 
-  /** `directory`: the runtime's own directory. */
+  /**
+   * `directory` is the runtime's directory, in which the instance gets a folder named after its id.
+   */
   constructor(directory: string, id: string) {
     const own = join(directory, id);
     this.id = id;
@@ -36,7 +41,8 @@ export class NativeInstance {
   }
 
   readLogs(query: LogQuery): AsyncGenerator<Uint8Array> {
-    // If no process is running, every run counts as previous.
+    // If the instance is not running, all of its output is from previous runs, so `previous` needs
+    // no filtering.
     return this.log.read(this.run === null ? { ...query, previous: false } : query);
   }
 

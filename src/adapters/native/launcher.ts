@@ -18,7 +18,7 @@ export interface Launch {
   readonly memoryBytes?: number;
 }
 
-/** Removed together with the instance. */
+/** The folders of an instance, which are removed together with it. */
 export interface InstanceFolders {
   readonly own: string;
   /** The default working directory. */
@@ -53,20 +53,23 @@ export interface Launcher {
   /** Rejects with a CodedError when the node cannot execute the command. */
   prepare(assignment: Assignment, runAs: RunAs, request: StartRequest): Promise<Launch>;
   /**
-   * Used instead of SIGTERM. `signal` aborts when the instance has exited or its grace period is
-   * over.
+   * Asks the instance to shut down, in place of SIGTERM. `signal` aborts when the instance has
+   * exited or its grace period is over.
    */
   askToStop?(folders: InstanceFolders, signal: AbortSignal): Promise<void>;
   /**
-   * For launchers whose process listens on behalf of the program. Called only while the instance is
-   * running.
+   * Returns the ports on which the program is not listening. Implemented by launchers whose process
+   * listens on the program's behalf, and called only while the instance is running.
    */
   closedPorts?(instance: NativeInstance, ports: readonly PortSpec[]): Promise<readonly string[]>;
-  /** For launchers whose process exits with a different code from the program's. */
+  /**
+   * Translates the exit of the launched process into the program's exit, for launchers where the
+   * two codes differ.
+   */
   explainExit?(exit: RuntimeExit, folders: InstanceFolders): RuntimeExit;
   /**
-   * For launchers whose process writes files besides its output. Called with each check of the
-   * output.
+   * Limits the size of the files that the launched process writes besides its output. Called
+   * whenever the output's size is checked.
    */
   trimFiles?(folders: InstanceFolders): void;
 }

@@ -11,7 +11,9 @@ import { fileFailure } from './io-errors.ts';
 import type { RunAs } from './launcher.ts';
 import { findExecutable } from './linux/executable.ts';
 
-/** This name cannot collide with an instance id. */
+/**
+ * The file name of the copy of Node. The leading dot keeps it from colliding with an instance id.
+ */
 const COPY = '.node';
 
 export class OwnNode {

@@ -36,7 +36,10 @@ export class PythonLauncher implements Launcher {
   readonly name = 'python';
   readonly #path: string;
   readonly #nodeUid: string;
-  /** By user id. All generated ids share the entry of the probe user. */
+  /**
+   * The Python interpreter found for each user id. All generated ids share the entry of the probe
+   * user.
+   */
   readonly #pythons = new Map<number | undefined, Promise<Python>>();
 
   constructor(path: string, nodeUid: string) {
@@ -45,7 +48,7 @@ export class PythonLauncher implements Launcher {
   }
 
   async detect(user: ServiceUser | null): Promise<Detection> {
-    // Python may have been updated or removed.
+    // Clear the cache, because Python may have been updated or removed.
     this.#pythons.clear();
     const python = await this.#find(user);
     return 'missing' in python
@@ -93,7 +96,8 @@ async function findPython(
     const { stdout } = await promisify(execFile)(program, words, {
       cwd: '/',
       timeout: DETECT_TIMEOUT_MS,
-      // Marked, so that this process is also found when all processes of a node are killed.
+      // Set the node's marker variable, so that this process is also found when all of the node's
+      // processes are killed.
       env: {
         PATH: path,
         HOME: (user === null ? process.env.HOME : user.home) ?? '/',

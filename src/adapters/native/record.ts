@@ -21,7 +21,7 @@ const recordSchema = z.object({
   /** The directories of the instance's control groups; empty if it has none. */
   cgroups: z.array(z.string()),
   endpoints: z.array(endpointSchema),
-  /** See `StartRequest`. */
+  /** The note that the instance was started with (see `StartRequest.note`). */
   note: z.optional(z.string()),
   /** Null while the instance is running, as far as tendril knows. */
   exit: z.nullable(z.object({ exitCode: z.nullable(z.int()), reason: z.string() })),

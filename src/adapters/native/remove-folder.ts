@@ -4,7 +4,10 @@ import { chmod, open, opendir, rename, rmdir, unlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { ioErrorCode } from './io-errors.ts';
 
-/** File names are bytes and not always valid text. This encoding preserves them. */
+/**
+ * The encoding for file names. They are arbitrary bytes and not always valid UTF-8, and latin1
+ * preserves every byte.
+ */
 const ENCODING = 'latin1';
 
 /**
@@ -32,8 +35,8 @@ export async function emptyFolder(folder: string): Promise<void> {
 }
 
 /**
- * Moves the folder's own subfolders to `top`, and returns the new path of one of them, if there are
- * any.
+ * Removes a folder by deleting its files and moving its subfolders to `top`. Returns the new path
+ * of one moved subfolder, or null if there were none.
  */
 async function removeSubfolder(path: Buffer | string, top: string): Promise<string | null> {
   let moved: string | null = null;
@@ -52,7 +55,8 @@ async function removeSubfolder(path: Buffer | string, top: string): Promise<stri
 }
 
 /**
- * `take` must remove the entry from the folder. Entries that are added meanwhile are visited too.
+ * Calls `take` for each entry of the folder, including entries that are added meanwhile. `take`
+ * must remove the entry.
  */
 async function forEachEntry(folder: string, take: (path: Buffer) => Promise<void>): Promise<void> {
   const start = Buffer.from(folder);
@@ -65,15 +69,18 @@ async function forEachEntry(folder: string, take: (path: Buffer) => Promise<void
   }
 }
 
-/** Returns false for a folder, after making sure that its owner can modify it. */
+/**
+ * Deletes a file. If `path` is a folder, makes sure that its owner can modify it and returns false
+ * instead.
+ */
 async function removeFile(path: Buffer): Promise<boolean> {
   try {
     await unlink(path);
     return true;
   } catch (error) {
     if (ioErrorCode(error) !== 'EISDIR') throw error;
-    // The service may have made its folder read-only. Root needs no permission, and chmod would
-    // follow a link.
+    // The service may have made its folder read-only. Skip this as root, which needs no permission
+    // and must not let chmod follow a link.
     if (process.geteuid?.() !== 0) await chmod(path, 0o700);
     return false;
   }

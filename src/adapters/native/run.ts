@@ -30,7 +30,10 @@ export interface InstanceRun extends ProcessScope {
   exit: RuntimeExit | null;
 }
 
-/** `files`: descriptors or new pipes for the child, starting at 1 (standard output). */
+/**
+ * Spawns the command chain in a new session. `files` lists the child's descriptors or new pipes,
+ * starting at 1 (standard output).
+ */
 export function execute(
   { words: [shell, ...words], environment }: Chain,
   files: readonly (number | 'pipe')[],
@@ -66,8 +69,8 @@ export async function startFailure(child: ChildProcess): Promise<CodedError> {
 }
 
 /**
- * Must run synchronously after `execute`: until Node reaps the child, /proc still shows it, even
- * after it has exited.
+ * Creates the `InstanceRun` for a newly spawned child. Must be called synchronously after
+ * `execute`, because /proc shows an exited child only until Node reaps it.
  */
 export function runOf(child: ChildProcess, { cgroups, uid }: ProcessScope): InstanceRun {
   const pid = must(child.pid, 'id of a process that runs');
@@ -106,8 +109,9 @@ export function membersOf(
 }
 
 /**
- * An instance with its own user id is identified by that id. The marks in its environment are not
- * trusted, because they may be another instance's.
+ * Whether to trust the marker variables in the environment of this user's processes. A generated
+ * user id is not trusted: the id already identifies its instance, which could forge another
+ * instance's markers.
  */
 export function isTrusted(uid: number): boolean {
   return !isInstanceId(uid);

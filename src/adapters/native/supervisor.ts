@@ -262,8 +262,8 @@ export class NativeRuntime implements Runtime {
   }
 
   /**
-   * Must run synchronously after `spawn`: until Node reaps the child, /proc still shows it, even
-   * after it has exited.
+   * Records a newly spawned child and watches for its exit. Must be called synchronously after
+   * `spawn`, because /proc shows an exited child only until Node reaps it.
    */
   #spawned(
     instance: NativeInstance,
@@ -279,7 +279,10 @@ export class NativeRuntime implements Runtime {
     instance.recordStart(run, endpoints);
   }
 
-  /** Called before the stop is queued. From then on, an exit of the process is not a failure. */
+  /**
+   * Marks the instance as stopping, so that its exit is not reported as a failure. Called before
+   * the stop is queued.
+   */
   #expectEnd(id: string): void {
     const run = this.#instances.get(id)?.run;
     if (run) run.stopRequested = run.exit === null;
@@ -367,7 +370,10 @@ export class NativeRuntime implements Runtime {
     await this.#killer.killStrays(living, cgroups, this.#isolation.strayIds(living));
   }
 
-  /** Timers are active only while instances are running. */
+  /**
+   * Schedules the periodic checks of processes and logs. Their timers are active only while
+   * instances are running.
+   */
   #watch(): void {
     const running = [...this.#instances.values()].filter(
       ({ run }) => run !== null && run.exit === null,

@@ -20,7 +20,10 @@ const locationSchema = z.object({
 
 const usedVolumeSchema = z.object({
   id: z.string().check(z.regex(VOLUME_ID_PATTERN)),
-  /** Changes if the folder is recreated or is on a different file system. */
+  /**
+   * Identifies the volume's folder. It changes if the folder is recreated or is on a different file
+   * system.
+   */
   inode: z.string(),
   /** See `VolumeReport`. Host folders have no folder in the data directory, so `inode` is empty. */
   folders: z.optional(z.array(z.string())),
@@ -40,8 +43,9 @@ export class UsedVolumes {
   }
 
   /**
-   * By name, such as `db/data`. A damaged document counts as empty: the ids in the assignments
-   * still protect the volumes. Rejects with a CodedError if the disk fails.
+   * Returns the used volumes by name, such as `db/data`. A damaged document is treated as empty,
+   * because the volume ids in the assignments still protect the volumes. Rejects with a CodedError
+   * if the disk fails.
    */
   async read(): Promise<Map<string, UsedVolume>> {
     if (this.#volumes) return this.#volumes;
@@ -50,7 +54,7 @@ export class UsedVolumes {
     return this.#volumes;
   }
 
-  /** Forgets the volume if `used` is undefined. */
+  /** Updates the entry for a volume, or removes it if `used` is undefined. */
   async set(volume: string, used: UsedVolume | undefined): Promise<void> {
     const volumes = await this.read();
     if (isEqual(volumes.get(volume), used)) return;

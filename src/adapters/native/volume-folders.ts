@@ -45,8 +45,8 @@ export class FileVolumeFolders implements VolumeFolders {
   readonly #queue = new KeyedQueue();
 
   /**
-   * `openStore`: opens a store of durable files in a directory. `dataDirectory`: the node's data
-   * directory.
+   * `openStore` opens a store of durable files in a given directory. `dataDirectory` is the node's
+   * data directory.
    */
   constructor(openStore: (directory: string) => Store, dataDirectory: string) {
     this.#directory = join(dataDirectory, 'volumes');
@@ -132,7 +132,7 @@ export class FileVolumeFolders implements VolumeFolders {
     });
   }
 
-  /** `volume`: such as `db/data`. Rejects with a CodedError. */
+  /** Runs `action` in the queue of a volume, such as `db/data`. Rejects with a CodedError. */
   async #run<T>(volume: string, action: (volume: string) => Promise<T>): Promise<T> {
     try {
       return await this.#queue.run(volume, () => action(volume));
@@ -152,7 +152,10 @@ export class FileVolumeFolders implements VolumeFolders {
     throw new CodedError('volume_missing', `${problem}; ${describeRemedy(service, name)}`);
   }
 
-  /** volumes/no-empty-host-folder. Rejects with `volume_missing`. */
+  /**
+   * Rejects with `volume_missing` if a host folder that the service has used has lost its files
+   * (volumes/no-empty-host-folder).
+   */
   async #requireHostFolders(volume: string, assignment: Assignment): Promise<void> {
     const used = (await this.#used.read()).get(volume);
     if (!used || isLossAccepted(used, assignment)) return;
@@ -185,7 +188,10 @@ export class FileVolumeFolders implements VolumeFolders {
     return { name, id, state: problems.length > 0 ? 'missing' : 'present', folders };
   }
 
-  /** Returns null for an unused folder without data, such as one left by a failed start. */
+  /**
+   * Builds the report on one volume. Returns null for an unused folder without data, such as one
+   * left by a failed start.
+   */
   async #report(name: string, used: UsedVolume | undefined): Promise<VolumeReport | null> {
     if (isHostFolders(name)) return await this.#reportHostFolders(name);
     const { folder, id } = await this.#inspect(name, used);
@@ -202,7 +208,8 @@ export class FileVolumeFolders implements VolumeFolders {
     const id = await this.#readId(volume);
     const inode = await inodeOf(path);
     if (inode === null) return { id, folder: 'absent' };
-    // A program may empty its own folder, and an operator may copy one with its data.
+    // The folder counts as replaced only if it both has a new inode and is empty, because a program
+    // may empty its own folder, and an operator may copy one with its data.
     const isReplaced = used !== undefined && used.inode !== inode && !(await hasFiles(path));
     return { id, folder: isReplaced ? 'replaced' : 'present' };
   }
@@ -251,8 +258,8 @@ function namesIn(directory: string): Promise<readonly string[]> {
 }
 
 /**
- * Includes the creation time, because file systems reuse inode numbers. Null if the path is not a
- * folder.
+ * Returns a folder's identity, or null if the path is not a folder. It combines the inode number
+ * with the creation time, because file systems reuse inode numbers.
  */
 async function inodeOf(path: string): Promise<string | null> {
   try {
@@ -275,7 +282,10 @@ async function makeFolder(path: string): Promise<boolean> {
   }
 }
 
-/** A mount point or a link to another disk stays, as an empty folder for the next volume. */
+/**
+ * Deletes a volume's folder and its data. A mount point or a link to another disk is only emptied,
+ * and stays for the next volume.
+ */
 async function removeData(folder: string): Promise<void> {
   if ((await inodeOf(folder)) === null) return;
   await emptyFolder(folder);

@@ -28,7 +28,10 @@ export async function* readWrittenFile(
   for await (const chunk of createReadStream('', { fd: file })) yield chunk as Buffer;
 }
 
-/** Returns null if the file does not exist, or is not a regular file owned by the instance. */
+/**
+ * Opens a file in the working folder and returns its descriptor. Returns null if the file does not
+ * exist, or is not a regular file owned by the instance.
+ */
 function openWrittenFile(workFolder: string, path: SafePath<'relative'>): number | null {
   const names = partsOf(path);
   const last = names.pop();

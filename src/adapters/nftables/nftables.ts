@@ -18,7 +18,7 @@ import { containerRulesetOf, type Family, type Table, tableOf } from './ruleset.
 const TIMEOUT_MS = 10_000;
 /** Enough for 100,000 rules. */
 const LISTING_BYTES = 16 * 2 ** 20;
-/** Some users have a PATH without the folders for administrators. */
+/** Add the sbin folders, which are missing from some users' PATH. */
 const PATH = `${process.env.PATH ?? ''}:/usr/sbin:/sbin`;
 const ENV = { LC_ALL: 'C', PATH };
 /** One rule of each kind, to test whether the kernel accepts them. */
@@ -42,7 +42,7 @@ export class Nftables implements NetworkRules {
   #written: { readonly tables: readonly Table[]; readonly listing: Promise<string | null> } | null =
     null;
 
-  /** `node`: distinguishes the node from others on the machine. */
+  /** `node` distinguishes this node's table from those of other nodes on the same machine. */
   constructor(node: string) {
     this.#table = `tendril-${node}`;
   }
@@ -71,7 +71,7 @@ export class Nftables implements NetworkRules {
       );
     });
     const tables = all.filter(({ objects }) => objects > 0);
-    // The start of an instance does not wait for the listing.
+    // List the tables in the background, so that starting an instance does not wait for it.
     this.#written = { tables, listing: this.#list(tables).catch(() => null) };
   }
 
@@ -82,7 +82,8 @@ export class Nftables implements NetworkRules {
   }
 
   async lacksDockerRules({ gateway, hasDockerRules }: ContainerBridge): Promise<boolean> {
-    // A rootless or remote engine has its rules elsewhere.
+    // Skip the check for a rootless or remote engine, whose rules are not in this machine's
+    // firewall.
     if (!hasDockerRules || process.getuid?.() !== 0 || !(await isOwnAddress(gateway))) return false;
     // Docker uses iptables on nftables, nftables itself, or the legacy iptables.
     if (await isListed('nft', ['list', 'chain', 'ip', 'nat', 'DOCKER'])) return false;
@@ -135,7 +136,10 @@ export class Nftables implements NetworkRules {
     return run('nft', ['--check', '-f', '-'], tableOf(family, this.#table, SAMPLE).text);
   }
 
-  /** Null if a table is missing, or has more or fewer rules than were written. */
+  /**
+   * Returns the kernel's listing of the tables, or null if a table is missing or has a different
+   * number of rules than were written.
+   */
   async #list(tables: readonly Table[]): Promise<string | null> {
     let listing = '';
     for (const { family, objects } of tables) {
@@ -162,7 +166,10 @@ async function run(program: string, args: readonly string[], input = ''): Promis
   return (await running).stdout;
 }
 
-/** False if the command says that the chain or table does not exist. Rejects on other failures. */
+/**
+ * Runs a command that lists a chain or table, and returns whether it exists. Rejects on any other
+ * failure.
+ */
 async function isListed(program: string, args: readonly string[]): Promise<boolean> {
   try {
     await run(program, args);
@@ -174,8 +181,8 @@ async function isListed(program: string, args: readonly string[]): Promise<boole
 }
 
 /**
- * An engine can be configured with the LAN's router as its gateway, and the router's frames must
- * pass.
+ * Keeps the gateway in the rules only if it is an address of this machine. An engine can be
+ * configured with the LAN's router as its gateway, and the router's frames must not be dropped.
  */
 async function withOwnGateway(rules: InstanceRules): Promise<InstanceRules> {
   const { client, closed } = rules;
@@ -184,7 +191,10 @@ async function withOwnGateway(rules: InstanceRules): Promise<InstanceRules> {
   return { ...rules, client: { address: client.address } };
 }
 
-/** `os.networkInterfaces` omits a bridge until it has noticed its first container. */
+/**
+ * Tests whether `host` is an address of this machine by listening on it. `os.networkInterfaces` is
+ * not enough, because it omits a bridge until its first container is up.
+ */
 function isOwnAddress(host: string): Promise<boolean> {
   return new Promise((resolve) => {
     const server = createServer((socket) => socket.destroy()).on('error', () => resolve(false));

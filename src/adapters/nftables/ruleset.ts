@@ -129,8 +129,9 @@ function closingRules(client: Client, { port, protocol, reach }: ClosedPort): Ru
 }
 
 /**
- * Until the container has rules of its own. They cover its neighbours too, so they drop instead of
- * rejecting: TCP then tries again. Published ports and declared uses are not affected.
+ * Builds temporary rules that protect a starting container until it has its own. They also match
+ * the other containers on its network, so they drop packets instead of rejecting them, which lets
+ * TCP retry. Published ports and declared uses are not affected.
  */
 function startRules(client: Client, { containerPort, protocol, reach }: ClosedPort): Rule[] {
   if ('uid' in client || !client.startsIn || containerPort === undefined) return [];
@@ -154,8 +155,8 @@ function addressRules(client: Client, { containerPort, protocol, reach }: Closed
   const packets = `ip daddr ${client.address} ${protocol} dport ${containerPort} ${TO_LISTENER}`;
   const others: Rule[] = [
     ['guard_routed', `${packets} reject`],
-    // This machine's own frames do not pass through this chain, so these are forged with
-    // CAP_NET_RAW.
+    // Drop bridged frames that claim this machine's address. Its real frames do not pass through
+    // this chain, so these must have been forged with CAP_NET_RAW.
     ['guard_bridged', `ip saddr ${client.gateway} drop`],
     ['guard_bridged', `arp saddr ip ${client.gateway} drop`],
   ];

@@ -16,7 +16,7 @@ const ALGORITHMS = [
   ...['RS', 'PS', 'ES'].flatMap((family) => [256, 384, 512].map((bits) => `${family}${bits}`)),
   ...['EdDSA', 'Ed25519'],
 ];
-/** The clocks of the provider and the orchestrator may differ. */
+/** The tolerated skew between the clocks of the provider and the orchestrator. */
 const CLOCK_TOLERANCE_S = 30;
 const NAME_LENGTH = 128;
 
@@ -35,7 +35,7 @@ export class IdTokens {
     this.#keys = new ProviderKeys(components, settings.issuer);
   }
 
-  /** Never rejects. Get the result from `userOf`. */
+  /** Verifies the token and caches the result, which `userOf` returns. Never rejects. */
   async verify(token: string): Promise<void> {
     const key = keyOf(token);
     try {
@@ -79,8 +79,9 @@ const EXPIRED = 'it has expired';
 const OTHER_CLIENT = 'the ID token is for a different client';
 
 /**
- * Uses only a verified email address or the subject, because users can often choose their own user
- * name and an unverified address.
+ * Returns the user's name: the email address if it is verified, and otherwise the subject. Other
+ * claims are not trusted, because users can often choose their own user name or an unverified
+ * address.
  */
 function nameOf({ email, email_verified: isVerified, sub }: JWTPayload): string {
   const name = typeof email === 'string' && isVerified === true ? email : String(sub);

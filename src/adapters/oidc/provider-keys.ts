@@ -36,11 +36,15 @@ export class ProviderKeys {
     this.#issuer = issuer;
   }
 
-  /** Rejects with `provider_failed`, or with an error of jose. */
+  /**
+   * Returns the public key for a token's header. Rejects with `provider_failed`, or with an error
+   * from the jose library.
+   */
   async find(header: JWSHeaderParameters) {
     if (this.#components.clock.elapsedMs() - this.#fetchedMs >= limits.oidcKeysMs) {
       const refreshed = this.#refresh();
-      // A provider that hangs must not delay each request.
+      // Wait for the refresh only if the last one succeeded, so that a hanging provider does not
+      // delay every request.
       if (this.#failure === null) await refreshed;
     }
     try {

@@ -7,7 +7,10 @@ import type { DiskUse } from '../../core/model/messages/disk-use.ts';
 import { overlaps } from '../../core/model/spec/host-folders.ts';
 import type { WritablePlace } from '../../ports/runtime.ts';
 
-/** Relative paths begin at `directory`, the data directory. */
+/**
+ * Adds up the disk usage of the folders in `places`. Relative paths are resolved against
+ * `directory`, the data directory.
+ */
 export async function measurePlaces(
   directory: string,
   places: readonly WritablePlace[],
@@ -20,15 +23,17 @@ export async function measurePlaces(
     if (place.isHostFolder && (found?.dev !== dev || overlaps(path, resolve(directory)))) continue;
     const bytes = place.bytes ?? (found ? await measureFolder(path) : 0);
     use.bytes += bytes;
-    // This user may not be allowed to read the folders of a container engine.
+    // Count a folder that cannot be inspected as local, because this user may not be allowed to
+    // read a container engine's folders.
     if ((found?.dev ?? dev) === dev) use.localBytes += bytes;
   }
   return use;
 }
 
 /**
- * du(1) follows no links and stays on one file system, and a huge folder does not block this
- * process. It exits with 1 if a file disappears meanwhile, but still prints the sum.
+ * Measures a folder with du(1), which follows no links, stays on one file system, and keeps a huge
+ * folder from blocking this process. du exits with 1 if a file disappears during the scan, but
+ * still prints the total.
  */
 function measureFolder(path: string): Promise<number> {
   return new Promise((done, fail) => {

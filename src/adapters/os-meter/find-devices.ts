@@ -6,7 +6,9 @@ import { readField } from '../../formats/proc-fields.ts';
 import type { Device } from '../../ports/devices.ts';
 import { namesIn, targetOf, textOf } from './system-files.ts';
 
-/** The returned devices may have no file in /dev, for example inside a container. */
+/**
+ * Lists the machine's devices. A device may have no file in /dev, for example inside a container.
+ */
 export function findDevices(root: string): Device[] {
   return [...findGpus(root), ...findCameras(root), ...findSerialPorts(root), ...findSticks(root)];
 }
@@ -35,7 +37,10 @@ function findGpus(root: string): Device[] {
 /** The video encoders, decoders and image processors of a system on a chip are not cameras. */
 const VIDEO_PROCESSOR = /codec|isp|dec|enc|rpivid|m2m|rga/i;
 
-/** A webcam has several files: the first for pictures, the others for their metadata. */
+/**
+ * Lists the cameras. A webcam has several device files: the first delivers the video, and the
+ * others its metadata.
+ */
 function findCameras(root: string): Device[] {
   const folder = join(root, 'sys/class/video4linux');
   const cameras = new Map<string, Device>();
@@ -50,14 +55,18 @@ function findCameras(root: string): Device[] {
   return [...cameras.values()];
 }
 
-/** USB adapters come first, because many boards have a built-in port with nothing attached. */
+/**
+ * Lists the serial ports. USB adapters come first, because many boards have a built-in port with
+ * nothing attached.
+ */
 function findSerialPorts(root: string): Device[] {
   const folder = join(root, 'sys/class/tty');
   const consoles = textOf(join(folder, 'console/active')).split(' ');
   const [adapters, builtIn]: [Device[], Device[]] = [[], []];
   for (const name of namesIn(folder)) {
     const hardware = join(folder, name, 'device');
-    // Virtual terminals have no hardware. Type 0 is a port that the kernel only reserves.
+    // Skip virtual terminals, which have no hardware, and ports of type 0, which the kernel has
+    // only reserved.
     if (!existsSync(hardware) || textOf(join(folder, name, 'type')) === '0') continue;
     if (consoles.includes(name)) continue;
     const path = join(root, 'dev', name);
@@ -71,8 +80,8 @@ function findSerialPorts(root: string): Device[] {
 const STICK_DRIVERS = ['', 'usbfs', 'usb-storage', 'uas'];
 
 /**
- * Excludes the devices that the machine itself uses: hubs, keyboards, network adapters and mounted
- * disks.
+ * Lists the USB sticks, excluding devices that the machine itself uses: hubs, keyboards, network
+ * adapters and mounted disks.
  */
 function findSticks(root: string): Device[] {
   const folder = join(root, 'sys/bus/usb/devices');
@@ -99,7 +108,10 @@ function disksOf(root: string, interfaces: readonly string[]): string[] {
   });
 }
 
-/** open(2): `O_EXCL` fails if a partition is mounted, or is swap, or belongs to a volume group. */
+/**
+ * Tests whether a disk is in use by opening it with `O_EXCL`, which fails if a partition is
+ * mounted, is used as swap, or belongs to a volume group (open(2)).
+ */
 function isDiskInUse(path: string): boolean {
   try {
     closeSync(openSync(path, constants.O_RDONLY | constants.O_EXCL | constants.O_NONBLOCK));

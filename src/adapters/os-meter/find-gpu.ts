@@ -4,14 +4,20 @@ import { join } from 'node:path';
 import type { GpuVendor } from '../../ports/meter.ts';
 import { namesIn, textOf } from './system-files.ts';
 
-/** By PCI vendor id. If a machine has GPUs of several vendors, the first one wins. */
+/**
+ * GPU vendors by PCI vendor id. If a machine has GPUs from several vendors, the first in this list
+ * wins.
+ */
 const VENDORS: readonly (readonly [id: string, vendor: GpuVendor])[] = [
   ['0x10de', 'nvidia'],
   ['0x1002', 'amd'],
   ['0x8086', 'intel'],
 ];
 
-/** Only GPUs with a driver count, because programs cannot use the others. */
+/**
+ * Returns the vendor of the machine's GPU, or null if it has none. GPUs without a driver are
+ * ignored, because programs cannot use them.
+ */
 export function findGpu(root = '/'): GpuVendor | null {
   const at = (...path: string[]) => join(root, ...path);
   if (namesIn(at('proc/driver/nvidia/gpus')).length > 0) return 'nvidia';

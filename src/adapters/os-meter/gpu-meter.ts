@@ -30,7 +30,10 @@ export class GpuMeter {
   }
 }
 
-/** `output`: a line with a percentage for each GPU, or with `[N/A]`. */
+/**
+ * Parses the mean GPU utilisation from the output of `nvidia-smi`, which has one line per GPU with
+ * a percentage or `[N/A]`.
+ */
 export function gpuUseIn(output: string): number | null {
   const percents = output
     .split('\n')

@@ -6,7 +6,10 @@ import type { Device, DeviceFile, MachineDevices } from '../../ports/devices.ts'
 import { findDevices } from './find-devices.ts';
 import { namesIn, targetOf } from './system-files.ts';
 
-/** From `tendril up --device KIND=PATH`. The path may be a link, and may be missing for a time. */
+/**
+ * A device that the operator named with `tendril up --device KIND=PATH`. The path may be a link,
+ * and may be temporarily missing.
+ */
 export interface NamedDevice {
   readonly kind: string;
   readonly path: string;
@@ -23,7 +26,7 @@ export class OsDevices implements MachineDevices {
    */
   #isSettled = false;
 
-  /** `root`: the folder with `dev`, `sys` and `proc`. */
+  /** `root` is the folder that contains `dev`, `sys` and `proc`. */
   constructor(named: readonly NamedDevice[], root = '/') {
     this.#named = named;
     this.#root = root;

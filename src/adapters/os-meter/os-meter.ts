@@ -32,7 +32,7 @@ export const CPU_ONLY: LoadWeights = { cpu: 1, memory: 0 };
 
 const NONE: CpuTimes = { busyTicks: 0, totalTicks: 0 };
 
-/** The names of Docker and OCI images (GOARCH) that differ from Node's. */
+/** Maps Node's architecture names to those of Docker and OCI images (GOARCH), where they differ. */
 const ARCHITECTURES: Readonly<Record<string, string>> = {
   x64: 'amd64',
   ia32: '386',
@@ -43,9 +43,9 @@ export interface OsMeterInit {
   /** The measured disk is the file system that contains this directory. */
   readonly directory: string;
   readonly load?: LoadWeights | undefined;
-  /** If set, its figures replace the machine's own. */
+  /** If set, the load is read from this file instead of being measured. */
   readonly loadFile?: LoadFile | undefined;
-  /** Where the machine is, if it moves. */
+  /** The source of the machine's position, if the machine moves. */
   readonly positionFile?: PositionFile | undefined;
 }
 
@@ -73,7 +73,8 @@ export class OsMeter implements Meter {
       architecture: this.#file?.read().architecture ?? ARCHITECTURES[process.arch] ?? process.arch,
       cores: availableParallelism(),
       memoryBytes: usableMemoryBytes(totalmem(), process.constrainedMemory()),
-      // The free space, because space that other programs use cannot be promised.
+      // Report the free space as the capacity, because space that other programs occupy is not
+      // available to instances.
       diskBytes: disk.bavail * disk.bsize,
       hostname: hostname(),
       os: process.platform,
@@ -141,8 +142,8 @@ export class OsMeter implements Meter {
 }
 
 /**
- * `constrainedBytes` is the control group's limit: 0 if unknown, and more than the machine's memory
- * if there is no limit.
+ * Returns the machine's memory, capped by the control group's limit. `constrainedBytes` is that
+ * limit: 0 if it is unknown, and more than the machine's memory if there is none.
  */
 export function usableMemoryBytes(totalBytes: number, constrainedBytes: number): number {
   return constrainedBytes > 0 ? Math.min(totalBytes, constrainedBytes) : totalBytes;
@@ -156,7 +157,7 @@ export function parseCpuTimes(stat: string): CpuTimes {
   const [, ...fields] = stat.slice(0, stat.indexOf('\n')).split(/ +/);
   const ticks = fields.slice(0, 8).map(Number);
   const totalTicks = ticks.reduce((sum, each) => sum + each, 0);
-  // During iowait other programs can use the core.
+  // Count iowait as idle time, because other programs can use the core during it.
   return { totalTicks, busyTicks: totalTicks - (ticks[3] ?? 0) - (ticks[4] ?? 0) };
 }
 
@@ -164,7 +165,7 @@ export function parseCpuTimes(stat: string): CpuTimes {
 export function loadBetween(before: CpuTimes, after: CpuTimes): number {
   const totalTicks = after.totalTicks - before.totalTicks;
   if (totalTicks <= 0) return 0;
-  // iowait may decrease (proc(5)), and the result may then be out of range.
+  // Clamp the result, because the iowait counter can decrease (proc(5)).
   return Math.min(1, Math.max(0, (after.busyTicks - before.busyTicks) / totalTicks));
 }
 

@@ -1,7 +1,7 @@
 /** Reads /proc and /sys, where a missing file means that the machine lacks something. */
 import { readdirSync, readFileSync, realpathSync } from 'node:fs';
 
-/** `video2` comes before `video10`. */
+/** Lists a folder's entries in numeric order, so that `video2` comes before `video10`. */
 export function namesIn(folder: string): readonly string[] {
   try {
     return readdirSync(folder).sort((a, b) => a.length - b.length || (a < b ? -1 : 1));

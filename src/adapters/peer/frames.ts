@@ -147,10 +147,11 @@ export function encodeFrame(message: PeerMessage): Uint8Array {
   return writer.done();
 }
 
-/** Returns null for bytes that no replica would send. */
+/** Decodes a frame. Returns null if it is not a valid message. */
 export function decodeFrame(frame: Uint8Array): PeerMessage | null {
   if (frame.length > limits.peerFrameBytes) return null;
-  // frames/no-shared-memory: a copy, so that a small entry does not keep the socket's buffer
+  // Copy the frame, so that a small entry does not keep the socket's whole buffer in memory
+  // (frames/no-shared-memory).
   const reader = new ByteReader(new Uint8Array(frame));
   const type = TYPES[reader.byte()];
   if (type === undefined) return null;

@@ -10,9 +10,12 @@ const PATH = '/peer';
 /** Change this name whenever the frame layout changes, so that replicas detect the difference. */
 export const PROTOCOL = 'tendril-peer-1';
 export const DIAL_HEADER = 'tendril-dial';
-/** The id of the relay. */
+/** The header that carries the id of the relaying replica. */
 export const RELAY_HEADER = 'tendril-relay';
-/** Announces that the dialling replica also dials streams back on request. */
+/**
+ * With this header, the dialling replica announces that it can dial back when asked to open a
+ * relayed stream.
+ */
 export const BACK_HEADER = 'tendril-dials-back';
 export const DIAL_TIMEOUT_MS = 10_000;
 
@@ -30,7 +33,10 @@ export interface PeerDialInit {
   readonly tls: (peer: ReplicaId) => PeerTls;
 }
 
-/** `onReached` is called when the peer's machine, or the relay's, has responded. */
+/**
+ * Opens a WebSocket to a peer. Calls `onReached` once the peer's machine, or the relay's, has
+ * responded.
+ */
 export function openPeerWebSocket(
   { to, relay, number, tls }: PeerDialInit,
   onReached: () => void = () => undefined,

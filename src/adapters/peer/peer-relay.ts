@@ -23,11 +23,14 @@ export const RELAY_PATH = '/peer/';
 const PROTOCOL = 'tendril-peer-relay';
 const ACCEPTED = `HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: ${PROTOCOL}\r\n\r\n`;
 const CONNECT_TIMEOUT_MS = 5_000;
-/** Longer, because the relay has to connect first. */
+/**
+ * Longer than the connect timeout, because the relay has to connect to the target before it
+ * responds.
+ */
 const RESPONSE_TIMEOUT_MS = 8_000;
 /**
- * If a machine is lost, the link is closed on both sides (peer-socket/tcp-keep-alive in
- * peer-socket.ts).
+ * The TCP keep-alive delay. Keep-alive closes the link on both sides if a machine is lost
+ * (peer-socket/tcp-keep-alive in peer-socket.ts).
  */
 const KEEPALIVE_MS = 20_000;
 
@@ -49,7 +52,10 @@ export async function openRelayed({ url, tls }: RelayAddress, to: ReplicaId): Pr
   throw new Error(`the relay responded with status ${response.statusCode}`);
 }
 
-/** Sends HTTP requests to a replica through a relay. `tls`: the options for the target replica. */
+/**
+ * Sends HTTP requests to a replica through a relay. `tls` holds the TLS options for the target
+ * replica.
+ */
 export class RelayAgent extends Agent {
   readonly #open: () => Promise<Duplex>;
   readonly #tls: ConnectionOptions;
@@ -77,7 +83,10 @@ export interface RelayRequest {
 }
 
 export class PeerRelay {
-  /** Requests whose other end has been asked to dial back, by `from to`. */
+  /**
+   * The requests that are waiting for their target replica to dial back, keyed by the string
+   * `<from> <to>`.
+   */
   readonly #waiting = new Map<string, RelayRequest[]>();
   #links = 0;
 
@@ -146,7 +155,9 @@ export class PeerRelay {
     return true;
   }
 
-  /** Removes this request, or the first one. */
+  /**
+   * Removes and returns the waiting request `wanted` or, by default, the oldest one under `key`.
+   */
   #take(key: string, wanted?: RelayRequest): RelayRequest | undefined {
     const requests = this.#waiting.get(key) ?? [];
     const taken = wanted ?? requests[0];

@@ -30,7 +30,10 @@ export interface PeerSocketEvents {
   /** Handles a text message. Returns false if it is invalid. */
   asked(text: string): boolean;
   received(frame: Uint8Array): void;
-  /** `reason` is for the log. `silentMs`: how long the peer has been silent. */
+  /**
+   * Called when the connection has closed. `reason` is for the log, and `silentMs` is how long the
+   * peer had been silent.
+   */
   ended(reason: string, silentMs: number): void;
 }
 
@@ -51,7 +54,10 @@ export class PeerSocket {
   readonly #events: PeerSocketEvents;
   readonly #patienceMs: number;
   #isEnded = false;
-  /** When the oldest frame was sent that no sign of life has followed yet. */
+  /**
+   * The time at which the oldest unanswered frame was sent, or null if the peer has shown a sign of
+   * life since the last one.
+   */
   #unansweredSinceMs: number | null = null;
   #cancelTimer: (() => void) | null = null;
   #isPinged = false;
@@ -68,8 +74,8 @@ export class PeerSocket {
     this.#webSocket = webSocket;
     this.#events = events;
     this.#patienceMs = patienceMs;
-    // Heartbeats and acknowledgements are some thirty bytes. They must not wait for the
-    // acknowledgement of earlier packets.
+    // Disable Nagle's algorithm, so that heartbeats and acknowledgements, which are only about 30
+    // bytes, are not held back until earlier packets are acknowledged.
     socket?.setNoDelay();
     socket?.setKeepAlive(true, KEEPALIVE_MS);
     webSocket.on('message', (data, isBinary) => {
@@ -87,7 +93,7 @@ export class PeerSocket {
     webSocket.on('error', (error) => this.#ended(error.message));
   }
 
-  /** Drops the frame if too many bytes are queued (peer-link/bounded-queue). */
+  /** Sends a frame, or drops it if too many bytes are already queued (peer-link/bounded-queue). */
   send(frame: Uint8Array): void {
     const webSocket = this.#webSocket;
     if (this.#isEnded || webSocket.bufferedAmount + frame.length > limits.peerOutgoingBytes) return;

@@ -40,7 +40,10 @@ import { openRelayed, PeerRelay, RELAY_PATH, type RelayRequest } from './peer-re
 import { closeWithError, PeerSocket } from './peer-socket.ts';
 
 const WELCOME = 'welcome';
-/** Followed by the id of the replica that wants the stream. */
+/**
+ * The prefix of a relay's request to dial back. It is followed by the id of the replica that wants
+ * the stream.
+ */
 const DIAL_BACK = 'dial back ';
 const PAUSES_MS = [100, 200, 400, 1_000, 2_000, 4_000, 8_000] as const;
 /** The replica with the greater id dials this much later, so two connections at once are rare. */
@@ -69,9 +72,7 @@ export interface WebSocketPeerLinkComponents {
 export interface WebSocketPeerLinkInit {
   /** The id of this replica. */
   readonly id: ReplicaId;
-  /**
-   * Called for every dial (peer-link/members-only).
-   */
+  /** Returns the TLS options for a peer. Called for every dial (peer-link/members-only). */
   readonly tls: (peer: ReplicaId) => PeerTls;
   /**
    * After this much silence a peer is pinged. Also the interval at which the direct route is
@@ -92,7 +93,7 @@ interface PeerState {
   socket: PeerSocket | null;
   /** Null if `socket` is a direct connection. */
   relay: ReplicaId | null;
-  /** Whether the peer dialled `socket` and dials streams back. */
+  /** Whether the peer opened `socket` and announced that it can dial back for relayed streams. */
   dialsBack: boolean;
   connectedAtMs: number;
   readonly dialRoute: DialRoute;
@@ -392,7 +393,7 @@ export class WebSocketPeerLink implements PeerLink {
       const [, seen] = /^conflict ([0-9]+)$/.exec(reason.toString()) ?? [];
       peer.lastDialNumber = Math.max(peer.lastDialNumber, parseDialNumber(seen) ?? 0);
       const text = reason.length > 0 ? `refused: ${code} ${reason}` : problem;
-      // A relay is only one of several attempts, so log only the problem of the direct route.
+      // Log only failures of the direct route, because a relay is just one of several fallbacks.
       this.#failed(peer, relay === null ? text : null);
     };
     webSocket.once('close', failed);
@@ -422,7 +423,10 @@ export class WebSocketPeerLink implements PeerLink {
     peer.socket = null;
   }
 
-  /** peer-link/no-reentry: defers the event, and keeps the order. */
+  /**
+   * Delivers an event to the listener asynchronously, preserving the order of events
+   * (peer-link/no-reentry).
+   */
   #notify(event: (listener: PeerListener) => void): void {
     queueMicrotask(() => {
       if (this.#listener !== null) event(this.#listener);

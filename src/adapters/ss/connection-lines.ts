@@ -7,7 +7,7 @@ export interface Connection {
   readonly address: string;
   /** Distinguishes this connection from other open ones. */
   readonly id: string;
-  /** Undefined until it has been measured. */
+  /** The round-trip time, or undefined until it has been measured. */
   readonly latencyMs: number | undefined;
   /** Whenever this grows, the round trip has been measured again. */
   readonly bytesAcknowledged: number;
@@ -21,7 +21,10 @@ export interface Connection {
 const LINES =
   /^(?:[A-Z][\w-]* +)?\d+ +\d+ +\S+:(\d+) +\[?(?:::ffff:(?=\d+\.))?([^\s\]%]+)(?:[\]%]\S*)?:(\d+)\s(?:.*? rtt:([\d.e+-]+)\/)?(?:.*? bytes_acked:(\d+))?/gm;
 
-/** Skips other lines, such as those of sockets that were listening. */
+/**
+ * Parses the connections in the output of `ss`. Skips other lines, such as those for listening
+ * sockets.
+ */
 export function readConnections(text: string): readonly Connection[] {
   return Array.from(text.matchAll(LINES), ([, port, peer = '', peerPort, latency, bytes = '0']) => {
     const id = `${peer} ${peerPort} ${port}`;

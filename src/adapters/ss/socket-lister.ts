@@ -11,9 +11,10 @@ import { SerialQueue } from '../../async/serial-queue.ts';
 import { type Connection, readConnections } from './connection-lines.ts';
 
 /**
- * `ss -E` is ready when its netlink socket (protocol 4) has joined a group. /proc/net/netlink shows
- * protocol, process and groups. It ends when it has lost an event, so it may have to start again.
- * Older versions of ss do not flush their output, so stdbuf does it.
+ * The script that the shell runs. It follows closing connections with `ss -E`, which is ready once
+ * /proc/net/netlink shows that its netlink socket (protocol 4) has joined a group. `ss -E` exits if
+ * it loses an event, so the script restarts it when needed. stdbuf flushes the output, because
+ * older versions of ss do not.
  */
 const SCRIPT = `
 follow() {
@@ -49,7 +50,7 @@ export class SocketLister {
   readonly #queue = new SerialQueue();
   #shell: Shell | null = null;
 
-  /** `enter`: a command prefix that runs the command in the namespace. */
+  /** `enter` is a command prefix that runs a command in the network namespace. */
   constructor(enter: readonly string[], onClosed: ConnectionListener) {
     this.#command = [...enter, 'sh', '-c', SCRIPT];
     this.#onClosed = onClosed;
@@ -104,11 +105,12 @@ export class SocketLister {
       }),
       onResponse: () => undefined,
     };
-    // If only the shell was killed, the long-running `ss` would keep these streams open.
+    // Close the streams when the shell exits. If only the shell was killed, the long-running `ss`
+    // would keep them open.
     child.once('exit', (_, signal) => {
       if (signal !== null) for (const stream of child.stdio) stream?.destroy();
     });
-    // The shell may exit before it has read a request.
+    // Ignore write errors, because the shell may exit before it reads a request.
     child.stdin.on('error', () => undefined);
     onLines(child.stdout, (lines) => shell.onResponse(lines));
     onLines(child.stderr, (lines) => {

@@ -34,7 +34,7 @@ interface ListedConnection {
 interface Namespace {
   readonly name: string;
   readonly lister: SocketLister;
-  /** The next listing of its connections, which has not begun yet. */
+  /** The queued listing of this namespace's connections, or null if none is waiting to start. */
   next: Promise<void> | null;
   listings: number;
 }
@@ -43,7 +43,10 @@ export class SsLatencyProbe implements LatencyProbe {
   readonly #namespaces = new Map<string, Namespace>();
   readonly #watched = new Map<string, Watched>();
 
-  /** Rejects if `ss` does not work here. Only instances with their own network need root. */
+  /**
+   * Creates the probe, or rejects if `ss` does not work on this machine. Root is needed only to
+   * measure instances that have their own network.
+   */
   static async open(): Promise<SsLatencyProbe> {
     const trial = new SocketLister([], () => undefined);
     await trial.list([1], () => undefined);

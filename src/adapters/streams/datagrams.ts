@@ -23,7 +23,7 @@ class DatagramStream extends Duplex {
     this.#idle = setTimeout(() => this.destroy(), limits.datagramIdleMs).unref();
   }
 
-  /** Drops the datagram if too many are queued, as any full queue on its path would. */
+  /** Queues a received datagram for reading. Drops it if the queue is full, as a router would. */
   received(datagram: Uint8Array): void {
     this.#idle.refresh();
     if (this.readableLength > limits.datagramQueueBytes || this.destroyed) return;
@@ -65,7 +65,10 @@ export function dialUdp(port: number): Duplex {
   return stream;
 }
 
-/** `accept` gets a stream for each client. Rejects with `port_in_use`. */
+/**
+ * Listens on a UDP port, and calls `accept` with a stream for each new client. Rejects with
+ * `port_in_use`.
+ */
 export async function listenToDatagrams(
   { host, port }: { readonly host: string; readonly port: number },
   accept: (stream: Duplex) => void,
@@ -90,7 +93,7 @@ export async function listenToDatagrams(
   };
 }
 
-/** Returns null if there are too many clients. */
+/** Creates the stream for a new client. Returns null if there are too many clients. */
 function open(
   socket: Socket,
   clients: Map<string, DatagramStream>,

@@ -20,8 +20,8 @@ export const STREAMS_PATH = '/v1/streams/';
 export const REPLICA_STREAMS_PATH = '/v1/replicas/streams/';
 
 /**
- * `parentUrl`: `https://host:7443`. Rejects with `unreachable` if the connection fails or is
- * refused.
+ * Opens the stream `id` that the parent has requested. `parentUrl` has the form
+ * `https://host:7443`. Rejects with `unreachable` if the connection fails or is refused.
  */
 export function dialBack(parentUrl: string, id: string, tls: ConnectionOptions): Promise<Duplex> {
   return openStream(new URL(STREAMS_PATH + id, parentUrl), tls);

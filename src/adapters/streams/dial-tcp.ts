@@ -3,7 +3,7 @@ import { limits } from '../../core/base/limits/limits.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { dial } from '../../io/dial.ts';
 
-/** Rejects with `unreachable`. */
+/** Opens a TCP connection. Rejects with `unreachable`. */
 export function dialTcp(host: string, port: number): Promise<Socket> {
   return new Promise((resolve, reject) => {
     const socket = dial({ host, port, allowHalfOpen: true, noDelay: true });

@@ -12,7 +12,10 @@ import {
   resizeWindows,
 } from '../../services/connections/core/receive-windows.ts';
 
-/** The largest write. A WebSocket sends each as one message, and messages have a limit. */
+/**
+ * The maximum size of one write. A WebSocket sends each write as one message, and messages are
+ * limited in size.
+ */
 const WRITE_BYTES = 256 * 1024;
 const CHECK_MS = 5_000;
 /**
@@ -21,7 +24,7 @@ const CHECK_MS = 5_000;
 const READING_TURNS = 3;
 
 export class FlowControl extends Duplex {
-  /** Grows as long as the other end sends anything. */
+  /** The total number of bytes received. It grows as long as the other end is sending. */
   receivedBytes = 0;
   /**
    * Whether the connection has closed. Streams that have received all their data can still be read.
@@ -50,7 +53,10 @@ export class FlowControl extends Duplex {
     return this.#windows === FIRST_WINDOWS ? null : this.#windows.baseRoundTripMs;
   }
 
-  /** Call it before the first stream opens, so that the first ping finds empty queues. */
+  /**
+   * Starts managing the session's windows and watching for a dead link. Call it before the first
+   * stream opens, so that the first ping is not delayed by queued data.
+   */
   control(session: Http2Session): void {
     this.#session = session;
     this.#sample(session);
@@ -78,12 +84,13 @@ export class FlowControl extends Duplex {
   }
 
   /**
-   * HTTP/2 writes each frame's header and data separately, and each write would cost a system call.
+   * Combines several pieces into one write. HTTP/2 writes each frame's header and data separately,
+   * and each write would cost a system call.
    */
   override _writev(pieces: { chunk: Buffer }[], done: (error?: Error | null) => void): void {
     const bytes = Buffer.concat(pieces.map(({ chunk }) => chunk));
-    // A write to TLS can deliver received data synchronously, and Node.js aborts the process if a
-    // session receives data during its own write.
+    // Defer the write, because writing to TLS can deliver received data synchronously, and Node.js
+    // aborts the process if a session receives data during its own write.
     setImmediate(() => this.#send(bytes, done));
   }
 
@@ -98,8 +105,8 @@ export class FlowControl extends Duplex {
   }
 
   /**
-   * Does not signal end of input to the session, because Node.js would throw at the session's next
-   * write.
+   * Handles the close of the connection. It does not signal end of input to the session, because
+   * Node.js would then throw at the session's next write.
    */
   #disconnect(): void {
     if (this.isDisconnected) return;
@@ -148,7 +155,10 @@ export class FlowControl extends Duplex {
     if (this.destroyed) clearInterval(timer);
   }
 
-  /** The connection reports its errors as events. */
+  /**
+   * Writes `bytes` to the connection in chunks. `done` never gets an error, because the connection
+   * reports errors as events.
+   */
   #send(bytes: Buffer, done: () => void): void {
     if (this.isDisconnected) {
       done();
@@ -161,7 +171,10 @@ export class FlowControl extends Duplex {
     this.#connection.write(rest, () => this.#written());
   }
 
-  /** A closed connection may never finish its last write. */
+  /**
+   * Completes the pending write. Also called on disconnect, because a closed connection may never
+   * finish its last write.
+   */
   #written(): void {
     const done = this.#writeDone;
     this.#writeDone = null;

@@ -2,8 +2,8 @@ import { Socket } from 'node:net';
 import { type Duplex, finished } from 'node:stream';
 
 /**
- * By default a Node.js stream applies back-pressure at 16 KiB, so each frame of a tunnel would be
- * written separately.
+ * How much data may be buffered before back-pressure applies. With Node's default of 16 KiB, each
+ * frame of a tunnel would be written separately.
  */
 const WAITING_BYTES = 256 * 1024;
 
@@ -28,7 +28,8 @@ export function join(one: Duplex, other: Duplex, ended: () => void = () => undef
       if (!to.write(bytes) && to.writableLength > WAITING_BYTES) from.pause();
     });
     to.on('drain', () => from.resume());
-    // A stream of a tunnel also ends when its tunnel breaks.
+    // A tunnel's stream also emits `end` when the tunnel breaks, so check for a reset before
+    // passing on a clean end.
     const end = () => (isReset(from) ? finish(new Error('reset')) : to.end());
     if (from.readableEnded) end();
     else from.once('end', end);
@@ -40,7 +41,10 @@ function isReset(stream: Duplex): boolean {
   return 'rstCode' in stream && Boolean(stream.rstCode);
 }
 
-/** The program at the other end has to learn that its data may be incomplete. */
+/**
+ * Closes the stream with a reset where possible, so that the program at the other end learns that
+ * its data may be incomplete.
+ */
 function abort(stream: Duplex, error: Error): void {
   const isTcp =
     stream instanceof Socket && !('encrypted' in stream) && stream.remotePort !== undefined;

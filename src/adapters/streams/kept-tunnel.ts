@@ -22,7 +22,7 @@ export class KeptTunnel {
     return this.#present;
   }
 
-  /** Existing streams continue. */
+  /** Closes the current tunnel gracefully, letting its existing streams finish. */
   end(): void {
     this.#present?.then(
       (tunnel) => tunnel.end(),

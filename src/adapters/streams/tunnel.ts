@@ -23,7 +23,7 @@ import { FlowControl } from './flow-control.ts';
 
 const PROTOCOL = 'tendril-tunnel';
 
-/** The code of the `CodedError` with which a stream is refused. */
+/** The header that carries the code of the `CodedError` with which a stream is refused. */
 const CODE_HEADER = 'tendril-error';
 /** The reason for the refusal, URL-encoded. */
 const PROBLEM_HEADER = 'tendril-problem';
@@ -55,7 +55,7 @@ export class Tunnel {
   #responseTimer: NodeJS.Timeout | null = null;
   #resets = { count: 0, atMs: 0 };
 
-  /** `connection`: a connection on which the other end has called `serveTunnel`. */
+  /** The other end of `connection` must have called `serveTunnel`. */
   constructor(connection: Duplex) {
     const flow = new FlowControl(connection);
     this.#flow = flow;
@@ -95,7 +95,10 @@ export class Tunnel {
     return this.#session.closed || this.#session.destroyed || this.#flow.isDisconnected;
   }
 
-  /** Rejects with a `CodedError`, which may come from the other end. */
+  /**
+   * Opens a stream through the tunnel. Rejects with a `CodedError`, which may come from the other
+   * end.
+   */
   open(
     headers: OutgoingHttpHeaders,
     timeoutMs: number = limits.tunnelOpenMs,
@@ -155,8 +158,8 @@ export class Tunnel {
   }
 
   /**
-   * A cut link produces no error, so if the other end sends nothing, new streams must use another
-   * tunnel. Existing streams continue, because the link may come back.
+   * Stops using the tunnel for new streams if the other end stays silent, because a cut link
+   * produces no error. Existing streams continue, because the link may come back.
    */
   #endIfSilent(): void {
     if (this.#responseTimer !== null) return;
@@ -176,7 +179,10 @@ function codeIn(headers: IncomingHttpHeaders): ErrorCode {
   return FINAL_REFUSALS.find((code) => code === headers[CODE_HEADER]) ?? 'unavailable';
 }
 
-/** The other end may be hostile, and an exception here would crash the process. */
+/**
+ * Decodes the reason for a refusal. Never throws, because the other end may be hostile and an
+ * exception here would crash the process.
+ */
 function problemIn({ [PROBLEM_HEADER]: text = '' }: IncomingHttpHeaders): string {
   try {
     return decodeURIComponent(String(text));
@@ -190,9 +196,9 @@ export interface StreamRequest {
   readonly headers: IncomingHttpHeaders;
   /** The round-trip time to the other end of the tunnel. Null until it has been measured. */
   roundTripMs(): number | null;
-  /** The stream may have ended already. */
+  /** Accepts the request and returns its stream, which may already have ended. */
   accept(headers?: OutgoingHttpHeaders): Duplex;
-  /** If called after `accept`, ends the stream. */
+  /** Refuses the request. If called after `accept`, it ends the stream. */
   refuse(error: CodedError): void;
 }
 
@@ -210,8 +216,8 @@ export function acceptTunnel(
 }
 
 /**
- * Returns a function that ends the tunnel gracefully: existing streams continue, and the client
- * learns that it needs another tunnel for new ones.
+ * Serves a tunnel on a connection. Returns a function that ends the tunnel gracefully: existing
+ * streams continue, and the client is told to use another tunnel for new ones.
  */
 export function serveTunnel(
   connection: Duplex,

@@ -2,8 +2,8 @@
 import type { Clock } from '../../ports/clock.ts';
 
 /**
- * Node fires a longer timer immediately and only prints a warning. Certificate renewals need longer
- * timers than this.
+ * The longest delay that Node supports. It fires a longer timer immediately and only prints a
+ * warning, yet certificate renewals need longer delays.
  */
 const LONGEST_TIMER_MS = 2 ** 31 - 1;
 
@@ -12,7 +12,7 @@ export const systemClock: Clock = {
   elapsedMs: () => performance.now(),
   startTimer(delayMs, callback) {
     if (delayMs === 0) {
-      // `setTimeout` waits for a millisecond at least.
+      // Use `setImmediate`, because `setTimeout` waits at least one millisecond.
       const immediate = setImmediate(callback);
       return () => clearImmediate(immediate);
     }

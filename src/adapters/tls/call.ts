@@ -15,7 +15,7 @@ export interface HttpsCall {
   readonly method: 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE';
   /** Includes the query. */
   readonly path: string;
-  /** null accepts any server. Only for reading its authority, before any secret is sent. */
+  /** Null accepts any server. Use null only to fetch the server's CA, before any secret is sent. */
   readonly trust: Trust | ChildIdentity | null;
   readonly token?: string | undefined;
   readonly body?: unknown;

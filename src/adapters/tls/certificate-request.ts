@@ -18,18 +18,21 @@ const SET = 0x31;
 /** [0] IMPLICIT SET OF Attribute, which is required and may be empty. */
 const ATTRIBUTES = 0xa0;
 
-/** 2.5.4.3 */
+/** The OID 2.5.4.3, DER-encoded. */
 const COMMON_NAME = Buffer.from('550403', 'hex');
-/** 1.2.840.10045.4.3.2 (RFC 5758) */
+/** The OID 1.2.840.10045.4.3.2 (RFC 5758), DER-encoded. */
 const ECDSA_WITH_SHA256 = Buffer.from('2a8648ce3d040302', 'hex');
 
-/** ECDSA on P-256, PKCS #8 in PEM. */
+/** Generates an ECDSA P-256 private key, and returns it as PKCS #8 in PEM. */
 export async function makeKey(): Promise<string> {
   const { privateKey } = await promisify(generateKeyPair)('ec', { namedCurve: 'P-256' });
   return privateKey.export({ type: 'pkcs8', format: 'pem' }).toString();
 }
 
-/** The parent uses only the key from this request, and reads the name from a separate field. */
+/**
+ * Builds a certificate request for the key. The parent uses only the key from it, and reads the
+ * name from a separate field.
+ */
 export function makeCertificateRequest(keyPem: string, name: string): string {
   assert(isName(name), 'a child has a name');
   const key = createPrivateKey(keyPem);
@@ -56,7 +59,7 @@ export function makeCertificateRequest(keyPem: string, name: string): string {
   return `-----BEGIN CERTIFICATE REQUEST-----\n${lines.join('\n')}\n-----END CERTIFICATE REQUEST-----\n`;
 }
 
-/** Tag, length, content (X.690, section 8.1). */
+/** Encodes a DER element as tag, length and content (X.690, section 8.1). */
 function der(tag: number, ...parts: readonly Uint8Array[]): Buffer {
   const content = Buffer.concat(parts);
   assert(content.length < 0x1_0000, 'a certificate request is small');

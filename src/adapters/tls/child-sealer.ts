@@ -32,7 +32,7 @@ export class ChildSealer {
   }
 }
 
-/** Opens what a `ChildSealer` has sealed. Throws as `openSealed` does. */
+/** Decrypts a string that a `ChildSealer` has sealed. Throws the same errors as `openSealed`. */
 export function openText(keyPem: string, sealed: string): string {
   const [from = '', nonce = '', tag = '', content = ''] = sealed.split('.');
   return openSealed(keyPem, { from, nonce, tag, content });

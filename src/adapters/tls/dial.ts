@@ -25,8 +25,8 @@ export type DialOptions = Pick<
 };
 
 /**
- * Without a certificate the client is anonymous. That is for joining, and for users, who send a
- * token.
+ * Returns the TLS options for connecting to an orchestrator. Without a certificate the client is
+ * anonymous, which is the case for joining nodes and for users, who send a token instead.
  */
 export function dialOptions(trust: Trust | ChildIdentity): DialOptions {
   const own = 'keyPem' in trust ? { cert: trust.certificatePem, key: trust.keyPem } : {};

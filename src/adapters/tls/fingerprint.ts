@@ -26,7 +26,10 @@ export function keyFingerprint(keyPem: string): string {
   return sha256(createPublicKey(keyPem).export({ type: 'spki', format: 'der' }));
 }
 
-/** The `notBefore` of every certificate, so that a clock that is behind refuses none. */
+/**
+ * The `notBefore` of every certificate. It is 1970, so that a machine whose clock is behind still
+ * accepts the certificate.
+ */
 export const VALID_FROM_MS = 0;
 /** Keeps the serial number positive and of a fixed length. */
 const SERIAL_PREFIX = '01';

@@ -59,8 +59,8 @@ export function replicaOf(subjectAltName: string | undefined): ReplicaName | nul
 }
 
 /**
- * Node quotes values with unusual characters (CVE-2021-44532). The separators in such a list cannot
- * be trusted.
+ * Splits the subject alternative names into a list. Returns none if a value is quoted, as Node does
+ * for unusual characters, because the separators then cannot be trusted (CVE-2021-44532).
  */
 function namesIn(subjectAltName: string | undefined): readonly string[] {
   return subjectAltName === undefined || subjectAltName.includes('"')

@@ -42,7 +42,7 @@ const DROPPED_PAUSE_MS_MAX = 16_000;
 const QUEUED_TIMEOUT_MS = 120_000;
 
 export interface JoinInput {
-  /** `https://host:7443` */
+  /** The parent's URL, such as `https://host:7443`. */
   readonly url: string;
   /** Empty for a member of a formation, whose key the parent knows. */
   readonly token: string;
@@ -65,7 +65,10 @@ export interface ReplicaJoinInput extends Omit<ReplicaJoinRequest, 'csrPem'> {
   readonly keyPem: string;
 }
 
-/** Throws `wrong_ca` and `clock_skew` before it sends the secret, and the errors of the parent. */
+/**
+ * Joins the parent as a child. Throws `wrong_ca` or `clock_skew` before the secret is sent, or any
+ * error that the parent returns.
+ */
 export async function joinParent(input: JoinInput): Promise<JoinResponse> {
   const { url, name, kind, keyPem, nowMs } = input;
   const caPem = await fetchAuthority(url, input, nowMs);
@@ -148,7 +151,10 @@ async function callPatiently(request: HttpsCall, token: string): Promise<unknown
   }
 }
 
-/** A wrong address fails differently: the connection is refused, or there is no response. */
+/**
+ * Whether the server dropped the connection. A wrong address fails differently: the connection is
+ * refused or times out.
+ */
 function isDropped({ cause }: CodedError): boolean {
   const code = cause instanceof Error ? (cause as NodeJS.ErrnoException).code : undefined;
   return code === 'ECONNRESET' || code === 'EPIPE';
@@ -207,7 +213,10 @@ function readResponse<T extends z.core.$ZodType>(schema: T, answer: unknown): z.
   return parsed.data;
 }
 
-/** Detects an invalid certificate, which would leave the child with an unusable identity. */
+/**
+ * Throws if the issued certificate is invalid, because it would leave the child with an unusable
+ * identity.
+ */
 function checkIssued(identity: ChildIdentity, name: string, kind: ChildKind): void {
   try {
     const certificate = new X509Certificate(identity.certificatePem);

@@ -33,7 +33,10 @@ const HOP_BY_HOP = new Set([
   'transfer-encoding',
   'upgrade',
 ]);
-/** The longest time until a valid response begins. A leader change aborts the request earlier. */
+/**
+ * How long the leader may take to begin its response. A change of leader aborts the request
+ * earlier.
+ */
 const RESPONSE_TIMEOUT_MS = 35_000;
 
 export class LeaderForwarding {
@@ -47,7 +50,10 @@ export class LeaderForwarding {
     this.#identity = identity;
   }
 
-  /** `dialUrl`: where this replica connects to the leader. Clients get `url`. */
+  /**
+   * Forwards a request to the leader and relays the response. This replica connects to `dialUrl`,
+   * while clients are told `leader.url`.
+   */
   forward(
     request: IncomingMessage,
     response: ServerResponse,
@@ -64,7 +70,7 @@ export class LeaderForwarding {
       return;
     }
     const closed = new AbortController();
-    // With a reason, `abort` does not build an exception for every request.
+    // Pass a reason, so that `abort` does not create an exception for every request.
     response.once('close', () => closed.abort(null));
     const framing = framingOf(request);
     sendRequest({
@@ -113,7 +119,10 @@ export class LeaderForwarding {
   }
 }
 
-/** Refuses a request that this replica cannot handle. `leader`: where to send it, if known. */
+/**
+ * Refuses a request that this replica cannot handle. `leader` is the URL to which the client should
+ * send it, if known.
+ */
 export function refuse(response: ServerResponse, code: ErrorCode, leader: string | null): void {
   const { status, message, hint } = ERRORS[code];
   response.writeHead(status, {

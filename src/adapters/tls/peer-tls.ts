@@ -20,7 +20,10 @@ const options = ({ certificatePem, keyPem }: ChildIdentity) => ({
   ALPNProtocols: ['h2'],
 });
 
-/** Resolves when both sides have accepted each other. `key`: the fingerprint of the other node. */
+/**
+ * Performs the client side of the handshake, and resolves when both sides have accepted each other.
+ * `key` is the fingerprint of the other node's key.
+ */
 export function secureAsClient(
   stream: Duplex,
   identity: ChildIdentity,
@@ -41,7 +44,10 @@ export function secureAsClient(
   });
 }
 
-/** If `key` is null, any node is accepted and must prove later that it may connect. */
+/**
+ * Performs the server side of the handshake. If `key` is null, any node is accepted and must prove
+ * later that it may connect.
+ */
 export function secureAsServer(
   stream: Duplex,
   identity: ChildIdentity,
@@ -63,7 +69,7 @@ export function secureAsServer(
   });
 }
 
-/** Returns null if the other node has the expected key. */
+/** Returns why the other node is refused, or null if it has the expected key. */
 function problemOf(socket: TLSSocket, key: string | null): string | null {
   if (key === null) return null;
   const { raw } = socket.getPeerCertificate();

@@ -16,19 +16,22 @@ export class PipelineLimit {
     this.#closed = closed;
   }
 
-  /** Returns false if the connection is closed, in which case the request needs no response. */
+  /**
+   * Counts a request against its connection's limit. Returns false if the connection has been
+   * closed, in which case the request needs no response.
+   */
   admits(request: IncomingMessage, response: ServerResponse): boolean {
     const { socket } = request;
     if (socket.destroyed) {
-      // This request arrived in the same packet as one over the limit. Node would create an error
-      // for each such request.
+      // This request arrived in the same packet as one that exceeded the limit. Destroy it now, or
+      // Node would create an error object for it.
       request.destroy();
       return false;
     }
     const unanswered = (this.#unanswered.get(socket) ?? 0) + 1;
     if (unanswered > limits.pipelinedRequests) {
       this.#closed(socket);
-      // Undocumented: Node stops parsing the data that has already arrived.
+      // Use an undocumented method to stop Node from parsing the data that has already arrived.
       (socket as { parser?: { pause?(): void } }).parser?.pause?.();
       destroyWithoutStackTraces(socket);
       request.destroy();
@@ -43,8 +46,8 @@ export class PipelineLimit {
 }
 
 /**
- * Node creates an error for each of the hundreds of waiting requests. Nearly all of the time is
- * spent on their stack traces, so they are switched off.
+ * Destroys the socket with stack traces disabled. Node creates an error for each of the hundreds of
+ * pending requests, and their stack traces would take nearly all of the time.
  */
 function destroyWithoutStackTraces(socket: Socket): void {
   const { stackTraceLimit } = Error;

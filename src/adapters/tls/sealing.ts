@@ -16,7 +16,7 @@ import { decryptText, encryptText, KEY_BYTES } from './aes-gcm.ts';
 
 const PURPOSE = 'tendril sealed secret 1';
 
-/** `keyPem`: the public or the private key of the receiver. */
+/** Encrypts `text` for the owner of `keyPem`, which may be the receiver's public or private key. */
 export function sealFor(keyPem: string, text: string): SealedSecrets {
   const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
   const from = publicKey.export({ type: 'spki', format: 'der' });
@@ -24,7 +24,7 @@ export function sealFor(keyPem: string, text: string): SealedSecrets {
   return encrypt(text, deriveKey(secret, from), from);
 }
 
-/** `from`: the public key of the sender, with which `key` was derived. */
+/** Encrypts `text` with `key`. `from` is the sender's public key, from which `key` was derived. */
 export function encrypt(text: string, key: Buffer, from: Buffer): SealedSecrets {
   const { nonce, tag, content } = encryptText(text, key);
   return {
@@ -36,7 +36,8 @@ export function encrypt(text: string, key: Buffer, from: Buffer): SealedSecrets 
 }
 
 /**
- * Throws `data_dir_corrupt` if the secret was encrypted for a different key or has been modified.
+ * Decrypts a sealed secret. Throws `data_dir_corrupt` if it was encrypted for a different key or
+ * has been modified.
  */
 export function openSealed(keyPem: string, sealed: SealedSecrets): string {
   try {
@@ -60,7 +61,8 @@ export function openSealed(keyPem: string, sealed: SealedSecrets): string {
 }
 
 /**
- * Derives the key from the new public key too, so that no other public key results in the same key.
+ * Derives the AES key from the ECDH secret. The sender's public key `from` is mixed in, so that no
+ * other public key yields the same AES key.
  */
 export function deriveKey(secret: Buffer, from: Buffer): Buffer {
   return Buffer.from(hkdfSync('sha256', secret, from, PURPOSE, KEY_BYTES));

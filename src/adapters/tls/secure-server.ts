@@ -65,8 +65,8 @@ export type UpgradeHandler = (request: IncomingMessage, socket: Duplex, head: Bu
 export type ChildPeerOutcome = ChildPeer | { readonly refused: string } | null;
 
 /**
- * The child in the client's certificate; null without a certificate. It need not be a member: see
- * `isMember`.
+ * Returns the child that the client's certificate identifies, or null if there is no certificate.
+ * It does not check membership; see `isMember`.
  */
 export function peerOf(socket: unknown): ChildPeerOutcome {
   if (!(socket instanceof TLSSocket)) return null;
@@ -83,8 +83,8 @@ export function peerOf(socket: unknown): ChildPeerOutcome {
 }
 
 /**
- * The replica in the client's certificate; null without a certificate. It need not be a member of
- * the group.
+ * Returns the replica that the client's certificate identifies, or null if there is no certificate.
+ * It does not check that the replica is a member of the group.
  */
 export function replicaPeerOf(socket: unknown): ReplicaName | { readonly refused: string } | null {
   if (!(socket instanceof TLSSocket)) return null;
@@ -115,9 +115,11 @@ function isAuthentic(socket: TLSSocket): boolean {
 }
 
 function noteOutOfDate(socket: TLSSocket, caPem: string): void {
-  // The type is Error, but on a server the value is OpenSSL's code as a string.
+  // `authorizationError` is typed as an Error, but on a server it is OpenSSL's error code as a
+  // string.
   if (!CERTIFICATE_OUT_OF_DATE.has(String(socket.authorizationError))) return;
-  // OpenSSL reports only its last error, so a wrong date can hide a wrong signature.
+  // Verify the signature again, because OpenSSL reports only its last error, so an invalid date can
+  // hide an invalid signature.
   if (socket.getPeerX509Certificate()?.verify(new X509Certificate(caPem).publicKey))
     outOfDate.add(socket);
 }
@@ -161,8 +163,9 @@ export class SecureServer {
         if (pipelines.admits(request, response)) options.request(request, response);
       },
     );
-    // Node would silently drop the headers after the first 1,000. A client could then hide those
-    // that a follower adds. Their total size is still limited.
+    // Remove the limit on the number of headers. Node would silently drop those after the first
+    // 1,000, which would let a client hide the headers that a follower adds. Their total size is
+    // still limited.
     this.server.maxHeadersCount = 0;
     // Node's own listener, which begins the handshake.
     const begin = this.server.listeners('connection');
@@ -187,8 +190,8 @@ export class SecureServer {
   }
 
   /**
-   * Rejects with `port_in_use`, or with `cannot_listen`, for example if the address does not belong
-   * to this machine.
+   * Starts listening. Rejects with `port_in_use`, or with `cannot_listen`, for example if the
+   * address does not belong to this machine.
    */
   open(): Promise<void> {
     const { host, port } = this.#options;
@@ -215,7 +218,10 @@ export class SecureServer {
     return this.#unauthenticatedConnections.has(remoteAddress, remotePort);
   }
 
-  /** Call this when the client has presented a valid certificate or token. */
+  /**
+   * Exempts a connection from the limits for unauthenticated clients. Call this when the client has
+   * presented a valid certificate or token.
+   */
   noteKnown({ remoteAddress = 'unknown', remotePort = 0 }: Socket): void {
     this.#unauthenticatedConnections.release(remoteAddress, remotePort);
   }
@@ -227,8 +233,9 @@ export class SecureServer {
   }
 
   /**
-   * `path` must match exactly or, if it ends in `/`, with one more segment. The handler identifies
-   * the client with `peerOf`, and accepts the upgrade or calls `refuseUpgrade`.
+   * Registers the handler for upgrades at `path`. A path that ends in `/` matches one more segment.
+   * The handler identifies the client with `peerOf`, and accepts the upgrade or calls
+   * `refuseUpgrade`.
    */
   onUpgrade(path: string, handler: UpgradeHandler): void {
     this.#upgrades.set(path, handler);
@@ -239,7 +246,10 @@ export class SecureServer {
     this.server.emit('connection', stream);
   }
 
-  /** Applies to new connections (tls/reload-keeps-connections). */
+  /**
+   * Replaces the server's certificate for new connections. Open ones are not affected
+   * (tls/reload-keeps-connections).
+   */
   replaceIdentity(identity: ServerIdentity): void {
     this.server.setSecureContext(contextOf(identity));
   }
@@ -333,7 +343,10 @@ export function refuseUpgrade(
   socket.end(`HTTP/1.1 ${status} ${code}\r\n${lines.join('')}\r\n${body}`, () => socket.destroy());
 }
 
-/** A child that trusts another authority closes the connection without an explanation. */
+/**
+ * Describes a failed handshake for the log. A reset gets a hint, because a child that trusts
+ * another CA disconnects without an explanation.
+ */
 function handshakeFailure(error: NodeJS.ErrnoException): string {
   return error.code === 'ECONNRESET'
     ? 'disconnected during the TLS handshake, perhaps because it trusts a different CA'

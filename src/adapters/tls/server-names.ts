@@ -14,7 +14,10 @@ export function isServerName(text: string): boolean {
   return isIP(text) !== 0 || HOST_NAME.test(text);
 }
 
-/** `advertised` comes first, so that the operator's names are kept if there are too many. */
+/**
+ * Returns the host names and addresses for the certificate. `advertised` comes first, so that the
+ * operator's names are kept if the list is truncated.
+ */
 export function serverNames(advertised: readonly string[] = []): readonly string[] {
   const addresses = Object.values(networkInterfaces()).flatMap((list) =>
     (list ?? []).map(({ address }) => address),

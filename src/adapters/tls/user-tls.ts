@@ -13,7 +13,10 @@ import {
 
 const contexts = new WeakMap<HostCertificate, SecureContext>();
 
-/** `header`: the PROXY protocol header for the program, or empty for none. */
+/**
+ * Terminates TLS on a user's connection. Returns the decrypted stream, and the PROXY protocol
+ * header for the program, which is empty if there is none.
+ */
 export async function acceptUser(
   connection: Duplex,
   identity: HostCertificate,
@@ -49,7 +52,7 @@ async function takeProxyHeader(connection: Duplex): Promise<Uint8Array> {
   return length === 0 ? fixed : Buffer.concat([fixed, await read(connection, length)]);
 }
 
-/** Rejects if the connection closes before `length` bytes have arrived. */
+/** Reads exactly `length` bytes. Rejects if the connection closes first. */
 async function read(connection: Duplex, length: number): Promise<Buffer> {
   for (;;) {
     const bytes: Buffer | null = connection.read(length);

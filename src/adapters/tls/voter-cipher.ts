@@ -7,7 +7,10 @@ import { CodedError } from '../../core/model/errors.ts';
 import type { GossipKeySource, SecretCipher } from '../../core/model/spec/secrets.ts';
 import { decryptText, encryptText, KEY_BYTES, NONCE_BYTES, TAG_BYTES } from './aes-gcm.ts';
 
-/** Half of a SHA-256. It only has to tell different values apart. */
+/**
+ * Half the length of a SHA-256 hash is enough, because the digest only has to tell different values
+ * apart.
+ */
 const DIGEST_BYTES = 16;
 
 export class VoterCipher implements SecretCipher, GossipKeySource {

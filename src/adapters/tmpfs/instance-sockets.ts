@@ -38,8 +38,9 @@ export class InstanceSockets {
   }
 
   /**
-   * The folder stays the same as long as the instance exists, even while this program is not
-   * running. Rejects with `node_unsuitable` if the machine has no suitable location.
+   * Listens on the instance's socket. Its folder stays the same for as long as the instance exists,
+   * even across restarts of tendril. Rejects with `node_unsuitable` if the machine has no suitable
+   * location.
    */
   async open(instance: string, accept: (connection: Duplex) => void): Promise<InstanceSocket> {
     const guarded = join(createHome(this.#candidates, this.#node), hashOf(instance));
@@ -51,7 +52,7 @@ export class InstanceSockets {
     return { folder, name: SOCKET_NAME, allow: (owner) => makeFolder(guarded, owner, 0o710) };
   }
 
-  /** Removes the folders of all other instances. */
+  /** Removes the socket folders of all instances except those in `instances`. */
   keepOnly(instances: ReadonlySet<string>): void {
     const kept = new Set([...instances].map(hashOf));
     removeFolders(this.#candidates, this.#node, (hash) => !kept.has(hash));
@@ -63,7 +64,7 @@ export class InstanceSockets {
       removeFolders(this.#candidates, this.#node, (hash) => hash === hashOf(instance));
   }
 
-  /** Leaves the folders in place. */
+  /** Stops listening, but leaves the folders in place. */
   close(): void {
     for (const server of this.#servers.values()) server.close();
   }

@@ -17,16 +17,21 @@ import { dirname, join } from 'node:path';
 import { CodedError } from '../../core/model/errors.ts';
 import type { FileOwner } from '../../ports/secret-files.ts';
 
-/** statfs(2) */
+/** The file system type that statfs(2) reports for a tmpfs. */
 const TMPFS = 0x0102_1994;
 
-/** The second candidate is for machines where /run is on a disk, as in many containers. */
+/**
+ * Returns the possible locations for in-memory files, in order of preference. The second is for
+ * machines where /run is on a disk, as in many containers.
+ */
 export function memoryFolders(content: 'secrets' | 'sockets'): readonly string[] {
   const suffix = content === 'secrets' ? '' : `-${content}`;
   return [`/run/tendril/${content}`, `/dev/shm/tendril-${ownUser().uid}${suffix}`];
 }
 
-/** Creates the folder of the node in the first candidate that is usable. */
+/**
+ * Creates the node's folder in the first usable location among `candidates`, and returns its path.
+ */
 export function createHome(candidates: readonly string[], node: string): string {
   const candidate = candidates.find(isUsable);
   if (candidate === undefined)
@@ -53,7 +58,10 @@ export function removeFolders(
   }
 }
 
-/** Creates the folder if its location is in memory. Another user may already have created it. */
+/**
+ * Tries to create the folder, and returns whether it is safe to use. It must be in memory, and must
+ * not have been created by another user.
+ */
 function isUsable(folder: string): boolean {
   try {
     if (!isInMemory(folder)) return false;

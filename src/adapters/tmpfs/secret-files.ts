@@ -64,7 +64,7 @@ export class TmpfsSecretFiles implements SecretFiles {
   }
 }
 
-/** Returns false if the file has this content already. */
+/** Writes a secret's file. Returns false if the file already had this content. */
 function writeFile(folder: string, { path, text }: InstanceFile, owner: FileOwner | null): boolean {
   const { uid, gid } = owner ?? ownUser();
   const target = join(folder, basename(path));
@@ -76,14 +76,14 @@ function writeFile(folder: string, { path, text }: InstanceFile, owner: FileOwne
 }
 
 /**
- * Opens with O_NONBLOCK, because the file's owner can take a lease on it (fcntl(2)), which would
- * block open().
+ * Whether the file contains exactly `text`. It is opened with O_NONBLOCK, because its owner can
+ * take a lease on it (fcntl(2)), which would block open().
  */
 function hasContent(path: string, text: string, uid: number): boolean {
   try {
     const file = openSync(path, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);
     try {
-      // The owner can also make the file arbitrarily large.
+      // Limit the read to the expected size, because the owner can make the file arbitrarily large.
       const expected = Buffer.from(text);
       const found = Buffer.alloc(expected.length + 1);
       const length = readSync(file, found, 0, found.length, 0);

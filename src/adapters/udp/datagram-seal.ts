@@ -56,7 +56,7 @@ export class DatagramSeal {
   readonly #name: string;
   readonly #session = randomBytes(SESSION_BYTES);
   #count = 0;
-  /** The newest first. */
+  /** The cluster's keys, newest first. */
   #keys: readonly OwnKey[] = [];
   #members = new MemberList([]);
   /** The newest key that each member has. Used only while there are several keys. */
@@ -83,7 +83,7 @@ export class DatagramSeal {
         if (!this.#newestOf.has(name)) this.#newestOf.set(name, before);
   }
 
-  /** Returns null without a key. */
+  /** Encrypts a datagram for the member `to`. Returns null if this process has no cluster key. */
   seal(to: string, content: Uint8Array): Buffer | null {
     const [newest] = this.#keys;
     if (!newest) return null;
@@ -110,7 +110,7 @@ export class DatagramSeal {
     ]);
   }
 
-  /** Returns the reason if the datagram is refused. */
+  /** Authenticates and decrypts a datagram. If it is refused, returns the reason as a string. */
   open(datagram: Buffer): OpenedDatagram | string {
     if (datagram.length < HEADER_BYTES + NAME_AT + TAG_BYTES || datagram[0] !== VERSION)
       return 'it is not a gossip datagram';

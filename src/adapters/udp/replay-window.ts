@@ -7,7 +7,9 @@ const NUMBERS = 32;
 
 export class ReplayWindow {
   #highest = -1;
-  /** One bit for each of the last numbers, the highest in bit 0. */
+  /**
+   * A bitmap of the recent numbers that have been accepted. Bit 0 stands for the highest number.
+   */
   #accepted = 0;
 
   accept(number: number): boolean {

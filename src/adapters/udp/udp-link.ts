@@ -62,7 +62,10 @@ export class UdpLink implements DatagramLink {
     this.#seal.setKeys(keys);
   }
 
-  /** Always sends to the address in the member list (datagram/no-reflection). */
+  /**
+   * Sends a datagram to a member, always at its address in the member list
+   * (datagram/no-reflection).
+   */
   send(to: string, content: Uint8Array): void {
     assert(content.length <= limits.datagramContentBytes, `a datagram of ${content.length} bytes`);
     const [, host = '', port] =
@@ -78,7 +81,7 @@ export class UdpLink implements DatagramLink {
     const socket = this.#socket;
     this.#socket = null;
     socket?.removeAllListeners('message');
-    // The last datagrams leave in the next turn of the event loop.
+    // Wait one turn of the event loop, so that pending datagrams are sent before the socket closes.
     await new Promise((resolve) => setImmediate(resolve));
     await new Promise<void>((resolve) => (socket ? socket.close(resolve) : resolve()));
   }

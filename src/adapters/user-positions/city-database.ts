@@ -15,7 +15,8 @@ export class CityDatabase implements UserPositions {
   positionOf(network: string): Position | null {
     const address = network.replace(/\/.*/, '');
     const bytes = addressBytes(address);
-    // An IPv4-only database would return the position of a different network for an IPv6 address.
+    // Do not look up an IPv6 address in an IPv4-only database, which would return the position of
+    // an unrelated network.
     const isCovered = bytes?.length === 4 || this.#reader.metadata.ipVersion === 6;
     if (bytes === null || !isCovered) return null;
     try {
@@ -26,7 +27,10 @@ export class CityDatabase implements UserPositions {
   }
 }
 
-/** GeoLite2 and others have `location`. Some databases have its fields in the record itself. */
+/**
+ * Extracts the position from a database record. GeoLite2 and others nest it under `location`, while
+ * some databases put its fields at the top level.
+ */
 function positionIn(record: unknown): Position | null {
   const { location = record } = (record ?? {}) as { readonly location?: unknown };
   const { latitude, longitude } = (location ?? {}) as Partial<Record<keyof Position, unknown>>;

@@ -58,7 +58,10 @@ export class NetworkTable implements UserPositions {
     return null;
   }
 
-  /** Returns what is wrong with the line, or null if it is valid. */
+  /**
+   * Adds one line of the file to the table. Returns what is wrong with the line, or null if it is
+   * valid.
+   */
   #add(line: string): string | null {
     const fields = line.split(',').map((field) => field.trim());
     const [network = '', latitude = '', longitude = ''] = fields;
@@ -76,8 +79,8 @@ export class NetworkTable implements UserPositions {
   }
 
   /**
-   * A network that is smaller than a user's network applies to that whole network. The first line
-   * wins.
+   * Stores a network's position. A prefix longer than `USER_BITS` is shortened to that length. If
+   * two lines have the same prefix, the first wins.
    */
   #put(bytes: readonly number[], bits: number, position: Position): void {
     const family = familyOf(bytes);
@@ -107,7 +110,7 @@ function wholeNumber(text: string): number {
   return /^\d{1,3}$/.test(text) ? Number(text) : Number.NaN;
 }
 
-/** Returns NaN if the string is not a number or is out of range. */
+/** Parses a latitude or longitude. Returns NaN if the string is not a number or is out of range. */
 function degrees(text: string, max: number): number {
   const value = /^[+-]?\d+(\.\d+)?$/.test(text) ? Number(text) : Number.NaN;
   return Math.abs(value) <= max ? value : Number.NaN;

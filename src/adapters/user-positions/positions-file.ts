@@ -36,7 +36,10 @@ export class PositionsFile implements UserPositions {
     this.#path = path;
   }
 
-  /** A broken file is logged. It does not keep an orchestrator from starting. */
+  /**
+   * Loads the file and starts watching it. A broken file is only logged, so that it does not keep
+   * the orchestrator from starting.
+   */
   async start(): Promise<void> {
     await this.#check();
     if (!this.#isStopped)
@@ -73,7 +76,7 @@ export class PositionsFile implements UserPositions {
   async #read(): Promise<Result<UserPositions, FileProblem>> {
     const isDatabase = this.#path.endsWith('.mmdb');
     const found = await stat(this.#path);
-    // A pipe may never end.
+    // Accept only regular files, because reading a pipe might never finish.
     if (!found.isFile()) return refused({ line: null, problem: 'it is not a regular file' });
     const most = isDatabase ? limits.userPositionBytes : limits.userPositionTextBytes;
     if (found.size > most) {

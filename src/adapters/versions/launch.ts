@@ -3,13 +3,13 @@
  * launcher stays installed for years, so the meaning of these names never changes (ADR 0035).
  */
 export const LAUNCH = {
-  /** From the launcher: the version that was installed with it. */
+  /** Set by the launcher to the version that was installed together with it. */
   installed: 'TENDRIL_LAUNCH_INSTALLED',
-  /** From the launcher: why the new version has failed its trial. */
+  /** Set by the launcher to the reason why the new version failed its trial. */
   failure: 'TENDRIL_LAUNCH_FAILURE',
-  /** To the launcher: the version to start on trial. */
+  /** Tells the launcher which version to start on trial. */
   next: 'TENDRIL_LAUNCH_NEXT',
-  /** From the old version to the version on trial: its protocol version. */
+  /** Set by the old version to its own protocol version, for the version on trial to read. */
   previous: 'TENDRIL_LAUNCH_PREVIOUS',
 } as const;
 
@@ -18,7 +18,10 @@ export const CONFIRMED = 'confirmed';
 
 export type LaunchVariables = { readonly [Name in keyof typeof LAUNCH]?: string | undefined };
 
-/** Removes the variables, so that they apply to one start only. */
+/**
+ * Reads the launch variables and removes them from the environment, so that they apply to one start
+ * only.
+ */
 export function takeLaunch(): LaunchVariables {
   const entries = Object.entries(LAUNCH).map(([name, variable]) => [name, process.env[variable]]);
   for (const variable of Object.values(LAUNCH)) delete process.env[variable];
@@ -26,8 +29,9 @@ export function takeLaunch(): LaunchVariables {
 }
 
 /**
- * Scans for the flag instead of parsing the command line, because the launcher does not know the
- * flags of later versions. Arguments after `--` belong to another program.
+ * Returns the value of `--data-dir`. It scans the arguments instead of parsing them, because the
+ * launcher does not know the flags of later versions. Arguments after `--` belong to another
+ * program.
  */
 export function dataDirectoryFlag(all: readonly string[]): string | undefined {
   const words = all.includes('--') ? all.slice(0, all.indexOf('--')) : all;

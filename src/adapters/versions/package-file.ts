@@ -23,7 +23,7 @@ const manifestSchema = z.object({
   cpu: z.tuple([z.string()]),
 });
 
-/** Rejects with `invalid_package`. */
+/** Unpacks and validates a package. Rejects with `invalid_package`. */
 export async function readPackage(packed: Uint8Array): Promise<PackageContents> {
   const archive = await promisify(gunzip)(packed, { maxOutputLength: limits.packageBytes }).catch(
     (error: NodeJS.ErrnoException) => {

@@ -1,4 +1,4 @@
-/** execve(2), which Node 20 does not offer. */
+/** Replaces the current process using execve(2), which Node 20 does not expose. */
 import { realpath } from 'node:fs/promises';
 import { getSystemErrorName } from 'node:util';
 import koffi from 'koffi';
@@ -28,7 +28,8 @@ export async function checkReplaceable(): Promise<void> {
  * container engine and a shell notice nothing.
  */
 export function replaceProcess(env: NodeJS.ProcessEnv): never {
-  // Node has marked the standard streams close-on-exec.
+  // Clear the close-on-exec flag that Node sets on the standard streams, so that the new program
+  // inherits them.
   for (const descriptor of [0, 1, 2]) fcntl(descriptor, F_SETFD, 'int', 0);
   const words = [process.execPath, ...process.execArgv, ...process.argv.slice(1)];
   const variables = Object.entries(env).map(([name, value]) => `${name}=${value}`);

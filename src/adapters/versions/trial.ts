@@ -21,7 +21,7 @@ export interface TrialInit {
 /** Long enough for an orchestrator to hand over its leadership before it exits. */
 const STOP_TIMEOUT_MS = 10_000;
 
-/** Resolves with the reason if the version has failed, and otherwise with null. */
+/** Runs the new version on trial. Resolves with the reason if it failed, or with null otherwise. */
 export async function runTrial(init: TrialInit): Promise<string | null> {
   const { accept, env, stopped, timeoutMs, words } = init;
   const child = spawn(process.execPath, words, {

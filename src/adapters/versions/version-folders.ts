@@ -58,11 +58,11 @@ export class VersionFolders {
     for (const folder of folders) await syncFolder(folder);
   }
 
-  /** Removes all other versions. */
+  /** Removes all installed versions except `version`. */
   async keepOnly(version: string): Promise<void> {
     if (!existsSync(this.#directory)) return;
-    // An installed version may have superseded `current`, which must not name a version that has
-    // not passed its trial.
+    // If another version has superseded the one in `current`, delete the file instead of updating
+    // it, because it may only name a version that has passed its trial.
     if (this.current() !== version) await rm(join(this.#directory, CURRENT), { force: true });
     for (const name of await readdir(this.#directory))
       if (name !== version && name !== CURRENT)

@@ -19,7 +19,8 @@ import { refusalError } from '../errors.ts';
 import { checkPermission } from './needs.ts';
 
 /**
- * The principal as which routes act for children and replicas, after checking their certificate.
+ * The principal that routes use on behalf of a child or replica, once they have checked its
+ * certificate.
  */
 export const MEMBER: Principal = {
   name: '',
@@ -44,7 +45,10 @@ export function isBeforeToken({ access }: FastifyContextConfig): boolean {
   return access !== undefined;
 }
 
-/** Throws `unauthenticated`, or the error with which the backend refuses the token. */
+/**
+ * Returns the user who sent the request. Throws `unauthenticated`, or the error with which the
+ * backend refuses the token.
+ */
 export function authenticateUser(
   backend: Pick<Backend, 'authenticate'>,
   authorization: string | undefined,
@@ -63,7 +67,7 @@ export function authenticateUser(
   return authenticated.value;
 }
 
-/** Throws `forbidden`. */
+/** Throws `forbidden` unless the principal has the permission that the route requires. */
 export function checkRoute(principal: Principal, config: FastifyContextConfig): void {
   const { permission = 'any', reachesClusters } = config;
   if (permission === 'any' || isAllowedSomewhere(principal, permission)) return;

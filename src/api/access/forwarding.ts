@@ -28,7 +28,10 @@ const identitySchema = z.object({
   groups: z.optional(z.array(z.string())),
 });
 
-/** Throws `forbidden` for a principal that the cluster could not give the same rights. */
+/**
+ * Builds the headers that identify the principal to a cluster. Throws `forbidden` if the principal
+ * has neither a user identity nor at least the viewer role in all namespaces.
+ */
 export function forwardingHeaders(principal: Principal): Record<string, string> {
   const { identity, name } = principal;
   const actor = ACTOR_PATTERN.test(name) ? { [ACTOR_HEADER]: name } : {};

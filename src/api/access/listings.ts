@@ -56,7 +56,10 @@ export class Listings {
     );
   }
 
-  /** The view of a service reads all its instances. The views of other kinds are cheap. */
+  /**
+   * Lists the resources of a kind. Service views are built lazily, because each one reads all of
+   * the service's instances. The views of other kinds are cheap.
+   */
   resources(kind: ResourceKind): Listing<ResourceView> {
     const views = kind === serviceKind ? null : this.#backend.resources(kind);
     const byName = views && new Map(views.map((view) => [view.name, view]));

@@ -7,7 +7,10 @@ import { namespaceKind } from '../../core/kinds/namespace/kind.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type { RequiredPermission } from '../../core/orchestrator/requests/definition.ts';
 
-/** Throws `forbidden`. The message depends only on the request, never on what exists. */
+/**
+ * Throws `forbidden` if the principal lacks the permission. The message depends only on the
+ * request, so it does not reveal what exists.
+ */
 export function checkPermission(
   principal: Principal,
   ...[permission, scope]: RequiredPermission
@@ -21,7 +24,10 @@ export function checkPermission(
   throw new CodedError('forbidden', `${principal.name} lacks the permission ${permission}${place}`);
 }
 
-/** Returns undefined if the resource belongs to the whole orchestrator. */
+/**
+ * Returns the scope of a resource, or undefined if it belongs to the whole orchestrator rather than
+ * to a namespace.
+ */
 export function scopeOfResource(kind: ResourceKind, name: string): Scope | undefined {
   if (kind.kind === namespaceKind.kind) return { namespace: name, level: 0 };
   return kind.isNamespaced ? scopeOfName(name) : undefined;

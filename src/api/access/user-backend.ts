@@ -44,7 +44,7 @@ import {
   visibleResource,
 } from './visibility.ts';
 
-/** Routes must not use these directly. */
+/** The methods of `Backend` that are hidden from routes. */
 type Internal =
   | 'authenticate'
   | 'principalOf'
@@ -61,11 +61,13 @@ export interface UserBackendComponents {
 export interface UserBackendInit {
   readonly principal: Principal;
   readonly sender: () => Sender | undefined;
-  /** Tells a cluster where the request has come from. */
+  /** Builds the header that tells a cluster where a forwarded request came from. */
   readonly senderHeader: () => Record<string, string>;
 }
 
-/** Each method throws `forbidden` if the user lacks the permission. */
+/**
+ * Wraps the backend for one user. Each method throws `forbidden` if the user lacks the permission.
+ */
 export class UserBackend implements Omit<Backend, Internal> {
   readonly principal: Principal;
   readonly #backend: Backend;
@@ -79,7 +81,7 @@ export class UserBackend implements Omit<Backend, Internal> {
     this.#init = init;
   }
 
-  /** Without a scope, the user needs the permission for all namespaces. */
+  /** Whether the user has the permission in `scope` or, without a scope, in all namespaces. */
   may(permission: Permission, scope?: Scope): boolean {
     return isAllowed(this.principal, permission, scope);
   }
@@ -189,7 +191,10 @@ export class UserBackend implements Omit<Backend, Internal> {
     return this.#with('services.read', scopeOfInstance(id)).instance(id);
   }
 
-  /** An id can also name an instance or a task of the parent, which only the backend can tell. */
+  /**
+   * Returns an instance's logs. The backend checks the permission again, because only it can tell
+   * whether the id belongs to an instance or task of the parent.
+   */
   instanceLogs(id: string, options: LogQuery, node?: string) {
     const backend = this.#with('logs.read', { namespace: namespaceOfId(id), level: 0 });
     const isReadable = (scope: Scope) => this.may('logs.read', scope);
@@ -253,7 +258,7 @@ export class UserBackend implements Omit<Backend, Internal> {
     return record && seesInstance(this.principal, record.instance) ? record : null;
   }
 
-  /** The verdict has only numbers and hashes. */
+  /** Needs no further permission check, because the result contains only numbers and hashes. */
   verifyDecisions() {
     return this.#backend.verifyDecisions();
   }
@@ -274,7 +279,10 @@ export class UserBackend implements Omit<Backend, Internal> {
     });
   }
 
-  /** For a route that submits all of its requests or none. */
+  /**
+   * Throws if the user may not submit the request. A route that submits all of its requests or none
+   * calls this for each of them first.
+   */
   checkRequest(request: ClientRequest): void {
     for (const need of definitionOf(request).needs(request))
       checkPermission(this.principal, ...need);
@@ -295,7 +303,8 @@ export class UserBackend implements Omit<Backend, Internal> {
       const refusal = await feature.refuseRequest?.(this, request);
       if (refusal) return refused(refusal);
     }
-    // Otherwise a user could read the response to another user's request, or suppress that request.
+    // Scope the idempotency key to the user. Otherwise one user could read the response to
+    // another's request, or suppress that request.
     const isShared = idempotencyKey === undefined || this.may('system.write');
     const key = isShared ? idempotencyKey : `${this.principal.name} ${idempotencyKey}`;
     const outcome = await this.#backend.submit(request, key, this.#init.sender());
@@ -304,7 +313,10 @@ export class UserBackend implements Omit<Backend, Internal> {
     return outcome;
   }
 
-  /** The request names the user, and the cluster checks it. Rejects with a CodedError. */
+  /**
+   * Forwards a call to a cluster along with the user's identity, so that the cluster can check the
+   * permissions. Rejects with a CodedError.
+   */
   async callCluster(call: ChildCall): Promise<IncomingMessage> {
     const { child } = call;
     const { clusters = [], grants } = this.principal;
@@ -320,7 +332,10 @@ export class UserBackend implements Omit<Backend, Internal> {
     return callChild((name) => backend.dialChild(name), { ...call, headers });
   }
 
-  /** A node knows no users. So the route chooses the call, and filters the response. */
+  /**
+   * Opens a connection to a node. Nodes do not check permissions, so the calling route must
+   * restrict what it requests and filter the response.
+   */
   readonly dialNode = async (name: string): Promise<Duplex> => {
     if (this.child(name)?.kind !== 'node') throw new CodedError('not_found', `node ${name}`);
     return this.#backend.dialChild(name);

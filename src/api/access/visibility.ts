@@ -27,7 +27,7 @@ import { scopeOfResource } from './needs.ts';
 
 const KIND_BY_SINGULAR = new Map(KINDS.map((kind) => [kind.singular, kind]));
 
-/** Returns null if the user may not see the change. */
+/** Returns the change as the user may see it, or null if it is hidden from the user. */
 export function visibleChange(principal: Principal, change: ViewChange): ViewChange | null {
   switch (change.kind) {
     case 'service':
@@ -83,7 +83,8 @@ export function seesEvent(principal: Principal, event: EventView): boolean {
   if (isSystemEvent(event)) return isAllowed(principal, 'system.read');
   const scope = scopeOfEvent(event) ?? undefined;
   const [word = ''] = event.subject.split('/', 1);
-  // An event does not name the topology of its operation. The steps of the operation repeat it.
+  // Treat an operation's events as those of a topology, because they reveal its contents even
+  // though their subject does not name it.
   const kind = KIND_BY_SINGULAR.get(word === 'operation' ? 'topology' : word);
   const permission = kind?.permissions.read ?? (scope ? 'services.read' : 'audit.read');
   return isAllowed(principal, permission, scope);
@@ -111,7 +112,10 @@ export function visibleChild(principal: Principal, view: ChildView): ChildView {
   return { ...view, summary: { ...summary, devices } };
 }
 
-/** Users see their own tokens, and providers see the tokens for machines. */
+/**
+ * Whether the user may see the token. Users see their own tokens, and providers see the tokens for
+ * machines.
+ */
 export function seesToken(principal: Principal, { user }: TokenView): boolean {
   if (isAllowed(principal, 'users.read')) return true;
   if (user === undefined) return isAllowed(principal, 'system.read');

@@ -69,8 +69,9 @@ export function applyRoutes(api: Api): void {
 }
 
 /**
- * Throws `other_project` before anything is applied. Otherwise the accepted services of a Compose
- * file would connect to the database of the project that has the name.
+ * Throws `other_project` if a resource's name belongs to another Compose project. This runs before
+ * anything is applied, or the remaining services of the file could connect to the other project's
+ * database.
  */
 function checkProjects(backend: UserBackend, resources: readonly Resource[]): void {
   for (const resource of resources) {
@@ -82,7 +83,10 @@ function checkProjects(backend: UserBackend, resources: readonly Resource[]): vo
   }
 }
 
-/** Kinds that other kinds use come first. The resources of a group are applied together. */
+/**
+ * Splits the resources into groups that are applied together, ordered so that dependencies come
+ * first.
+ */
 function inOrder(resources: readonly Resource[]): readonly (readonly Resource[])[] {
   return KINDS.flatMap((kind) => {
     const ofKind = resources.filter((resource) => resource.kind === kind.kind);
@@ -94,7 +98,10 @@ function inOrder(resources: readonly Resource[]): readonly (readonly Resource[])
 
 const headerSchema = z.object({ kind: z.string() });
 
-/** Throws `invalid_manifest` or `unknown_kind` with all errors of all resources. */
+/**
+ * Parses and validates the resources. Throws `invalid_manifest` or `unknown_kind` with the errors
+ * of all of them.
+ */
 function readResources(inputs: readonly unknown[]): Resource[] {
   const resources: Resource[] = [];
   const details: ErrorDetail[] = [];

@@ -184,7 +184,7 @@ type WriteChild = (
   /** What follows the name in the URL, such as `/cordon`. */
   action: string,
   name: string,
-  /** The request, if the child belongs to this orchestrator. */
+  /** The request to submit if the child belongs directly to this orchestrator. */
   own: ClientRequest,
 ) => Promise<ApplyOutcome>;
 
@@ -296,8 +296,8 @@ function ownChild(request: FastifyRequest, kind: Kind, name: string): ChildView 
 }
 
 /**
- * Returns the response of the cluster that contains the node, or null for a direct child of this
- * orchestrator.
+ * Forwards the request to the cluster that contains the node, and returns its response. Returns
+ * null for a direct child of this orchestrator.
  */
 async function forward(
   context: RouteContext,

@@ -19,7 +19,10 @@ import { superviseWebSocket } from '../web-sockets.ts';
  */
 const RESPONSE_TIMEOUT_MS = 60_000;
 
-/** Excludes the token and hop-by-hop headers (RFC 9110, 7.6.1). */
+/**
+ * The request headers that are passed to the cluster. The token and hop-by-hop headers (RFC 9110,
+ * 7.6.1) are left out.
+ */
 const FORWARDED_REQUEST_HEADERS = [
   'accept',
   'content-type',
@@ -30,13 +33,16 @@ const FORWARDED_REQUEST_HEADERS = [
 const FORWARDED_RESPONSE_HEADERS = [
   'content-type',
   'content-length',
-  // The dashboard computes ages with the clock of the cluster.
+  // Pass on the date, because the dashboard computes ages by the cluster's clock.
   'date',
   'retry-after',
   'x-accel-buffering',
 ] as const;
 
-/** Needs a separate Fastify scope, because it forwards bodies without parsing them. */
+/**
+ * Adds the routes that forward to a cluster's API. They need their own Fastify scope, because they
+ * forward bodies without parsing them.
+ */
 export function clusterApiRoutes(api: Api, context: RouteContext): void {
   api.removeAllContentTypeParsers();
   api.addContentTypeParser('*', (_request, payload, done) => done(null, payload));
@@ -95,7 +101,10 @@ export function clusterApiRoutes(api: Api, context: RouteContext): void {
     });
 }
 
-/** Returns the unread stream, unless a feature reads the body. */
+/**
+ * Returns the body to forward: the unread request stream, unless a feature has to read the body
+ * first.
+ */
 async function bodyOf(
   forwarded: ForwardedRequest,
   context: RouteContext,
@@ -107,7 +116,10 @@ async function bodyOf(
   return forwarded.request.body as Readable | undefined;
 }
 
-/** URL-encoded, with the query. */
+/**
+ * Extracts the path within the cluster's API from the URL, still URL-encoded and including the
+ * query.
+ */
 function pathBelow(url: string): string {
   return /^\/v1\/clusters\/[^/]+\/api\/(.*)$/s.exec(url)?.[1] ?? '';
 }

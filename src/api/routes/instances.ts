@@ -143,7 +143,7 @@ function logsRoute(api: Api, context: RouteContext): void {
   );
 }
 
-/** `garching/n2` contains the cluster and the node. */
+/** Returns the cluster and node to migrate to. A node path such as `garching/n2` specifies both. */
 function migrationTarget(body: { cluster?: string | undefined; node?: string | undefined }) {
   const below = body.node === undefined ? null : splitBelow(body.node);
   if (below === null) return body;

@@ -1,4 +1,4 @@
-/** What `tendril login` has to know before its user has a token. */
+/** The route that gives `tendril login` the provider's settings before the user has a token. */
 import { type OidcClient, oidcClientSchema } from '../../core/model/oidc.ts';
 import type { Api } from '../context.ts';
 

@@ -83,7 +83,7 @@ function joinRoute(api: Api, group: ReplicaGroup): void {
   );
 }
 
-/** For replicas, which authenticate with their certificates. */
+/** Adds the routes that other replicas call. They authenticate with their certificates. */
 function memberRoutes(api: Api, group: ReplicaGroup): void {
   const certified = (request: FastifyRequest) => authenticatedPeer(request, group);
   // Authenticate before validating the body, so that an unauthenticated client gets no validation

@@ -1,4 +1,4 @@
-/** The orchestrator itself. */
+/** Routes that report on the orchestrator itself. */
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { statusViewSchema } from '../../core/model/views/views.ts';
 import type { Api } from '../context.ts';
@@ -41,7 +41,7 @@ export function systemRoutes(api: Api, openApiDocument: () => unknown): void {
   const schema = { operationId: 'metrics', summary, tags, produces: ['text/plain'] };
   const config = { permission: 'system.read' } as const;
   api.get('/metrics', { schema, config }, sendMetrics);
-  // A parent forwards only paths below /v1.
+  // Also serve the metrics under /v1, because a parent forwards only paths below it.
   api.get('/v1/metrics', { schema: { hide: true }, config }, sendMetrics);
 
   api.get(

@@ -83,7 +83,10 @@ export function tokenRoutes(api: Api, context: RouteContext): void {
   );
 }
 
-/** Throws `invalid_request` or `forbidden`. */
+/**
+ * Determines the role, expiry and number of uses of a new token. Throws `invalid_request` or
+ * `forbidden`.
+ */
 function termsOf(principal: Principal, body: TokenBody, nowMs: number) {
   const { role, ttl, user, uses } = body;
   if (role === 'user') return termsForUser(principal, body, nowMs);
@@ -107,7 +110,8 @@ function termsForUser(principal: Principal, body: TokenBody, nowMs: number) {
       `must be at most ${formatDuration(limits.userTokenLifeMs)} for a user's token`,
     );
   const wantedMs = nowMs + (ttl ?? USER_TTL_MS);
-  // Otherwise a stolen token could be renewed forever.
+  // Unless the caller manages users, a new token must not outlive the caller's own, or a stolen
+  // token could be renewed forever.
   const latestMs = isAllowed(principal, 'users.write') ? null : principal.token?.expiresAtMs;
   const expiresAtMs = Math.min(wantedMs, latestMs ?? wantedMs);
   if (ttl !== undefined && expiresAtMs < wantedMs)

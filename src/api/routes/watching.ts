@@ -83,7 +83,10 @@ function follow(
   signal.addEventListener('abort', unsubscribe, { once: true });
 }
 
-/** Reads the names immediately, but builds each view only when it is sent. Later changes follow. */
+/**
+ * Yields the initial state of a watch. The names are read immediately, but each view is built only
+ * when it is sent. Later changes follow as separate events.
+ */
 function currentState(backend: UserBackend, kinds: ReadonlySet<string>): Iterable<OutgoingEvent> {
   const { listings } = backend;
   const resources = KINDS.filter(({ singular }) => kinds.has(singular)).map((kind) => ({
@@ -111,7 +114,7 @@ function changeMessage(change: ViewChange): OutgoingEvent {
   return { event: 'delete', data: { kind, name } };
 }
 
-/** One of WATCH_KINDS. */
+/** Returns the entry of `WATCH_KINDS` that the change belongs to. */
 function kindOf(change: ViewChange): string {
   return change.kind === 'resource' ? change.resource : change.kind;
 }

@@ -34,8 +34,8 @@ export function whoamiRoute(api: Api): void {
 }
 
 /**
- * Omits the permissions that a grant limited to namespaces cannot give
- * (access/no-system-permission).
+ * Returns the grant without the system permissions that it cannot confer if it is limited to
+ * namespaces (access/no-system-permission).
  */
 function effectiveGrant(grant: Grant): Whoami['grants'][number] {
   const scope = { namespace: grant.namespaces?.[0] ?? '', level: 0 };

@@ -101,7 +101,9 @@ export class ApiClient {
     return this.#get(kind.viewSchema, `/v1/${kind.plural}/${encodeURIComponent(name)}`);
   }
 
-  /** With `project`, deletes the resource only if it belongs to that Compose project. */
+  /**
+   * Deletes a resource. With `project`, it is deleted only if it belongs to that Compose project.
+   */
   deleteResource(kind: ResourceKind, name: string, project?: string): Promise<ApplyOutcome> {
     const query = project === undefined ? '' : `?project=${encodeURIComponent(project)}`;
     const path = `/v1/${kind.plural}/${encodeURIComponent(name)}${query}`;
@@ -153,7 +155,7 @@ export class ApiClient {
     return this.#get(chosenInstanceSchema, `${servicePath(service)}/resolve?${query}`);
   }
 
-  /** Without `to`, rolls back to the last version that worked. */
+  /** Rolls a service back to version `to` or, by default, to the last version that worked. */
   rollback(service: string, to?: number): Promise<ApplyOutcome> {
     return this.#write(outcomeSchema, 'POST', `${servicePath(service)}/rollback`, { to });
   }
@@ -338,7 +340,8 @@ export class ApiClient {
 }
 
 /**
- * Encodes the name, so that one with a slash, such as `garching/n2`, stays a single path segment.
+ * Returns the API path of a service. The name is URL-encoded, so that it stays a single path
+ * segment even if it contains a slash.
  */
 function servicePath(name: string): string {
   return `/v1/services/${encodeURIComponent(name)}`;

@@ -17,7 +17,7 @@ export function caOfToken(
 ): string | null {
   if (!isRecord(answer) || typeof answer.caPem !== 'string') return null;
   const shown = isTokenOfUser(token) ? caResponseSchema.safeParse(answer).data : undefined;
-  // A site token names the CA of its cluster.
+  // A site token already names its own cluster's CA, so no path to a cluster below applies.
   const wanted = { fingerprint, path: isSiteToken(token) ? [] : site };
   const isTrusted = leadsToCa(wanted, answer.caPem, shown?.endorsements ?? [], Date.now());
   return isTrusted ? answer.caPem : null;

@@ -24,7 +24,8 @@ const CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g
 export function credentialFor(token: string, caPem: string): Credential | null {
   const parsed = parseToken(token);
   if (!parsed.ok) return { token, caPem };
-  // Otherwise a site could append its own CA to that of the root or of another site.
+  // Examine each certificate of the bundle separately and trust only one. Otherwise a site could
+  // append its own CA to that of the root or of another site.
   const certificates = (caPem.match(CERTIFICATE) ?? []).map((pem) => `${pem}\n`);
   const issuer = certificates.find((pem) => isPinnedCa(pem, parsed.value.caFingerprint));
   if (issuer !== undefined) return { token, caPem: issuer };

@@ -29,7 +29,7 @@ export interface RequestTimeouts {
 
 /** How the client and the orchestrator authenticate each other. */
 export interface ServerTrust {
-  /** Where these values come from, for messages: `context home`, `--server`. */
+  /** Where these settings came from, such as `context home` or `--server`. Used in messages. */
   readonly origin: string;
   readonly token: string;
   readonly freshToken?: (() => Promise<string>) | undefined;
@@ -172,7 +172,8 @@ export class Exchange {
 
   #checkIdentity(host: string, certificate: PeerCertificate): Error | undefined {
     this.certificate = { notAfterMs: Date.parse(certificate.valid_to) };
-    // Node quotes unusual names (CVE-2021-44532). A quoted name may contain the separator.
+    // Do not trust a list with quotes: Node quotes unusual names (CVE-2021-44532), and a quoted
+    // name may contain the separator.
     const names = certificate.subjectaltname ?? '';
     if (!names.includes('"') && names.split(', ').includes(ORCHESTRATOR_URI)) return undefined;
     return checkServerIdentity(host, certificate);
@@ -221,7 +222,7 @@ export class Exchange {
       }, ms);
     const connecting = startTimer(connectMs, 'connection');
     const waiting = startTimer(answerMs, 'answer');
-    // Not AbortSignal.any: `#ended` would keep a reference to every request.
+    // Avoid AbortSignal.any here, because `#ended` would then keep a reference to every request.
     const interrupt = () => late.abort();
     const release = () => this.#ended.removeEventListener('abort', interrupt);
     this.#ended.addEventListener('abort', interrupt);
@@ -284,8 +285,8 @@ function bytesOf(body: unknown): Buffer {
 }
 
 function onceConnected(socket: Socket, isReused: boolean, listener: () => void): void {
-  // A request stops listening to the socket once it has its response. A later error, for example
-  // from Ctrl-C, would crash the process.
+  // Keep an error listener on the socket. The request removes its own once it has the response, and
+  // a later error, for example from Ctrl-C, would crash the process.
   if (!isReused) socket.on('error', () => undefined);
   if (socket.connecting || !isReused) socket.once('secureConnect', listener);
   else listener();

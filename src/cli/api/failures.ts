@@ -36,7 +36,7 @@ export class Failure extends Error {
 
 /** The connection of an open stream broke. The stream can be opened again. */
 export class StreamBroken extends CodedError {
-  /** `server` is the server's name as shown in messages, here and in the functions below. */
+  /** `server` is the server's name as it appears in messages. */
   constructor(server: string, cause: unknown) {
     super('unreachable', `${server}: the connection was lost`, [], cause);
   }
@@ -155,7 +155,10 @@ function isDetail(value: unknown): value is ErrorDetail {
   return isRecord(value) && typeof value.field === 'string' && typeof value.message === 'string';
 }
 
-/** For a code that only a newer orchestrator knows. */
+/**
+ * Derives an error code from the HTTP status, for when a newer orchestrator sends a code that this
+ * version does not know.
+ */
 function codeOfStatus(status: number): ErrorCode {
   if (status === 404) return 'not_found';
   if (status === 403) return 'forbidden';

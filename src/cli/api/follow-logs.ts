@@ -18,7 +18,10 @@ export interface FollowLogsOptions
 }
 
 const REMEMBERED_BYTES = 64 * 1024;
-/** More than most programs write in a few seconds. If it is not enough, all output is read. */
+/**
+ * How many lines are reread after a reconnect, which is more than most programs write in a few
+ * seconds. If they are not enough, all stored output is read.
+ */
 const TAIL_LINES = 1_000;
 const NEWLINE = 0x0a;
 
@@ -71,13 +74,16 @@ async function* continueAfter(
     return;
   }
   yield kept.subarray(from ?? 0);
-  // `shown` now ends with all of `kept`. The new stream begins with its last lines, to leave no
-  // gap.
+  // All of `kept` has now been shown. Start the new stream with its last lines, so that the two
+  // overlap and no output is missed.
   const lines = Math.min(TAIL_LINES, countLines(kept));
   yield* after(shown, lines, open(true, lines + 1));
 }
 
-/** Yields the part of `stream` after `shown`. The stream begins with about `lines` shown lines. */
+/**
+ * Yields the part of `stream` that follows `shown`. About the first `lines` lines of the stream
+ * have already been shown.
+ */
 async function* after(
   shown: LastShownBytes,
   lines: number,
@@ -110,7 +116,7 @@ class LastShownBytes {
 
   add(bytes: Uint8Array): void {
     const joined = Buffer.concat([this.#bytes, bytes]);
-    // A copy, because a view would keep the whole piece in memory.
+    // Copy the bytes, because a view would keep the whole chunk in memory.
     this.#bytes =
       joined.length <= REMEMBERED_BYTES ? joined : Buffer.from(joined.subarray(-REMEMBERED_BYTES));
   }
@@ -119,7 +125,8 @@ class LastShownBytes {
   endIn(text: Buffer): number | null {
     const whole = text.lastIndexOf(this.#bytes);
     if (whole >= 0) return whole + this.#bytes.length;
-    // `text` may contain only the last lines of these bytes.
+    // Look for a partial match, because `text` may start with only the last few of the remembered
+    // lines.
     for (
       let at = this.#bytes.indexOf(NEWLINE) + 1;
       at > 0 && at < this.#bytes.length;

@@ -63,7 +63,7 @@ export async function* follow(
   }
 }
 
-/** The same watch for a command that waits. It ends after `timeoutMs`. */
+/** Like `follow`, but ends after `timeoutMs`. Used by commands that wait for a state. */
 export async function* followFor(
   client: ApiClient,
   kinds: readonly string[],
@@ -82,7 +82,8 @@ export async function* followFor(
     }
   } finally {
     clearTimeout(timer);
-    // Not awaited: the generator may be waiting for the network. It ends when the client closes.
+    // Do not await this, because the generator may be blocked on the network. It ends when the
+    // client closes.
     messages.return(undefined).catch(() => {});
   }
 }

@@ -6,7 +6,7 @@ export interface ListPage {
   readonly next?: string | undefined;
 }
 
-/** `get` requests a path. */
+/** Reads all pages of a list, calling `get` with the path of each page. */
 export async function readPages<Page extends ListPage>(
   path: string,
   get: (path: string) => Promise<Page>,
@@ -14,7 +14,7 @@ export async function readPages<Page extends ListPage>(
   const first = `${path}${path.includes('?') ? '&' : '?'}limit=${PAGE_ITEMS}`;
   let page = await get(first);
   const pages = [page];
-  // A cursor that does not advance would loop forever.
+  // Stop if the cursor does not advance, because the loop would otherwise never end.
   for (let after = ''; page.next !== undefined && page.next > after; pages.push(page)) {
     after = page.next;
     page = await get(`${first}&after=${encodeURIComponent(after)}`);
@@ -24,7 +24,10 @@ export async function readPages<Page extends ListPage>(
 
 export type NamedItem = { readonly name: string } | { readonly id: string };
 
-/** Pages sort `web-10` before `web-2`, but people expect numeric order. */
+/**
+ * Merges the pages and sorts the items in numeric order, because the API's order puts `web-10`
+ * before `web-2`.
+ */
 export function joinPages<Item extends NamedItem>(
   pages: readonly { readonly items: Item[] }[],
 ): Item[] {

@@ -6,7 +6,7 @@ import { Failure } from './failures.ts';
 /** After this time without data on a stream, the client checks the health of the replica. */
 const QUIET_STREAM_MS = 3_000;
 const HEALTH_TIMEOUT_MS = 3_000;
-/** Keeps the connection open in NAT routers. */
+/** The TCP keep-alive interval, which keeps NAT routers from dropping an idle connection. */
 const KEEPALIVE_MS = 30_000;
 
 /**

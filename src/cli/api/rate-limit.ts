@@ -4,8 +4,8 @@ import { Exit } from '../exit-codes.ts';
 import { RateLimited } from './failures.ts';
 
 /**
- * The wait is limited, because other clients of the namespace may keep getting the rate limit's
- * tokens first.
+ * The longest total wait. It is limited because other clients in the namespace may keep using up
+ * the rate limit first.
  */
 const WAIT_MAX_MS = 60_000;
 

@@ -4,7 +4,10 @@ import { CodedError, type ErrorCode } from '../../core/model/errors.ts';
 import { Exit } from '../exit-codes.ts';
 import { StreamBroken } from './failures.ts';
 
-/** Without a delay, a stream that ends immediately would be reopened in a tight loop. */
+/**
+ * The delay before a stream is reopened. Without it, a stream that ends immediately would be
+ * reopened in a tight loop.
+ */
 const PAUSE_MS = 50;
 const NEXT_PAUSE_MS = 500;
 /**
@@ -39,8 +42,8 @@ export class Reopening {
   }
 
   /**
-   * Resolves when the stream can be opened again. `end`: the error that ended it, or null. Rejects
-   * with `end` if a retry cannot help.
+   * Waits until the stream can be reopened. `end` is the error that ended the stream, or null.
+   * Rejects with that error if a retry cannot help.
    */
   async pause(end: unknown): Promise<void> {
     const isAway = end instanceof CodedError && AWAY.includes(end.code);

@@ -8,14 +8,17 @@ import { RingBuffer } from '../../core/base/collections/ring-buffer.ts';
 import { limits } from '../../core/base/limits/limits.ts';
 import type { EventView } from '../../core/model/views/views.ts';
 
-/** The difference between the clocks of replicas, and between the times when they see an event. */
+/**
+ * How far the timestamps of the same event may differ between replicas, because of clock skew and
+ * replication lag.
+ */
 const APART_MS = 2_000;
 
 export class ShownEvents {
-  /** An orchestrator stores no more events than this. */
+  /** The events that were shown recently. The buffer holds as many as an orchestrator stores. */
   readonly #shown = new RingBuffer<EventView>(limits.events);
   #newestMs = 0;
-  /** By text: the number of shown events that the new replica may still repeat. */
+  /** For each event text, how many of the events already shown the new replica may still repeat. */
   readonly #expected = new Map<string, number>();
 
   /** Call this when the watch resumes, because the replica then sends all of its events. */

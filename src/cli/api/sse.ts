@@ -7,7 +7,7 @@ export interface ServerSentEvent {
   readonly id: string;
 }
 
-/** An event contains one view, which is much smaller. */
+/** The maximum size of an event. A real event contains one view, which is much smaller. */
 const EVENT_CHARACTERS_MAX = 4 * 1024 * 1024;
 
 export async function* readServerSentEvents(
@@ -22,7 +22,7 @@ export async function* readServerSentEvents(
     rest += decoder.decode(chunk, { stream: true });
     if (rest.length > EVENT_CHARACTERS_MAX)
       throw new CodedError('too_large', 'an event in the watch stream exceeds the size limit');
-    // A CR at the end may be the first character of a CR LF.
+    // Do not split at a trailing CR, because it may be the first half of a CR LF.
     const lines = rest.split(/\r\n|\n|\r(?=[^\n])/);
     rest = lines.pop() ?? '';
     for (const line of lines) {

@@ -42,7 +42,7 @@ import { RateLimitWaiter } from './rate-limit.ts';
 import type { AdoptSocket } from './web-socket.ts';
 
 export interface TransportOptions {
-  /** The time for a request with all its retries. */
+  /** The time limit for a request, including all retries. */
   readonly retryMs?: number | undefined;
   /** Called once for a request that takes more than a second. */
   readonly waiting?: (reason: string) => void;
@@ -56,7 +56,7 @@ export interface StreamOptions {
   readonly again?: boolean | undefined;
 }
 
-/** Enough for an election, or for the restart of an orchestrator. */
+/** The default retry time, which is long enough for an election or an orchestrator restart. */
 const RETRY_MS = 10_000;
 /** The retry time for a broken stream, which may have been open for hours. */
 const STREAM_RETRY_MS = 30_000;
@@ -70,7 +70,10 @@ const PAUSE_SHARE = 0.5;
 const PAUSE_MAX_MS = 1_000;
 const QUIET_MS = 1_000;
 const CONNECT_TIMEOUT_MS = 5_000;
-/** A write may wait for an election, and a stream for a node that has to open a connection. */
+/**
+ * The response timeout is long, because a write may wait for an election, and a stream may wait for
+ * a node to open a connection.
+ */
 const RESPONSE_TIMEOUT_MS = 30_000;
 /** The timeout is shorter with several replicas, because a silent replica may have lost power. */
 const FAILOVER_TIMEOUT_MS = 5_000;
@@ -142,13 +145,13 @@ export class ApiTransport {
     return this.#target.namespace ?? DEFAULT_NAMESPACE;
   }
 
-  /** The beginning of a command for this cluster, for hints. */
+  /** The command prefix that targets this cluster, for use in hints. */
   get program(): string {
     const path = this.cluster.slice(this.#target.contextLevels).join('/');
     return path === '' ? 'tendril' : `tendril --cluster ${path}`;
   }
 
-  /** For messages: the server, or the cluster that it forwards to. */
+  /** The name to show in messages: the server, or the cluster that it forwards to. */
   get destination(): string {
     const { cluster, server } = this;
     return cluster.length === 0 ? server : `${cluster.join('/')} through ${server}`;
@@ -182,8 +185,8 @@ export class ApiTransport {
   }
 
   /**
-   * Resolves to the parsed JSON of a 2xx response. Rejects with a CodedError. `waitMs`: how long
-   * the orchestrator was asked to wait for an event.
+   * Sends a request and resolves to the parsed JSON of a 2xx response. Rejects with a CodedError.
+   * `waitMs` is how long the orchestrator was asked to wait for an event.
    */
   json(
     method: string,
@@ -191,7 +194,8 @@ export class ApiTransport {
     { cluster = this.cluster, isPoll, waitMs, ...options }: JsonOptions = {},
   ): Promise<unknown> {
     const isRead = method === 'GET';
-    // A cluster may be slow even though the replica in front of it works.
+    // Do not fail over early for a request to a cluster, which may be slow even though the
+    // forwarding replica is healthy.
     const isOneOfSeveral = this.#known.length > 1 && cluster.length === 0;
     const headers = { ...idempotencyHeader(isRead), ...options.headers };
     return this.#withRetries({
@@ -287,7 +291,10 @@ export class ApiTransport {
     });
   }
 
-  /** Also ends all streams, because an open stream would keep the process alive. */
+  /**
+   * Closes the transport and ends all its streams, because an open stream would keep the process
+   * alive.
+   */
   async close(): Promise<void> {
     this.#leave();
     this.#ending.abort();
@@ -306,7 +313,8 @@ export class ApiTransport {
     retriesUnreachable,
     temporary,
   }: RetriedRequest<T>): Promise<T> {
-    // All limits count from the end of the wait.
+    // Measure all time limits from the end of `waitMs`, the time for which the orchestrator was
+    // asked to wait.
     const startedMs = performance.now() + waitMs;
     // Each request gets its own `Addresses`, because parallel requests must each try all of them.
     const addresses = new Addresses({
@@ -329,7 +337,8 @@ export class ApiTransport {
           return result;
         } catch (error) {
           if (!(error instanceof Failure)) throw error;
-          // A replica that cannot reach the leader names it. The next replica may know a new one.
+          // Also retry if the replica names a leader that it cannot reach, because the next replica
+          // may know a newer one.
           const isTemporary = temporary.includes(error.error.code) || error.leader !== null;
           if (error.kind === 'refused' && !isTemporary) throw error.error;
           failures.set(server, error);
@@ -357,8 +366,8 @@ export class ApiTransport {
   }
 
   /**
-   * A time limit that the user has set also applies to each attempt. The default retry time does
-   * not.
+   * Computes the timeouts of one attempt. They are capped by a time limit that the user has set,
+   * but not by the default retry time.
    */
   #timeouts(startedMs: number, connectMs: number | null, answerMs: number): RequestTimeouts {
     const leftMs =

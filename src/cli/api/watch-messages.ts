@@ -32,7 +32,7 @@ export function readChange(data: string): WatchMessage {
   const schema = must(VIEW_SCHEMAS[kind], `a schema of ${kind}`);
   const known = view === null || view === undefined ? null : accept(schema, view);
   const isOwnKind = ['service', 'instance', 'child', 'event'].includes(kind);
-  // `view` was checked with the schema of this kind.
+  // The cast is safe, because `view` was validated with the schema of this kind.
   return (
     isOwnKind
       ? { kind, name, view: known }

@@ -18,7 +18,7 @@ interface AuditFlags {
   readonly since?: number;
   readonly user?: string;
   readonly action?: string;
-  /** Set only by `-n`. The namespace of the context does not hide records. */
+  /** Set only by an explicit `-n`. The context's default namespace does not filter the records. */
   readonly namespace?: string;
 }
 

@@ -18,8 +18,8 @@ export function register(program: Command, shell: Shell): void {
   addExamples(command, 'tendril dashboard', 'tendril dashboard --cluster garching --port 8001');
   command.action(({ port = 0 }: { readonly port?: number }, called: Command) =>
     withTransport(shell, called, async (transport) => {
-      // Report a wrong address, token or cluster as an error of the command rather than in the
-      // page.
+      // Make a request first, so that a wrong address, token or cluster fails the command instead
+      // of showing up in the page.
       await transport.json('GET', '/v1/status');
       shell.stderr.write(
         `Dashboard of ${transport.destination}, until Ctrl-C.\n` +

@@ -68,7 +68,8 @@ export function register(program: Command, shell: Shell): void {
       const options = await checkOptions(called, references);
       await withClient(shell, called, async (client) => {
         const context = { client, shell, command: called };
-        // A namespace is empty only when its other resources are gone.
+        // Delete namespaces separately and last, because they are empty only once their other
+        // resources are gone.
         const namespaces = references.filter((one) => one.kind === 'namespace');
         const others = references.filter((one) => one.kind !== 'namespace');
         for (const reference of others) await deleteOne(context, reference, flags, options);
@@ -118,7 +119,7 @@ async function referencesOf(
     throw new CodedError('invalid_request', 'use either names or -f, not both');
   const { manifestsOf } = await import('../manifest/command-manifests.ts');
   const manifests = await manifestsOf(shell, called, files);
-  // Kinds that other kinds use come last.
+  // Delete in reverse order, so that a resource is deleted after those that use it.
   const kinds = RESOURCE_KINDS.toReversed();
   return kinds.flatMap(({ kind: written, singular }) =>
     manifests.flatMap(({ resource: { kind, metadata } }) =>
@@ -143,7 +144,10 @@ function checkDeletable(written = ''): void {
     throw new CodedError('invalid_request', `cannot delete ${pluralOf(kind)}: ${instead}`);
 }
 
-/** Returns the given options that belong to one kind. Throws if another kind is also named. */
+/**
+ * Returns the kind-specific options that the user gave. Throws if the command also names resources
+ * of another kind.
+ */
 async function checkOptions(
   called: Command,
   references: readonly Reference[],

@@ -80,10 +80,15 @@ export function register(program: Command, shell: Shell): void {
   });
 }
 
-/** Laying out a table is slow: 100,000 rows take minutes. */
+/**
+ * The maximum number of rows that a table shows. Layout is slow: 100,000 rows would take minutes.
+ */
 const ROWS_MAX = 1_000;
 
-/** Also the action of `tendril node list`, `tendril events` and others. */
+/**
+ * Lists the entries of a kind. Implements `tendril get`, and also `tendril node list`, `tendril
+ * events` and others.
+ */
 export async function show(
   shell: Shell,
   client: ApiClient,
@@ -102,7 +107,8 @@ export async function show(
     throw new CodedError('invalid_request', `a ${kind} has no labels`);
   const isEverywhere =
     flags.allNamespaces === true || (flags.allClusters === true && flags.namespace === undefined);
-  // Do not filter by namespace if names are given, because a name includes its own.
+  // Do not filter by namespace if names are given, because each name already determines its
+  // namespace.
   const within = isEverywhere || names.length > 0 || service !== undefined ? null : namespace;
   const filterAt = (at: ApiClient) =>
     filterOf(at, kind, { names, service, within, selector: flags.selector });
@@ -171,7 +177,7 @@ async function loadEverywhere(
     notes.push(`cluster ${cluster} is not included: ${reason}`);
   return answers.flatMap(({ answer, cluster }) =>
     answer
-      // The parent lists these itself.
+      // Skip entries that a cluster runs for its parent, because the parent already lists them.
       .filter(({ view }) => cluster === '' || !('assignment' in view && view.assignment))
       .map((entry) => ({ entry, cluster })),
   );
@@ -204,7 +210,7 @@ async function filterOf(
   kind: KindName,
   { names, selector, service, within }: EntryFilter,
 ): Promise<Matches> {
-  // An instance has the labels of its service.
+  // Labels by service name. Instances are matched by the labels of their service.
   const ofServices = new Map<string, Labels>();
   if (selector && kind === 'instance')
     for (const view of await client.services()) ofServices.set(view.name, view.labels);
@@ -264,7 +270,7 @@ function fittingContext(
   return { ...context, reasonLength: Math.max(REASON_LENGTH_MIN, reasonLength) };
 }
 
-/** A reason that is truncated further is useless. */
+/** Reasons are never truncated below this length, because they would become useless. */
 const REASON_LENGTH_MIN = 20;
 
 function formatList(grid: Grid, hasHead = true): string {

@@ -84,8 +84,8 @@ function anonymous(target: OrchestratorTarget, { fingerprint }: LoginFlags): Orc
 }
 
 /**
- * Never replaces a context that has a tendril token, because it may hold the only copy of that
- * token.
+ * Chooses the name of the context for this login. Never replaces a context that has a tendril
+ * token, because it may hold the only copy of that token.
  */
 async function chooseName(
   shell: Shell,
@@ -110,7 +110,10 @@ interface TrustedCa {
   readonly fingerprint: string;
 }
 
-/** `reported`: the server's claim. It could be the root's CA, or a bundle that includes it. */
+/**
+ * Checks that the CA that the server reports is the one the user trusts, and returns it. A server
+ * could otherwise report the root's CA, or a bundle that includes it.
+ */
 function trustedCa(target: OrchestratorTarget, reported: string): TrustedCa {
   const fingerprint = fingerprintOfCa(reported);
   const pinned =
@@ -122,18 +125,19 @@ function trustedCa(target: OrchestratorTarget, reported: string): TrustedCa {
 }
 
 interface AudienceCheck {
-  /** Of the context that the login creates or replaces. */
+  /** The name of the context that the login creates or replaces. */
   readonly name: string;
   readonly ca: TrustedCa;
-  /** The client id that the server names. */
+  /** The client id that the server asks for. */
   readonly named: string;
-  /** `--client-id` */
+  /** The client id that the user passed with `--client-id`. */
   readonly given: string | undefined;
 }
 
 /**
- * site-token/client-chooses-audience. A site that names the client id of the root would get ID
- * tokens that the root accepts.
+ * Throws if the server asks for a client id that may belong to another orchestrator
+ * (site-token/client-chooses-audience). A site that used the root's client id would get ID tokens
+ * that the root accepts.
  */
 async function checkAudience(
   shell: Shell,
@@ -169,8 +173,8 @@ async function askOrchestrator(shell: Shell, target: OrchestratorTarget) {
         'Check the address and the fingerprint.',
       );
     }
-    // Without a provider the route does not exist, so an unauthenticated client is asked for a
-    // token.
+    // `unauthenticated` means that the orchestrator has no OIDC provider: the login route then does
+    // not exist, and unknown routes require a token.
     if (!(error instanceof CodedError) || error.code !== 'unauthenticated') throw error;
     const hint =
       'Use a token: tendril context add. Or start the orchestrator with tendril up --oidc-issuer URL.';

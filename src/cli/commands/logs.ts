@@ -78,11 +78,14 @@ export function register(program: Command, shell: Shell): void {
   });
 }
 
-/** A duration before now, or a date. A date without a time zone is in local time. */
+/**
+ * Parses `--since`, which is either a duration before now or a date. A date without a time zone is
+ * in local time.
+ */
 function parseSince(text: string, nowMs: number): number {
   const durationMs = parseDurationMs(text);
   if (durationMs !== null) return Math.max(0, Math.round(nowMs - durationMs));
-  // JavaScript would parse a date without a time as UTC.
+  // Append a time, because JavaScript parses a bare date as UTC rather than local time.
   const written = text.length === 10 ? `${text}T00:00` : text;
   const atMs = /^\d{4}-\d\d-\d\d[T ]\d/.test(written) ? Date.parse(written) : Number.NaN;
   if (atMs >= 0) return atMs;
@@ -91,7 +94,7 @@ function parseSince(text: string, nowMs: number): number {
   );
 }
 
-/** Returns null if `written` names a service. */
+/** Resolves the user's argument to an instance id. Returns null if it names a service instead. */
 async function findInstance(client: ApiClient, written: string): Promise<string | null> {
   if (nameOf('service', written) !== written) return null;
   if (!ID_PATTERN.test(nameOf('instance', written))) return null;
@@ -154,7 +157,10 @@ async function followInstance(
   shell.stderr.write(`${(await fateOf(client, id)) ?? `${id} has exited`}.\n`);
 }
 
-/** Prints one instance at a time, so that its lines stay together. Fails if none responds. */
+/**
+ * Prints the logs of a service one instance at a time, so that each instance's lines stay together.
+ * Fails if no instance responds.
+ */
 async function showService(
   client: ApiClient,
   shell: Shell,
@@ -189,7 +195,9 @@ async function findPlaced(client: ApiClient, service: string): Promise<readonly 
   return ids;
 }
 
-/** Until its node begins to start it, an instance has no output. */
+/**
+ * The states in which an instance has no output yet, because its node has not begun to start it.
+ */
 const UNSTARTED: ReadonlySet<InstanceState> = new Set([
   'REQUESTED',
   'SCHEDULED_CLUSTER',
@@ -230,8 +238,8 @@ async function followService(
     known.add(id);
     present.add(id);
     if (isNew && isSynced) shell.stderr.write(`${id} has started.\n`);
-    // The output is opened again after an error, or if there was no output yet. Lines that were
-    // printed are not printed again.
+    // The output may be reopened after an error, or if it was empty before. Choose `tail` so that
+    // no line is printed twice.
     const tail = isSynced ? (copier.hasCopied(id) ? 0 : undefined) : selection.tail;
     const output = followed(client, shell, id, { ...selection, tail }, () => present.has(id));
     const copy = copier.copy(id, output).then((isWhole) => {
@@ -239,7 +247,7 @@ async function followService(
       if (isWhole && copier.hasCopied(id)) over.add(id);
     });
     open.set(id, copy);
-    // The error fails the command further down. Until then it must not count as unhandled.
+    // Suppress the unhandled rejection for now. The error is rethrown below and fails the command.
     copy.catch(() => undefined);
   }
   present.clear();
@@ -269,7 +277,10 @@ class LogPrinter {
   readonly #copied = new Set<string>();
   #width: number;
 
-  /** `ids`: the instances that are known at the start; their lines are aligned. */
+  /**
+   * `ids` lists the instances that are known at the start, so that their line prefixes can be
+   * aligned.
+   */
   constructor(shell: Shell, ids: readonly string[] = []) {
     this.#shell = shell;
     this.#width = Math.max(0, ...ids.map((id) => id.length));
@@ -280,8 +291,8 @@ class LogPrinter {
   }
 
   /**
-   * Resolves to true at the end of the output. If the output cannot be read, for example because
-   * the node is unreachable, it prints a warning and resolves to false.
+   * Prints an instance's output, and resolves to true at its end. If the output cannot be read, for
+   * example because the node is unreachable, prints a warning and resolves to false.
    */
   async copy(id: string, output: AsyncIterable<Uint8Array>): Promise<boolean> {
     const { place } = painter(wantsColour(this.#shell));
@@ -318,7 +329,7 @@ async function* linesOf(stream: AsyncIterable<Uint8Array>): AsyncGenerator<strin
   if (rest !== '') yield rest;
 }
 
-/** Waits for a slow reader, for example a pager, instead of buffering. */
+/** Writes `data`, waiting for a slow reader such as a pager instead of buffering without limit. */
 async function write(output: Output, data: string | Uint8Array): Promise<void> {
   if (!output.write(data)) await once(output, 'drain');
 }

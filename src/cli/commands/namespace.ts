@@ -36,7 +36,8 @@ function registerCreate(group: Command, shell: Shell): void {
     (name: string, _flags: unknown, called: Command) =>
       withClient(shell, called, async (client) => {
         checkNamespace(name);
-        // Applying an existing namespace again would remove its labels and limits.
+        // Check whether the namespace exists, because applying it again would remove its labels and
+        // limits.
         const present = await client.resources(namespaceKind);
         if (present.some((one) => one.name === name))
           throw new CodedError('conflict', `namespace ${name} already exists`);

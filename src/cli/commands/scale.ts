@@ -33,7 +33,7 @@ export function register(program: Command, shell: Shell): void {
     async (service: string, given: number | undefined, flags: ScaleFlags, called: Command) => {
       const replicas = given ?? flags.replicas;
       if (replicas === undefined) {
-        // Docker's syntax is web=3.
+        // If the user wrote Docker's syntax, `web=3`, use its parts in the suggested command.
         const [name, number] = service.split('=');
         throw new CodedError(
           'invalid_request',

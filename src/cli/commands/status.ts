@@ -50,22 +50,27 @@ export function register(program: Command, shell: Shell): void {
 }
 
 /**
- * Returns null if there are no replicas because the log is in etcd, or if the user may not see the
- * machines.
+ * Handles the error of a request for the replicas. Returns null if there are none because the log
+ * is in etcd, or if the user may not see the machines. Rethrows other errors.
  */
 export function withoutReplicas(error: unknown): null {
   if (error instanceof CodedError && ['not_found', 'forbidden'].includes(error.code)) return null;
   throw error;
 }
 
-/** Returns null if the replica responds but knows no leader. */
+/**
+ * Returns null if the error means that the replica knows no leader, and rethrows any other error.
+ */
 function leaderless(error: unknown): null {
   if (error instanceof CodedError && (error.code === 'no_quorum' || error.code === 'not_leading'))
     return null;
   throw error;
 }
 
-/** `namespaces`: the namespaces whose services the status counts, or null for all. */
+/**
+ * Formats the output of `tendril status`. `namespaces` lists the namespaces whose services were
+ * counted, or is null for all.
+ */
 export function formatStatus(
   status: StatusView,
   server: string,

@@ -126,13 +126,19 @@ function addRoleOptions(command: Command): Command {
     );
 }
 
-/** Ignores the context's namespace, so that a command means the same on every machine. */
+/**
+ * Reads the role and its scope from the flags. Ignores the context's namespace, so that a command
+ * means the same on every machine.
+ */
 function roleOf(called: Command): RoleInScope {
   const { inCluster = [], namespace, role } = called.optsWithGlobals<RoleFlags>();
   return { role, namespaces: namespace === undefined ? [] : [namespace], clusters: inCluster };
 }
 
-/** Leaves no user behind if the role or the token is refused. */
+/**
+ * Creates a user with a role and a token. Deletes the user again if the role or the token is
+ * refused.
+ */
 async function createUser(client: ApiClient, user: string, role: RoleInScope, ttlMs?: number) {
   if ((await client.resources(userKind)).some(({ name }) => name === user)) {
     const hint = `Add a role with tendril user grant, or a token with tendril token create --user ${user}.`;
@@ -153,7 +159,8 @@ async function createUser(client: ApiClient, user: string, role: RoleInScope, tt
 async function usageText(client: ApiClient, user: string, role: RoleInScope): Promise<string> {
   const [namespace] = role.namespaces;
   const [cluster] = role.clusters;
-  // The address that this command uses may be a loopback address, or that of a parent.
+  // Prefer a replica's own URL, because the address that this command uses may be a loopback
+  // address or that of a parent.
   const server = (await client.status()).group?.replicas[0]?.url ?? client.transport.server;
   const scope = [
     ...(cluster === undefined ? [] : [`--cluster ${cluster}`]),

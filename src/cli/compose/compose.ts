@@ -66,7 +66,7 @@ export function convertCompose(
   return [...contents.found.map((one) => convertedContents(one, place, project)), ...services];
 }
 
-/** The ports that other services use come first. */
+/** Returns the ports of a service, starting with those that other services use. */
 function portsFor(draft: Draft, neighbours: Neighbours<Draft>): DeclaredPort[] {
   const declared = portsOf(draft.service, draft.place);
   const tcp = declared.filter(isTcp);
@@ -85,8 +85,8 @@ function portsFor(draft: Draft, neighbours: Neighbours<Draft>): DeclaredPort[] {
 }
 
 /**
- * With the host network, a program listens directly on the node, on its own ports, and those ports
- * are open.
+ * Adapts the ports for `network_mode: host`, where the program listens directly on the node. Port
+ * mappings and access restrictions therefore do not apply.
  */
 function portsOnNode(ports: readonly DeclaredPort[], place: Place): DeclaredPort[] {
   const isChanged = ({ containerPort, hostPort = containerPort, reach }: DeclaredPort) =>
@@ -147,8 +147,9 @@ function convertedService(
 }
 
 /**
- * Without a check, a service is ready once it listens on all of its TCP ports, but images and
- * Compose files often list ports on which nothing listens.
+ * Adds a readiness check on the first TCP port if a service has several ports and no check. By
+ * default Tendril waits for all TCP ports, but images and Compose files often list ports on which
+ * nothing listens.
  */
 function readinessOf(health: unknown, ports: readonly DeclaredPort[]): unknown {
   const [first, ...more] = ports.filter(isTcp);

@@ -33,7 +33,8 @@ const FOLDERS: Readonly<Record<ContentsSection, string>> = {
 };
 
 /**
- * The components of the absolute path, with `.` and `..` resolved. A browser has no `node:path`.
+ * Splits a path into the components of its absolute form, resolving `.` and `..`. It avoids
+ * `node:path`, because this code also runs in the browser.
  */
 export function partsOfPath(folder: string, path: string): string[] {
   const parts: string[] = [];
@@ -87,7 +88,10 @@ export class ContentsReader {
     });
   }
 
-  /** `file`: the file name under which a service expects it. */
+  /**
+   * Registers the secret or config `source` and returns its Tendril name, or null if the Compose
+   * file does not declare it. `file` is the file name under which the service expects it.
+   */
   #declare(section: ContentsSection, source: string, file: string, user: Place): string | null {
     const declared = this.#sources.declared[section];
     const contents = Object.hasOwn(declared, source) ? declared[source] : undefined;

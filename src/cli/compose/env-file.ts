@@ -9,7 +9,9 @@ const ENTRY =
   /^[ \t]*(?:export[ \t]+)?([A-Za-z_][\w.-]*)[ \t]*(?:=[ \t]*(?:'((?:[^'\\]|\\.)*)'|"((?:[^"\\]|\\.)*)"|([^\r\n]*)))?/gms;
 const ESCAPES: Readonly<Record<string, string>> = { n: '\n', r: '\r', t: '\t', $: '$$' };
 
-/** `known`: the variables that values can refer to, in addition to those on earlier lines. */
+/**
+ * Parses an env file. Values can refer to the variables in `known` and to those on earlier lines.
+ */
 export function parseEnvFile(text: string, known: Variables): Record<string, string> {
   const variables: Record<string, string> = {};
   const expand = (value: string) => interpolate(value, { ...variables, ...known }, () => undefined);

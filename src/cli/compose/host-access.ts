@@ -8,10 +8,13 @@ export interface MemoryFolder {
   readonly size?: number;
 }
 
-/** Tendril's tmpfs mounts have these options anyway. */
+/** The tmpfs options that Tendril always applies, so they can be ignored. */
 const TMPFS_DEFAULTS = ['', 'rw', 'noexec', 'nosuid', 'nodev', 'mode=1777'];
 
-/** `folders`: the tmpfs mounts that `volumes` declares. */
+/**
+ * Converts the fields that give a service access to its node. `folders` lists the tmpfs mounts that
+ * were declared under `volumes`.
+ */
 export function hostAccessOf(
   service: ComposeService,
   folders: readonly MemoryFolder[],
@@ -39,7 +42,7 @@ export function memoryFolderOf(path: string, size: string | undefined, place: Pl
   return { path, ...(bytes && { size: bytes }) };
 }
 
-/** `PATH[:OPTIONS]` */
+/** Parses a tmpfs mount in the short syntax, `PATH[:OPTIONS]`. */
 function shortFolderOf(text: string, place: Place): MemoryFolder {
   const [path = '', written = ''] = text.split(':');
   const options = written.split(',');
@@ -61,7 +64,7 @@ function deviceOf(device: ComposeService['devices'][number], place: Place): obje
   return { source, ...(target && { target }), readOnly: !permissions.includes('w') };
 }
 
-/** `SOURCE[:TARGET][:PERMISSIONS]` */
+/** Converts a device from the short syntax, `SOURCE[:TARGET][:PERMISSIONS]`, to the long one. */
 function longForm(device: string): Exclude<ComposeService['devices'][number], string> {
   const [source = '', ...rest] = device.split(':');
   const target = rest[0]?.startsWith('/') ? rest.shift() : undefined;

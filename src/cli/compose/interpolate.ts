@@ -17,7 +17,10 @@ const TOO_LONG = 'is too long after variable substitution';
 
 export class InterpolationError extends Error {}
 
-/** Throws an `InterpolationError`. `unset` is called for each variable without a value. */
+/**
+ * Replaces the variables in a string, and calls `unset` for each one that has no value. Throws an
+ * `InterpolationError`.
+ */
 export function interpolate(
   text: string,
   variables: Variables,

@@ -22,7 +22,7 @@ export interface Neighbour {
   readonly texts: readonly string[];
 }
 
-/** As in the spec of a service. */
+/** A service that another one connects to, in the format of `uses` in a service's spec. */
 export interface UsedNeighbour {
   readonly service: string;
   readonly names: readonly string[];
@@ -53,10 +53,13 @@ const KNOWN_PORTS: Readonly<Record<string, number>> = {
   valkey: 6379,
 };
 
-/** A possible host name, with an optional port. After a single `/`, it is a path instead. */
+/**
+ * Matches a possible host name with an optional port. A name after a single `/` is part of a path,
+ * and does not match.
+ */
 const HOST = /(?<![\w.-]|(?<!\/)\/)([\w.-]+)(?::(\d{1,5})(?![\w.-]))?/g;
 
-/** A string of a service that contains a host name. */
+/** An occurrence of a host name in one of a service's strings. */
 interface Mention {
   readonly by: Neighbour;
   readonly port: number | null;
@@ -136,7 +139,9 @@ export class Neighbours<Service extends Neighbour> {
     return declared.slice(0, 1);
   }
 
-  /** The services to which `user` can connect. `ports`: the TCP ports of each service. */
+  /**
+   * Returns the services to which `user` can connect. `ports` holds the TCP ports of each service.
+   */
   usesOf(user: Service, ports: ReadonlyMap<Service, readonly DeclaredPort[]>): UsedNeighbour[] {
     const networks = networksOf(user.service);
     const others = [...ports.keys()].filter(
@@ -189,7 +194,10 @@ function portsIn(mentions: readonly Mention[]): number[] {
   return [...new Set(mentions.flatMap(({ port }) => port ?? []))];
 }
 
-/** `registry:5000/library/redis:7@sha256:...` is `redis`. */
+/**
+ * Returns the well-known port of the service's image. The registry, path, tag and digest are
+ * ignored, so `registry:5000/library/redis:7@sha256:...` counts as `redis`.
+ */
 function knownPortOf({ image }: ComposeService): number | undefined {
   const [name = ''] = (image.split('/').at(-1) ?? '').split(/[:@]/, 1);
   return Object.hasOwn(KNOWN_PORTS, name) ? KNOWN_PORTS[name] : undefined;

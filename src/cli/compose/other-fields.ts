@@ -161,7 +161,10 @@ export const CONTENTS_FIELDS: OtherFields = {
   noted: { name: OWN_NAME, labels: 'has no effect' },
 };
 
-/** Values with which a refused field changes nothing. */
+/**
+ * Default values. An unsupported field is accepted if it has one of these, because it then has no
+ * effect.
+ */
 const DEFAULTS: readonly unknown[] = [
   ...[false, 'false', '', 'default'],
   ...['bridge', 'overlay', 'local', 'private', 'runc'],

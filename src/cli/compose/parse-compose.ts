@@ -40,7 +40,10 @@ export function isComposeFile(value: Readonly<Section>): boolean {
   return 'services' in value && !('apiVersion' in value);
 }
 
-/** Omits the services that have errors, and reports those errors at `place`. */
+/**
+ * Parses a Compose file. Services with errors are left out of the result, and their errors are
+ * reported to `place`.
+ */
 export function parseCompose(value: Section, variables: Variables, place: Place): ComposeFile {
   const complete = interpolateAll(value, variables, place) as Section;
   const file = read(composeFileSchema, takenFields(complete, FILE_FIELDS, place), place);

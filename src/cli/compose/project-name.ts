@@ -5,8 +5,9 @@ import type { ComposeFile } from './parse-compose.ts';
 import type { Place } from './place.ts';
 
 /**
- * `COMPOSE_PROJECT_NAME`, else `name` in the file, else the name of the file's folder. Refuses a
- * file without any of them, because files that shared a default name could replace each other.
+ * Returns the project name from `COMPOSE_PROJECT_NAME`, from `name` in the file, or from the file's
+ * folder, in that order. Refuses a file without any of them, because files that shared a default
+ * name could replace each other's services.
  */
 export function findProjectName(
   file: ComposeFile,

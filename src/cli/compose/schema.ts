@@ -22,7 +22,9 @@ const boolean = z.pipe(
   z.transform((value) => String(value) === 'true'),
 );
 const list = z.array(scalar);
-/** `[NAME=value, NAME]` or `{ NAME: value }`. */
+/**
+ * Variables or labels, written as a list (`[NAME=value, NAME]`) or as a map (`{ NAME: value }`).
+ */
 const assignments = z.union(
   [list, z.record(z.string(), z.nullable(scalar))],
   'expected a list of NAME=value, or a map',

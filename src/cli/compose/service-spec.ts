@@ -28,9 +28,9 @@ function durationOf(text: string | undefined, place: Place): number | undefined 
 const CHECK = { interval: 30_000, timeout: 30_000, threshold: 3 };
 
 /**
- * In Docker, a health check only reports whether a container is healthy, which corresponds to a
- * readiness check. Failures before the first success never count, so `start_period` needs no
- * equivalent.
+ * Converts a Compose health check to a readiness check, because Docker only reports an unhealthy
+ * container and does not restart it. Failures before the first success never count, so
+ * `start_period` needs no equivalent.
  */
 export function healthOf(check: HealthCheck | undefined, place: Place): object {
   if (check === undefined || check.disable) return {};
@@ -61,7 +61,10 @@ export function pullPolicyOf({ pull_policy: policy }: ComposeService, place: Pla
   return {};
 }
 
-/** `isStateful`: the service has a volume or a writable host folder. */
+/**
+ * Converts `deploy.update_config`. `isStateful` means that the service has a volume or a writable
+ * host folder, in which case the old instance always stops first.
+ */
 export function updateOf({ deploy }: ComposeService, isStateful: boolean, place: Place): object {
   const { order } = deploy.update_config ?? {};
   if (order === undefined) return {};
@@ -83,8 +86,8 @@ export function replicasOf({ deploy, scale }: ComposeService, place: Place): num
 }
 
 /**
- * Without a limit, a container can use all CPU and memory, as in Docker. A limit also acts as a
- * reservation.
+ * Converts the CPU and memory settings. Without a limit, a container can use all CPU and memory, as
+ * in Docker. A limit also acts as a reservation.
  */
 export function resourcesOf(service: ComposeService, place: Place): object {
   const { limits = {}, reservations = {} } = service.deploy.resources ?? {};
@@ -106,7 +109,10 @@ export function resourcesOf(service: ComposeService, place: Place): object {
 const RESTARTED = 'a program that exits is always restarted';
 const USE_TASK = `${RESTARTED}: if it should run once, declare a task`;
 
-/** Tendril restarts every program that exits. */
+/**
+ * Converts the restart policy. Tendril restarts every program that exits, so a policy that never
+ * restarts is refused.
+ */
 export function restartOf({ deploy, restart }: ComposeService, place: Place): object {
   const policy: NonNullable<DeploySection['restart_policy']> = deploy.restart_policy ?? {};
   const at = place.at('deploy', 'restart_policy');

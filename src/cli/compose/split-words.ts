@@ -6,7 +6,10 @@
  */
 const PART = /\s+|[^\s'"\\;&|<>`]+|'([^']*)'|"((?:[^"\\]|\\.)*)"|\\(.)|(.)/gsy;
 
-/** Returns a problem instead if the string contains anything other than plain words. */
+/**
+ * Splits a command into words. Returns a problem instead if it contains shell syntax other than
+ * plain or quoted words.
+ */
 export function splitWords(text: string): readonly string[] | { readonly problem: string } {
   const words: string[] = [];
   let word: string | null = null;

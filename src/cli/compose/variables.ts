@@ -28,7 +28,10 @@ export function envFilesOf({ env_file: files = [] }: ComposeService, place: Plac
   });
 }
 
-/** `variables`: the user's variables, which supply the values of names that have none. */
+/**
+ * Builds a service's environment. Names that are listed without a value take it from `variables`,
+ * the user's own variables.
+ */
 export function environmentOf(
   service: ComposeService,
   place: Place,

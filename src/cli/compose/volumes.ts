@@ -11,7 +11,7 @@ import type { FileTexts } from './variables.ts';
 
 export interface DeclaredStorage {
   readonly files: { readonly path: string; readonly text: string }[];
-  /** Folders of the node. */
+  /** The host folders that the service mounts. */
   readonly mounts: {
     readonly source: string;
     readonly target: string;
@@ -30,7 +30,10 @@ export interface VolumeContext {
   readonly files: FileTexts;
 }
 
-/** These change nothing in Docker on Linux either. */
+/**
+ * Mount options that can be dropped silently, because they have no effect in Docker on Linux
+ * either.
+ */
 const OPTIONS_WITHOUT_EFFECT = ['rw', 'cached', 'delegated', 'consistent'];
 const SELINUX_OPTIONS = ['z', 'Z'];
 
@@ -109,7 +112,8 @@ interface VolumeUser {
 }
 
 /**
- * In Tendril each instance has its own volumes, whereas containers in Docker Compose share them.
+ * Checks for volumes that would be shared. Containers in Docker Compose can share a volume, but in
+ * Tendril each instance has its own.
  */
 export function checkVolumes(services: readonly VolumeUser[]): void {
   const users = new Map<string, string>();
@@ -130,7 +134,7 @@ export function checkVolumes(services: readonly VolumeUser[]): void {
   }
 }
 
-/** `[SOURCE:]TARGET[:OPTIONS]` */
+/** Converts a volume from the short syntax, `[SOURCE:]TARGET[:OPTIONS]`, to the long one. */
 function longForm(volume: string | LongVolume): LongVolume | { readonly problem: string } {
   if (typeof volume !== 'string') return volume;
   const parts = volume.split(':');

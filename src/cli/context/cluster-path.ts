@@ -11,7 +11,9 @@ export function isClusterPath(text: string): boolean {
   return text.length <= limits.nodePathLength && text.split('/').every(isName);
 }
 
-/** The route of the orchestrator that leads to `route` of the cluster. Both begin with `/v1/`. */
+/**
+ * Returns the orchestrator's route that forwards to `route` in the cluster. Both begin with `/v1/`.
+ */
 export function routeInCluster(cluster: ClusterPath, route: string): string {
   const way = cluster.map((name) => `/clusters/${name}/api`).join('');
   return route.replace(/^\/v1/, `/v1${way}`);

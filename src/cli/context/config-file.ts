@@ -17,7 +17,7 @@ import { validate } from '../../core/model/validation.ts';
 import { replaceFile } from '../../io/replace-file.ts';
 import { CLUSTER_PATH_HINT, isClusterPath } from './cluster-path.ts';
 
-/** `https://host:port`. */
+/** A server address in the form `https://host:port`. */
 const serverSchema = boundedString(limits.addressLength).check(
   z.regex(/^https:\/\//, 'expected https://HOST:PORT'),
 );
@@ -40,7 +40,7 @@ const contextSchema = z.strictObject({
   /** The default for commands without `--namespace`. */
   namespace: z.optional(z.string().check(z.regex(NAMESPACE_PATTERN, `expected ${NAMESPACE_HINT}`))),
   token: boundedString(limits.oidcTokenLength),
-  /** After `tendril login`: `token` is an ID token, which this provider renews. */
+  /** Set by `tendril login`. `token` is then an ID token, which is renewed with this provider. */
   login: z.optional(z.extend(oidcClientSchema, { refreshToken: z.optional(z.string()) })),
   /** The CA that issued the certificate of the server. */
   caPem: boundedString(limits.pemBytes).check(z.startsWith('-----BEGIN CERTIFICATE-----')),
@@ -59,7 +59,7 @@ export interface ConfigPlace {
 }
 
 const CONFIG_BYTES_MAX = 4 * 1024 * 1024;
-/** A change takes milliseconds, so the owner of an older lock has crashed. */
+/** A lock older than this is stale. A change takes milliseconds, so its owner must have crashed. */
 const LOCK_STALE_MS = 10_000;
 const LOCK_RETRY_MS = 25;
 
@@ -70,7 +70,9 @@ export function configPath({ env, home }: ConfigPlace): string {
   );
 }
 
-/** Without a file there are no contexts. Throws `invalid_config`. */
+/**
+ * Reads the config file. A missing file counts as one without contexts. Throws `invalid_config`.
+ */
 export async function loadConfig(place: ConfigPlace): Promise<ConfigFile> {
   const path = configPath(place);
   const text = await readFile(path, 'utf8').catch((error: NodeJS.ErrnoException) => {
@@ -89,12 +91,14 @@ export async function loadConfig(place: ConfigPlace): Promise<ConfigFile> {
 }
 
 async function parseConfig(path: string, text: string): Promise<unknown> {
-  // Programs write the file as JSON, so most commands do not load the YAML parser.
+  // Try JSON first. Tendril writes the file as JSON, so most commands need not load the YAML
+  // parser.
   if (text.startsWith('{')) {
     try {
       return JSON.parse(text);
     } catch {
-      // A user may have changed it to YAML that begins with a brace.
+      // Fall back to YAML, because a user may have edited the file into YAML that begins with a
+      // brace.
     }
   }
   const { parseYamlDocuments } = await import('../manifest/yaml-documents.ts');
@@ -167,7 +171,7 @@ async function save(path: string, text: string): Promise<void> {
   }
 }
 
-/** Resolves to the function that releases the lock. */
+/** Acquires the lock for a file, and resolves to a function that releases it. */
 export async function lock(path: string): Promise<() => Promise<void>> {
   for (;;) {
     try {

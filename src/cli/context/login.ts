@@ -23,9 +23,11 @@ import {
 
 const SCOPES = ['openid', 'email', 'groups', 'offline_access'];
 const DEVICE_GRANT = 'urn:ietf:params:oauth:grant-type:device_code';
-/** RFC 8628, sections 3.2 and 3.5. */
+/** The default polling interval of the device flow, in seconds (RFC 8628, sections 3.2 and 3.5). */
 const POLL_S = 5;
-/** A token must outlive the request that uses it. */
+/**
+ * Renew a token this long before it expires, so that it stays valid for the request that uses it.
+ */
 const RENEW_BEFORE_MS = 30_000;
 
 const refusalSchema = z.object({ error: z.string(), error_description: z.optional(z.string()) });
@@ -89,8 +91,8 @@ export function tokenSource(place: ConfigPlace, context: Context): () => Promise
 }
 
 /**
- * Only one program may renew at a time, because a provider ends the login if a refresh token is
- * used twice.
+ * Renews the ID token while holding a lock. Only one program may renew at a time, because a
+ * provider revokes the login if a refresh token is used twice.
  */
 async function renew(place: ConfigPlace, { caPem, name }: Context): Promise<string> {
   const isSame = (context: Context) => context.name === name && context.caPem === caPem;
@@ -118,7 +120,10 @@ async function renew(place: ConfigPlace, { caPem, name }: Context): Promise<stri
   }
 }
 
-/** The command line only reads the token's expiry. The orchestrator verifies the token. */
+/**
+ * Returns the time until the ID token expires. The token is not verified here, because the
+ * orchestrator does that.
+ */
 function remainingMs(idToken: string): number {
   const payload = Buffer.from(idToken.split('.')[1] ?? '', 'base64url').toString();
   const { data } = z.object({ exp: z.number() }).safeParse(parseJson(payload));

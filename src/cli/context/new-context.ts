@@ -19,11 +19,15 @@ export interface ContextRequest {
 }
 
 /**
- * A site's private address is often unreachable, so the attempt times out instead of being refused.
+ * The timeout for connecting to a site directly. It is short because a site's private address is
+ * often unreachable, in which case the attempt hangs instead of being refused.
  */
 const DIRECT_TIMEOUT_MS = 3_000;
 
-/** `client`: a client for `target`. Throws if the target does not accept the token. */
+/**
+ * Builds a context for `target`, using `client` to reach it. Throws if the target does not accept
+ * the token.
+ */
 export async function newContext(
   shell: Shell,
   client: ApiClient,
@@ -49,8 +53,8 @@ export async function newContext(
       isTokenOfUser(target.token) && !isViewer
         ? credentialFor(target.token, ownCa)
         : await client.createToken({ role: isViewer ? 'viewer' : 'admin' });
-    // A region's site token cannot yield tokens for its sites, so they are reached through the
-    // region.
+    // `direct` is null for a region's site token, from which no tokens for its sites can be
+    // derived. Those sites are then reached through the region.
     if (direct) return { name, server, servers, token: direct.token, caPem: ownCa };
   }
   const { token } = isViewer
@@ -71,8 +75,8 @@ async function caOf({ transport }: ApiClient): Promise<string> {
 }
 
 /**
- * Never replaces the context of another orchestrator, because it may hold the only copy of its
- * token.
+ * Throws if the name is invalid or belongs to the context of another orchestrator. That context is
+ * never replaced, because it may hold the only copy of its token.
  */
 async function checkName(
   shell: Shell,

@@ -16,9 +16,9 @@ export interface ConnectionFlags {
   readonly context?: string | undefined;
   readonly server?: string | undefined;
   readonly token?: string | undefined;
-  /** A PEM file. */
+  /** The path of a PEM file with the CA certificate. */
   readonly ca?: string | undefined;
-  /** `garching`, `region/munich` */
+  /** The path of a cluster, such as `garching` or `region/munich`. */
   readonly cluster?: string | undefined;
   /** The cluster that is served at `server`, in the same format as `cluster`. */
   readonly site?: string | undefined;
@@ -26,7 +26,7 @@ export interface ConnectionFlags {
 }
 
 export interface OrchestratorTarget {
-  /** For messages: `context home`, `--server`. */
+  /** Where these settings came from, such as `context home` or `--server`. Used in messages. */
   readonly origin: string;
   readonly server: string;
   /** The addresses of the replicas, starting with the one that responded last. */
@@ -53,7 +53,10 @@ export interface OrchestratorTarget {
   readonly namespace?: string | undefined;
 }
 
-/** Throws `no_context`, `invalid_config`, `invalid_request`. */
+/**
+ * Chooses the orchestrator from the flags, the environment and the context. Throws `no_context`,
+ * `invalid_config` or `invalid_request`.
+ */
 export async function chooseTarget(
   shell: Pick<Shell, 'env' | 'home' | 'cwd'>,
   flags: ConnectionFlags,
@@ -81,7 +84,7 @@ export async function chooseTarget(
   const ofContext = server === undefined ? checkCluster(context?.cluster) : [];
   const chosenToken = token ?? context?.token ?? '';
   const site = checkSite(flags.site ?? environment.site, server, chosenToken);
-  // A site has a CA of its own.
+  // Do not use the context's CA for a site, because a site has its own.
   const knownCa = site ? null : (context?.caPem ?? null);
   const caPem = ca !== undefined ? await readCa(shell.cwd, ca) : knownCa;
   // An ID token names no CA, so only the context says which server may get it.
@@ -166,8 +169,8 @@ async function findContext(
 }
 
 /**
- * Accepts `host`, `host:port` and `https://host:port/`; the default port is 7443. `origin`: where
- * the address comes from, for the message.
+ * Validates a server address, given as `host`, `host:port` or `https://host:port/`. The default
+ * port is 7443. `origin` says where the address came from, for the error message.
  */
 export function checkServer(
   text: string,

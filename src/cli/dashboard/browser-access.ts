@@ -29,7 +29,10 @@ export class BrowserAccess {
     this.#cookie = `tendril-${port}=${newSecret()}`;
   }
 
-  /** Returns the key and the value for `Set-Cookie`. Throws `unauthenticated`. */
+  /**
+   * Exchanges a single-use code for a session, and returns its key and the value for `Set-Cookie`.
+   * Throws `unauthenticated`.
+   */
   redeemCode(code: string): { readonly key: string; readonly setCookie: string } {
     if (!isSame(code, this.code))
       throw new HintedError(
@@ -42,7 +45,7 @@ export class BrowserAccess {
     return { key: this.#key, setCookie: `${this.#cookie}; HttpOnly; SameSite=Strict; Path=/` };
   }
 
-  /** Throws `unauthenticated`. */
+  /** Throws `unauthenticated` unless the request has both the session's cookie and its key. */
   checkSession({ authorization = '', cookie = '' }: IncomingHttpHeaders): void {
     const hasCookie = cookie.split('; ').some((sent) => isSame(sent, this.#cookie));
     if (!hasCookie || !isSame(authorization, `Bearer ${this.#key}`))

@@ -15,7 +15,10 @@ import { LOOPBACK, listenOnLoopback } from '../loopback.ts';
 import { BrowserAccess, checkOrigin } from './browser-access.ts';
 
 const REQUEST_HEADERS = ['accept', 'content-type', 'idempotency-key', 'last-event-id'];
-/** The page reads the orchestrator's time from `date`. */
+/**
+ * The response headers that are passed to the browser. The page reads the orchestrator's time from
+ * `date`.
+ */
 const RESPONSE_HEADERS = ['content-type', 'date'];
 /** A response may contain the output of a service, so no browser may store or execute it. */
 const OWN_HEADERS = { 'cache-control': 'no-store', 'x-content-type-options': 'nosniff' };
@@ -39,7 +42,7 @@ export class DashboardProxy {
     this.#server.on('connection', (socket) => socket.on('error', () => socket.destroy()));
   }
 
-  /** Port 0 selects any free port. */
+  /** Starts listening on loopback. Port 0 selects any free port. */
   async open(port: number): Promise<void> {
     this.#port = await listenOnLoopback(this.#server, port);
     this.#access = new BrowserAccess(this.#port);
@@ -73,7 +76,10 @@ export class DashboardProxy {
     this.#announceLink();
   }
 
-  /** The code is in the fragment, which browsers send to no server. */
+  /**
+   * Passes the current login link to `onLink`. The code is in the URL's fragment, which browsers
+   * never send to a server.
+   */
   #announceLink(): void {
     this.#onLink(`http://${LOOPBACK}:${this.#port}/#code=${this.#access.code}`);
   }
@@ -127,7 +133,7 @@ function parseCode(text: string): string {
     const body: unknown = JSON.parse(text);
     if (isRecord(body) && typeof body.code === 'string') return body.code;
   } catch {
-    // The same error as for other JSON.
+    // Fall through, so that invalid JSON gets the same error as a body without a code.
   }
   throw new CodedError('invalid_request', 'expected {"code": "CODE"}');
 }

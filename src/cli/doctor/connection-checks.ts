@@ -20,7 +20,10 @@ const DAY_MS = 86_400_000;
  * renewal attempts have failed.
  */
 const CERTIFICATE_WARN_MS = 14 * DAY_MS;
-/** The certificate of a voter ends in the year 9999. */
+/**
+ * A certificate that is valid for longer than this counts as never expiring. A voter's certificate
+ * is valid until the year 9999.
+ */
 const NO_EXPIRY_MS = 1_000 * 365 * DAY_MS;
 /**
  * Certificates tolerate a clock difference of 5 minutes, but even smaller ones make logs and tokens

@@ -12,7 +12,7 @@ interface ApplyClient {
   ): Promise<readonly ApplyResult[]>;
 }
 
-/** Sends several requests if the resources are too large for one. */
+/** Applies the resources, splitting them into several requests if they are too large for one. */
 export async function applyAll(
   client: ApplyClient,
   resources: readonly Resource[],
@@ -21,7 +21,7 @@ export async function applyAll(
   const results: ApplyResult[] = [];
   let batch: Resource[] = [];
   let bytes = 0;
-  // Kinds that other kinds use come first, also across several requests.
+  // Sort the resources so that dependencies come first, even if they end up in different requests.
   for (const resource of KINDS.flatMap(({ kind }) =>
     resources.filter((one) => one.kind === kind),
   )) {

@@ -8,7 +8,10 @@ import type { Shell } from '../shell.ts';
 import type { Manifest } from './parse-manifests.ts';
 import { readManifests } from './read-manifests.ts';
 
-/** With `--namespace`, a file cannot change another namespace by mistake. */
+/**
+ * Reads the manifests at `paths`. If `--namespace` is given, resources in other namespaces are
+ * refused, so that a file cannot change them by mistake.
+ */
 export async function manifestsOf(
   shell: Shell,
   command: Command,

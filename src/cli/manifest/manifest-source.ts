@@ -5,11 +5,14 @@ import type { Variables } from '../compose/interpolate.ts';
 
 /** Paths are as written in the manifest: absolute, or relative to the manifest. */
 export interface LocalFiles {
-  /** Returns null if the manifest's folder is unknown. `~` is the user's home directory. */
+  /**
+   * Resolves a path to an absolute one, expanding `~` to the user's home directory. Returns null if
+   * the manifest's folder is unknown.
+   */
   absolutePathOf(path: string): string | null;
   /** Returns null if the path does not exist. */
   typeOf(path: string): Promise<'file' | 'other' | null>;
-  /** A refusal completes a sentence that begins with the path. */
+  /** Reads a text file. An error message is worded to follow the path, as in "is not a file". */
   readText(path: string, maxBytes: number): Promise<Result<string, string>>;
   /**
    * Hashes a file for an artifact, and returns its absolute path too. Missing where artifacts
@@ -19,7 +22,7 @@ export interface LocalFiles {
 }
 
 export interface ManifestSource {
-  /** For errors: the path as the user wrote it. */
+  /** The path as the user wrote it, for error messages. */
   readonly name: string;
   readonly text: string;
   readonly files: LocalFiles;

@@ -17,7 +17,10 @@ export interface ModuleArtifact {
   readonly contentsPath: string;
 }
 
-/** `owner`: the name of the service or task. A refusal is about the field `moduleFile`. */
+/**
+ * Replaces `moduleFile` in a spec with an artifact that is named after `owner`, the service or
+ * task. An error message refers to the field `moduleFile`.
+ */
 export async function readModuleFile(
   files: LocalFiles,
   owner: string,

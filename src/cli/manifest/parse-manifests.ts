@@ -44,9 +44,10 @@ const edgeIoFormat: ForeignFormat<EdgeIoFile> = {
 const FORMATS: readonly ForeignFormat[] = [edgeIoFormat, ...FEATURE_FORMATS];
 
 /**
- * Throws `invalid_manifest` with the errors of all files, or `too_large`. `onNote` is called for
- * each field of a Compose file that has no effect. The resources get full names, using `namespace`
- * for those that specify none. Names inside their specs are left unchanged.
+ * Parses and validates the manifests. Throws `invalid_manifest` with the errors of all files, or
+ * `too_large`. Calls `onNote` for each field of a Compose file that has no effect. The resources
+ * get full names, using `namespace` for those that specify none. Names inside their specs are left
+ * unchanged.
  */
 export async function parseManifests(
   sources: readonly ManifestSource[],
@@ -170,8 +171,8 @@ function checked(source: ManifestSource, document: YamlDocument, value: unknown)
 }
 
 /**
- * Checked first, so that a file meant for another system causes one error rather than one per
- * field.
+ * Validates the header of a manifest before its other fields, so that a file meant for another
+ * system causes one error rather than one per field.
  */
 function checkHeader(
   source: ManifestSource,
@@ -241,7 +242,10 @@ async function withDataFiles(
   return ok({ ...value, spec: { ...rest, data: { ...data, ...texts } } });
 }
 
-/** `place`: the position of the field that names the file. */
+/**
+ * Reads a file that a manifest refers to. `place` is the position of the field that names the file,
+ * for errors.
+ */
 async function readTextFile(
   source: ManifestSource,
   document: YamlDocument,

@@ -18,13 +18,13 @@ import type { YamlDocument } from './yaml-documents.ts';
 export interface PlacedResource {
   readonly resource: Resource;
   readonly line: number;
-  /** See `Manifest`. */
+  /** For an artifact, the local file that `apply` uploads first (see `Manifest`). */
   readonly contentsPath?: string;
   /** The position of the resource's name. */
   readonly place: Omit<ErrorDetail, 'message'>;
 }
 
-/** `onNote` is called for each field that has no effect. */
+/** Converts a Compose file to manifests. Calls `onNote` for each field that has no effect. */
 export async function readCompose(
   source: ManifestSource,
   document: YamlDocument & { readonly value: Record<string, unknown> },
@@ -53,7 +53,7 @@ export async function readCompose(
   return ok(resources);
 }
 
-/** Sorts into the order of the file. */
+/** Sorts the findings by their position in the file. */
 function inOrder(
   findings: readonly ComposeFinding[],
   source: ManifestSource,
@@ -69,7 +69,10 @@ function inOrder(
     .sort((one, other) => one.line - other.line || one.column - other.column);
 }
 
-/** The user's variables take precedence over those in the `.env` next to the file. */
+/**
+ * Returns the variables for interpolation. The user's environment takes precedence over the `.env`
+ * next to the Compose file.
+ */
 async function readVariables(
   { files, text: compose, variables }: ManifestSource,
   place: Place,
@@ -87,7 +90,7 @@ async function readVariables(
   }
 }
 
-/** Returns null if there is no such file. */
+/** Reads a text file, or returns null if it does not exist. */
 async function readText(
   files: LocalFiles,
   { need, path, place }: NamedFile,

@@ -19,9 +19,9 @@ type ManifestShell = Pick<Shell, 'cwd' | 'env' | 'home' | 'stderr' | 'stdin'>;
 const MANIFEST_FILE = /\.(ya?ml|json)$/i;
 
 /**
- * Throws `invalid_manifest` with the errors of all files, or `too_large`. Notes on Compose fields
- * that have no effect are written to `stderr`. Throws `invalid_request` if the `UploadGuard`
- * refuses.
+ * Reads and validates the manifests, and writes notes on Compose fields that have no effect to
+ * `stderr`. Throws `invalid_manifest` with the errors of all files, `too_large`, or
+ * `invalid_request` if the `UploadGuard` refuses.
  */
 export async function readManifests(
   shell: ManifestShell,
@@ -111,8 +111,8 @@ async function filesAt(cwd: string, path: string): Promise<string[]> {
 }
 
 /**
- * Throws `too_large` for more than `maxBytes`. It checks the size first, and again while it reads,
- * because special files have no size.
+ * Reads a file, and throws `too_large` if it exceeds `maxBytes`. The size is checked both before
+ * and during the read, because special files report no size.
  */
 async function readFileBounded(absolute: string, name: string, maxBytes: number): Promise<Buffer> {
   const file = await open(absolute, 'r').catch((error: unknown) => {

@@ -73,7 +73,7 @@ export function parseYamlDocuments(
     const documents = 'empty' in parsed ? [] : parsed;
     const [error] = documents.flatMap((document) => document.errors);
     if (error?.message.startsWith('Maximum call stack')) return whole('is nested too deeply');
-    // Only the first error, because it usually causes the others.
+    // Report only the first error, because it usually causes the others.
     if (error) return refused([problem(error.pos[0], error.message)]);
     const problems = documents.flatMap((document) =>
       duplicateKeys(document).map(({ key, offset, first }) =>

@@ -3,7 +3,10 @@ const MINUTE = 60;
 const HOUR = 60 * MINUTE;
 const DAY = 24 * HOUR;
 
-/** `12s`, `5m12s`, `3h5m`, `2d4h`, `120d`. Slight clock skew shows as `0s`. */
+/**
+ * Formats an age as `12s`, `5m12s`, `3h5m`, `2d4h` or `120d`. A slightly negative age, caused by
+ * clock skew, shows as `0s`.
+ */
 export function formatAge(ms: number): string {
   const seconds = Math.max(0, Math.floor(ms / 1000));
   if (seconds < 2 * MINUTE) return `${seconds}s`;

@@ -1,6 +1,6 @@
 /** Rounded amounts for tables. For exact ones, see core/base/quantity.ts. */
 
-/** Thousandths of a core: `250m`, `1.5`, `24`. */
+/** Formats an amount of CPU, given in thousandths of a core, as `250m`, `1.5` or `24`. */
 export function readableCpu(milli: number): string {
   if (milli < 1000) return `${Math.round(milli)}m`;
   const cores = milli / 1000;
@@ -8,7 +8,7 @@ export function readableCpu(milli: number): string {
   return cores < 10 ? String(Math.floor(cores * 10) / 10) : String(Math.floor(cores));
 }
 
-/** `512Mi`, `7.6Gi`. */
+/** Formats a number of bytes with a binary unit, such as `512Mi` or `7.6Gi`. */
 export function readableBytes(bytes: number): string {
   for (const [unit, size] of [
     ['Ti', 2 ** 40],

@@ -48,7 +48,10 @@ function toned(state: string): Toned {
   return { text: state, tone: toneOf(state) };
 }
 
-/** `-o wide` and `describe` show the whole reason. */
+/**
+ * The length at which narrow tables truncate a reason by default. `-o wide` and `describe` show all
+ * of it.
+ */
 const REASON_SHOWN = 60;
 
 function reason(text: string, { wide, reasonLength = REASON_SHOWN }: CellContext): string {
@@ -130,8 +133,8 @@ function readiness({ ready, state }: InstanceView): string | Toned {
 }
 
 /**
- * `10.0.0.5:31000 +1` means the first address and one more. With `wide`, shows all addresses with
- * their names.
+ * Formats an instance's addresses. `10.0.0.5:31000 +1` means the first address and one more. With
+ * `wide`, shows all addresses with their names.
  */
 export function endpoints(view: InstanceView, wide: boolean): string {
   if (wide)
@@ -218,7 +221,7 @@ export const replicaColumns: readonly Column<ReplicaView>[] = [
   },
   { head: 'BEHIND', cell: (view) => (view.behind === null ? '' : String(view.behind)) },
   { head: 'ADDRESS', cell: (view) => view.url },
-  // The names of the roles in RODS, chapter 3.
+  // This column shows each replica's role in the terminology of RODS, chapter 3.
   {
     head: 'RODS',
     wide: true,

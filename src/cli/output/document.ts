@@ -6,7 +6,7 @@ export function formatYaml(value: unknown): string {
   return stringify(value, { lineWidth: 0, aliasDuplicateObjects: false });
 }
 
-/** Several documents in one stream. */
+/** Formats the values as a stream of YAML documents. */
 export function formatYamlDocuments(values: readonly unknown[]): string {
   return values.map(formatYaml).join('---\n');
 }

@@ -1,4 +1,7 @@
-/** Colours by meaning. Without colours, each function returns its text unchanged. */
+/**
+ * Colours text according to its meaning. If colours are disabled, each function returns its text
+ * unchanged.
+ */
 import pc from 'picocolors';
 import { printable } from '../shell.ts';
 
@@ -30,7 +33,7 @@ export function painter(enabled: boolean): Painter {
   };
 }
 
-/** Like `printable`, for a string that may have been painted. */
+/** Like `printable`, but keeps the colour codes that a painter has added. */
 export function printablePainted(text: string): string {
   const parts = text.split(OWN_SEQUENCE);
   return parts.map((part, at) => (at % 2 === 0 ? printable(part) : part)).join('');
@@ -56,7 +59,7 @@ const STATE_TONES: Readonly<Record<string, Tone>> = {
   STOPPING: 'dim',
 };
 
-/** Transient states are yellow. */
+/** Returns the colour in which a state is shown. Transient states are yellow. */
 export function toneOf(state: string): Tone {
   return STATE_TONES[state] ?? 'warn';
 }

@@ -5,9 +5,9 @@
 import { printable, type Shell } from '../shell.ts';
 
 export interface WaitStatus {
-  /** One line with the reasons. */
+  /** A one-line status that includes the reasons for the wait. */
   readonly outline: string;
-  /** One line without the reasons. */
+  /** A one-line status without the reasons for the wait. */
   readonly summary: string;
   readonly obstacles: readonly Obstacle[];
 }
@@ -97,8 +97,8 @@ export class LogLines implements ProgressDisplay {
 
   changed(): void {
     for (const { subject, reason, text } of this.#waiting().obstacles) {
-      // Ignore numbers, because a retry, or another instance with the same problem, differs only in
-      // those.
+      // Ignore numbers when detecting repeated reasons, because a retry, or another instance with
+      // the same problem, differs only in its numbers.
       const key = `${subject}: ${reason.replace(/\d+/g, '0')}`;
       if (this.#written.has(key)) continue;
       this.#written.add(key);

@@ -29,12 +29,15 @@ function cellsOf(values: Values, format: (value: number) => string, totals: Valu
   const mean = known.reduce((sum, value) => sum + value, 0) / known.length;
   const total = knownOf(totals).at(-1);
   const figures = [known.at(-1) ?? 0, mean, Math.max(...known)].map(format);
-  // Values without a total are percentages.
+  // Values without a total are percentages, so scale their bars to 100.
   const bars = barsOf(values, Math.max(total ?? 100, ...known));
   return [...figures, total === undefined ? '' : format(total), bars];
 }
 
-/** Each bar shows the highest value in its minutes, or `-` if they have no value. */
+/**
+ * Draws the values as a bar chart. Each bar shows the highest value in its interval, or `-` if the
+ * interval has none.
+ */
 function barsOf(values: Values, top: number): string {
   const step = Math.ceil(values.length / BARS_MAX);
   let bars = '';

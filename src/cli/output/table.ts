@@ -23,7 +23,7 @@ const NO_BORDER = {
   middle: ' '.repeat(COLUMN_GAP),
 };
 
-/** An empty cell is shown as `-`, so that scripts can split the columns. */
+/** Formats a table. An empty cell is shown as `-`, so that scripts can split the columns. */
 export function formatTable(grid: Grid, widths: readonly number[] = []): string {
   const head = widths.length > 0 ? [] : [...grid.head];
   const table = new Table({

@@ -1,7 +1,7 @@
 /** The details of an error as text. */
 import type { ErrorDetail } from '../../core/model/errors.ts';
 
-/** `web.yaml:7:5: spec.resources.cpu: ...`, the format of compilers. */
+/** Formats an error detail in the style of a compiler: `web.yaml:7:5: spec.resources.cpu: ...`. */
 export function formatDetail(detail: ErrorDetail): string {
   const place =
     detail.file === undefined

@@ -5,7 +5,8 @@ import type { ChildKind } from '../../core/model/messages/membership.ts';
 import type { InstanceView, ServiceView, VersionView } from '../../core/model/views/views.ts';
 
 /**
- * Includes instances that no longer exist, because their last events explain why they terminated.
+ * Whether an event's subject is the service or one of its instances. Instances that no longer exist
+ * are included, because their last events explain why they terminated.
  */
 export function isOfService(
   subject: string,
@@ -19,7 +20,9 @@ export function isOfService(
   );
 }
 
-/** Why a drain cannot move this instance of a service off its child, or null if it can. */
+/**
+ * Explains why a drain cannot move this instance off its node or cluster. Returns null if it can.
+ */
 export function whyBound(
   { spec }: ServiceView,
   kind: ChildKind,

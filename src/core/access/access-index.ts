@@ -14,11 +14,13 @@ import type { Grant, Identity, Principal } from './principal.ts';
 export type UserToken = UserEntry['tokens'][number] & { readonly owner: Identity };
 
 export class AccessIndex {
-  /** By id. */
+  /** The users' tokens, keyed by token id. */
   readonly tokens = new Map<string, UserToken>();
   readonly #users: UserEntry[] = [];
   readonly #bindings: BindingEntry[] = [];
-  /** The children that bindings name. All other clusters get the same entries. */
+  /**
+   * The child clusters that at least one binding names. All other clusters share the same entries.
+   */
   readonly #namedClusters = new Set<string>();
   readonly #forClusters = new Map<string, readonly AccessEntry[]>();
 
@@ -32,13 +34,16 @@ export class AccessIndex {
       for (const path of clusters) this.#namedClusters.add(firstOf(path));
   }
 
-  /** An identity with groups comes from OpenID Connect, so its name is not that of a `User`. */
+  /**
+   * Returns the role bindings that apply to an identity. An identity from OpenID Connect is matched
+   * only by its groups, because its name does not refer to a `User`.
+   */
   bindingsOf({ groups, level, name }: Identity): BindingEntry[] {
     const isSubject = (binding: BindingEntry) =>
       groups === undefined
         ? binding.users.includes(name)
         : binding.groups.some((group) => groups.includes(group));
-    // access/binding-per-level
+    // Only bindings from the user's own level apply (access/binding-per-level).
     return this.#bindings.filter((binding) => binding.level === level && isSubject(binding));
   }
 
@@ -48,13 +53,17 @@ export class AccessIndex {
       name: nameOfUser(identity),
       identity,
       bindings,
-      // access/binding-stays-below
+      // Bindings that are limited to clusters grant nothing at this level
+      // (access/binding-stays-below).
       grants: bindings.filter(({ clusters }) => clusters.length === 0).map(grantOf),
       clusters: [...new Set(bindings.flatMap(({ clusters }) => clusters.map(firstOf)))],
     };
   }
 
-  /** access/relevant-bindings-only. Clusters that get the same entries get the same object. */
+  /**
+   * Returns the users and bindings to send to a cluster (access/relevant-bindings-only). Clusters
+   * with the same entries share one array.
+   */
   entriesFor(cluster: string): readonly AccessEntry[] {
     const key = this.#namedClusters.has(cluster) ? cluster : '';
     const known = this.#forClusters.get(key);
@@ -72,7 +81,10 @@ export class AccessIndex {
   }
 }
 
-/** A name that distinguishes a user from above from a site's own user of the same name. */
+/**
+ * Returns a user's display name. A user from a higher level gets a suffix, to distinguish it from a
+ * local user of the same name.
+ */
 export function nameOfUser({ level, name }: Identity): string {
   return `${name}${' of the parent'.repeat(level)}`;
 }
@@ -85,12 +97,15 @@ export function grantOf({ level, namespaces, permissions }: BindingEntry): Grant
   };
 }
 
-/** The name of the child in the path of a cluster, such as `region/munich`. */
+/** Returns the first segment of a cluster path, such as `region` for `region/munich`. */
 export function firstOf(path: string): string {
   return path.split('/', 1)[0] ?? '';
 }
 
-/** Returns null if the binding applies only in other clusters. */
+/**
+ * Rewrites a binding as the child `cluster` sees it. Returns null if the binding applies only in
+ * other clusters.
+ */
 function bindingFor(cluster: string, binding: BindingEntry): BindingEntry | null {
   const level = binding.level + 1;
   if (binding.clusters.length === 0 || binding.clusters.includes(cluster))

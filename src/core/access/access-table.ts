@@ -3,18 +3,20 @@ import { type AccessEntry, type AccessOrders, idOfEntry } from '../model/access.
 import { AccessIndex } from './access-index.ts';
 
 export class AccessTable {
-  /** By id. */
+  /** The entries inherited from the parent, keyed by id. */
   readonly #inherited = new Map<string, AccessEntry>();
   #index: AccessIndex | null = null;
 
-  /** Call this when a user, a role, a binding or a token has changed. */
+  /**
+   * Invalidates the cached index. Call this when a user, a role, a binding or a token has changed.
+   */
   changed(): void {
     this.#index = null;
   }
 
   /**
-   * Returns the same object until something changes. `own`: the entries that this orchestrator has
-   * declared.
+   * Returns the access index, which is cached until something changes. `own` supplies the entries
+   * that this orchestrator has declared.
    */
   index(own: () => readonly AccessEntry[]): AccessIndex {
     this.#index ??= new AccessIndex([...this.#inherited.values(), ...own()]);

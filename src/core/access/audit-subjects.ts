@@ -3,7 +3,10 @@
 import { shortId, shortKey, shortName } from '../base/namespaces.ts';
 import { scopeOfEvent, scopeOfObject } from './scopes.ts';
 
-/** Undefined if the subject belongs to the whole orchestrator. */
+/**
+ * Returns the namespace of an audit subject, or undefined if the subject belongs to the whole
+ * orchestrator.
+ */
 export function namespaceOfSubject(subject: string): string | undefined {
   const key = /^object\/(.*)/s.exec(subject)?.[1];
   return (key === undefined ? scopeOfEvent({ subject }) : scopeOfObject(key))?.namespace;

@@ -3,12 +3,15 @@ import type { BindingEntry } from '../model/access.ts';
 
 type BindingScope = Pick<BindingEntry, 'clusters' | 'namespaces'>;
 
-/** `developer in namespace shop` */
+/** Describes a binding, for example as `developer in namespace shop`. */
 export function describeBinding(binding: BindingScope & Pick<BindingEntry, 'role'>): string {
   return `${binding.role} ${describeScope(binding)}`;
 }
 
-/** `everywhere`, `in namespaces shop, blog of cluster garching` */
+/**
+ * Describes where a binding applies, for example `everywhere` or `in namespaces shop, blog of
+ * cluster garching`.
+ */
 export function describeScope({ clusters, namespaces }: BindingScope): string {
   const parts = [...listed('namespace', namespaces), ...listed('cluster', clusters)];
   return parts.length === 0 ? 'everywhere' : `in ${parts.join(' of ')}`;

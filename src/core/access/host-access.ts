@@ -14,7 +14,7 @@ import type { Permission } from './permissions.ts';
 import type { Scope } from './principal.ts';
 
 export interface HostAccess {
-  /** The field of `Namespace.spec.allow` that can allow it. */
+  /** The field of `Namespace.spec.allow` that controls this access. */
   readonly kind: keyof HostAllowance;
   /** The path, the device, the capability, the user or the port. Empty for the other kinds. */
   readonly target: string;
@@ -38,10 +38,16 @@ export const HOST_PERMISSIONS = {
  */
 export const NODE_ACTION: HostAccess = { kind: 'actions', target: '' };
 
-/** Users trust lower ports, because on Linux only root can open them. */
+/**
+ * Lower ports need an allowance, because only root can open them on Linux and users therefore trust
+ * them.
+ */
 const FIRST_UNPRIVILEGED_PORT = 1024;
 
-/** Covers all variants of the spec, because the node chooses among them. */
+/**
+ * Returns the host access that a spec needs. It covers all variants of the spec, because the node
+ * may choose any of them.
+ */
 export function hostAccessOf(spec: ServiceSpec): HostAccess[] {
   const ports = [
     ...spec.ports.map(({ hostPort }) => hostPort),
@@ -91,7 +97,8 @@ export function describeHostAccess({ kind, readOnly, target }: HostAccess): stri
 }
 
 function accessOfRuntime(spec: PlainSpec): HostAccess[] {
-  // The `user` of a container is a user of its image, which has no more power than root there.
+  // Only a process's `user` needs an allowance. A container's `user` exists only in its image, and
+  // has no more privileges than the container's root.
   if (spec.runtime !== 'container')
     return [
       ...listOf('users', spec.user === undefined ? [] : [spec.user]),
@@ -103,7 +110,8 @@ function accessOfRuntime(spec: PlainSpec): HostAccess[] {
     ...devices.map(({ readOnly, source }) => pathAccess('devices', source, readOnly)),
     ...listOf('capabilities', (capabilities?.add ?? []).map(withoutPrefix)),
     ...listOf('hostNetwork', hostNetwork ? [''] : []),
-    // An archive chooses its own image names, so it can replace other teams' images on the node.
+    // An image archive needs this access, because it chooses its own image names and could replace
+    // other teams' images on the node.
     ...(spec.imageArchive === undefined ? [] : [NODE_ACTION]),
   ];
 }
@@ -116,7 +124,10 @@ function covers(allowed: HostAccess, wanted: HostAccess): boolean {
   );
 }
 
-/** `..` stays in the path, so it matches no allowance (host-access/exact-path). */
+/**
+ * Builds the access for a host path. `..` is deliberately not resolved, so a path that contains it
+ * matches no allowance (host-access/exact-path).
+ */
 function pathAccess(kind: HostAccess['kind'], path: string, readOnly: boolean): HostAccess {
   return { kind, target: path.startsWith('/') ? toAbsolutePath(path) : path, readOnly };
 }
@@ -125,14 +136,20 @@ function listOf(kind: HostAccess['kind'], targets: readonly unknown[]): HostAcce
   return targets.map((target) => ({ kind, target: String(target) }));
 }
 
-/** Container engines accept both `NET_ADMIN` and `CAP_NET_ADMIN`. */
+/**
+ * Strips `CAP_` from a capability, because container engines accept both `NET_ADMIN` and
+ * `CAP_NET_ADMIN`.
+ */
 function withoutPrefix(capability: string): string {
   return capability.replace(/^CAP_/, '');
 }
 
-/** A program that a request starts, changes or enters. */
+/**
+ * A program that a request starts, changes or executes a command in, together with the host access
+ * that the program has.
+ */
 export interface HostUser {
-  /** Such as `service web.shop`. */
+  /** The program's name in messages, such as `service web.shop`. */
   readonly subject: string;
   readonly scope: Scope;
   readonly access: readonly HostAccess[];

@@ -1,6 +1,6 @@
 /** The permissions that make up roles, and the built-in roles (docs/how-to/access.md). */
 
-/** A binding can limit these to namespaces. */
+/** The permissions that a binding can limit to specific namespaces. */
 export const NAMESPACE_PERMISSIONS = [
   'services.read',
   'services.write',
@@ -25,7 +25,7 @@ export const NAMESPACE_PERMISSIONS = [
   'host.actions',
 ] as const;
 
-/** These concern the whole orchestrator. */
+/** The permissions that apply to the whole orchestrator rather than to a namespace. */
 export const SYSTEM_PERMISSIONS = [
   'nodes.read',
   'nodes.write',

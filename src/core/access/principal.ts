@@ -13,23 +13,26 @@ import { type Permission, SYSTEM_PERMISSIONS, TOKEN_PERMISSIONS } from './permis
 /** The permissions that one binding grants at this orchestrator. */
 export interface Grant {
   readonly permissions: readonly Permission[];
-  /** Null for all namespaces and the system. */
+  /** The namespaces that the grant covers. Null means all namespaces and the system itself. */
   readonly namespaces: readonly string[] | null;
   /** How many levels above this orchestrator the binding was declared. */
   readonly level: number;
 }
 
 export interface Principal {
-  /** For events and the audit trail. */
+  /** The name that appears in events and the audit trail. */
   readonly name: string;
   readonly grants: readonly Grant[];
-  /** Missing for a token that belongs to no user. */
+  /** The user's identity. Undefined for a token that belongs to no user. */
   readonly identity?: Identity;
   /** The role bindings of that identity, including those that apply only in clusters below. */
   readonly bindings?: readonly BindingEntry[];
-  /** The children that such bindings lead to. The user may see them, and pass through them. */
+  /**
+   * The child clusters in or below which the user has a binding. The user may see them and send
+   * requests through them.
+   */
   readonly clusters?: readonly string[];
-  /** Missing in a request that the parent has forwarded. */
+  /** The token that the request presented. Undefined if the parent forwarded the request. */
   readonly token?: { readonly id: string; readonly expiresAtMs: number | null };
 }
 
@@ -64,7 +67,7 @@ export function principalOfRole(name: string, role: keyof typeof TOKEN_PERMISSIO
 
 const OF_SYSTEM: ReadonlySet<Permission> = new Set(SYSTEM_PERMISSIONS);
 
-/** Without a scope, the permission is required for all namespaces. */
+/** Whether the principal has the permission in `scope` or, without a scope, in all namespaces. */
 export function isAllowed({ grants }: Principal, permission: Permission, scope?: Scope): boolean {
   return grants.some(({ level, namespaces, permissions }) => {
     if (!permissions.includes(permission)) return false;

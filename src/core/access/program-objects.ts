@@ -36,7 +36,7 @@ export class ProgramObjects {
     return this.#scope.level > 0 || this.#scope.namespace === DEFAULT_NAMESPACE;
   }
 
-  /** `written`: a key or a pattern, as the program has written it. */
+  /** Converts a key or pattern as the program wrote it to the key under which it is stored. */
   storedKey(written: string): string {
     const { level, namespace } = this.#scope;
     const full = fullKey(written, namespace);

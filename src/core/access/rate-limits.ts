@@ -31,8 +31,9 @@ export class RateLimits {
   }
 
   /**
-   * Returns null if the request may proceed. `named`: the namespaces that the request names. If it
-   * names none of its user's namespaces, it counts against all of them.
+   * Charges a request to the rate limits, and returns null if it may proceed. `named` returns the
+   * namespaces that the request refers to. If none of them is one of the user's, the request counts
+   * against all of the user's namespaces.
    */
   take({ grants }: Principal, named: () => readonly string[], nowMs: number): RateRefusal | null {
     if (grants.some(({ namespaces }) => namespaces === null)) return null;

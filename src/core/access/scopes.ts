@@ -10,14 +10,15 @@ import { ABOVE } from '../model/messages/connections.ts';
 import type { Scope } from './principal.ts';
 
 /**
- * Access is checked before a lookup and after a deletion, when there is no record with an `owner`.
- * So this module, and no other, reads the id in the key of an assigned service.
+ * The prefix of the key of a service that the parent has assigned. Only this module parses such
+ * keys, because access is checked before a lookup and after a deletion, when there is no record
+ * whose `owner` could be read.
  */
 const OF_PARENT = parentKey('');
 
 /**
- * `name`: the full name of a resource of a kind with namespaces. For a service, the `key` of its
- * record or the `name` of its view, such as `db.shop` or `parent:shop_db-3`.
+ * Returns the scope of a namespaced resource from its full name. For a service, pass the `key` of
+ * its record or the `name` of its view, such as `db.shop` or `parent:shop_db-3`.
  */
 export function scopeOfName(name: string): Scope {
   if (!name.startsWith(OF_PARENT)) return { namespace: namespaceOf(name), level: 0 };
@@ -29,29 +30,35 @@ export function scopeOfInstance(id: string): Scope {
   return { namespace: namespaceOfId(id), level: levelOf(id) };
 }
 
-/** In a cluster, the parent's attempt is itself a run, so each level adds `.PART.ATTEMPT`. */
+/**
+ * Returns the scope of a run from its id. Each level adds two segments, `.PART.ATTEMPT`, because a
+ * parent's attempt is itself a run in the cluster.
+ */
 export function scopeOfRun(id: string): Scope {
   return { namespace: namespaceOfId(id), level: Math.ceil(levelOf(id) / 2) };
 }
 
-/** `id`: `RUN.PART.ATTEMPT`. */
+/** Returns the scope of an attempt from its id, which has the form `RUN.PART.ATTEMPT`. */
 export function scopeOfAttempt(id: string): Scope {
   return scopeOfRun(id.replace(/\.\d+\.\d+$/, ''));
 }
 
-/** `key`: an object's key, or a pattern of keys. */
+/** Returns the scope of an object's key, or of a key pattern. */
 export function scopeOfObject(key: string): Scope {
   const { level, name } = splitLevel(namespaceOfKey(key));
   return { namespace: name, level };
 }
 
-/** `volume`: such as `db.shop/data`, or only its owner. */
+/** Returns the scope of a volume, given its name, such as `db.shop/data`, or just its owner. */
 export function scopeOfVolume(volume: string): Scope {
   const { level, name } = splitLevel(volume.split('/', 1)[0] ?? '');
   return { namespace: namespaceOf(name), level };
 }
 
-/** An event of a published port names its service with `../` for each level. */
+/**
+ * Returns the scope of the service in an event about a published port. The name has one `../`
+ * prefix for each level above this one.
+ */
 function scopeOfPublished(service: string): Scope {
   const parts = service.split(ABOVE);
   const { level, namespace } = scopeOfName(parts.at(-1) ?? '');
@@ -69,7 +76,7 @@ const SCOPE_OF_SUBJECT: ReadonlyMap<string, (name: string) => Scope> = new Map([
   ),
 ]);
 
-/** Returns null if the event belongs to no namespace. */
+/** Returns the scope of an event's subject, or null if the event belongs to no namespace. */
 export function scopeOfEvent({ subject }: { readonly subject: string }): Scope | null {
   const [kind = '', ...name] = subject.split('/');
   return SCOPE_OF_SUBJECT.get(kind)?.(name.join('/')) ?? null;
@@ -83,7 +90,7 @@ export function isSystemEvent({ subject }: { readonly subject: string }): boolea
   return SYSTEM_SUBJECT.test(subject);
 }
 
-/** `target`: an instance or a service, as a user writes it for `exec`. */
+/** Returns the namespace of an instance or service, given as a user writes it for `exec`. */
 export function namespaceOfTarget(target: string): string {
   const name = target.replace(/^(?:instance|service)\//, '').replace(OF_PARENT, '');
   if (name.includes('_')) return namespaceOfId(name);

@@ -28,8 +28,8 @@ export function hasOtherTenant(tenant: Tenant, present: readonly Tenant[]): bool
 }
 
 /**
- * The `default` namespaces of all levels count as one, because they shared nodes before there were
- * namespaces.
+ * Whether two scopes are the same namespace. The `default` namespaces of all levels count as one,
+ * because they shared nodes before namespaces were introduced.
  */
 function isSameNamespace(a: Scope, b: Scope): boolean {
   return a.namespace === b.namespace && (a.level === b.level || a.namespace === DEFAULT_NAMESPACE);

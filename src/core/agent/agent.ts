@@ -59,8 +59,8 @@ export interface AgentInit extends NodeDescription {
   /** The version of tendril, for the parent. */
   readonly software: string;
   /**
-   * Defaults to `PROTOCOL_VERSION`. A program on trial uses its predecessor's
-   * (upgrade/trial-writes-compatible).
+   * The protocol version to use, by default `PROTOCOL_VERSION`. A release on trial uses that of the
+   * previous release (upgrade/trial-writes-compatible).
    */
   readonly protocol?: number | undefined;
   readonly random: Random;
@@ -100,12 +100,15 @@ export class Agent {
     this.#parent = new NodeUplink({ instances, desired, resources, emit }, init);
   }
 
-  /** What the instances leave free for tasks. */
+  /** The resources that instances have not reserved, and that tasks can therefore use. */
   get freeForTasks(): ResourceVector {
     return this.#resources.freeForTasks();
   }
 
-  /** Null if the node isolates processes. */
+  /**
+   * The node's instances with their namespaces (host-access/single-tenant-node). Null if the node
+   * isolates processes.
+   */
   get tenants(): readonly Tenant[] | null {
     return this.#resources.tenants();
   }
@@ -288,8 +291,8 @@ export class Agent {
 
   #desiredReceived(message: DesiredMessage, nowMs: number): void {
     const update = this.#parent.desiredReceived(message);
-    // The parent has responded, so suspended instances may run again. Wait for its last message,
-    // which is needed to know which of them it still wants.
+    // The parent has responded, so suspended instances may run again. Resume them only after the
+    // last message of the update, when it is clear which of them the parent still wants.
     if (!message.more)
       for (const instance of this.#instances.values()) instance.isSuspended = false;
     if (update) this.#desired.updateReceived(update, nowMs);

@@ -37,17 +37,19 @@ export interface RecoveredInstance {
 export interface StagingFailure {
   readonly reason: string;
   /**
-   * `link`: a download was interrupted, which says nothing about the version. `node`: this node
-   * lacks something that the instance needs. `version`: any other cause, such as a misspelt image.
+   * Why it failed. `link` is an interrupted download, which says nothing about the version. `node`
+   * means that this node lacks something that the instance needs. `version` is any other cause,
+   * such as a misspelt image.
    */
   readonly cause: 'link' | 'node' | 'version';
 }
 
 export type AgentInput =
   /**
-   * The first input, sent exactly once. `saved`: the desired state on disk, or null.
-   * `startCrashes`: how many times in a row tendril crashed while starting an instance, by id.
-   * `unready`: the instances in `found` that had not yet become ready when tendril exited.
+   * The first input, sent exactly once. `saved` is the desired state on disk, or null.
+   * `startCrashes` counts, by instance id, how many times in a row tendril crashed while starting
+   * that instance. `unready` lists the instances in `found` that had not yet become ready when
+   * tendril exited.
    */
   | {
       readonly type: 'restored';
@@ -57,13 +59,13 @@ export type AgentInput =
       readonly unready?: ReadonlySet<string>;
       readonly diskStops?: DiskVerdict['stops'];
     }
-  /** Saves finish in the order of their `saveAssignments`. */
+  /** The result of `saveAssignments`. Saves finish in the order in which they were requested. */
   | { readonly type: 'assignmentsSaved'; readonly epoch: string; readonly version: number }
   | {
       readonly type: 'instanceStarted';
       readonly id: string;
       readonly endpoints: readonly Endpoint[];
-      /** What this node cannot do for the instance. */
+      /** A warning about something that this node cannot provide for the instance. */
       readonly warning?: string | undefined;
     }
   /** The result of `stageInstance`, with the same `assignment`. `failure` is null on success. */
@@ -75,7 +77,10 @@ export type AgentInput =
     }
   /** Progress of a slow start or download. `step`: the current step, such as `pulling busybox`. */
   | { readonly type: 'instanceStartProgressed'; readonly id: string; readonly step: string }
-  /** `isNodeUnable`: this node lacks something that the instance needs. Another may have it. */
+  /**
+   * `isNodeUnable` means that this node lacks something that the instance needs, so another node
+   * might succeed.
+   */
   | {
       readonly type: 'instanceStartFailed';
       readonly id: string;
@@ -118,8 +123,9 @@ export type AgentInput =
       readonly users: ReadonlyMap<string, Result<UserConnections, string>>;
     }
   /**
-   * `status`: one feature's part of what the node reports to its parent. `room` and `tenants`: the
-   * resources and the tenants of all work on the node other than instances.
+   * A feature's status has changed. `status` is that feature's part of the node's report to its
+   * parent. `room` and `tenants` are the resources and namespaces that all workloads other than
+   * instances occupy on the node.
    */
   | {
       readonly type: 'featureStatusChanged';
@@ -132,8 +138,8 @@ export type AgentInput =
   /** All volumes that the node has or is missing. */
   | { readonly type: 'volumesChanged'; readonly reports: readonly VolumeReport[] }
   /**
-   * `use` is set once a minute, and `position` if the node moves. `roundTripMs`: the round trip to
-   * the parent.
+   * A new sample of the machine's load. `use` is set once a minute, and `position` only if the node
+   * moves. `roundTripMs` is the round-trip time to the parent.
    */
   | {
       readonly type: 'loadMeasured';
@@ -143,14 +149,20 @@ export type AgentInput =
       readonly roundTripMs?: number | undefined;
       readonly position?: Position | undefined;
     }
-  /** `freeBytes`: 0 while writes fail because the disk is full. */
+  /**
+   * A new measurement of the free disk space. `freeBytes` is 0 while writes fail because the disk
+   * is full.
+   */
   | { readonly type: 'diskMeasured'; readonly freeBytes: number }
   /** Another program removed or changed the node's firewall rules, and they have been restored. */
   | { readonly type: 'firewallRestored' }
   | { readonly type: 'dockerRulesChecked'; readonly areMissing: boolean }
-  /** Replaces the previous verdict. */
+  /**
+   * The latest decision on which workloads are warned or stopped for their disk use. It replaces
+   * the previous one.
+   */
   | { readonly type: 'diskChecked'; readonly verdict: DiskVerdict }
-  /** All devices of the node, with their users. */
+  /** All devices of the node, each with the instance that holds it. */
   | { readonly type: 'devicesChanged'; readonly devices: readonly DeviceReport[] }
   /** A device of the instance has disappeared. */
   | { readonly type: 'deviceLost'; readonly id: string; readonly reason: string }
@@ -162,7 +174,10 @@ export type AgentInput =
     }
   | { readonly type: 'uplinkOpened'; readonly session: string }
   | { readonly type: 'uplinkMessageReceived'; readonly message: DesiredMessage }
-  /** `silentMs`: the time between the parent's last sign of life and the close of the link. */
+  /**
+   * The link to the parent has closed. `silentMs` is how long the parent had been silent before
+   * that.
+   */
   | { readonly type: 'uplinkClosed'; readonly silentMs: number }
   | { readonly type: 'timePassed' };
 
@@ -170,15 +185,18 @@ export type AgentEffect =
   | { readonly type: 'saveAssignments'; readonly stored: StoredAssignments }
   /** Downloads the artifacts and the image, and starts nothing. */
   | { readonly type: 'stageInstance'; readonly assignment: Assignment }
-  /** `endpoints`: the endpoints from before a restart, so that the instance keeps its ports. */
+  /**
+   * Starts an instance. `endpoints` are those from before a restart, so that the instance keeps its
+   * ports.
+   */
   | {
       readonly type: 'startInstance';
       readonly assignment: Assignment;
       readonly endpoints: readonly Endpoint[];
     }
   /**
-   * Without a readiness check in the spec, `readiness` asks whether the program listens on all TCP
-   * ports of the service.
+   * Runs one health check. If the spec has no readiness check, `readiness` tests whether the
+   * program listens on all of the service's TCP ports.
    */
   | {
       readonly type: 'checkHealth';
@@ -190,7 +208,10 @@ export type AgentEffect =
     }
   /** Measures the machine, and the users of exactly these instances. */
   | { readonly type: 'measureUsage'; readonly assignments: readonly Assignment[] }
-  /** The instance is ready for the first time since its start. See `restored`. */
+  /**
+   * Records that the instance has become ready for the first time since it started, so that
+   * `restored` can report this after a restart.
+   */
   | { readonly type: 'noteReady'; readonly id: string }
   /**
    * Writes the changed files of a running instance, and signals its process if a file asks for

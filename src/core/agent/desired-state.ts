@@ -44,7 +44,10 @@ export class DesiredState {
     this.#emit = emit;
   }
 
-  /** The parent's state that is in effect here; `version` counts the updates of this node. */
+  /**
+   * The epoch of the parent's desired state that is in effect on this node. `version` counts this
+   * node's updates within it.
+   */
   get epoch(): string {
     return this.#epoch;
   }
@@ -57,8 +60,8 @@ export class DesiredState {
   restore(saved: StoredAssignments, nowMs: number): void {
     this.#epoch = saved.epoch;
     this.#version = saved.version;
-    // These assignments were accepted before the restart, except perhaps the latest. Check only
-    // capacity, because a runtime or a device may appear late.
+    // These assignments were accepted before the restart, except possibly the latest. Check only
+    // capacity, because a runtime or a device may become available later.
     for (const assignment of saved.assignments)
       if (!this.#instances.has(assignment.id))
         this.#add(assignment, this.#resources.lackOfCapacityFor(assignment), nowMs);
@@ -102,9 +105,9 @@ export class DesiredState {
   }
 
   /**
-   * Chooses the variant. An instance keeps its variant even if the node has found another runtime
-   * meanwhile. If the node can run none, it picks one for its architecture, and `lackFor` names the
-   * missing runtime.
+   * Chooses the variant of the spec that this node runs. An existing instance keeps its variant
+   * even if another runtime has become available. If the node can run none, it picks one for its
+   * architecture, so that `lackFor` can name the missing runtime.
    */
   #withVariant({ spec, ...assignment }: SentAssignment): Assignment {
     if (spec.runtime !== undefined) return { ...assignment, spec };
@@ -125,11 +128,16 @@ export class DesiredState {
     this.#version = update.version;
     this.#applyRemovals(update);
     for (const assignment of update.set) this.#applyAssignment(assignment, nowMs);
-    // Later updates may remove what this one has added.
+    // Reapply the removals of later, unsaved updates, because they may remove what this update has
+    // just added.
     for (const later of this.#unsaved) this.#applyRemovals(later);
   }
 
-  /** An instance that is removed a second time without being withdrawn stops immediately. */
+  /**
+   * Marks which removed instances are withdrawn, meaning that they may keep serving their users for
+   * a while. If a later update removes such an instance without withdrawing it, it stops
+   * immediately.
+   */
   #applyWithdrawals({ unset, unused, withdrawn }: NodeUpdate, nowMs: number): void {
     for (const id of unset) {
       const instance = this.#instances.get(id);
@@ -168,7 +176,8 @@ export class DesiredState {
   }
 
   /**
-   * `lack`: why this node refuses the assignment (agent/no-overcommit), or null if it accepts it.
+   * Adds an instance for the assignment. `lack` is the reason why this node refuses it
+   * (agent/no-overcommit), or null to accept it.
    */
   #add(assignment: Assignment, lack: string | null, nowMs: number): void {
     const instance = new InstanceOnNode(assignment, nowMs);
@@ -222,8 +231,8 @@ export class DesiredState {
 }
 
 /**
- * The assignment that the runtime still has for `instance` and must remove. `next` is what the
- * parent wants.
+ * Returns the assignment that the runtime still has for `instance` and must remove, or null if
+ * there is none. `next` is the assignment that the parent now wants.
  */
 function assignmentToRemove(
   { runtimeAssignment, assignment, isOutdated }: InstanceOnNode,

@@ -44,9 +44,9 @@ interface Tracked {
   use: DiskUse | null;
   /** The number of checks since the workload has had a limit. */
   checks: number;
-  /** The checks since it has started. */
+  /** The number of checks since the workload started. */
   age: number;
-  /** Growth is counted from `older`. Every `BASELINE_MS`, `newer` takes its place. */
+  /** The baseline from which growth is measured. Every `BASELINE_MS`, it is replaced by `newer`. */
   older: Baseline;
   newer: Baseline;
 }
@@ -89,8 +89,8 @@ export class DiskPressure implements DiskVerdict {
   #measured = { atMs: Number.NEGATIVE_INFINITY, tookMs: 0, freeBytes: 0, wasLow: false };
 
   /**
-   * `nowMs`: from a monotonic clock. `stopped`: the ids of workloads that were stopped before a
-   * restart.
+   * `nowMs` must come from a monotonic clock. `stopped` lists the ids of the workloads that were
+   * stopped before a restart.
    */
   constructor(nowMs: number, space: DiskCapacity, stopped: readonly string[]) {
     this.#space = space;
@@ -105,9 +105,10 @@ export class DiskPressure implements DiskVerdict {
     this.#track(workloads);
     this.#space = space;
     if (space.freeBytes >= 2 * lowBytesOf(space)) this.stops.clear(); // disk/stay-stopped
-    // The disk may have room only between two measurements, and then be as full as before.
+    // Record the recovery now, because the disk may be full again by the next measurement.
     if (!this.#isLow) this.#measured.wasLow = false;
-    // While the disk is low, growth accumulates, so that a slow leak is found too.
+    // Keep the baselines while the disk is low, so that growth accumulates and even a slow leak is
+    // found.
     if (!this.#isLow && nowMs - this.#baselineMs >= BASELINE_MS) this.#advanceBaselines(nowMs);
     this.#isMeasuringAll = this.#isDue(nowMs);
     const hasMoved = Math.abs(space.freeBytes - this.#unlimitedFreeBytes) >= stepBytesOf(space);
@@ -122,7 +123,7 @@ export class DiskPressure implements DiskVerdict {
       .map(({ workload }) => workload.id);
   }
 
-  /** `uses` omits the workloads that could not be measured. */
+  /** Records the result of a measurement. `uses` omits the workloads that could not be measured. */
   measured(nowMs: number, tookMs: number, space: DiskCapacity, uses: ReadonlyMap<string, DiskUse>) {
     // Keep the free space from before the measurement, so that a change during it triggers another
     // one.
@@ -170,14 +171,16 @@ export class DiskPressure implements DiskVerdict {
     const first = { freeBytes: this.#space.freeBytes, localBytes: null };
     for (const workload of workloads) {
       const known = this.#tracked.get(workload.id);
-      // Measurements of other folders are not comparable: the difference would count as growth.
+      // Start over if the workload's host folders have changed, because the difference in size
+      // would otherwise count as growth.
       const tracked =
         known && isEqual(known.workload.hostFolders, workload.hostFolders)
           ? known
           : { workload, use: null, checks: 0, age: known?.age ?? 0, older: first, newer: first };
       tracked.workload = workload;
       tracked.age += 1;
-      // Space that was freed before the first measurement may have gone to this workload too.
+      // If space was freed before the first measurement, reset the baseline, because this workload
+      // may have filled that space too.
       if (tracked.use === null && first.freeBytes > tracked.older.freeBytes) {
         tracked.older = first;
         tracked.newer = first;
@@ -197,7 +200,10 @@ export class DiskPressure implements DiskVerdict {
     else this.warnings.delete(id);
   }
 
-  /** disk/stop-over-limit and disk/stop-only-if-responsible. */
+  /**
+   * Stops the workload that is most responsible for filling the disk, if any (disk/stop-over-limit
+   * and disk/stop-only-if-responsible).
+   */
   #stopWorst(nowMs: number): void {
     const lowBytes = lowBytesOf(this.#space);
     const hasGrown = (one: Tracked) =>
@@ -214,7 +220,8 @@ export class DiskPressure implements DiskVerdict {
     const use = `it uses ${roundBytes(worst.use.bytes)}, ${limit}`;
     const reason = `stopped because the disk is nearly full: ${use}; ${this.#describeCapacity()}`;
     this.stops.set(worst.workload.id, reason);
-    // The disk stays low, so another workload is stopped only for what it writes from now on.
+    // Reset the baselines. The disk stays low after the stop, and another workload should be
+    // stopped only for what it writes from now on.
     this.#advanceBaselines(nowMs);
     this.#advanceBaselines(nowMs);
   }
@@ -243,7 +250,10 @@ function describeLimit({ declaredBytes, quotaBytes }: DiskWorkload): string {
     : `the disk quota of its namespace (${formatBytes(quotaBytes ?? 0)})`;
 }
 
-/** Returns null if the workload has no limit or has not been measured yet. */
+/**
+ * Returns how many bytes the workload uses beyond its limit, or null if it has no limit or has not
+ * been measured yet.
+ */
 function excessOf({ use, workload }: Tracked): number | null {
   const limit = limitOf(workload);
   return use === null || limit === null ? null : use.bytes - limit;
@@ -253,7 +263,10 @@ function growthOf({ older, use }: Tracked): number {
   return use === null ? 0 : use.localBytes - (older.localBytes ?? use.localBytes);
 }
 
-/** disk/stop-only-if-responsible. */
+/**
+ * Whether a workload without a limit is responsible for the disk being almost full
+ * (disk/stop-only-if-responsible).
+ */
 function fillsDiskWithoutLimit(tracked: Tracked, space: DiskCapacity): boolean {
   const { older, use, workload } = tracked;
   const stepBytes = stepBytesOf(space);
@@ -264,9 +277,10 @@ function fillsDiskWithoutLimit(tracked: Tracked, space: DiskCapacity): boolean {
 }
 
 /**
- * A new instance may have an old volume. It cannot have written more than the disk has lost since
- * the baseline, so the rest of its first measurement is no growth. A workload without a limit may
- * be old at its first measurement, and then none of that measurement is growth.
+ * Estimates a workload's usage at the baseline from its first measurement. A new instance may have
+ * an old volume, so its growth is capped at the space that the disk has lost since the baseline. If
+ * a workload without a limit is first measured long after its start, none of its usage counts as
+ * growth.
  */
 function withUse(
   baseline: Baseline,

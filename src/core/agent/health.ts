@@ -39,7 +39,7 @@ interface RepeatedCheck {
 }
 
 export interface InstanceHealth {
-  /** Reported to the parent once the instance is ready. */
+  /** The instance's endpoints, which are reported to the parent once it is ready. */
   readonly endpoints: readonly Endpoint[];
   checks: readonly RepeatedCheck[];
   /** The number of checks started so far that connect to the instance, as its users do. */
@@ -113,7 +113,10 @@ export class HealthChecks {
     return nextMs;
   }
 
-  /** Returns why the instance has to be restarted, or null if it keeps running. */
+  /**
+   * Records the result of a check. Returns why the instance has to be restarted, or null if it
+   * keeps running.
+   */
   checked(
     instance: InstanceOnNode,
     { request, outcome, problem, output }: Extract<AgentInput, { type: 'healthChecked' }>,
@@ -124,8 +127,8 @@ export class HealthChecks {
     if (health === null || check === undefined) return null;
     check.request = null;
     if (instance.isBusy) {
-      // The process may keep running, as at the end of a live migration, in which case it is
-      // checked again.
+      // Ignore the result while an effect is in progress, but schedule another check, because the
+      // process may keep running, as at the end of a live migration.
       check.nextAtMs = nowMs;
       return null;
     }
@@ -168,8 +171,8 @@ export class HealthChecks {
   }
 
   /**
-   * The check, if the service declares it. It begins after one to two intervals, so that instances
-   * that started together are not checked together.
+   * Schedules the check of this kind, if the service declares one. It first runs after one to two
+   * intervals, so that instances that started together are not checked together.
    */
   #repeated({ assignment }: InstanceOnNode, kind: CheckKind, nowMs: number): RepeatedCheck[] {
     const interval = assignment.spec.health[kind]?.interval;
@@ -183,7 +186,10 @@ export class HealthChecks {
     instance.setState('RUNNING', nowMs, { endpoints, reason: instance.notice });
   }
 
-  /** `hasFailed`: whether the consecutive failures have reached the threshold. */
+  /**
+   * Handles a failed startup or readiness check, and reports the reason. `hasFailed` is true once
+   * the consecutive failures have reached the threshold.
+   */
   #notReady(
     instance: InstanceOnNode,
     check: RepeatedCheck,
@@ -228,7 +234,7 @@ export function connectingChecksUnderWay({ assignment, health }: InstanceOnNode)
   return underWay?.length ?? 0;
 }
 
-/** A command may connect to the instance, too. */
+/** Whether this check may connect to the instance. A command check is assumed to do so. */
 function isConnecting({ health }: ServiceSpec, kind: CheckKind): boolean {
   const check = health[kind];
   return check?.http !== undefined || check?.command !== undefined;
@@ -239,8 +245,8 @@ function hasTcpPort({ ports }: ServiceSpec): boolean {
 }
 
 /**
- * The delay before the next check of an instance that may become ready: a quarter of the time for
- * which it has been checked. Readiness is therefore noticed at most that much too late.
+ * The delay before the next check of an instance that is not ready yet. It is a quarter of the time
+ * spent checking so far, so readiness is noticed at most 25% late.
  */
 function firstPauseMs(checkedForMs: number): number {
   return Math.min(Math.max(Math.round(checkedForMs / 4), FIRST_CHECK_MS), FIRST_PAUSE_MAX_MS);
@@ -258,7 +264,10 @@ function isOutputDue({ health, isReady }: InstanceOnNode, nowMs: number): boolea
   return !isReady && health !== null && nowMs >= health.nextOutputMs;
 }
 
-/** If the remaining time exceeds the delay, the clock was set back, so the check is due. */
+/**
+ * Whether the check should run now. It is also due if the remaining time exceeds its delay, which
+ * means that the clock was set back.
+ */
 function isDue({ request, nextAtMs, pauseMs }: RepeatedCheck, nowMs: number): boolean {
   const waitMs = nextAtMs - nowMs;
   return request === null && (waitMs <= 0 || waitMs > pauseMs);

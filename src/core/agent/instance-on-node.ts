@@ -56,7 +56,7 @@ export class InstanceOnNode {
   isVolumeMissing = false;
   /** Why the instance was restarted. */
   restartReason = '';
-  /** What this node cannot do for the instance. */
+  /** A warning about something that this node cannot provide for the instance. */
   warning = '';
   #diskWarning = '';
   /** How many times in a row tendril crashed while starting this instance. */
@@ -94,7 +94,7 @@ export class InstanceOnNode {
     return this.#assignment.id;
   }
 
-  /** What the parent wants. */
+  /** The assignment that the parent wants this instance to run. */
   get assignment(): Assignment {
     return this.#assignment;
   }
@@ -110,7 +110,10 @@ export class InstanceOnNode {
     if (!assignment.spec.selfOrganising && this.#report.usage) this.reportUsage(undefined);
   }
 
-  /** What the runtime has, or null if nothing is left of the instance there. */
+  /**
+   * The assignment that the runtime currently has for this instance, or null if nothing is left of
+   * it there.
+   */
   get runtimeAssignment(): Assignment | null {
     return this.#runtimeAssignment;
   }
@@ -154,7 +157,10 @@ export class InstanceOnNode {
     return [this.restartReason, this.warning, this.#diskWarning].filter(Boolean).join('; ');
   }
 
-  /** `warning`: empty while the instance's files are within `resources.disk`. */
+  /**
+   * Sets the instance's disk warning. `warning` is empty while its files are within
+   * `resources.disk`.
+   */
   reportDiskUse(warning: string): void {
     if (warning === this.#diskWarning) return;
     this.#diskWarning = warning;
@@ -192,7 +198,10 @@ export class InstanceOnNode {
     };
   }
 
-  /** `problem`: why nothing is known about the instance's users. */
+  /**
+   * Updates the usage in the instance's report. `problem` explains why its users could not be
+   * measured.
+   */
   reportUsage(usage: InstanceUsage | undefined, problem = this.notice): void {
     const reason = reportedReason(problem);
     if (usage === this.#report.usage && reason === this.#report.reason) return;
@@ -207,25 +216,34 @@ export class InstanceOnNode {
     return this.health !== null;
   }
 
-  /** Ends the back-off, because the data may be back, or its loss may have been accepted. */
+  /**
+   * Ends the back-off if the last start failed because of a missing volume. The data may be back,
+   * or its loss may have been accepted.
+   */
   retryIfVolumeMissing(): void {
     if (this.isVolumeMissing) this.nextStartAtMs = this.failures = 0;
   }
 
-  /** If the remaining time exceeds the back-off, the clock was set back, so do not wait. */
+  /**
+   * Whether the instance is in its restart back-off. A remaining time longer than the back-off
+   * means that the clock was set back, and ends the wait.
+   */
   isPaused(nowMs: number): boolean {
     const waitMs = this.nextStartAtMs - nowMs;
     return waitMs > 0 && waitMs <= this.pauseMs;
   }
 
-  /** When the instance stops if the parent no longer wants it. It may have users until then. */
+  /**
+   * The time at which the instance stops once the parent no longer wants it. It may keep serving
+   * users until then.
+   */
   endsAtMs(nowMs: number): number {
     if (this.state !== 'RUNNING' || this.withdrawal === null) return nowMs;
     const graceMs = this.users?.areConnected ? this.assignment.spec.stopGrace : 0;
     return this.withdrawal.endsAtMs(nowMs, graceMs);
   }
 
-  /** A refused instance reserves nothing. */
+  /** Whether the instance counts against the node's resources. A refused instance does not. */
   get reservesResources(): boolean {
     return this.refusal === null;
   }

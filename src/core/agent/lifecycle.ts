@@ -35,7 +35,10 @@ import type { ParentAbsence } from './parent-absence.ts';
 import { countFailures, restartBackOffMs } from './restart.ts';
 import { InstanceStaging } from './staging.ts';
 
-/** The grace period for strays, whose service and `stopGrace` are unknown. */
+/**
+ * The grace period for strays: instances that a runtime has but that have no assignment, so their
+ * `stopGrace` is unknown.
+ */
 const STRAY_GRACE_MS = 10_000;
 const MACHINE_ENDED = 'its virtual machine has exited';
 
@@ -68,7 +71,7 @@ export class InstanceLifecycle {
     this.#health = new HealthChecks(components.emit, components.random);
   }
 
-  /** The one place where the next effect for an instance is chosen. */
+  /** Chooses the next effect for an instance. No other code makes this choice. */
   advance(instance: InstanceOnNode, nowMs: number): void {
     if (instance.isBusy) return; // agent/one-effect-per-instance
     if (!instance.isWanted || instance.isOutdated) {
@@ -107,7 +110,10 @@ export class InstanceLifecycle {
     if (isStartDue && !mustWait) this.#start(instance, nowMs);
   }
 
-  /** Returns whether the instance has to stay stopped (disk/stay-stopped). */
+  /**
+   * Applies the latest disk warning or stop to the instance. Returns whether it has to stay stopped
+   * (disk/stay-stopped).
+   */
   #followDiskVerdict(instance: InstanceOnNode, nowMs: number): boolean {
     instance.reportDiskUse(this.diskVerdict.warnings.get(instance.id) ?? '');
     const reason = this.diskVerdict.stops.get(instance.id);
@@ -187,7 +193,10 @@ export class InstanceLifecycle {
     this.#health.begin(instance, endpoints, nowMs);
   }
 
-  /** After a failure, the failure reason is kept because it is more informative than the step. */
+  /**
+   * Reports the current step of a slow start or download. After a failure, the failure reason is
+   * kept instead, because it is more informative.
+   */
   startProgressed(id: string, step: string, nowMs: number): void {
     const instance = this.#instances.get(id);
     if (instance?.state === 'STARTING' && instance.report.reason === '')
@@ -209,9 +218,9 @@ export class InstanceLifecycle {
   }
 
   /**
-   * No other node can run an instance whose data is here, so this node retries it instead of
-   * refusing it. A refused instance would not return to a cordoned node, and its update would be
-   * rolled back only at the deadline.
+   * Whether the instance's data is on this node. No other node can then run it, so this node
+   * retries a failed start instead of refusing the instance. A refused instance would not return to
+   * a cordoned node, and its update would be rolled back only at the deadline.
    */
   #hasDataOf({ assignment: { id, service, spec } }: InstanceOnNode): boolean {
     return [...volumeNamesOf(spec), ...possibleVolumesOf(spec)].some((name) =>
@@ -245,7 +254,8 @@ export class InstanceLifecycle {
 
   healthChecked(input: Extract<AgentInput, { type: 'healthChecked' }>, nowMs: number): void {
     const instance = this.#instances.get(input.id);
-    // A guest that a live migration has paused cannot respond.
+    // Treat the result as unknown while a live migration has paused the guest, because it cannot
+    // respond.
     const outcome = instance && isHeldByMigration(instance) ? 'unknown' : input.outcome;
     const reason = instance ? this.#health.checked(instance, { ...input, outcome }, nowMs) : null;
     if (!instance || reason === null) return;
@@ -272,7 +282,8 @@ export class InstanceLifecycle {
 
   stopped(id: string, nowMs: number): void {
     const instance = this.#effectEnded(id);
-    // After a failed check, the instance is already in this state.
+    // An instance that was stopped after a failed health check is already FAILED, and keeps its
+    // reason.
     if (!instance || instance.state === 'FAILED') return;
     const reason = 'stopped: the orchestrator was unreachable for longer than stopOnNodeAfter';
     instance.setState('FAILED', nowMs, { reason, endpoints: [] });
@@ -316,7 +327,7 @@ export class InstanceLifecycle {
     this.#emit({ type: 'startInstance', assignment, endpoints });
   }
 
-  /** Keeps the instance's files and logs. */
+  /** Stops the instance, but keeps its files and logs. */
   #stop(instance: InstanceOnNode, maxGraceMs = Number.POSITIVE_INFINITY): void {
     const { runtime, stopGrace } = instance.assignment.spec;
     instance.isBusy = true;

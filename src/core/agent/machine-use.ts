@@ -10,7 +10,10 @@ import {
   type ResourceUse,
 } from '../model/spec/self-organising.ts';
 
-/** In percent. Above these limits the machine is overloaded, and users should go elsewhere. */
+/**
+ * The usage limits in percent. Above them the machine is overloaded, and users should be sent
+ * elsewhere.
+ */
 export type OverloadLimits = Readonly<Record<MeasuredResource, number>>;
 
 export const OVERLOAD_LIMITS: OverloadLimits = { cpu: 85, memory: 90, disk: 95, gpu: 90 };

@@ -36,7 +36,10 @@ const LOAD_STEP = 0.05;
 const DISK_STEPS = 16;
 /** The reported positions of a stationary node differ by less than this. */
 const MOVED_KM = 0.1;
-/** With less than this the node cannot be sure to save its desired state. */
+/**
+ * With less free space than this, the disk counts as full, because the node may be unable to save
+ * its desired state.
+ */
 const DISK_FULL_BYTES = 1024 * 1024;
 
 export class NodeResources {
@@ -51,8 +54,8 @@ export class NodeResources {
   taskTenants: readonly Tenant[] = [];
   firewallRestoredAtMs: number | undefined;
   lacksDockerRules = false;
-  // The measured value, updated only on large changes because each update is reported to the
-  // parent.
+  // The measured free disk space. It is updated only on large changes, because each update is
+  // reported to the parent.
   #freeDiskBytes = Number.POSITIVE_INFINITY;
   #roundTripMs: number | undefined;
   #position: Position | undefined;
@@ -149,7 +152,10 @@ export class NodeResources {
     );
   }
 
-  /** Returns the same object as long as nothing has changed except for small changes in load. */
+  /**
+   * Returns the summary of the node's resources. It is the same object as long as nothing has
+   * changed except for small changes in load.
+   */
   summary(): Summary {
     const { name, architecture, labels } = this.#node;
     const current = summaryOfNode({
@@ -179,7 +185,10 @@ export class NodeResources {
     return current;
   }
 
-  /** What the assignment needs in addition to the instance with which it shares its place. */
+  /**
+   * Returns the resources that the assignment needs, minus those already reserved by an instance
+   * with which it shares a reservation (see `sharePlace`).
+   */
   #needOf(assignment: Assignment): ResourceVector {
     const partner = [...this.#instances.values()].find(
       (other) => other.reservesResources && sharePlace(other.assignment, assignment),
@@ -218,7 +227,10 @@ export class NodeResources {
   }
 }
 
-/** A staging instance and the instance that it replaces never run at the same time. */
+/**
+ * Whether two assignments share one reservation. A staging instance shares that of the instance it
+ * replaces, because the two never run at the same time.
+ */
 function sharePlace(a: Assignment, b: Assignment): boolean {
   return (
     (a.isStaging === true && a.replaces === b.id) || (b.isStaging === true && b.replaces === a.id)

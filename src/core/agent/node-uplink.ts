@@ -58,12 +58,12 @@ export class NodeUplink {
     this.#session.linkClosed();
   }
 
-  /** The usage is sent with the next heartbeat. */
+  /** Stores the measured resource usage, to be sent with the next heartbeat. */
   useMeasured(use: NodeUse): void {
     this.#use = use;
   }
 
-  /** Keeps the parts of the other features. */
+  /** Merges one feature's status into the report, keeping the status of the other features. */
   featureStatusChanged(status: FeatureStatus): void {
     this.#features = { ...this.#features, ...status };
   }

@@ -14,7 +14,10 @@ export class ParentAbsence {
   /** When the parent went offline, or null while there is a link. */
   #sinceMs: number | null = null;
 
-  /** Further connection failures belong to the same absence. */
+  /**
+   * Records that the parent has gone offline. Further connection failures do not change the start
+   * time.
+   */
   begin(sinceMs: number): void {
     this.#sinceMs ??= sinceMs;
   }
@@ -34,7 +37,10 @@ export class ParentAbsence {
     if (nowMs >= this.suspendsAtMs(instance)) instance.isSuspended = true;
   }
 
-  /** Infinite if the instance may keep running, or is already suspended. */
+  /**
+   * The time at which the instance will be suspended. Infinite if it may keep running, or is
+   * already suspended.
+   */
   suspendsAtMs({ assignment, isSuspended }: InstanceOnNode): number {
     const limitMs = assignment.spec.disconnect.stopOnNodeAfter;
     return limitMs === undefined || this.#sinceMs === null || isSuspended

@@ -18,7 +18,8 @@ export interface RestoredInstances {
 }
 
 /**
- * Omits assignments that no runtime has and that were not refused, because they have yet to start.
+ * Rebuilds the instances from the saved state and from what the runtimes found. Assignments that no
+ * runtime has and that were not refused are left out, because they have yet to start.
  */
 export function restoreInstances(
   saved: StoredAssignments,
@@ -49,7 +50,7 @@ export function restoreInstances(
     const assignment = assignments.get(id);
     if (!assignment) continue;
     const instance = new InstanceOnNode(assignment, nowMs);
-    // A start that failed may have left something to remove.
+    // Keep the runtime's assignment, because a failed start may have left something to remove.
     instance.runtimeAssignment = instances.get(id)?.runtimeAssignment ?? null;
     instance.refusal = { reason, saveNumber: 0 };
     instance.setState('REFUSED', nowMs, { reason });

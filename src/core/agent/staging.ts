@@ -52,7 +52,8 @@ export class InstanceStaging {
       instance.failures += 1;
       instance.pauseMs = restartBackOffMs(instance.failures, assignment.spec.restart, random);
       instance.nextStartAtMs = nowMs + instance.pauseMs;
-      // Only FAILED counts towards a rollback, which a bad link must not cause.
+      // Do not mark an interrupted download as FAILED, because that state counts towards a
+      // rollback, which a bad link must not cause.
       const state = failure.cause === 'link' ? 'SCHEDULED_NODE' : 'FAILED';
       instance.setState(state, nowMs, { reason: failure.reason });
     }

@@ -16,7 +16,10 @@ export interface StoredAssignments {
    * node.
    */
   readonly refused: readonly RefusedAssignment[];
-  /** Removed from the desired state, but perhaps still running: they still reserve resources. */
+  /**
+   * Assignments that were removed from the desired state but may still be running, and therefore
+   * still reserve resources.
+   */
   readonly leaving: readonly Assignment[];
   /** The instances in `leaving` that stop for lack of users, once nothing is connected to them. */
   readonly unused?: readonly string[] | undefined;
@@ -83,8 +86,8 @@ export function writeStoredAssignments(stored: StoredAssignments): string {
 }
 
 /**
- * Throws `data_dir_corrupt` for a damaged file, because falling back to an empty state would make
- * the node remove all its instances (agent/stop-unassigned).
+ * Parses the saved desired state. Throws `data_dir_corrupt` for a damaged file, because falling
+ * back to an empty state would make the node remove all its instances (agent/stop-unassigned).
  */
 export function readStoredAssignments(text: string): StoredAssignments {
   try {

@@ -8,32 +8,44 @@
  *    user has left, however long that takes.
  */
 
-/** As long as a DNS response is usually cached. */
+/**
+ * How long a withdrawn instance keeps serving. This matches how long a DNS response is usually
+ * cached.
+ */
 const WITHDRAWN_MS = 5_000;
 
 export class Withdrawal {
   readonly #sinceMs: number;
   #isWaitingForUsers: boolean;
 
-  /** `isIdle`: whether the instance stops for lack of users. */
+  /**
+   * Begins the withdrawal. `isIdle` is true if the instance is being stopped because it has no
+   * users.
+   */
   constructor(nowMs: number, isIdle: boolean) {
     this.#sinceMs = nowMs;
     this.#isWaitingForUsers = isIdle;
   }
 
-  /** Whether the instance stops only once no user is connected. */
+  /** Whether the stop is postponed until all users have disconnected. */
   get isWaitingForUsers(): boolean {
     return this.#isWaitingForUsers;
   }
 
-  /** `graceMs`: the grace period for currently connected users, or 0 if there are none. */
+  /**
+   * Returns when the instance should be stopped. `graceMs` is the extra time that connected users
+   * get to finish, or 0 if there are none.
+   */
   endsAtMs(nowMs: number, graceMs: number): number {
     if (this.#isWaitingForUsers) return Number.POSITIVE_INFINITY;
     // If the withdrawal began in the future, the clock was set back, so do not wait.
     return nowMs < this.#sinceMs ? nowMs : this.#sinceMs + WITHDRAWN_MS + graceMs;
   }
 
-  /** Called after each measurement of the users, because only that shows whether there are none. */
+  /**
+   * Records a measurement of the instance's users. The wait ends once none are connected and no new
+   * ones can arrive through cached addresses.
+   */
   usersMeasured(nowMs: number, areConnected: boolean): void {
     const ageMs = nowMs - this.#sinceMs;
     const mayGetUsers = ageMs >= 0 && ageMs < WITHDRAWN_MS;

@@ -51,7 +51,7 @@ export class Addresses {
   /** How many consecutive connections to the same address closed early. */
   #earlyLosses: { readonly address: string; readonly count: number } | null = null;
 
-  /** `learned`: addresses that replicas announced earlier, the leader first. */
+  /** `learned` holds the addresses that replicas announced earlier, with the leader's first. */
   constructor(init: {
     readonly configured: string;
     readonly learned?: readonly string[];
@@ -124,14 +124,15 @@ export class Addresses {
   }
 
   /**
-   * Call this when the current address does not work. `hint`: the leader's address, if the replica
-   * named one.
+   * Call this when the current address does not work. `hint` is the leader's address, if the
+   * replica named one.
    */
   failed(hint: string | null = null): NextAddress {
     this.#tried.add(this.#current);
     const untried = this.#all.filter((address) => !this.#tried.has(address));
     const isHintUseful =
-      // failover/follow-leader-hint
+      // Try the hinted leader next, unless it was already tried in this round
+      // (failover/follow-leader-hint).
       hint !== null && !this.#tried.has(hint) && this.#tried.size < limits.orchestratorAddresses;
     if (isHintUseful || untried.length > 0) {
       this.#current = isHintUseful ? hint : pick(this.#random, untried);
@@ -153,7 +154,8 @@ export class Addresses {
 
   #withConfigured(addresses: readonly string[]): readonly string[] {
     const distinct = [...new Set(addresses)].slice(0, limits.orchestratorAddresses);
-    // failover/keep-configured-address
+    // Always keep the configured address, because the announced ones may be unreachable from here
+    // (failover/keep-configured-address).
     return distinct.includes(this.#configured) ? distinct : [...distinct, this.#configured];
   }
 }

@@ -24,7 +24,7 @@ export class ByteReader {
     return !this.#isBad && this.#at === this.#bytes.length;
   }
 
-  /** Marks the frame as bad because a value makes no sense. */
+  /** Marks the frame as malformed. Call this when a decoded value is invalid. */
   fail(): void {
     this.#isBad = true;
   }
@@ -54,7 +54,7 @@ export class ByteReader {
     }
   }
 
-  /** A time or a duration: finite and not negative. */
+  /** Reads a timestamp or a duration, which must be finite and non-negative. */
   milliseconds(): number {
     if (this.#isBad || this.#at + 8 > this.#bytes.length) {
       this.#isBad = true;
@@ -67,7 +67,10 @@ export class ByteReader {
     return 0;
   }
 
-  /** A view of the frame, not a copy. */
+  /**
+   * Reads a length-prefixed sequence of at most `max` bytes. The result is a view into the frame,
+   * not a copy.
+   */
   bytes(max: number): Uint8Array {
     const length = this.integer(max);
     if (this.#isBad || this.#at + length > this.#bytes.length) {

@@ -12,7 +12,7 @@ export class ByteWriter {
   readonly #view: DataView;
   #at = 0;
 
-  /** `bytes`: a buffer for the largest frame. Its initial content does not matter. */
+  /** `bytes` must be large enough for the largest frame. It does not have to be zeroed. */
   constructor(bytes: Uint8Array) {
     this.#bytes = bytes;
     this.#view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);

@@ -3,7 +3,7 @@
  * certificate error codes"), by cause.
  */
 
-/** No trusted authority has signed the certificate for this purpose. */
+/** Error codes which mean that no trusted authority has signed the certificate for this purpose. */
 export const UNTRUSTED_CERTIFICATE: ReadonlySet<string> = new Set([
   'SELF_SIGNED_CERT_IN_CHAIN',
   'DEPTH_ZERO_SELF_SIGNED_CERT',
@@ -15,7 +15,10 @@ export const UNTRUSTED_CERTIFICATE: ReadonlySet<string> = new Set([
   'INVALID_PURPOSE',
 ]);
 
-/** The certificate was not renewed, or the clock of one side is wrong. */
+/**
+ * Error codes which mean that the certificate is outside its validity period, because it was not
+ * renewed or one side's clock is wrong.
+ */
 export const CERTIFICATE_OUT_OF_DATE: ReadonlySet<string> = new Set([
   'CERT_NOT_YET_VALID',
   'CERT_HAS_EXPIRED',

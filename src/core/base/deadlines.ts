@@ -1,15 +1,19 @@
 /** Deadlines in wall-clock time, which may have been wrong when they were stored (ADR 0054). */
 
 /**
- * A deadline more than `longestMs` away was set by a clock that was ahead, and counts as expired.
+ * Whether the deadline `untilMs` is still ahead. A deadline more than `longestMs` away must have
+ * been set by a clock that was ahead, so it is treated as expired.
  */
 export function isPending(untilMs: number, nowMs: number, longestMs: number): boolean {
   return untilMs > nowMs && untilMs - nowMs <= longestMs;
 }
 
-/** Between two readings, the clock may differ from the expected time by this much. */
+/** A deviation of more than this from the expected time counts as a clock jump. */
 const JUMP_MS = 3_600_000;
-/** Short enough for a machine that restarts every night. */
+/**
+ * The longest time for which deletions are delayed. It is short enough that a machine that restarts
+ * every night still gets to clean up.
+ */
 const PROBATION_MS = 12 * 3_600_000;
 
 /**
@@ -21,7 +25,7 @@ export class ClockProbation {
   #sinceMs = 0;
   #lastMs: number | null = null;
 
-  /** `intervalMs`: the longest regular time between two calls of `note`. */
+  /** `intervalMs` is the longest time that normally passes between two calls to `note`. */
   constructor(intervalMs: number) {
     this.#intervalMs = intervalMs;
   }

@@ -17,7 +17,7 @@ export function isEqual(a: unknown, b: unknown): boolean {
   return true;
 }
 
-/** Ignores inherited fields: a label may have the name `constructor`. */
+/** Reads a field, ignoring inherited properties, because a label may be named `constructor`. */
 function ownField(fields: Fields, name: string): unknown {
   return Object.hasOwn(fields, name) ? fields[name] : undefined;
 }

@@ -31,12 +31,12 @@ export class FairLimit {
   }
 
   /**
-   * Returns false if the connection must be refused. `end` is called when another connection
-   * replaces it.
+   * Registers a new connection, or returns false if it must be refused. `end` is called if a later
+   * connection evicts this one.
    */
   admit(address: string, port: number, nowMs: number, end: () => void): boolean {
-    // Either the port was reused before the close of the earlier connection was reported, or both
-    // connections have closed and have no address.
+    // Drop any earlier entry for this address and port. One can exist if the port was reused before
+    // its close was reported, or if both connections have already closed and have no address.
     this.release(address, port);
     const network = machineOf(address);
     const crowded = this.#crowded(network);

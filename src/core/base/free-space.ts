@@ -12,7 +12,10 @@ export interface FileSystemStats {
   readonly ffree: number;
 }
 
-/** Infinite if the file system reports no size, as in some sandboxes. */
+/**
+ * Returns the free space in bytes, or infinity if the file system reports no size, as in some
+ * sandboxes.
+ */
 export function freeBytesOf({ bavail, blocks, bsize, ffree, files }: FileSystemStats): number {
   if (blocks === 0) return Number.POSITIVE_INFINITY;
   // File systems that allocate inodes on demand, such as Btrfs, report a total of 0.

@@ -39,8 +39,8 @@ export function trimHyphens(text: string): string {
 }
 
 /**
- * How many levels above its orchestrator the service was declared. Each level adds a part to the
- * id.
+ * Returns how many levels above this orchestrator the instance's service was declared. Each level
+ * adds a dot-separated part to the id.
  */
 export function levelOf(instance: string): number {
   return instance.split('.').length - 1;
@@ -51,7 +51,10 @@ export function serviceOfId(instance: string): string {
   return instance.replace(/-[\d.]+$/, '');
 }
 
-/** `db.1` is the `db` of the parent, and `db.2` that of the grandparent. */
+/**
+ * Splits a string into a name and a level. `db.1` is the parent's `db`, and `db.2` is the
+ * grandparent's.
+ */
 export function splitLevel(text: string): { readonly name: string; readonly level: number } {
   const [, name = text, level = '0'] = /^(.+)\.(\d+)$/.exec(text) ?? [];
   return { name, level: Number(level) };

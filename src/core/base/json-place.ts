@@ -3,7 +3,7 @@
  * sometimes, but the author needs the line and column. Called only after `JSON.parse` has failed.
  */
 export interface JsonErrorPosition {
-  /** Characters from the start. */
+  /** The offset from the start of the input, in characters. */
   readonly offset: number;
   /** Lines and columns count from 1. */
   readonly line: number;
@@ -54,7 +54,10 @@ class Scan {
     }
   }
 
-  /** False if the token at `#at` is not valid there. `#at` is then the position of the error. */
+  /**
+   * Consumes one token. Returns false if the token is not valid here, leaving `#at` at the position
+   * of the error.
+   */
   #step(char: string): boolean {
     switch (this.#expected) {
       case ':':

@@ -38,7 +38,10 @@ function hasLongList(item: unknown): boolean {
   return Object.values(item).some((field) => Array.isArray(field) && field.length > SHORT_LIST);
 }
 
-/** For a `toJSON` with a long list: each item is converted only when it is serialised. */
+/**
+ * Wraps each item so that `convert` runs only when the item is serialised. Use this in a `toJSON`
+ * that returns a long list.
+ */
 export function convertLazily<Item, Json>(
   items: Iterable<Item>,
   convert: (item: Item) => Json,

@@ -9,7 +9,10 @@ export function boundedString(maxLength: number, message?: string) {
   return z.string().check(abortAbove(maxLength, message));
 }
 
-/** The first check of an array. No later check sees more than `count` items. */
+/**
+ * Limits an array to `count` items. Put it first among the checks, so that no later check sees a
+ * longer array.
+ */
 export function maxItems(count: number, message?: string): z.core.$ZodCheck<readonly unknown[]> {
   return abortAbove(count, message);
 }

@@ -1,10 +1,9 @@
 /**
- * The full name of a resource is `NAME.NAMESPACE`, such as `db.shop`. In the namespace `default` it
- * is only `NAME`. The log, the API and the uplink use full names
- * (ADR 0041).
+ * The full name of a resource is `NAME.NAMESPACE`, such as `db.shop`, or just `NAME` in the
+ * namespace `default`. The log, the API and the uplink use full names (ADR 0041).
  *
- * Dots have another meaning in ids and in the keys of objects. So these begin with their namespace:
- * the instance `shop_db-3`, the run `shop_backup-7`, the object `shop:models/a.bin`.
+ * Dots mean something else in ids and object keys, so those put the namespace first instead: the
+ * instance `shop_db-3`, the run `shop_backup-7`, the object `shop:models/a.bin`.
  */
 import { NAME_PATTERN } from './ids.ts';
 
@@ -45,7 +44,10 @@ export function shortName(full: string): string {
   return full.split('.', 1)[0] ?? '';
 }
 
-/** The ids of the instances of `db.shop`, or of the runs of such a task, begin with `shop_db`. */
+/**
+ * Returns the prefix of the instance ids of a service, or of the run ids of a task: `shop_db` for
+ * `db.shop`.
+ */
 export function idPrefixOf(full: string): string {
   return fullId(shortName(full), namespaceOf(full));
 }
@@ -68,7 +70,10 @@ export function fullKey(key: string, namespace: string): string {
   return withPrefix(key, ':', namespace);
 }
 
-/** In a cluster, the namespace `shop` of the parent is `shop.1`. */
+/**
+ * Returns the namespace of an object key. In a cluster, the parent's namespace `shop` is written
+ * `shop.1`.
+ */
 export function namespaceOfKey(key: string): string {
   return splitPrefix(key, ':').prefix ?? DEFAULT_NAMESPACE;
 }

@@ -23,8 +23,8 @@ export function nearest(word: string, candidates: Iterable<string>): string | un
 const ERRORS_MAX = 3;
 
 /**
- * The number of additional, missing, wrong and swapped letters (optimal string alignment). Above
- * ERRORS_MAX the number is not exact.
+ * Counts the insertions, deletions, substitutions and transpositions between two words (optimal
+ * string alignment distance). Results above `ERRORS_MAX` are not exact.
  */
 function errorsBetween(a: string, b: string): number {
   if (Math.abs(a.length - b.length) > ERRORS_MAX) return ERRORS_MAX + 1;

@@ -7,7 +7,7 @@ const IPV4_BITS = 24;
 const IPV6_BITS = 56;
 const IPV4_MAPPED = /^::ffff:(\d+\.\d+\.\d+\.\d+)$/i;
 
-/** `10.1.2.0/24` or `2001:db8:1:200::/56`. */
+/** Matches a user's network, such as `10.1.2.0/24` or `2001:db8:1:200::/56`. */
 export const NETWORK_PATTERN =
   /^(?:\d{1,3}\.\d{1,3}\.\d{1,3}\.0\/24|[0-9a-f]{0,4}(?::[0-9a-f]{0,4}){1,7}\/56)$/;
 
@@ -24,7 +24,10 @@ export function networkOf(address: string): string | null {
   return `${groups.join(':')}::/${IPV6_BITS}`;
 }
 
-/** `172.17.0.1` for the network `172.17.0.0/16`. Null if the network is invalid. */
+/**
+ * Returns the first host address of a network, such as `172.17.0.1` for `172.17.0.0/16`, or null if
+ * the network is invalid.
+ */
 export function firstAddressOf(network: string): string | null {
   const bytes = addressBytes(network.replace(/\/\d+$/, ''));
   return bytes && addressText([...bytes.slice(0, -1), (bytes.at(-1) ?? 0) + 1]);
@@ -82,8 +85,8 @@ function groupsOf(text: string): number[] | null {
 }
 
 /**
- * Whether only machines of the same private network reach the address: RFC 1918, RFC 6598, RFC
- * 4193, loopback and link-local addresses.
+ * Whether the address is reachable only within a private network: an RFC 1918, RFC 6598, RFC 4193,
+ * loopback or link-local address.
  */
 export function isPrivateAddress(address: string): boolean {
   const bytes = addressBytes(address);

@@ -4,10 +4,13 @@
  */
 import { ID_SOURCE } from './ids.ts';
 
-/** `parent:web-3` for the parent's instance `web-3`. */
+/**
+ * Returns the service key for an assignment from the parent: `parent:web-3` for the parent's
+ * instance `web-3`.
+ */
 export function parentKey(assignment: string): string {
   return `parent:${assignment}`;
 }
 
-/** For use in patterns. */
+/** The regular expression source for a parent key, for embedding in larger patterns. */
 export const PARENT_KEY_SOURCE = `parent:${ID_SOURCE}`;

@@ -1,6 +1,6 @@
 /**
- * Random numbers for the core, which gets their source as an argument. `Prng` is a small generator
- * (splitmix32) that repeats its numbers for the same seed. It must not be used for secrets.
+ * A source of random numbers, which the core receives as an argument. `Prng` is a small generator
+ * (splitmix32) that produces the same sequence for the same seed. It must not be used for secrets.
  */
 export interface Random {
   /** A number in [0, 1). */
@@ -33,12 +33,15 @@ export function pick<T>(random: Random, items: readonly T[]): T {
   return items[integerBetween(random, 0, items.length - 1)] as T;
 }
 
-/** True with this probability. */
+/** Returns true with the given probability. */
 export function chance(random: Random, probability: number): boolean {
   return random.next() < probability;
 }
 
-/** Changes one byte of `data`, as a damaged disk does. Empty data gets one byte. */
+/**
+ * Corrupts one byte of `data`, as a damaged disk would. If `data` is empty, the result has a single
+ * byte.
+ */
 export function flipped(data: Uint8Array, random: Random): Uint8Array {
   if (data.length === 0) return Uint8Array.of(integerBetween(random, 1, 255));
   const damaged = new Uint8Array(data);

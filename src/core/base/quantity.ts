@@ -15,13 +15,19 @@ const BYTES: Readonly<Record<string, number>> = {
 export const BYTES_PATTERN = /^(\d+(?:\.\d+)?)(k|K|M|G|T|Ki|Mi|Gi|Ti)?B?$/;
 export const CORES_PATTERN = /^(\d+(?:\.\d+)?)(m)?$/;
 
-/** The bytes of `64Mi`, `1G` or `1500`; null if the text is not an amount of memory. */
+/**
+ * Parses an amount of memory such as `64Mi`, `1G` or `1500` into bytes. Returns null if the string
+ * is invalid.
+ */
 export function parseBytes(text: string): number | null {
   const match = BYTES_PATTERN.exec(text);
   return match ? Math.round(Number(match[1]) * (BYTES[match[2] ?? ''] as number)) : null;
 }
 
-/** Uses the largest binary unit that gives an integer, else plain bytes. */
+/**
+ * Formats bytes exactly, in the largest binary unit that gives a whole number, or else as plain
+ * bytes.
+ */
 export function formatBytes(bytes: number): string {
   for (const unit of ['Ti', 'Gi', 'Mi', 'Ki'] as const) {
     const size = BYTES[unit] as number;
@@ -40,7 +46,10 @@ export function roundBytes(bytes: number): string {
   return String(Math.floor(bytes));
 }
 
-/** The cores of `250m` (thousandths) or `0.25`; null if the text is not an amount of CPU. */
+/**
+ * Parses an amount of CPU such as `250m` (millicores) or `0.25` into cores. Returns null if the
+ * string is invalid.
+ */
 export function parseCores(text: string): number | null {
   const match = CORES_PATTERN.exec(text);
   if (!match) return null;

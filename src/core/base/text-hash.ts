@@ -1,7 +1,7 @@
 /**
- * FNV-1a over all strings, followed by the finaliser of MurmurHash3, so strings that differ only in
- * the last digit get very different hashes. The hash is meant to spread choices, and is not safe
- * against attackers.
+ * Hashes a list of strings with FNV-1a, followed by the MurmurHash3 finaliser, so that strings that
+ * differ only in the last digit get very different hashes. The hash is meant for spreading choices
+ * evenly, and is not safe against attackers.
  */
 export function textHash(texts: readonly string[]): number {
   let hash = 0x811c9dc5;

@@ -18,7 +18,7 @@ export class TokenBucket {
     this.#filledAtMs = init.nowMs;
   }
 
-  /** Whether the action is allowed now. */
+  /** Takes a token if one is available, and returns whether the action is allowed. */
   take(nowMs: number): boolean {
     if (this.waitMs(nowMs) > 0) return false;
     this.#tokens -= 1;

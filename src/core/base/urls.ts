@@ -4,11 +4,11 @@
  */
 
 export interface ParsedUrl {
-  /** Such as `https:`. */
+  /** The scheme with its colon, such as `https:`. */
   readonly protocol: string;
   readonly username: string;
   readonly password: string;
-  /** An IPv6 address has brackets. */
+  /** The host without the port. An IPv6 address keeps its brackets. */
   readonly hostname: string;
   /** The protocol, the host, and the port unless it is the default. */
   readonly origin: string;
@@ -21,11 +21,15 @@ export interface ParsedUrl {
 declare const URL: new (text: string) => ParsedUrl;
 
 /**
- * The parser would drop or reinterpret these characters, so a reader would see a different host.
+ * Characters that the URL parser drops or reinterprets, so that a person would read a different
+ * host than the parser does.
  */
 const MISLEADING = /[\s\\\p{Cc}]/u;
 
-/** Null unless `text` is an absolute URL that begins with `scheme://host` or `scheme://user@`. */
+/**
+ * Parses an absolute URL. Returns null if it is invalid, or does not begin with `scheme://host` or
+ * `scheme://user@`.
+ */
 export function parseUrl(text: string): ParsedUrl | null {
   if (MISLEADING.test(text) || !/^[a-z]+:\/\/[^/]/i.test(text)) return null;
   try {

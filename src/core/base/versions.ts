@@ -1,6 +1,6 @@
 /** Version numbers of tendril (Semantic Versioning 2.0.0), without build metadata. */
 
-/** A version is also the name of a folder. */
+/** Matches a version. The pattern is strict because versions are also used as folder names. */
 export const VERSION_PATTERN = /^\d{1,6}\.\d{1,6}\.\d{1,6}(?:-[0-9A-Za-z.-]{1,32})?$/;
 
 /** What a package contains. */
@@ -10,7 +10,10 @@ export interface PackageFacts {
   readonly platform: string;
 }
 
-/** Precedence as in item 11 of the specification. */
+/**
+ * Whether `version` is newer than `other`, by the precedence rules in item 11 of Semantic
+ * Versioning.
+ */
 export function isNewer(version: string, other: string): boolean {
   const [own, others] = [partsOf(version), partsOf(other)];
   const order = compareParts(own.numbers, others.numbers);

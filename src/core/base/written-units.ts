@@ -6,7 +6,10 @@ export const writtenCores = exactly(formatCores, parseCores);
 export const writtenBytes = exactly(formatBytes, parseBytes);
 export const writtenDuration = exactly(formatDuration, parseDurationMs);
 
-/** Returns a string with a unit if parsing it gives the same number, and otherwise the number. */
+/**
+ * Wraps `format` so that it never loses precision: a value is written with a unit only if that
+ * string parses back to the same value, and as a plain number otherwise.
+ */
 function exactly(format: (value: number) => string, parse: (text: string) => number | null) {
   return (value: number): string | number => {
     const text = format(value);

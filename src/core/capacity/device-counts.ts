@@ -29,20 +29,23 @@ export function countDevices(devices: readonly { readonly kind: string }[]): Cou
   return combineCounts(counts, undefined, Math.max);
 }
 
-/** The first kind of which `need` has more than `free`. */
+/** Returns the first device kind of which more are needed than are free. */
 export function findScarceKind(need: Counts, free: Counts): string | undefined {
   for (const kind in need) if ((need[kind] ?? 0) > (free?.[kind] ?? 0)) return kind;
   return undefined;
 }
 
-/** For each kind in `need`: the share of `all` that it takes. */
+/**
+ * Returns, for each device kind in `need`, the needed count as a fraction of the count in `all`.
+ */
 export function sharesOf(need: DeviceCounts, all: Counts): number[] {
   return Object.entries(need).map(([kind, count]) => count / (all?.[kind] ?? 0));
 }
 
 /**
- * Caps summed counts so that they stay valid in a summary. The detected kinds are always kept, so a
- * child that invents kinds cannot hide the cameras of other children.
+ * Caps the number of device kinds and each count, so that summed counts stay valid in a summary.
+ * Automatically detected kinds are always kept, so a child that invents kinds cannot push out the
+ * cameras of other children.
  */
 export function limitCounts(counts: Counts, most: number): Counts {
   if (counts === undefined) return undefined;

@@ -1,4 +1,6 @@
-/** Distances between positions on Earth, and cells by which summaries group nodes that are near. */
+/**
+ * Distances between positions on Earth, and the grid cells by which summaries group nearby nodes.
+ */
 
 export interface Point {
   readonly latitude: number;
@@ -17,9 +19,9 @@ const RADIANS_PER_DEGREE = Math.PI / 180;
 const KM_PER_DEGREE = EARTH_RADIUS_KM * RADIANS_PER_DEGREE;
 
 /**
- * The great-circle distance by the haversine formula (R. W. Sinnott, Virtues of the Haversine,
- * 1984). It is exact for near points too, and needs no special case for the antimeridian or the
- * poles. The Earth is no exact sphere, so the error is up to 0.5 %.
+ * Returns the great-circle distance, using the haversine formula (R. W. Sinnott, Virtues of the
+ * Haversine, 1984). It stays accurate for nearby points, and needs no special case for the
+ * antimeridian or the poles. The Earth is not a perfect sphere, so the error is up to 0.5 %.
  */
 export function distanceKm(a: Point, b: Point): number {
   const sinLatitude = Math.sin(((b.latitude - a.latitude) * RADIANS_PER_DEGREE) / 2);

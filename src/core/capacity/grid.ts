@@ -1,12 +1,12 @@
 /**
- * Capacity grids (VineIO, section 3.1.2): where the instances of a service are, and how much of
- * their machines is free. A grid has at most `GRID_SIZE` cells each way, at the finest size at
- * which it fits.
+ * Capacity grids (VineIO, section 3.1.2): maps of where a service's instances run, and how much
+ * capacity their machines have free. A grid uses the smallest cell size at which it spans at most
+ * `GRID_SIZE` cells in each direction.
  *
- * VineIO divides cells when it merges grids. Here, cells are nested squares: each cell lies whole
- * in one of the next larger size, so a merge only adds. The size of the result depends only on
- * which cells are occupied. So the order and the nesting of merges do not matter, and counts and
- * sums are conserved.
+ * VineIO splits cells when it merges grids. Here, cells are nested squares: each cell lies entirely
+ * within one cell of the next larger size, so merging only adds values. The cell size of the result
+ * depends only on which cells are occupied. The order and nesting of merges therefore do not
+ * matter, and counts and sums are preserved.
  */
 import { must } from '../base/assert.ts';
 import type { CapacityGrid, GridCell, ResourceUse } from '../model/spec/self-organising.ts';
@@ -14,7 +14,10 @@ import type { Position } from '../model/spec/service.ts';
 import { cellIndex } from './geo.ts';
 
 export const GRID_SIZE = 8;
-/** Cells of about 40 m. Finer cells would reveal nothing more about users. */
+/**
+ * The finest grid resolution, with cells about 40 m wide. Finer cells would reveal nothing more
+ * about users.
+ */
 const FINEST_BITS = 20;
 
 export interface InstanceSite {
@@ -26,7 +29,7 @@ export interface InstanceSite {
   readonly isOverloaded?: boolean;
 }
 
-/** The grid of one instance. */
+/** Builds the capacity grid of a single instance. */
 export function gridOf({
   address,
   isOverloaded = false,
@@ -89,7 +92,10 @@ function sumOf(a: GridCell, b: GridCell): GridCell {
   };
 }
 
-/** A total order, so that the order of merges does not matter. */
+/**
+ * Whether `a` is the better instance to send users to, because it has more free CPU. Ties are
+ * broken deterministically, so that the order of merges does not matter.
+ */
 function isBetter(a: GridCell['best'], b: GridCell['best']): boolean {
   if (a.freeCpu !== b.freeCpu) return a.freeCpu > b.freeCpu;
   const key = ({ address, port, position }: GridCell['best']) =>

@@ -19,8 +19,8 @@ import { cellOf, enclose } from './geo.ts';
 import { largestOf, ZERO } from './vectors.ts';
 
 /**
- * Sizes of cells in bits, see `cellOf`. A site is about 600 m wide: its nodes always count as being
- * at the same position. A town is about 10 km wide.
+ * Cell sizes in bits (see `cellOf`). A `SITE` cell is about 600 m wide, and its nodes are always
+ * treated as being at the same position. A `TOWN` cell is about 10 km wide.
  */
 const SITE = 16;
 const TOWN = 12;
@@ -30,9 +30,9 @@ const GLOBE = 0;
 /** A group with cached values that are reused at every cell size. */
 interface Member {
   readonly group: SummaryGroup;
-  /** Equal for groups that differ at most in position and resources. */
+  /** A grouping key, which is the same for groups that differ only in position and resources. */
   readonly key: string;
-  /** The sum of the group's counts. */
+  /** The number of nodes in the group. */
   readonly nodes: number;
 }
 
@@ -150,7 +150,8 @@ function change(
 }
 
 function combineSimilar(members: readonly Member[], cellBits: number): Member[] {
-  // Two nested maps, because a combined key would be a new long string for every size of cells.
+  // Use nested maps, because a combined key would mean building a new long string for every cell
+  // size.
   const cellsByKey = new Map<string, Map<string, Member[]>>();
   for (const member of members) {
     const cells = cellsByKey.get(member.key) ?? new Map<string, Member[]>();

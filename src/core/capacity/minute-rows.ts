@@ -1,10 +1,10 @@
 /**
- * A row of bytes for each minute, the newest last. A minute without a row is a gap, so the position
- * of a row gives its time.
+ * Stores one row of bytes per minute, newest last. Missed minutes are stored as gap rows, so a
+ * row's index determines its time.
  */
 import { READING_MS } from '../model/messages/node-use.ts';
 
-/** Fills the rows of gaps. No percentage has this value. */
+/** The byte value that marks a minute without data. It is never a valid percentage. */
 export const GAP = 255;
 
 export class MinuteRows {
@@ -33,7 +33,10 @@ export class MinuteRows {
     this.bytes.set(row, this.bytes.length - this.#width);
   }
 
-  /** Oldest first. The first byte of a row tells whether it is a gap. */
+  /**
+   * Returns the rows, oldest first, with null for each minute without data. A row's first byte
+   * marks it as a gap.
+   */
   rows(): (Uint8Array | null)[] {
     const first = this.bytes.length - this.minutes * this.#width;
     return Array.from({ length: this.minutes }, (_, minute) => {

@@ -25,8 +25,8 @@ export function mergePoints(lists: Iterable<readonly FreePoint[]>): FreePoint[] 
   const merged = new Map<number | string, { free: ResourceVector; count: number }>();
   for (const list of lists)
     for (const { free, count } of list) {
-      // Building a string key would take most of the time of a merge, so strings are used only
-      // after a hash collision.
+      // Key the points by a numeric hash, because building string keys would take most of the
+      // merge's time. Strings are used only after a collision.
       const hash = (free.cpuMilli * 8_191 + free.memoryBytes / 1_021 + free.diskBytes / 65_521) | 0;
       const first = merged.get(hash);
       const key = !first || isSameAmount(first.free, free) ? hash : textOf(free);
@@ -79,8 +79,9 @@ function lexicographic(a: ResourceVector, b: ResourceVector): number {
 }
 
 /**
- * The points that capacity/exact-largest-nodes keeps exact, followed by the points of
- * capacity/points-hide-no-fit, up to `limit` in total.
+ * Selects up to `limit` points that must not be rounded: first those of the largest nodes
+ * (capacity/exact-largest-nodes), then those that no other point dominates
+ * (capacity/points-hide-no-fit).
  */
 function keptExactly(sorted: readonly FreePoint[], limit: number): Set<FreePoint> {
   const kept = new Set<FreePoint>();
@@ -90,8 +91,8 @@ function keptExactly(sorted: readonly FreePoint[], limit: number): Set<FreePoint
       if (!largest || point.free[resource] > largest.free[resource]) largest = point;
     if (largest) kept.add(largest);
   }
-  // A point that dominates another one is bigger, so it comes earlier. Points of equal size are in
-  // lexicographic order.
+  // One pass is enough, because the points are sorted by size and then lexicographically, so a
+  // point always comes before any point that it dominates.
   const undominated: FreePoint[] = [];
   for (const point of sorted) {
     if (kept.size >= limit) break;
@@ -102,7 +103,10 @@ function keptExactly(sorted: readonly FreePoint[], limit: number): Set<FreePoint
   return kept;
 }
 
-/** Device counts are small, so they stay exact until all other amounts are rounded to zero. */
+/**
+ * Rounds each amount down to the given coarseness. Device counts are small, so they stay exact
+ * until all other amounts have been rounded to zero.
+ */
 function roundDown(free: ResourceVector, coarseness: number): ResourceVector {
   const rounded = {
     cpuMilli: roundAmountDown(free.cpuMilli, coarseness),
@@ -113,7 +117,8 @@ function roundDown(free: ResourceVector, coarseness: number): ResourceVector {
 }
 
 /**
- * Keeps 4, 3, 2 or 1 significant bits, then only powers of 4, 16, 256 or 65,536, then returns 0.
+ * Rounds an amount down. As `coarseness` grows, the result keeps 4, 3, 2 or 1 significant bits,
+ * then is a power of 4, 16, 256 or 65,536, and finally is 0.
  */
 function roundAmountDown(amount: number, coarseness: number): number {
   if (amount < 1 || coarseness > COARSEST) return 0;
@@ -127,7 +132,8 @@ function roundAmountDown(amount: number, coarseness: number): number {
 }
 
 /**
- * Covers amounts up to `SUMMARY_MAX.amount`. The `**` operator is many times slower than a lookup.
+ * A lookup table of the powers of two up to `SUMMARY_MAX.amount`, because the `**` operator is many
+ * times slower.
  */
 const POWERS_OF_TWO = Array.from({ length: 81 }, (_, exponent) => 2 ** exponent);
 

@@ -56,7 +56,7 @@ export function countFitting(quota: Quota, use: QuotaUse, one: QuotaUse): number
   const counts = QUOTA_RESOURCES.filter((resource) => one[resource] > 0).map(
     (resource) => ((quota[resource] ?? Infinity) - use[resource]) / one[resource],
   );
-  // The addition makes up for the rounding error of a division such as 0.3 / 0.1.
+  // Add an epsilon to compensate for floating-point error in a division such as 0.3 / 0.1.
   return Math.max(0, Math.floor(Math.min(...counts) + 1e-9));
 }
 

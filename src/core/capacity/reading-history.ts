@@ -1,4 +1,7 @@
-/** Sums of readings, and their history in ten bytes for each minute: 24 hours take 14 kB. */
+/**
+ * Adds up resource usage readings, and stores their history in ten bytes per minute, or 14 kB per
+ * day.
+ */
 import { LOAD_MAX_PERCENT, type NodeUse, READING_MS } from '../model/messages/node-use.ts';
 import type { Reading } from '../model/messages/readings.ts';
 import { type ResourceVector, SUMMARY_MAX } from '../model/messages/summary.ts';
@@ -8,11 +11,17 @@ import { MinuteRows } from './minute-rows.ts';
 const WIDTH = 10;
 const MANTISSA_LIMIT = 2 ** 12;
 const EXPONENT_MAX = 15;
-/** Capacities are round numbers in these bases, so they stay exact. */
+/**
+ * The base of the exponent in packed amounts. Typical capacities are round numbers in their base,
+ * so packing keeps them exact.
+ */
 const CPU_BASE = 10;
 const MEMORY_BASE = 8;
 
-/** `total`: the capacity of the node. */
+/**
+ * Converts a node's usage percentages to a reading with absolute amounts. `total` is the node's
+ * capacity.
+ */
 export function readingOfNode(use: NodeUse, total: ResourceVector): Reading {
   return {
     cpuMilli: Math.round((total.cpuMilli * use.cpu) / 100),
@@ -24,7 +33,7 @@ export function readingOfNode(use: NodeUse, total: ResourceVector): Reading {
   };
 }
 
-/** The load of the sum is the mean over the cores of both readings. */
+/** Adds two readings. The resulting load is their mean, weighted by their numbers of cores. */
 export function addReadings(a: Reading | undefined, b: Reading): Reading {
   if (a === undefined) return b;
   const sum = (one: number, other: number) => Math.min(one + other, SUMMARY_MAX.amount);
@@ -71,7 +80,10 @@ export class ReadingHistory {
   }
 }
 
-/** `readings` has one entry for each minute up to `lastMs`. Later minutes are gaps. */
+/**
+ * Builds the API view of a usage history. `readings` has one entry per minute up to `lastMs`; the
+ * minutes from then until `nowMs` are shown as gaps.
+ */
 export function viewOfReadings(
   readings: readonly (Reading | null)[],
   lastMs: number,

@@ -49,7 +49,7 @@ export function reserve(
   return { ...summary, free, groups };
 }
 
-/** The summary of a single node after `freed` is free again. */
+/** Returns a copy of a single node's summary with `freed` added back to its free resources. */
 export function release(summary: Summary, freed: ResourceVector): Summary {
   const groups = summary.groups.map((group) => ({
     ...group,

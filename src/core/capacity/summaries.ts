@@ -32,7 +32,7 @@ import { add, fits, withDevices, ZERO } from './vectors.ts';
 export interface NodeCapacity {
   readonly name: string;
   readonly total: ResourceVector;
-  /** `total` without the reserved resources. */
+  /** The part of `total` that is not reserved. */
   readonly free: ResourceVector;
   /** The resources that tasks have reserved, which `free` does not include. */
   readonly taskRoom?: ResourceVector | undefined;
@@ -126,7 +126,9 @@ export function mergeSummaries(summaries: readonly Summary[]): Summary {
 
 const NO_NODES = mergeSummaries([]);
 
-/** Stands for a child that has not reported its nodes since its orchestrator started. */
+/**
+ * A placeholder summary for a child that has not reported its nodes since its orchestrator started.
+ */
 export const UNKNOWN_NODES: Summary = {
   ...NO_NODES,
   unavailable: { groups: [], nodeNames: [], namesComplete: false, hasUnknown: true },
@@ -176,7 +178,10 @@ function withoutCapacity(group: SummaryGroup): SummaryGroup {
 
 type NodeNames = Pick<Summary, 'nodeNames' | 'namesComplete'>;
 
-/** Keeps the first names in alphabetical order, so that the nesting of merges does not matter. */
+/**
+ * Merges lists of node names. Above the limit, it keeps the alphabetically first ones, so that the
+ * result does not depend on how merges are nested.
+ */
 function mergeNames(parts: readonly NodeNames[]): NodeNames {
   const names = new Set(parts.flatMap(({ nodeNames }) => nodeNames));
   return {

@@ -17,16 +17,25 @@ import { mergeSummaries } from './summaries.ts';
 
 /** Each level of the tree uses one bit of the hash. */
 const HASH_BITS = 32;
-/** Work is counted in points. A group costs this many points, and this many node names cost one. */
+/**
+ * Merge work is measured in histogram points. One group costs this many points, and this many node
+ * names cost one point.
+ */
 const GROUP_WORK = 8;
 
 interface Branch {
-  /** Empty if the branch is split into `halves`. */
+  /**
+   * The summaries of the children in this branch, by name. Empty if the branch is split into
+   * `halves`.
+   */
   readonly children: Map<string, Summary>;
-  /** The work of merging `children`. */
+  /** The estimated cost of merging `children`. */
   work: number;
   halves: readonly [Branch, Branch] | null;
-  /** Null if a child below this branch has changed since the last merge. */
+  /**
+   * The cached merged summary, or null if a child below this branch has changed since the last
+   * merge.
+   */
   merged: Summary | null;
 }
 
@@ -82,7 +91,10 @@ export class SummaryTree {
     return null;
   }
 
-  /** The load changes most often, and a change of only the load needs no merge. */
+  /**
+   * Applies the changed summaries to the tree and merges it. A child of which only the load has
+   * changed, the most common case, does not invalidate its branch.
+   */
   *#mergeChanges(changes: ReadonlyMap<string, Summary | null>, load: number): Steps<Summary> {
     for (const [name, summary] of changes) {
       yield Math.ceil(workOf(summary) / GROUP_WORK);
@@ -112,7 +124,8 @@ function put(branch: Branch, depth: number, name: string, summary: Summary | nul
   branch.work += workOf(summary) - workOf(children.get(name));
   if (summary) children.set(name, summary);
   else children.delete(name);
-  // Half of a step is left for the other work of a merge.
+  // Split a branch once merging it takes more than half of a step's budget, which leaves the other
+  // half for the rest of the merge.
   const isLarge = branch.work > limits.summaryWorkPerStep / 2 && children.size > 2;
   if (!isLarge || depth === HASH_BITS) return;
   branch.halves = [newBranch(), newBranch()];

@@ -10,7 +10,7 @@ import {
 } from '../model/messages/node-use.ts';
 import { GAP, MinuteRows } from './minute-rows.ts';
 
-/** One byte for each resource, and one for the load. */
+/** The size of a row: one byte for each resource, plus one for the load. */
 const WIDTH = USED_RESOURCES.length + 1;
 const READINGS_PER_HOUR = 3_600_000 / READING_MS;
 
@@ -18,8 +18,8 @@ export class UseHistory {
   readonly #rows = new MinuteRows(WIDTH);
 
   /**
-   * After a reconnection, the node sends its last reading again, and the next one replaces it.
-   * `retentionMs` sets how long readings are kept from now on.
+   * Adds a reading, replacing any from the same minute, such as the one that a node resends after
+   * reconnecting. `retentionMs` sets how long readings are kept from now on.
    */
   add(use: NodeUse, nowMs: number, retentionMs: number): void {
     this.#rows.add([use.cpu, use.memory, use.disk, use.load ?? GAP], nowMs, retentionMs);
@@ -29,7 +29,7 @@ export class UseHistory {
     return this.#rows.lastMs;
   }
 
-  /** One entry for each minute up to `lastReadingMs`. */
+  /** Returns one reading per minute up to `lastReadingMs`, with null for minutes without one. */
   all(): (NodeUse | null)[] {
     return this.#rows.rows().map((row) => row && useIn(row));
   }
@@ -75,7 +75,7 @@ export class UseHistory {
     };
   }
 
-  /** The position at which the readings of the last `minutes` begin. */
+  /** Returns the byte offset of the first reading of `resource` within the last `minutes`. */
   #first(resource: UsedResource, minutes: number): number {
     return this.#rows.bytes.length - minutes * WIDTH + USED_RESOURCES.indexOf(resource);
   }
@@ -85,7 +85,10 @@ function useIn([cpu = 0, memory = 0, disk = 0, load = GAP]: Uint8Array): NodeUse
   return load === GAP ? { cpu, memory, disk } : { cpu, memory, disk, load };
 }
 
-/** Null if there are no readings. */
+/**
+ * Computes the mean, the 95th percentile and the maximum of the readings. Returns null if there are
+ * none.
+ */
 function figuresOf(readings: readonly (number | null)[]): UseFigures | null {
   const sorted = readings.filter((reading) => reading !== null).sort((a, b) => a - b);
   const max = sorted.at(-1);

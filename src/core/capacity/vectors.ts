@@ -13,7 +13,8 @@ export const ZERO: ResourceVector = { cpuMilli: 0, memoryBytes: 0, diskBytes: 0 
 /** The resources that one instance reserves. Rounded up, so that a node is never overbooked. */
 export function requirementOf(spec: Pick<ServiceSpec, 'resources'>): ResourceVector {
   const { cpu, memory = DEFAULT_MEMORY_BYTES, disk, devices } = spec.resources;
-  // 0.07 * 1000 is 70.00000000000001. The subtraction keeps such an error from being rounded up.
+  // Subtract an epsilon before rounding up, because floating-point error makes 0.07 * 1000 equal
+  // 70.00000000000001.
   const need = {
     cpuMilli: Math.max(0, Math.ceil(cpu * 1000 - 1e-6)),
     memoryBytes: Math.ceil(memory),

@@ -1,4 +1,4 @@
-/** What a change would do to the running instances of services. Nothing here changes anything. */
+/** Predicts how a change would affect the running instances of services, without applying it. */
 
 import { withContents } from '../../services/reconcile/core/contents.ts';
 import { must } from '../base/assert.ts';
@@ -12,13 +12,17 @@ import { usersOf } from './config/rules.ts';
 export interface Impact {
   readonly service: string;
   /**
-   * `replaced`: new instances take their place. `signalled`: their files change, and the program
-   * gets SIGHUP. `rewritten`: only their files change.
+   * The effect on the service's instances. `replaced` means that new instances take their place,
+   * `signalled` that their files are updated and the program gets SIGHUP, and `rewritten` that only
+   * their files are updated.
    */
   readonly instances: 'replaced' | 'signalled' | 'rewritten';
 }
 
-/** `next` is the new spec of the service, including its contents. */
+/**
+ * Returns how changing the service's spec to `next` would affect its running instances. `next` must
+ * have the contents of its configs and secrets filled in.
+ */
 export function impactOnService(
   { generation, key: service, specs }: ServiceRecord,
   next: ServiceSpec,

@@ -44,7 +44,9 @@ export type CellValue =
   | { readonly cpuMilli: number }
   | { readonly bytes: number };
 
-/** The first column is the name. */
+/**
+ * A column of the table that lists resources of a kind. The first column is the resource's name.
+ */
 export interface KindColumn<View = ResourceView> {
   readonly head: string;
   /** The column is shown only with `-o wide`. */
@@ -58,10 +60,11 @@ export function formatLabels(labels: Readonly<Record<string, string>>): string {
     .join(',');
 }
 
-// Methods, not fields, so that a list can hold kinds with different specs and views.
+// The functions are declared as methods rather than fields, so that TypeScript lets one list hold
+// kinds with different spec and view types.
 /**
- * `Stored` is the type of the spec in the log. It differs from what users write if part of the spec
- * is sealed.
+ * Defines a kind of resource. `Stored` is the type of its spec in the log, which differs from what
+ * users write if part of the spec is sealed.
  */
 export interface ResourceKind<
   Spec = unknown,
@@ -80,22 +83,27 @@ export interface ResourceKind<
   readonly permissions: { readonly read: Permission; readonly write: Permission };
   /** Set if resources of this kind belong to namespaces rather than to the whole orchestrator. */
   readonly isNamespaced?: true;
-  /** One line for help texts and the API's document. */
+  /** A one-line description for help texts and the OpenAPI document. */
   readonly summary: string;
   /** The schema of the whole manifest. */
   readonly schema: z.ZodMiniType<Resource<Spec>>;
   readonly viewSchema: z.ZodMiniType<View>;
   readonly columns: readonly KindColumn<View>[];
   /**
-   * Needed only if `Stored` differs from `Spec`. Called as soon as a request has been validated.
+   * Converts a declaration to its stored form, as soon as the request has been validated. Needed
+   * only if `Stored` differs from `Spec`.
    */
   seal?(declaration: Declaration<Spec>, cipher: SecretCipher): Declaration<Stored>;
-  /** Needed only if some specs require a later protocol version than `since`. */
+  /**
+   * Returns the protocol version that this spec requires. Needed only if some specs require a later
+   * version than `since`.
+   */
   sinceOfSpec?(spec: Stored): number;
   applyRequest(declaration: Declaration<Stored>): ClientRequest;
   /**
-   * Needed only if several resources of one manifest must be applied together or not at all. The
-   * outcome of the request has an entry in `effects` for each declaration.
+   * Builds one request that applies several declarations atomically. Needed only if the resources
+   * of one manifest must be applied together or not at all. The outcome of the request has an entry
+   * in `effects` for each declaration.
    */
   applyAllRequest?(declarations: readonly Declaration<Stored>[]): ClientRequest;
   deleteRequest(name: string): ClientRequest;
@@ -127,7 +135,10 @@ export interface ResourceRules<Spec = unknown> {
     state: OrchestratorState,
     declaration: Declaration<Spec> & Pick<ResourceRecord, 'folderBytes'>,
   ): RequestRefusal | null;
-  /** Like `RequestDefinition.refuseSender`. `spec` is undefined for a deletion. */
+  /**
+   * Returns a refusal if the sender lacks a permission, like `RequestDefinition.refuseSender`.
+   * `spec` is undefined for a deletion.
+   */
   refuseSender?(
     state: OrchestratorState,
     sender: Principal,
@@ -136,14 +147,14 @@ export interface ResourceRules<Spec = unknown> {
   ): RequestRefusal | null;
   /** For kinds that declare programs: the programs that applying may start (ADR 0044). */
   hostUsers?(state: OrchestratorState, declaration: Declaration<Spec>): readonly HostUser[];
-  /** Needed only if the kind uses `viewsFromRules`. */
+  /** Builds the API view of a record. Needed only if the kind uses `viewsFromRules`. */
   view?(record: ResourceRecord, context: ViewContext): ResourceView;
   delete(state: OrchestratorState, name: string, atMs: number, changes: Changes): RequestResult;
 }
 
 /**
- * The `views` and `view` of a kind whose rules build its views. The command line and the dashboard
- * load every kind but no rules, so this keeps the code of a feature's state out of them.
+ * Implements `views` and `view` for a kind by delegating to its rules. The command line and the
+ * dashboard load every kind but no rules, so this keeps the code for a feature's state out of them.
  */
 export function viewsFromRules<View extends ResourceView>(
   kind: string,

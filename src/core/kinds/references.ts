@@ -134,7 +134,10 @@ function mapReferences<Spec>(kind: string, spec: Spec, map: (one: Reference) => 
   return mapped as Spec;
 }
 
-/** Copies only what changes. */
+/**
+ * Applies `map` to each string at the given field path. Objects and arrays are copied only if
+ * something in them changes.
+ */
 function mapField(
   value: unknown,
   [step, ...rest]: readonly string[],

@@ -33,8 +33,8 @@ export function kindNamed(name: string): ResourceKind | undefined {
 }
 
 /**
- * The resource as a request contains it. Defaults are omitted, because an orchestrator refuses
- * fields that it does not know, and may be older than the command line.
+ * Encodes a resource for an API request. Defaults are omitted, because the orchestrator may be
+ * older than the command line, and rejects fields that it does not know.
  */
 export function encodeResource(resource: Resource): unknown {
   const kind = kindNamed(resource.kind);

@@ -10,7 +10,10 @@ import { kindNamed } from './registry.ts';
 
 type Resolved<T> = Result<T, readonly Finding[]>;
 
-/** `fallback` is the namespace to use if the manifest specifies none. */
+/**
+ * Replaces the resource's name and the references in its spec with full names. `fallback` is the
+ * namespace to use if the manifest specifies none.
+ */
 export function resolveNames(resource: Resource, fallback: string): Resolved<Resource> {
   const kind = kindNamed(resource.kind);
   if (!kind?.isNamespaced) return ok(resource);
@@ -19,7 +22,10 @@ export function resolveNames(resource: Resource, fallback: string): Resolved<Res
   return resolveSpec(kind, named, namespaceOf(name));
 }
 
-/** `holder` is a manifest or a run that `schema` has accepted. */
+/**
+ * Replaces the references in `holder.spec` with full names, and validates the result. `holder` is a
+ * manifest or a run that `schema` has already accepted.
+ */
 export function resolveSpec<T extends { readonly spec?: unknown }>(
   { kind, schema }: { readonly kind: string; readonly schema: z.core.$ZodType },
   holder: T,
@@ -29,8 +35,8 @@ export function resolveSpec<T extends { readonly spec?: unknown }>(
   const findings = [...checkBorders(kind, spec, namespace), ...checkNodes(spec, namespace)];
   if (findings.length > 0) return refused(findings);
   if (spec === holder.spec && namespace === DEFAULT_NAMESPACE) return ok(holder);
-  // The forms in the log and in views must pass the schema too, because `db` and `db.shop` may have
-  // resolved to the same name.
+  // Validate both the stored form and the displayed form again, because different names such as
+  // `db` and `db.shop` may have resolved to the same one.
   for (const form of [spec, withRelativeNames(kind, spec, namespace)]) {
     const checked = validate(schema, { ...holder, spec: form });
     if (!checked.ok) return checked;
@@ -52,7 +58,10 @@ function checkBorders(kind: string, spec: unknown, namespace: string): Finding[]
     );
 }
 
-/** Files on a node belong to the machine, so their names would be shared by all teams. */
+/**
+ * Rejects `nodes` outside the default namespace, because files on a node belong to the whole
+ * machine, so all teams would share their names.
+ */
 function checkNodes(spec: unknown, namespace: string): Finding[] {
   const isForNodes = typeof spec === 'object' && spec !== null && 'nodes' in spec;
   if (!isForNodes || namespace === DEFAULT_NAMESPACE) return [];

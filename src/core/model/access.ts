@@ -8,7 +8,7 @@ import { limits } from '../base/limits/limits.ts';
 
 const text = boundedString(limits.bindingNameLength);
 const names = z.array(text).check(maxItems(limits.bindingNames));
-/** The number of levels above its holder at which the entry was declared. */
+/** How many levels above the orchestrator that holds the entry it was declared. */
 const level = z.int().check(z.minimum(0));
 
 const userEntrySchema = z.strictObject({
@@ -35,7 +35,10 @@ const bindingEntrySchema = z.strictObject({
   level,
   name: text,
   role: text,
-  /** A newer parent may know more permissions. */
+  /**
+   * Permissions are plain strings here, because a newer parent may have some that this version does
+   * not know.
+   */
   permissions: names,
   users: names,
   groups: names,
@@ -52,10 +55,10 @@ const accessEntrySchema = z.discriminatedUnion('type', [userEntrySchema, binding
 export type AccessEntry = z.output<typeof accessEntrySchema>;
 
 export const accessOrdersSchema = z.strictObject({
-  /** Whether all entries that the cluster has are removed first. */
+  /** Whether the cluster removes all of its existing entries before it applies these. */
   all: z.boolean(),
   set: z.array(accessEntrySchema),
-  /** See `idOfEntry`. */
+  /** The ids of the entries to remove (see `idOfEntry`). */
   unset: z.array(text),
 });
 export type AccessOrders = z.output<typeof accessOrdersSchema>;

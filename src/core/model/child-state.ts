@@ -5,7 +5,10 @@ export function isConnected({ state }: Pick<ChildView, 'state'>): boolean {
   return state !== 'silent' && state !== 'lost' && state !== 'expected';
 }
 
-/** Why a child that is not connected cannot be queried, as the second half of a message. */
+/**
+ * Explains why a disconnected child cannot be queried, as a clause for an error message, such as
+ * `it is offline`.
+ */
 export function describeAbsence({ state }: Pick<ChildView, 'state'>): string {
   return state === 'expected' ? 'it has not reconnected yet' : 'it is offline';
 }

@@ -11,7 +11,7 @@ export interface ErrorDefinition {
 }
 
 const table = {
-  // input
+  // Invalid input.
   invalid_request: {
     status: 400,
     message: 'The request is not valid',
@@ -67,7 +67,7 @@ const table = {
     message: 'The update failed and the service was rolled back',
     hint: 'List its versions: tendril history SERVICE. Correct the manifest and apply it again.',
   },
-  // authentication
+  // Authentication errors.
   unauthenticated: {
     status: 401,
     message: 'A valid token is required',
@@ -138,7 +138,7 @@ const table = {
     message: 'The certificate is not valid',
     hint: 'If it has expired, check the clocks of both machines. If another orchestrator issued it, join again with a new token.',
   },
-  // state
+  // Errors caused by the current state.
   not_found: {
     status: 404,
     message: 'Not found',
@@ -239,7 +239,7 @@ const table = {
     message: 'Internal error in Tendril',
     hint: 'Please report this bug and include the surrounding log lines.',
   },
-  // this machine
+  // Problems on the local machine.
   data_dir_locked: {
     status: 503,
     message: 'Another tendril process is using this data directory',
@@ -305,7 +305,7 @@ const table = {
     message: 'Cannot listen on the address',
     hint: 'Choose an address of this machine with --listen or --dns. Ports below 1024 need root or CAP_NET_BIND_SERVICE.',
   },
-  // artifacts
+  // Artifact errors.
   artifact_damaged: {
     status: 422,
     message: 'The contents of the artifact do not match its hash',
@@ -316,7 +316,7 @@ const table = {
     message: 'The artifact could not be fetched',
     hint: 'The node will retry. Check that the orchestrator has the artifact: tendril get artifacts.',
   },
-  // instances and their runtimes
+  // Errors of instances and their runtimes.
   command_not_found: {
     status: 422,
     message: 'The node cannot run the command',
@@ -418,7 +418,7 @@ export class CodedError extends Error {
     return ERRORS[this.code].hint;
   }
 
-  /** Omits the class name, which means nothing to the reader of a log. */
+  /** Formats the error without its class name, which means nothing to someone reading a log. */
   override toString(): string {
     return this.message;
   }

@@ -20,7 +20,10 @@ const isDevice = (device: string) =>
 export const hostAllowanceSchema = z
   .strictObject({
     mounts: listOf(mountSchema),
-    /** Paths for `devices`, and kinds for `resources.devices`. */
+    /**
+     * The allowed devices: paths for a spec's `devices`, and device kinds for its
+     * `resources.devices`.
+     */
     devices: listOf(
       boundedString(4096).check(
         z.refine(isDevice, 'expected a path such as /dev/ttyUSB0, or a kind such as gpu'),
@@ -38,7 +41,10 @@ export const hostAllowanceSchema = z
           z.regex(/^[A-Za-z_][\w.-]{0,31}$/, 'expected the name of a Linux user, such as www-data'),
         ),
     ),
-    /** For `hostPort` and `publish`. Higher ports need no allowance. */
+    /**
+     * The privileged ports that may be used in `hostPort` and `publish`. Ports above 1023 need no
+     * allowance.
+     */
     ports: listOf(z.int().check(z.minimum(1), z.maximum(1023))),
     hostNetwork: z.optional(z.boolean()),
     unisolated: z.optional(z.boolean()),

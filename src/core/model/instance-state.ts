@@ -22,8 +22,8 @@ export const INSTANCE_STATES = [
 export type InstanceState = (typeof INSTANCE_STATES)[number];
 
 /**
- * Most states can return to REQUESTED: a child's refusal takes effect only once it is committed,
- * and other reports may arrive before that.
+ * The states that may follow each state. Most can return to REQUESTED, because a child's refusal
+ * takes effect only once it is committed, and other reports may arrive before that.
  */
 const NEXT: Readonly<Record<InstanceState, readonly InstanceState[]>> = {
   REQUESTED: ['SCHEDULED_CLUSTER', 'SCHEDULED_NODE', 'TERMINATED'],
@@ -53,7 +53,8 @@ const NEXT: Readonly<Record<InstanceState, readonly InstanceState[]>> = {
     'STOPPING',
     'TERMINATED',
   ],
-  // A cluster may have free resources again before its parent has processed the refusal.
+  // A refused instance can still make progress, because the cluster may regain free resources
+  // before its parent has processed the refusal.
   REFUSED: [
     'REQUESTED',
     'SCHEDULED_CLUSTER',

@@ -23,7 +23,10 @@ export type Labels = Readonly<z.output<typeof labelsSchema>>;
 export const labelChangesSchema = z.record(labelKey, z.nullable(labelValue)).check(isWithinLimit);
 export type LabelChanges = z.output<typeof labelChangesSchema>;
 
-/** Changed labels come first, because a summary has no more than `limits.labels`. */
+/**
+ * Applies an operator's changes to the labels that a node announces. The result is cut off at
+ * `limits.labels`, so the changed labels come first.
+ */
 export function withChanges(announced: Labels, changes: LabelChanges): Record<string, string> {
   const changed = Object.entries(changes).filter(
     (entry): entry is [string, string] => entry[1] !== null,

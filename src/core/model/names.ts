@@ -15,7 +15,10 @@ export const namespaceNameSchema = z
   .string()
   .check(z.regex(NAMESPACE_PATTERN, `expected ${NAMESPACE_HINT}`));
 
-/** `db` or `db.shop`. A spec field with this schema must be listed in kinds/references.ts. */
+/**
+ * A resource name with an optional namespace, such as `db` or `db.shop`. A spec field with this
+ * schema must be listed in kinds/references.ts.
+ */
 export const fullNameSchema = z.string().check(z.regex(FULL_NAME_PATTERN, `expected ${NAME_HINT}`));
 z.globalRegistry.add(fullNameSchema, { description: `NAME or NAME.NAMESPACE: ${NAME_HINT}` });
 
@@ -37,7 +40,10 @@ export const metadataSchema = z
     ),
   );
 
-/** `fallback` is the namespace to use if the manifest specifies none. */
+/**
+ * Returns the full name from a manifest's metadata. `fallback` is the namespace to use if the
+ * manifest specifies none.
+ */
 export function fullNameOf(
   { name, namespace }: { readonly name: string; readonly namespace?: string | undefined },
   fallback: string,

@@ -6,7 +6,9 @@ import { NAMESPACE_SOURCE, namespaceOfKey, shortKey } from '../base/namespaces.t
 import { sharedWithSchema } from './names.ts';
 import { blobBytesSchema, hashSchema } from './spec/artifact.ts';
 
-/** See `namespaceOfKey`. */
+/**
+ * Matches the optional namespace prefix of an object key, such as `shop:` (see `namespaceOfKey`).
+ */
 const PREFIX = `(?:${NAMESPACE_SOURCE}(?:\\.[1-9]\\d?)?:)?`;
 const PART = /(?!\.{1,2}(?:\/|$))[\w.-]+/.source;
 /** Names separated by slashes, such as `models/2026/weights.bin` or `shop:prices`. */
@@ -25,7 +27,10 @@ export const placeKeySchema = boundedString(limits.objectKeyLength).check(
   ),
 );
 
-/** `node` is the path of the node from the orchestrator `root`, such as `garching/n2`. */
+/**
+ * Expands `${node.name}` and `${cluster.name}` in an object key. `node` is the node's path below
+ * the orchestrator named `root`, such as `garching/n2`.
+ */
 export function keyAt(key: string, root: string, node: string): string {
   const [name = '', cluster = root] = node.split('/').reverse();
   return key.replace(PLACE, (_, scope: string) => (scope === 'node' ? name : cluster));
@@ -55,7 +60,7 @@ export const objectValueSchema = z.strictObject({
   bytes: blobBytesSchema,
   /** Sets the object only if this is its current version, or, with 0, only if it does not exist. */
   ifVersion: z.optional(z.int().check(z.minimum(0))),
-  /** The other namespaces that may read the object. If omitted, they stay unchanged. */
+  /** The other namespaces that may read the object. If omitted, the current list is kept. */
   sharedWith: z.optional(sharedWithSchema),
 });
 export type ObjectValue = z.output<typeof objectValueSchema>;
@@ -64,7 +69,7 @@ export const objectViewSchema = z.strictObject({
   key: z.string(),
   sha256: hashSchema,
   bytes: z.int(),
-  /** Increases with every change to any object. */
+  /** The object's version, taken from a counter that increases with every change to any object. */
   version: z.int(),
   updatedAtMs: z.number(),
   /** The other namespaces that may read the object. */

@@ -1,11 +1,16 @@
-/** What the orchestrator and the command line have to know of an OpenID Connect provider. */
+/**
+ * The settings of an OpenID Connect provider that both the orchestrator and the command line need.
+ */
 
 import * as z from 'zod/mini';
 import { boundedString } from '../base/length-checks.ts';
 import { limits } from '../base/limits/limits.ts';
 import { hasLogin, parseUrl } from '../base/urls.ts';
 
-/** Without TLS, others on the network could replace the keys or read the tokens. */
+/**
+ * Whether the URL is acceptable for a provider. It must use HTTPS or loopback, because otherwise
+ * others on the network could replace the keys or read the tokens.
+ */
 function isProviderUrl(text: string): boolean {
   const url = parseUrl(text);
   if (url === null || hasLogin(url)) return false;
@@ -38,13 +43,19 @@ export interface OidcSettings extends OidcClient {
 }
 
 export interface OidcUser {
-  /** Such as `oidc:ada@example.org`. No user of tendril has such a name. */
+  /**
+   * The user's name, such as `oidc:ada@example.org`. The prefix keeps it distinct from the names of
+   * tendril's own users.
+   */
   readonly name: string;
   readonly groups: readonly string[];
   readonly expiresAtMs: number;
 }
 
-/** A JSON Web Token begins with `{"` in base64, and a token of tendril with `tdl1`. */
+/**
+ * Whether the string is an OpenID Connect ID token. A JSON Web Token begins with `{"` in base64,
+ * whereas a tendril token begins with `tdl1`.
+ */
 export function isIdToken(text: string): boolean {
   return text.startsWith('eyJ');
 }

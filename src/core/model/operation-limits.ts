@@ -12,7 +12,7 @@ export const DEFAULT_QUEUE = 'default';
 const count = z.int().check(z.minimum(1), z.maximum(limits.queueOperations));
 
 export const operationLimitsSchema = z.strictObject({
-  /** Operations that run at the same time. */
+  /** The maximum number of operations that run concurrently. */
   maxWorkers: z._default(count, 5),
   /** The burst of operations that can start after an idle period. */
   capacity: z._default(count, 5),

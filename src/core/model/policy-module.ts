@@ -37,15 +37,18 @@ export interface PolicyCandidate {
 
 export interface PolicyQuery {
   readonly service: PolicyService;
-  /** Sorted by name. */
+  /** The nodes or clusters that could run the instance, sorted by name. */
   readonly candidates: readonly PolicyCandidate[];
 }
 
-/** Finite numbers by candidate, higher is better. A missing candidate is excluded. */
+/**
+ * A finite score for each candidate, where higher is better. A candidate without a score is
+ * excluded.
+ */
 export type PolicyScores = ReadonlyMap<string, number>;
 
 export interface PolicyFailure {
-  /** Completes a sentence that begins with "the policy module". */
+  /** What went wrong, phrased to complete a sentence that begins with "the policy module". */
   readonly problem: string;
   /**
    * The module's process has exited or was killed, so the next query would probably get no

@@ -6,7 +6,10 @@ import * as z from 'zod/mini';
 import type { ServiceSpec } from './spec/service.ts';
 import { writeSpec } from './spec/stored-spec.ts';
 
-/** Increase this for every change that an older program would ignore or misread. */
+/**
+ * The protocol version of this program. Increase it for every change that an older program would
+ * ignore or misread.
+ */
 export const PROTOCOL_VERSION = 1;
 
 /** Every program supports this version, so it is assumed until a program announces its own. */

@@ -18,7 +18,7 @@ const cores = quantity(parseCores, CORES_PATTERN, 'an amount of CPU such as 4 or
 const bytes = quantity(parseBytes, BYTES_PATTERN, 'an amount such as 512Mi or 8Gi', 0, 2 ** 53);
 const count = z.int('expected a whole number').check(z.minimum(0, 'expected at least 0'));
 
-/** A resource that is left out has no limit. */
+/** The resource quota of a namespace. An omitted resource is unlimited. */
 export const quotaSchema = z.strictObject({
   cpu: z.optional(cores),
   memory: z.optional(bytes),
@@ -31,7 +31,7 @@ export const quotaSchema = z.strictObject({
 });
 export type Quota = z.output<typeof quotaSchema>;
 
-/** A token bucket. */
+/** A namespace's request rate limit, which is enforced with a token bucket. */
 export const rateLimitSchema = z.strictObject({
   requestsPerSecond: z.number().check(z.minimum(0.1), z.maximum(1e6)),
   /** How many requests may arrive at once. Defaults to ten seconds' worth. */
@@ -39,7 +39,7 @@ export const rateLimitSchema = z.strictObject({
 });
 export type RateLimit = z.output<typeof rateLimitSchema>;
 
-/** In the units of a quota: cores, bytes and counts. */
+/** A namespace's resource usage, in the same units as its quota: cores, bytes and counts. */
 export const quotaUseSchema = z.record(z.enum(QUOTA_RESOURCES), z.number());
 export type QuotaUse = Readonly<z.output<typeof quotaUseSchema>>;
 

@@ -1,4 +1,4 @@
-/** The requests that change the state of an orchestrator, in the form of its state machine. */
+/** The requests that change the state of an orchestrator, as its state machine receives them. */
 
 import type { FeatureRequest } from '../../features/requests.ts';
 import type { ErrorCode, ErrorDetail } from './errors.ts';
@@ -25,7 +25,7 @@ export type ClientRequest =
    * belongs to that project.
    */
   | { readonly type: 'deleteService'; readonly name: string; readonly project?: string | undefined }
-  /** For all other kinds of resources (core/kinds). */
+  /** Creates or updates a resource of any kind other than Service (core/kinds). */
   | {
       readonly type: 'applyResource';
       readonly kind: string;
@@ -51,7 +51,7 @@ export type ClientRequest =
   | { readonly type: 'rollbackService'; readonly name: string; readonly to?: number | undefined }
   /** Replaces all instances by new ones with the same spec. */
   | { readonly type: 'restartService'; readonly name: string }
-  /** Continues an update that waits after its first new instance. */
+  /** Resumes a canary update that has paused after its first new instance. */
   | { readonly type: 'promoteService'; readonly name: string }
   /** Starts a replacement on the target, or on any other child, then stops the instance. */
   | {
@@ -69,7 +69,7 @@ export type ClientRequest =
       readonly type: 'drainChild';
       readonly child: string;
       readonly draining: boolean;
-      /** Also if a site loses a service. */
+      /** Drain the child even if that leaves a site without one of its services. */
       readonly isForced?: boolean | undefined;
     }
   /**
@@ -105,7 +105,7 @@ export type ClientRequest =
   | {
       readonly type: 'removeChild';
       readonly child: string;
-      /** Also if the child has volumes. */
+      /** Remove the child even if it has volumes, whose data is then lost. */
       readonly acceptsLoss?: boolean | undefined;
     }
   | {
@@ -129,7 +129,10 @@ export type ClientRequest =
       readonly tokenId: string;
       readonly secretHash: string;
     }
-  /** A replica of this orchestrator joins with a token. If `works`, its process is a node too. */
+  /**
+   * A replica of this orchestrator joins with a token. If `works` is set, its process also runs
+   * instances as a node.
+   */
   | {
       readonly type: 'registerReplica';
       readonly id: string;

@@ -36,7 +36,10 @@ const PRESENCE = /^(!?)\s*([^\s=!<>:,()]+)$/;
 const COMPARISON = /^([^\s=!<>:,()]+)\s*(==?|!=|<=?|>=?|:)([^=!<>,()]*)$/;
 const SET = /^([^\s=!<>:,()]+)\s+(in|notin)\s*\(([^()]*)\)$/;
 
-/** The error says where the selector is wrong, and what is expected there. */
+/**
+ * Parses a label selector. An error says where the selector is invalid, and what was expected
+ * there.
+ */
 export function parseSelector(text: string): Result<Selector, string> {
   const conditions: Condition[] = [];
   // Commas separate conditions, except within parentheses.
@@ -85,7 +88,10 @@ function isOneOf(text: string, key: string, list: readonly string[], isIn: boole
   return { text, key, isMetBy, isMetWithout: !isIn };
 }
 
-/** Numbers without a unit are compared as strings, because version 1.10 is not version 1.1. */
+/**
+ * Whether two label values are equal. Numbers without a unit are compared as strings, because
+ * version 1.10 is not version 1.1.
+ */
 function isSame(a: LabelValue, b: LabelValue): boolean {
   return (
     a.text === b.text || (a.amount !== null && a.amount === b.amount && (a.hasUnit || b.hasUnit))
@@ -103,7 +109,10 @@ const COMPARISONS: Readonly<Record<string, Comparison>> = {
     than.amount === null ? actual.text === than.text : order(actual, than) >= 0,
 };
 
-/** Negative if `a` comes first. NaN for an amount and a string, which cannot be ordered. */
+/**
+ * Compares two label values. The result is negative if `a` comes first, and NaN for an amount and a
+ * string, which cannot be ordered.
+ */
 function order(a: LabelValue, b: LabelValue): number {
   if (a.amount !== null && b.amount !== null) return a.amount - b.amount;
   if (a.amount !== null || b.amount !== null) return Number.NaN;
@@ -112,7 +121,7 @@ function order(a: LabelValue, b: LabelValue): number {
 
 function readValue(written: string): LabelValue {
   const text = written.trim();
-  // Allows a space before the unit, because Listing 5.2 of c12s has `4 GB`.
+  // Allow a space before the unit, because Listing 5.2 of c12s writes `4 GB`.
   return { text, amount: parseBytes(text.replace(' ', '')), hasUnit: /[A-Za-z]$/.test(text) };
 }
 
@@ -147,7 +156,7 @@ export function lacksOf(selector: Selector, labels: Labels): readonly string[] {
     });
 }
 
-/** Exact amounts can be long: `7966360Ki`. */
+/** Formats a label value for display, rounding long amounts such as `7966360Ki`. */
 function describeValue({ amount, hasUnit, text }: LabelValue): string {
   const rounded = amount !== null && hasUnit ? roundBytes(amount) : text;
   return rounded.length < text.length ? rounded : text;

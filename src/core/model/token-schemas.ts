@@ -21,6 +21,6 @@ export const createdTokenSchema = z.strictObject({
   id: z.string(),
   /** The token itself, which cannot be retrieved again. */
   token: z.string(),
-  /** Null: never. */
+  /** When the token expires, or null if it never does. */
   expiresAtMs: z.nullable(z.number()),
 });

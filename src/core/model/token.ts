@@ -11,7 +11,10 @@ import { assert } from '../base/assert.ts';
 import type { TokenId } from '../base/ids.ts';
 import { ok, type Result, refused } from '../base/result.ts';
 
-/** A token with the role `user` has the roles of its user. */
+/**
+ * The roles that a token can have. A token with the role `user` gets its permissions from its
+ * user's role bindings.
+ */
 export const TOKEN_ROLES = [
   'worker',
   'free',
@@ -28,7 +31,10 @@ export interface Token {
   /** The sha256 of the CA certificate in DER, 64 hex digits. */
   readonly caFingerprint: string;
   readonly id: TokenId;
-  /** 32 random bytes, base64url. In a site token, a signature of 64 bytes (ADR 0053). */
+  /**
+   * The token's secret: 32 random bytes in base64url or, in a site token, a 64-byte signature (ADR
+   * 0053).
+   */
   readonly secret: string;
 }
 
@@ -60,7 +66,7 @@ export function hasExpired(token: { readonly expiresAtMs: number | null }, nowMs
   return token.expiresAtMs !== null && nowMs >= token.expiresAtMs;
 }
 
-/** Ignores surrounding whitespace, which copying and pasting can add. */
+/** Parses a token, ignoring any surrounding whitespace that copying and pasting may have added. */
 export function parseToken(text: string): Result<Token, 'token_malformed'> {
   const [, caFingerprint, id, secret] = TOKEN_PATTERN.exec(text.trim()) ?? [];
   if (caFingerprint === undefined || id === undefined || secret === undefined)

@@ -41,8 +41,8 @@ function parse<S extends z.core.$ZodType>(
   try {
     return z.safeParse(schema, value, options);
   } catch (error) {
-    // zod overflows the stack at some hundred thousand issues. With `abortEarly`, it stops at the
-    // first one.
+    // zod overflows the stack at a few hundred thousand issues. In that case, retry with
+    // `abortEarly`, which stops at the first one.
     if (!(error instanceof RangeError)) throw error;
     const firstIssue = { ...options, abortEarly: true };
     return z.safeParse(schema, value, firstIssue);
@@ -55,8 +55,8 @@ function flattenAll(issues: readonly Issue[], path: Path, wording: ErrorWording)
 }
 
 /**
- * For example `spec.ports[0].name`. Keys with special characters are quoted:
- * `metadata.labels["a.b"]`. The path of the whole value is empty.
+ * Formats the path of a field, such as `spec.ports[0].name`. Keys with special characters are
+ * quoted, as in `metadata.labels["a.b"]`. The root value has an empty path.
  */
 export function formatPath(path: Path): string {
   let text = '';
@@ -160,7 +160,10 @@ function finding(path: Path, message: string): Finding {
   return { field: shortened(formatPath(path)), message: shortened(message), path };
 }
 
-/** Error messages can quote the input, but must stay readable in responses and log lines. */
+/**
+ * Truncates an error message, which may quote long input, so that it stays readable in responses
+ * and logs.
+ */
 function shortened(text: string): string {
   return text.length > 400 ? `${text.slice(0, 400)}...` : text;
 }
@@ -176,7 +179,10 @@ const TYPE_NAMES: Readonly<Record<string, string>> = {
   null: 'null',
 };
 
-/** For an integer, zod reports that it expected a number. */
+/**
+ * Returns the name of the expected type for an error message. Integers need a special case, because
+ * zod reports them as numbers.
+ */
 function expectation(issue: { readonly expected: string; readonly inst?: unknown }): string {
   const expected = issue.inst instanceof z.ZodMiniNumberFormat ? 'int' : issue.expected;
   return TYPE_NAMES[expected] ?? expected;
@@ -219,7 +225,10 @@ function shapeOf(schema: unknown): readonly string[] {
   return schema instanceof z.ZodMiniObject ? Object.keys(schema.shape) : [];
 }
 
-/** The Levenshtein distance of both words; 3 if their lengths differ by more than 2. */
+/**
+ * Returns the Levenshtein distance between two words, or simply 3 if their lengths differ by more
+ * than 2.
+ */
 function distance(a: string, b: string): number {
   if (Math.abs(a.length - b.length) > 2) return 3;
   let row = Array.from({ length: b.length + 1 }, (_, i) => i);

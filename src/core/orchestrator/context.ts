@@ -58,11 +58,11 @@ export class OrchestratorContext {
   readonly #events = new LatestByOwner<EventView>(limits.events, limits.eventsPerSubject);
   readonly #locals = new Map<LocalClass<object>, object>();
   #nextEvent = 1;
-  /** The total length of the gaps since the last `timePassed`. */
+  /** The total time for which this process was suspended since the last `timePassed`. */
   #gapsMs = 0;
   /**
-   * The number of children at the time when all had connected. Remembering it saves a loop in most
-   * steps.
+   * The number of children when all were last found to be connected. Caching it saves a loop over
+   * the children in most steps.
    */
   #connectedChildren = 0;
   #effects: OrchestratorEffect[] = [];
@@ -109,14 +109,17 @@ export class OrchestratorContext {
     return this.init.replica?.name;
   }
 
-  /** The values of this orchestrator for the templates on its nodes. */
+  /**
+   * This orchestrator's name and labels, which fill in the `${cluster.*}` templates of services on
+   * its nodes.
+   */
   get placeValues(): PlaceValues {
     return { name: this.state.name, labels: this.init.labels ?? {} };
   }
 
   /**
-   * A gap between steps does not count as silence, because children could not be heard during it
-   * (orchestrator/count-observed-silence).
+   * Advances the clock for a new step. A long gap since the previous step does not count as
+   * silence, because children could not be heard during it (orchestrator/count-observed-silence).
    */
   beginStep(nowMs: number): void {
     const gapMs = nowMs - this.nowMs;
@@ -129,9 +132,9 @@ export class OrchestratorContext {
   }
 
   /**
-   * An overloaded orchestrator has no gap between its steps, but it reads each link rarely, and its
-   * timers are late. Heartbeats and new connections may be waiting unread, so that time does not
-   * count as silence (orchestrator/count-observed-silence).
+   * Keeps the time by which a timer was late from counting as silence
+   * (orchestrator/count-observed-silence). An overloaded orchestrator has no gaps between its
+   * steps, but reads each link rarely, so heartbeats and new connections may be waiting unread.
    */
   noteLateness(lateMs: number): void {
     this.isOverloaded = lateMs > TIMER_LATENESS_MS;
@@ -192,7 +195,7 @@ export class OrchestratorContext {
     this.feed.observationsReset();
   }
 
-  /** From now on, a child that does not connect counts as silent. */
+  /** Starts observing the children. From now on, a child that does not connect counts as silent. */
   beginObserving(): void {
     this.observingSinceMs = this.nowMs;
     for (const child of this.state.children.keys())
@@ -214,7 +217,10 @@ export class OrchestratorContext {
     return children.size > 0;
   }
 
-  /** The view of an instance also shows where its successor is, or why it has no place. */
+  /**
+   * Marks the instance's view as changed, and also that of the instance it replaces, which shows
+   * where its successor is or why it cannot be placed.
+   */
   #instanceChanged(id: string): void {
     this.#viewChanged('instance', id);
     const replaced = this.state.instances.get(id)?.replaces ?? null;

@@ -28,7 +28,7 @@ export type OrchestratorInput =
   | { readonly type: 'snapshotContinued' }
   /** The response to `continueWork`. */
   | { readonly type: 'workContinued' }
-  /** First arrives once the log has been read. */
+  /** The leadership has changed. The first such input arrives once the log has been read. */
   | { readonly type: 'leadershipChanged'; readonly leadership: Leadership }
   | { readonly type: 'proposalDropped'; readonly proposal: number; readonly reason: string }
   | {
@@ -40,7 +40,10 @@ export type OrchestratorInput =
     }
   | { readonly type: 'childMessageReceived'; readonly child: string; readonly message: UpMessage }
   | { readonly type: 'childLinkClosed'; readonly child: string }
-  /** The child may be offline for `limits.restartLeaseMs`, while its instances keep running. */
+  /**
+   * The child is about to restart. It may be offline for `limits.restartLeaseMs`, while its
+   * instances keep running.
+   */
   | { readonly type: 'restartExpected'; readonly child: string }
   /** An operator's action that needs no log entry. */
   | { readonly type: 'operatorActed'; readonly event: NewEvent }
@@ -57,7 +60,7 @@ export type OrchestratorInput =
   | { readonly type: 'uplinkMessageReceived'; readonly message: DesiredMessage }
   | { readonly type: 'uplinkClosed' }
   /**
-   * `lateMs` is how late the timer fired because the process was busy
+   * The periodic tick. `lateMs` is how late the timer fired because the process was busy
    * (orchestrator/count-observed-silence).
    */
   | { readonly type: 'timePassed'; readonly lateMs?: number };
@@ -77,11 +80,18 @@ export type OrchestratorEffect =
   | { readonly type: 'disconnectChild'; readonly child: string }
   | { readonly type: 'sendToParent'; readonly message: UpMessage }
   | { readonly type: 'restartUplink'; readonly reason: string }
-  /** Work did not fit into this step. Other inputs may come before `workContinued`. */
+  /**
+   * Requests a `workContinued` input, because some work did not fit into this step. Other inputs
+   * may arrive first.
+   */
   | { readonly type: 'continueWork' }
-  /** A snapshot is unfinished. The next entry completes it in one step, so entries should wait. */
+  /**
+   * Requests a `snapshotContinued` input to serialise the next part of a snapshot. Log entries
+   * should be held back meanwhile, because the next one forces the rest to be serialised in a
+   * single step.
+   */
   | { readonly type: 'continueSnapshot' }
-  /** The concatenated parts form the serialised snapshot. */
+  /** Compacts the log up to `index`. Concatenated, `parts` form the serialised snapshot. */
   | { readonly type: 'compact'; readonly parts: readonly string[]; readonly index: number }
   /** With leadership on demand: there is something to decide, and the group has no leader. */
   | { readonly type: 'wantLeadership' }
@@ -90,7 +100,7 @@ export type OrchestratorEffect =
   /** A view of this resource may have changed. */
   | {
       readonly type: 'changed';
-      /** The name of a `resource` contains its kind: `Config/web`. */
+      /** What has changed. For a `resource`, the name includes its kind, as in `Config/web`. */
       readonly kind: 'service' | 'instance' | 'child' | 'resource' | 'run';
       readonly name: string;
     }
@@ -105,8 +115,8 @@ export interface OrchestratorInit extends FeatureInit {
   readonly epoch: string;
   readonly software: string;
   /**
-   * Defaults to `PROTOCOL_VERSION`. A program on trial uses its predecessor's
-   * (upgrade/trial-writes-compatible).
+   * The protocol version to use, which defaults to `PROTOCOL_VERSION`. A newly installed version
+   * uses its predecessor's until its trial is over (upgrade/trial-writes-compatible).
    */
   readonly protocol?: number | undefined;
   /**

@@ -34,8 +34,8 @@ export interface OrchestratorFeature<C extends { readonly type: string } = never
   readonly cleanUp?: CommandHandler<CleanupStep>;
   createController?(context: OrchestratorContext): FeatureController;
   /**
-   * Returns the feature's fields of a peer report, cut down to a share of `budget`, which is for
-   * the whole report.
+   * Returns the feature's fields of a peer report, trimmed to fit. `budget` covers the whole
+   * report, so a feature may use only a share of it.
    */
   fitPeerReport?(report: PeerReport, budget: ByteBudget): FeatureFields<'peerReport'>;
 }
@@ -73,8 +73,8 @@ export interface FeatureController extends Decider {
   helloReceived?(child: string, hello: Hello): void;
   reportReceived?(child: string, report: Report): void;
   /**
-   * Returns the fields to add to a child's desired state and marks them as sent, or null if the
-   * child has them all. `isGreeting`: this is the first message of the session.
+   * Returns the fields to add to a child's desired state and marks them as sent, or returns null if
+   * the child already has them all. `isGreeting` is true for the first message of a session.
    */
   takeSettingsFor?(
     child: string,
@@ -84,8 +84,8 @@ export interface FeatureController extends Decider {
   /** The fields to add to the last message for a child that has been removed. */
   newsForRemoved?(child: string): FeatureFields<'desired'> | null;
   /**
-   * Called twice a second, before the search for silent children. Returns the children whose news
-   * must not wait for the next change of their assignments.
+   * Returns the children that must be sent this feature's updates now, rather than with the next
+   * change of their assignments. Called twice a second, before the check for silent children.
    */
   checkChildren?(): readonly string[];
   /** The feature's part of what this cluster reports. Called after each input, so keep it cheap. */

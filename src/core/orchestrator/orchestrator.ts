@@ -124,7 +124,10 @@ export class Orchestrator {
     return this.#context.state;
   }
 
-  /** See `OrchestratorContext.local`. */
+  /**
+   * Returns this replica's instance of a class, creating it on first use (see
+   * `OrchestratorContext.local`).
+   */
   local<Local extends object>(localClass: LocalClass<Local>): Local {
     return this.#context.local(localClass);
   }
@@ -216,7 +219,10 @@ export class Orchestrator {
     return this.#context.viewContext(nowMs, this.#queue.refusals);
   }
 
-  /** Null if there is no such service, or if it is not self-organising. */
+  /**
+   * Returns the view of a service's users, or null if the service does not exist or is not
+   * self-organising.
+   */
   usersOf(service: string, nowMs: number): ServiceUsersView | null {
     const found = this.state.services.get(service);
     return found ? serviceUsersView(found, this.viewContext(nowMs), this.#context.users) : null;
@@ -236,7 +242,10 @@ export class Orchestrator {
     return possible.ok ? [] : possible.error;
   }
 
-  /** Null: no site loses a service if the child is drained. */
+  /**
+   * Returns a refusal if draining the child would leave a site without one of its services, and
+   * null otherwise.
+   */
   refuseOutage(child: string, nowMs: number): RequestRefusal | null {
     this.#placer.beginRound(nowMs); // otherwise it uses the candidates of the last round
     return refuseOutage(this.state, child, (spec, without) => this.#placer.placesOf(spec, without));
@@ -351,7 +360,8 @@ export class Orchestrator {
       this.#context.addOnce(changes.events, logged.atMs);
     this.#publish(changes);
     this.#snapshots.entryApplied(index, data);
-    // The digest in the hello did not contain this entry, so a revocation could get lost.
+    // If the uplink has reconnected since these access changes were sent, restart it. The digest in
+    // the new hello did not include them, so a revocation could otherwise be lost.
     if (logged.command.type === 'parentAccess' && this.#parent.hasReplaced(logged.command.session))
       this.#context.emit({ type: 'restartUplink', reason: 'users changed during the handshake' });
   }

@@ -25,7 +25,10 @@ export class Rounds {
   readonly #decider: Decider;
   readonly #proposals: Pick<ProposalTracker, 'propose'>;
   #inFlight: { readonly proposal: number; readonly logged: LoggedCommand } | null = null;
-  /** After dropping a round, the log would also drop the next one, so wait for `resume`. */
+  /**
+   * Set after the log has dropped a round. The log would drop the next one too, so nothing is
+   * proposed until `resume` is called.
+   */
   #isPaused = false;
 
   constructor(decider: Decider, proposals: Pick<ProposalTracker, 'propose'>) {
@@ -45,7 +48,10 @@ export class Rounds {
     this.#inFlight = { proposal, logged: { atMs: nowMs, command } };
   }
 
-  /** Returns the entry of the round in flight, which spares its proposer the slow decoding. */
+  /**
+   * Returns the entry of the round in flight if it belongs to `proposal`, so that the proposer can
+   * skip the slow decoding of its own entry.
+   */
   entryOf(proposal: number | undefined): LoggedCommand | null {
     return this.#inFlight?.proposal === proposal ? (this.#inFlight?.logged ?? null) : null;
   }

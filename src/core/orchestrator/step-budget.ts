@@ -28,7 +28,7 @@ export class StepBudget {
     this.#isWorkLeft = true;
   }
 
-  /** Returns whether work is left. */
+  /** Resets the budget for the next step, and returns whether any work remains. */
   endStep(): boolean {
     const isWorkLeft = this.#isWorkLeft;
     this.#spent = 0;

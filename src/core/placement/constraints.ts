@@ -44,7 +44,10 @@ export interface CandidateConstraint {
   /** Whether the constraint may be met later without any change to the demand or the machines. */
   readonly isTemporary: boolean;
   readonly isMet: (demand: Demand, candidate: Candidate) => boolean;
-  /** Completes a sentence that begins with the name of the child. */
+  /**
+   * Explains why the constraint is not met. The text completes a sentence that begins with the
+   * child's name.
+   */
   readonly reason: (demand: Demand, candidate: Candidate) => string;
 }
 
@@ -105,7 +108,10 @@ export const CANDIDATE_CONSTRAINTS: readonly CandidateConstraint[] = [
   },
 ];
 
-/** In a cluster, a port that is used on one node may be free on another. Only the cluster knows. */
+/**
+ * Returns a requested host port that is already in use on the candidate node. Clusters are not
+ * checked, because a port that is taken on one of their nodes may be free on another.
+ */
 function usedPort({ hostPorts }: Demand, { kind, usedHostPorts }: Candidate): string | undefined {
   if (kind === 'cluster') return undefined;
   const port = hostPorts.find((one) => usedHostPorts?.has(one) === true);
@@ -230,7 +236,10 @@ function labelConstraint(key: string, value: string): GroupConstraint {
   };
 }
 
-/** edgeIO's cluster location: a cluster meets it by its name, a node by its label. */
+/**
+ * Builds the constraint for edgeIO's cluster location. A cluster matches by its name, and a node by
+ * its `location` label.
+ */
 function locationConstraint(location: string): GroupConstraint {
   return {
     kind: 'location',

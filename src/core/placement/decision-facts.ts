@@ -1,13 +1,13 @@
 /**
- * What a decision record keeps of the candidates: the best few with their scores, and for all
- * others how many were rejected for which reason.
+ * Summarises the candidates for a decision record: the best few with their scores, and a count of
+ * the rejected ones for each reason.
  */
 import { busyFraction } from '../capacity/load.ts';
 import type { CandidateFacts, RejectionReason } from '../model/views/decisions.ts';
 import type { PlacementRefusalKind } from './constraints.ts';
 import type { Candidate, Demand } from './requirement.ts';
 
-/** Decision records distinguish fewer reasons than explanations do. */
+/** Maps each kind of refusal to the coarser reason that decision records use. */
 const REASONS: Readonly<Record<PlacementRefusalKind, RejectionReason>> = {
   not_connected: 'not_connected',
   cordoned: 'cordoned',
@@ -41,7 +41,7 @@ export function candidateFacts(
   return { name, score: rounded(score), load, cpuMilli, memoryBytes };
 }
 
-/** Six digits are enough for a person to tell two candidates apart, at half the size. */
+/** Rounds to six digits, which is enough to tell two candidates apart and takes half the space. */
 function rounded(value: number): number {
   return Math.round(value * 1e6) / 1e6;
 }

@@ -10,7 +10,9 @@ import type { Candidate, Demand } from './requirement.ts';
 export interface PlacementRefusal {
   readonly child: string;
   readonly kind: PlacementRefusalKind;
-  /** Completes a sentence that begins with the name of the child. */
+  /**
+   * The reason for the refusal, worded to complete a sentence that begins with the child's name.
+   */
   readonly detail: string;
 }
 
@@ -40,14 +42,18 @@ export function suitsAvailableNode(demand: Demand, candidate: Candidate): boolea
 
 /**
  * Whether `placement` may select any node of the candidate, available or not. Runtimes, devices and
- * capacity do not count: a container engine can be down, and a camera can be unplugged.
+ * capacity are ignored, because a container engine may be down or a camera unplugged only
+ * temporarily.
  */
 export function matchesPlacement(demand: Demand, candidate: Candidate): boolean {
   const constraints = demand.constraints.filter(({ kind }) => kind !== 'runtime');
   return explainPermanently({ ...demand, constraints, need: ZERO }, candidate) === null;
 }
 
-/** Whether stopping another instance could lift the refusal. */
+/**
+ * Whether the refusal is due to a lack of capacity, so that stopping another instance could resolve
+ * it.
+ */
 export function isLackOfCapacity({ kind }: Pick<RefusalView, 'kind'>): boolean {
   return kind === 'resources' || kind === 'devices' || kind === 'host_port';
 }

@@ -30,9 +30,9 @@ export interface Fit {
 }
 
 /**
- * The groups of the candidate that can accept the demand, or the first constraint that is not met.
- * If no group meets the demand, `combination` stands for all group constraints, and only an
- * explanation finds out which ones failed.
+ * Returns the candidate's groups that can accept the demand, or else the first unmet constraint.
+ * Any failure of the group constraints is reported as `combination`, and `explain` works out which
+ * of them failed.
  */
 export function evaluate(demand: Demand, candidate: Candidate): Fit | PlacementRefusalKind {
   for (const constraint of CANDIDATE_CONSTRAINTS)

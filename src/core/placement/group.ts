@@ -25,7 +25,10 @@ export interface PlacedBundle {
   readonly child: string;
 }
 
-/** How many places are tried for the first bundle. This bounds the time to place a group. */
+/**
+ * The maximum number of candidates to try for the first bundle, which bounds the time to place a
+ * group.
+ */
 const FIRST_PLACES = 20;
 
 /**
@@ -62,7 +65,8 @@ export function placeGroup(
       placed.push({ bundle, child: chosen.name });
     }
     if (placed.length === bundles.length) return placed;
-    // From another node at the same site, the other bundles may be near enough.
+    // Rule out the whole site, unless distance was the problem. In that case rule out only this
+    // node, because another node at the site may be close enough to the other bundles.
     open = open.filter((one) => (isAnyDistant ? one.name !== best.name : !isAtSite(one)));
   }
   return null;
@@ -72,7 +76,10 @@ function needOf(bundle: Bundle): ResourceVector {
   return bundle.reduce((sum, { demand }) => add(sum, demand.need), ZERO);
 }
 
-/** The best candidate for the whole bundle, in its state after the placement. */
+/**
+ * Chooses the best candidate that fits the whole bundle, and returns it as it would be after the
+ * placement. Returns null if none fits.
+ */
 function bestFor(bundle: Bundle, candidates: readonly Candidate[]): Candidate | null {
   const [first] = bundle;
   const hostPorts = bundle.flatMap(({ demand }) => demand.hostPorts);

@@ -37,18 +37,21 @@ export interface Policy {
 }
 
 export const POLICIES: Readonly<Record<PlacementPolicyName, Policy>> = {
-  /** The first candidate with enough capacity (edgeIO, section 4.7), in the order of names. */
+  /** Picks the first candidate with enough capacity, in name order (edgeIO, section 4.7). */
   'first-fit': { score: () => 0, ties: 'name', packs: true },
-  /** The lowest load (Messina, section 4). Reserved resources count as load. */
+  /**
+   * Prefers the candidate with the lowest load (Messina, section 4). Reserved resources count as
+   * load.
+   */
   'least-loaded': { score: idleness, ties: 'hash' },
   /**
-   * The node with the least capacity left afterwards, so that large gaps stay free for large
-   * services.
+   * Prefers the node with the least capacity left afterwards, so that large gaps stay free for
+   * large services.
    */
   'best-fit': { score: bestTightness, ties: 'hash', packs: true },
   /**
-   * The fewest instances of the same service, so that losing a node stops few of them. Ties go to
-   * the lowest load.
+   * Prefers the candidate with the fewest instances of the same service, so that losing a node
+   * stops few of them. Ties go to the lowest load.
    */
   spread: {
     score: (demand, contender) => idleness(demand, contender) - contender.instancesOfService,
@@ -56,8 +59,8 @@ export const POLICIES: Readonly<Record<PlacementPolicyName, Policy>> = {
     countsInstances: true,
   },
   /**
-   * The shortest distance to the place that the instance serves. Within 100 m, the lowest load
-   * wins.
+   * Prefers the candidate closest to the location that the instance serves. Within 100 m, the
+   * lowest load wins.
    */
   nearest: { score: nearness, ties: 'hash' },
 };
@@ -78,8 +81,8 @@ function bestTightness(demand: Demand, { groups }: ScoringInput): number {
 const SAME_PLACE_KM = 0.1;
 
 /**
- * The negative distance to the nearest group in kilometres. A candidate without a position is
- * farthest. If the demand has no place, all are equally near.
+ * Scores a candidate by the negated distance to its nearest group, in kilometres. Candidates
+ * without a position rank last. If the demand has no position, all distances are equal.
  */
 function nearness(demand: Demand, contender: ScoringInput): number {
   const { near } = demand;

@@ -37,7 +37,10 @@ export class Ranking {
   readonly #rejected: Partial<Record<RejectionReason, number>> = {};
   readonly #heap: Heap<ScoredCandidate>;
 
-  /** `demand` must exclude no child, because each request passes its own exclusions. */
+  /**
+   * Ranks the candidates for a demand. `demand` must not exclude any child, because exclusions are
+   * passed with each lookup.
+   */
   static of(demand: Demand, policy: PlacementPolicyName, candidates: Iterable<Candidate>): Ranking {
     const entries = new Map<string, ScoredCandidate | RejectionReason>();
     for (const candidate of candidates)
@@ -134,8 +137,8 @@ export class Ranking {
   }
 
   /**
-   * The number of rejected candidates by reason. An excluded candidate counts as excluded, whatever
-   * else it lacks, unless it is not connected or cordoned.
+   * Counts the rejected candidates by reason. An excluded candidate is counted as excluded even if
+   * it fails other constraints, unless it is disconnected or cordoned.
    */
   #rejectedBut(exclude: ReadonlyMap<string, string>): Partial<Record<RejectionReason, number>> {
     const counts = { ...this.#rejected };

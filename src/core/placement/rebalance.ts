@@ -52,7 +52,9 @@ type Asking<T> = Generator<PolicyQuery, T, PolicyScores>;
 /** Smaller score differences are rounding errors. */
 const LEAST_GAIN = 1e-9;
 
-/** The instances of one `MovableInstances` while the plan is made. */
+/**
+ * Tracks how the instances of one `MovableInstances` are spread over the children during planning.
+ */
 interface Distribution extends MovableInstances {
   readonly before: ReadonlyMap<string, number>;
   readonly counts: Map<string, number>;
@@ -126,7 +128,10 @@ class Rebalancer {
     return 'balanced';
   }
 
-  /** A cordoned child keeps its instances. */
+  /**
+   * Lists where the movable instances currently run. Cordoned and disconnected children are
+   * skipped, so their instances stay put.
+   */
   #stays(): Stay[] {
     return this.#distributions.flatMap((distribution) =>
       [...distribution.counts].flatMap(([child, count]) => {
@@ -172,7 +177,7 @@ class Rebalancer {
         ? one.score > other.score + LEAST_GAIN
         : rankOf(one) > rankOf(other);
     let best = present;
-    // rebalance/respect-exclusions
+    // Enforces rebalance/respect-exclusions.
     for (const other of others)
       if (Number.isFinite(rankOf(other)) && isBetter(other, best)) best = other;
     if (best === present) return null;
@@ -247,8 +252,8 @@ function withInstance(candidate: Candidate, demand: Demand): Candidate {
 }
 
 /**
- * A cluster does not report on which of its nodes capacity is freed, so the plan does not use that
- * capacity.
+ * Returns the candidate as it would be with one instance removed. For a cluster only the total of
+ * free resources grows, because it is unknown on which node the capacity is freed.
  */
 function withoutInstance(candidate: Candidate, { hostPorts, need }: Demand): Candidate {
   const { kind, summary, usedHostPorts = [] } = candidate;

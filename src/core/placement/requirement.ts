@@ -38,7 +38,9 @@ export interface Requirement {
 export interface Candidate {
   readonly name: string;
   readonly kind: 'node' | 'cluster';
-  /** The child's summary, less the instances that were assigned to it since its last report. */
+  /**
+   * The child's summary, minus the resources of the instances assigned to it since its last report.
+   */
   readonly summary: Summary;
   readonly connected: boolean;
   readonly cordoned: boolean;
@@ -50,12 +52,14 @@ export interface Candidate {
   readonly usedHostPorts?: ReadonlySet<string> | undefined;
 }
 
-/** A requirement that has been prepared for thousands of comparisons. */
+/**
+ * A requirement in preprocessed form, so that it is cheap to compare with thousands of candidates.
+ */
 export interface Demand {
   readonly need: ResourceVector;
   /** The runtime, or the runtime and the architecture of each variant. */
   readonly runtime: RuntimeName | readonly Variant[];
-  /** Canonical names. Empty if any architecture will do. */
+  /** The acceptable architectures, by their canonical names. Empty if any architecture will do. */
   readonly architectures: readonly string[];
   readonly labels: readonly (readonly [key: string, value: string])[];
   readonly area: { readonly center: Point; readonly radiusKm: number } | null;
@@ -69,7 +73,7 @@ export interface Demand {
   readonly isNodeHere: boolean;
   /** The required host ports, such as `tcp/8080`. */
   readonly hostPorts: readonly string[];
-  /** The protocol version that the child needs. */
+  /** The minimum protocol version that the child must support. */
   readonly since: number;
   readonly exclude: ReadonlyMap<string, string>;
   readonly tieBreaker: string;
@@ -115,7 +119,10 @@ export function needsNoMore(after: ServiceSpec, before: ServiceSpec): boolean {
   );
 }
 
-/** Omits the programs, so that services with similar variants share one ranking. */
+/**
+ * Returns the spec's runtime, or the runtime and architecture of each variant. The programs are
+ * omitted, so that services with similar variants share one ranking.
+ */
 function runtimeOf(spec: ServiceSpec): Demand['runtime'] {
   if (spec.runtime !== undefined) return spec.runtime;
   return spec.variants.map(({ architecture, runtime }) => ({ architecture, runtime }));

@@ -1,7 +1,8 @@
 /**
- * Decides whether a service should wait for a place. Only the machines count, not what is free,
- * connected or cordoned at the moment. A cluster reports the per-resource maximum over its nodes,
- * so a service that no single node can run may still pass.
+ * Decides whether a service could ever be placed, and is therefore worth waiting for. It considers
+ * only what the machines offer, and ignores whether they are currently free, connected or cordoned.
+ * A cluster reports the per-resource maximum over its nodes, so a service that no single node can
+ * run may still pass.
  */
 import { ok, type Result, refused } from '../base/result.ts';
 import { explainPermanently, type PlacementRefusal } from './explain.ts';

@@ -26,8 +26,8 @@ import type { Policy } from './policies.ts';
 import type { Candidate, Demand } from './requirement.ts';
 
 /**
- * The candidate's summary, less an assigned instance that its own report does not include yet. This
- * works for every child, even one that would not be chosen now.
+ * Returns the candidate's summary with the demand subtracted, to account for an assigned instance
+ * that the child has not reported yet. Works even for a child that would not be chosen now.
  */
 export function reserveDemand(demand: Demand, candidate: Candidate): Summary {
   const open: Candidate = {

@@ -46,8 +46,8 @@ export function countFreeCopies(state: OrchestratorState, service: ServiceRecord
 }
 
 /**
- * quota/never-exceeded: a request or another decision may have used up the quota since the round
- * was decided.
+ * Whether applying the decision would exceed the quota (quota/never-exceeded). A request or another
+ * decision may have used up the quota since the round was decided.
  */
 export function exceedsQuota(state: OrchestratorState, decision: Decision): boolean {
   if (decision.do === 'create') {
@@ -68,8 +68,8 @@ export function isReserved({ reservedPlaces }: ServiceRecord, place: string | un
 }
 
 /**
- * quota/stops-nothing: an instance that a stop-first update stops must get its successor, even
- * above the quota.
+ * Reserves quota for the replacement of an instance that a stop-first update is stopping, so that
+ * the replacement can start even if the namespace is over its quota (quota/stops-nothing).
  */
 export function reservePlace(state: OrchestratorState, instance: InstanceRecord): void {
   const service = must(state.services.get(instance.service), 'a service');
@@ -85,7 +85,10 @@ export function releasePlace(service: ServiceRecord, place: string | undefined):
   service.reservedPlaces = others?.length ? others : undefined;
 }
 
-/** Gives each cluster the copies that it wants, as long as some are `free`. */
+/**
+ * Allows each cluster to run as many copies as it asks for, granting at most `free` additional
+ * copies in total.
+ */
 export function adjustAllowedCopies(plan: ServicePlan, free: number): void {
   const { observations, state } = plan.context;
   const isLimited = hasLimitedCopies(state, plan.service);
@@ -97,7 +100,8 @@ export function adjustAllowedCopies(plan: ServicePlan, free: number): void {
       continue;
     const { present = 0, wanted = before ?? 1 } = observations.reportOf(instance)?.copies ?? {};
     const counted = mostCopiesOf(instance);
-    // The cluster created these copies before it knew of the quota (quota/stops-nothing).
+    // If the cluster runs more copies than it was allowed, it created them before it learned of the
+    // quota, so accept them (quota/stops-nothing).
     const isReported = present > counted || undefined;
     const most = isReported ? present : counted + left;
     const old = predecessorOf(state, instance);
@@ -114,7 +118,7 @@ export function waitingPlacesKey(service: string): string {
   return `places/${service}`;
 }
 
-/** Counts the copies here and in the clusters below. */
+/** Counts the service's present and wanted copies, both here and in the clusters below. */
 export function copiesOf(
   service: ServiceRecord,
   context: ViewContext,
@@ -133,7 +137,10 @@ export function copiesOf(
   };
 }
 
-/** Empty if no instance of the service waits for a quota. */
+/**
+ * Explains how many of the service's instances are waiting for quota. Returns an empty string if
+ * none is.
+ */
 export function explainWaitingCopies(service: ServiceRecord, context: ViewContext): string {
   const { state } = context;
   if (service.deleting || !hasLimitedCopies(state, service)) return '';

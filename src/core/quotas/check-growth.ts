@@ -9,7 +9,10 @@ import type { RequestRefusal } from '../model/requests.ts';
 import type { OrchestratorState } from '../orchestrator/state/state.ts';
 import { quotaOf, useOf } from './namespace-use.ts';
 
-/** Returns null if the quota allows the growth. `growth` is called only if there is a quota. */
+/**
+ * Returns a refusal if the growth would exceed the namespace's quota, and null otherwise. `growth`
+ * is called only if there is a quota.
+ */
 export function checkGrowth(
   state: OrchestratorState,
   namespace: string,

@@ -43,7 +43,7 @@ export function useOf(state: OrchestratorState, namespace: string): QuotaUse {
   return use;
 }
 
-/** Returns null if the namespace's usage is within this quota. */
+/** Explains how the namespace's usage exceeds this quota, or returns null if it does not. */
 export function explainExcess(
   state: OrchestratorState,
   namespace: string,
@@ -90,7 +90,10 @@ export function useOfCopy(state: OrchestratorState, service: ServiceRecord): Quo
   return specsThatMayRun(state, service).map(useOfInstance).reduce(largestUse, NO_USE);
 }
 
-/** The current spec, then the specs of instances, then the spec that a failed update restores. */
+/**
+ * Returns the specs that the service may run: the current one, those of its existing instances, and
+ * the one that a failed update would roll back to.
+ */
 export function specsThatMayRun(state: OrchestratorState, service: ServiceRecord): ServiceSpec[] {
   const generations = new Set([service.generation]);
   if (service.specs.size > 1)
@@ -101,7 +104,10 @@ export function specsThatMayRun(state: OrchestratorState, service: ServiceRecord
   return [...generations].map((generation) => must(service.specs.get(generation), 'a spec'));
 }
 
-/** An instance on a cluster counts with the copies that the cluster may run. */
+/**
+ * Counts the service's copies for its quota. An instance on a cluster counts as the number of
+ * copies that the cluster may run.
+ */
 export function countCopies(state: OrchestratorState, service: ServiceRecord): number {
   const instances = countedInstances(state, service.key);
   return instances.reduce((sum, one) => sum + mostCopiesOf(one), countReserved(state, service));
@@ -114,7 +120,10 @@ export function countReserved(
   return reservedPlaces.filter((place) => place === OWN_NODES || state.children.has(place)).length;
 }
 
-/** If an instance has a successor, the old instance is the one that counts until it is stopped. */
+/**
+ * Returns the instances that count towards the quota. During a replacement, the old instance is
+ * counted instead of its successor until it is stopped.
+ */
 export function countedInstances(state: OrchestratorState, service: string): InstanceRecord[] {
   return state
     .instancesOf(service)

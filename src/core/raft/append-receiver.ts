@@ -47,8 +47,8 @@ export class AppendReceiver {
     const replica = this.#replica;
     const { log } = replica;
     const { previousIndex, previousTerm, entries } = message;
-    // An idle follower keeps the election timeout of the busy group, for when it next needs the
-    // leader.
+    // An idle follower keeps the election timeout from before the group became idle, and uses it
+    // when it next needs the leader.
     if (message.quiesce && replica.init.leadership === 'standing')
       replica.idleness.begin(replica.nowMs);
     else {
@@ -61,7 +61,8 @@ export class AppendReceiver {
       return;
     }
     const last = previousIndex + entries.length;
-    // Committed entries are the same in both logs, including those that are compacted here.
+    // Find the first entry that this log lacks. Committed entries are skipped, because they match
+    // the leader's even if they have been compacted here.
     const firstNew = entries.find(
       ({ index, term }) => log.termAt(index) !== term && index > replica.commit,
     );
@@ -69,7 +70,8 @@ export class AppendReceiver {
       if (firstNew.index <= log.lastIndex) this.#truncateFrom(firstNew.index);
       this.#append(entries.slice(firstNew.index - previousIndex - 1));
     }
-    // This log may be longer than `last`, with entries that the leader does not have.
+    // Commit no further than `last`, because this log may continue with entries that the leader
+    // does not have.
     replica.commit = Math.max(replica.commit, Math.min(message.commit, last));
     this.#respond(from, message, true, last);
     // A replica that lacks entries does not quiesce. Its election timer fires, and its vote request
@@ -77,8 +79,8 @@ export class AppendReceiver {
     const isComplete = message.quiesce && log.lastIndex >= message.commit;
     if (isComplete && replica.init.leadership === 'on-demand') this.#quiescence.quiesce(from);
     else this.#elections.setTimer();
-    // raft/wake-restores-timeout: the leader may have fallen silent right after this heartbeat,
-    // while a client waits here.
+    // If this follower needed the leader recently, query the leader, because it may fail right
+    // after this heartbeat while a client is waiting here (raft/wake-restores-timeout).
     if (replica.nowMs - replica.activeAtMs < replica.electionTimeout.ms)
       this.#elections.askIdleLeader();
   }
@@ -94,9 +96,9 @@ export class AppendReceiver {
   }
 
   /**
-   * The logs differ at `previousIndex`, or this log is shorter. Up to the commit index they agree,
-   * because every later leader has all committed entries: acknowledge these, even if they are
-   * compacted here.
+   * Responds to an append whose previous entry is missing or different here. If that entry is at or
+   * before the commit index, the commit index is acknowledged, because every later leader has all
+   * committed entries. Otherwise the append is rejected.
    */
   #respondWithoutAppending(to: ReplicaId, message: RaftMessageOf<'append'>): void {
     const { commit, log } = this.#replica;
@@ -105,8 +107,8 @@ export class AppendReceiver {
   }
 
   /**
-   * The sender is the leader of an old term. The response carries the new term, which makes the
-   * sender step down.
+   * Rejects a message from the leader of an earlier term. The response carries the new term, which
+   * makes the sender step down.
    */
   rejectOldTerm(to: ReplicaId, message: RaftMessageOf<'append' | 'snapshotPiece'>): void {
     const sentAtMs = this.#replica.nowMs;
@@ -118,8 +120,8 @@ export class AppendReceiver {
   }
 
   /**
-   * `index` is the last index at which both logs agree, or with a rejection the last one at which
-   * they may.
+   * Sends an append response. On success, `index` is the last index at which both logs agree. On
+   * rejection, it is the last index at which they might agree.
    */
   #respond(
     to: ReplicaId,

@@ -49,8 +49,8 @@ export type RaftInput =
       readonly change: MembershipChange;
     }
   /**
-   * `read` must be unique across restarts of this replica, because a response to an earlier process
-   * may still arrive.
+   * A client requests a linearizable read. `read` must be unique across restarts of this replica,
+   * because a response to an earlier process may still arrive.
    */
   | { readonly type: 'readRequested'; readonly read: number }
   | { readonly type: 'transferRequested'; readonly to: ReplicaId }
@@ -78,7 +78,7 @@ export type RaftEffect =
       readonly hard: HardState;
       readonly entries: readonly RaftEntry[];
     }
-  /** Send once the write with the number `after` is durable; 0 means at once. */
+  /** Send a message once write number `after` is durable, or immediately if `after` is 0. */
   | {
       readonly type: 'send';
       readonly to: ReplicaId;
@@ -128,8 +128,8 @@ export type RaftEffect =
       readonly votes: readonly GrantedVote[];
     }
   /**
-   * With leadership on demand: a vote that arrived after the election was won. Its load still
-   * counts.
+   * With leadership on demand: a vote that arrived after the election was won. The load report
+   * attached to it is still used.
    */
   | { readonly type: 'lateVote'; readonly vote: GrantedVote }
   | { readonly type: 'membershipChanged'; readonly membership: Membership }

@@ -6,8 +6,8 @@
 import type { ReplicaId } from './membership.ts';
 
 /**
- * How long only the direct route is tried. The peer may be the side that is able to dial, which
- * takes it a few round trips.
+ * How long to try only the direct route before using relays. This gives the peer a few round trips
+ * to dial in, in case only its side can open the connection.
  */
 const DIRECT_ONLY_MS = 2_000;
 
@@ -19,7 +19,7 @@ export class DialRoute {
     this.#lostAtMs = nowMs;
   }
 
-  /** `atMs` is when the peer was last heard from. */
+  /** Records that the connection was lost. `atMs` is when the peer was last heard from. */
   lost(atMs: number): void {
     this.#lostAtMs = atMs;
     this.#turn = 0;

@@ -61,7 +61,10 @@ export class DiskWrites {
     this.#unsavedEntries.push(...entries);
   }
 
-  /** Entries from `index` on are replaced, so earlier writes no longer make them durable. */
+  /**
+   * Records that the entries from `index` on are being replaced, so that earlier writes no longer
+   * count as making them durable.
+   */
   truncateFrom(index: number): void {
     this.#unsavedEntries = this.#unsavedEntries.filter((entry) => entry.index < index);
     this.#durableIndex = Math.min(this.#durableIndex, index - 1);
@@ -101,8 +104,8 @@ export class DiskWrites {
   }
 
   /**
-   * A snapshot replaces the log: no earlier write makes any entry durable. Returns the number of
-   * the write that adopts it.
+   * Records that a snapshot replaces the log, so earlier writes no longer make any entry durable.
+   * Returns the number of the write that adopts the snapshot.
    */
   adoptSnapshot(index: number): number {
     this.#durableIndex = 0;

@@ -7,13 +7,16 @@
 import type { RaftInit } from './contract.ts';
 import { decayed } from './round-trip.ts';
 
-/** The timeout in round trips. With fewer, one lost packet could look like a lost leader. */
+/**
+ * The election timeout, measured in round trips. With fewer, a single lost packet could look like a
+ * failed leader.
+ */
 const ROUND_TRIPS = 10;
 /** The number of heartbeats per election timeout. */
 const HEARTBEATS = 3;
 /**
- * A candidate sends vote requests at least once in two timeouts, so a peer has had time to respond
- * after three.
+ * The number of election timeouts after which a silent peer is considered unresponsive. A candidate
+ * requests votes at least once every two timeouts, so three leave time for a response.
  */
 const UNRESPONSIVE_TIMEOUTS = 3;
 
@@ -44,7 +47,7 @@ export class ElectionTimeout {
     return UNRESPONSIVE_TIMEOUTS * this.#ms;
   }
 
-  /** Longer round trips do not make the timeout longer. */
+  /** The round-trip time at which the election timeout reaches its maximum. */
   get maxRoundTripMs(): number {
     return this.#maxMs / ROUND_TRIPS;
   }
@@ -55,8 +58,8 @@ export class ElectionTimeout {
   }
 
   /**
-   * The random part of a candidate's timeout is up to this long. It doubles with each failed
-   * campaign.
+   * Returns the upper bound of the random part of a candidate's timeout. It doubles with each
+   * failed campaign.
    */
   backoffMs(failedCampaigns: number): number {
     return this.#within(this.#ms * 2 ** failedCampaigns);
@@ -69,20 +72,20 @@ export class ElectionTimeout {
 
   /**
    * With leadership on demand: how long a new leader delays its first entry if its election took
-   * `tookMs`. The delay is as long as the election, but capped, because the voters have not heard
-   * from a leader since they voted, and may wait no longer than the shortest timeout.
+   * `tookMs`. The delay equals the duration of the election, but is capped so that the voters hear
+   * from the leader before their shortest timeout expires.
    */
   termStartDelayMs(tookMs: number): number {
     return Math.max(0, Math.min(tookMs, this.#minMs / HEARTBEATS, this.#minMs - 2 * tookMs));
   }
 
-  /** Followers adopt the timeout that the leader announces. */
+  /** Sets the timeout. Followers use this to adopt the value that the leader announces. */
   set(ms: number, nowMs: number): void {
     this.#ms = Math.round(this.#within(ms));
     this.#setAtMs = nowMs;
   }
 
-  /** The leader derives the timeout from the round trip to the nearest quorum. */
+  /** Derives the timeout from the leader's round trip to the nearest quorum. */
   adaptTo(roundTripMs: number, nowMs: number): void {
     this.set(ROUND_TRIPS * roundTripMs, nowMs);
   }

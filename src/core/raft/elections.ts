@@ -53,7 +53,7 @@ export class Elections {
     this.#transfer = transfer;
   }
 
-  /** Infinity while the timer is stopped. */
+  /** When the election timer fires, or Infinity while it is stopped. */
   get timerAtMs(): number {
     return this.#timerAtMs ?? Number.POSITIVE_INFINITY;
   }
@@ -86,7 +86,7 @@ export class Elections {
     const { role, term, leader, quiesced, nowMs } = this.#replica;
     assert(role !== 'leader', `election safety: ${from} and this replica both lead term ${term}`);
     this.#leaderHeardAtMs = nowMs;
-    // This message was overtaken by the one with which the same leader quiesced the group.
+    // Ignore a delayed message that this leader sent before it quiesced the group.
     if (quiesced?.term === term) return;
     if (leader !== from || role !== 'follower' || quiesced !== null)
       this.becomeFollower(term, from);
@@ -126,9 +126,9 @@ export class Elections {
   }
 
   /**
-   * raft/wake-restores-timeout: makes an idle follower wait for its leader as in a busy group. The
-   * leader responds with heartbeats, and the other followers query it too. Returns whether this
-   * follower was idle.
+   * Makes an idle follower query its leader and return to the normal election timeout
+   * (raft/wake-restores-timeout). The leader responds with heartbeats, and the other followers
+   * query it too. Returns whether this follower was idle.
    */
   askIdleLeader(): boolean {
     const { idleness, init, nowMs, role, term, voters } = this.#replica;
@@ -145,7 +145,10 @@ export class Elections {
     this.#timerAtMs = null;
   }
 
-  /** A new membership may give this replica the right to campaign, or take it away. */
+  /**
+   * Starts or stops the election timer, because a new membership may grant or revoke this replica's
+   * right to campaign.
+   */
   membershipChanged(): void {
     if (this.#timerAtMs === null || !this.#canCampaign()) this.setTimer();
   }
@@ -171,8 +174,8 @@ export class Elections {
   }
 
   /**
-   * A lost connection usually means that the leader's process has exited, so campaign soon.
-   * Pre-vote prevents harm if it has not.
+   * Handles a lost connection. If the peer was the leader, its process has probably exited, so this
+   * replica campaigns soon. Pre-vote makes that harmless if the leader is still alive.
    */
   peerDisconnected(peer: ReplicaId): void {
     const { role, leader, isQuiesced, nowMs, electionTimeout } = this.#replica;
@@ -187,8 +190,8 @@ export class Elections {
   // ---- the candidate
 
   /**
-   * Voters may campaign. So may a replica whose demotion or removal is not committed yet: its log
-   * may be the only one that can win (dissertation 4.2.2).
+   * Whether this replica may campaign. Voters may, and so may a replica whose demotion or removal
+   * is not committed yet, because its log may be the only one that can win (dissertation 4.2.2).
    */
   #canCampaign(): boolean {
     const { init, memberships, commit } = this.#replica;
@@ -250,7 +253,10 @@ export class Elections {
     this.#countVotes();
   }
 
-  /** Takes the next step if a quorum has granted its votes. Returns whether it has. */
+  /**
+   * Advances the campaign to its next phase if a quorum has granted its votes, and returns whether
+   * it did.
+   */
   #countVotes(): boolean {
     const { voters, role } = this.#replica;
     const granted = voters.flatMap((voter) => this.#votes.get(voter) ?? []);
@@ -263,8 +269,8 @@ export class Elections {
   // ---- the voter
 
   /**
-   * `attachment` is data that the application adds to a vote. With leadership on demand, it holds
-   * the replica's observations.
+   * Handles a vote request. `attachment` is application data to send with the vote. With leadership
+   * on demand, it holds this replica's observations.
    */
   voteRequestReceived(
     from: ReplicaId,
@@ -304,8 +310,8 @@ export class Elections {
   }
 
   /**
-   * A replica that leads, or hears its leader, refuses to elect another one (dissertation 4.2.3),
-   * unless the leader asked for the election.
+   * Whether this replica is the leader or has recently heard from one. If so, it refuses to vote
+   * unless the leader asked for the election (dissertation 4.2.3).
    */
   #hearsLeader(): boolean {
     const { role, leader, isQuiesced, nowMs, electionTimeout } = this.#replica;
@@ -330,8 +336,8 @@ export class Elections {
   }
 
   /**
-   * The candidate lacks entries and cannot win. Start the timer, so that a replica that has them
-   * becomes leader and sends them.
+   * Leaves quiescence when a candidate lacks entries and cannot win. Restarting the election timer
+   * lets a replica that has those entries become leader and send them.
    */
   #unquiesce(): void {
     this.#replica.quiesced = null;

@@ -43,7 +43,10 @@ export class EntryLog {
     return this.#entries.at(-1)?.term ?? this.#baseTerm;
   }
 
-  /** Null if the index is past the end or before the first entry in memory. */
+  /**
+   * Returns the term of the entry at `index`, or null if the index is past the end or before the
+   * first entry in memory.
+   */
   termAt(index: number): number | null {
     if (index === this.#baseIndex) return this.#baseTerm;
     return this.#entries[index - this.firstIndex]?.term ?? null;
@@ -75,8 +78,8 @@ export class EntryLog {
   }
 
   /**
-   * Entries from `from` on, up to `count` entries and `bytes` of data, but at least one if there is
-   * one.
+   * Returns the entries starting at index `from`, limited to `count` entries and `bytes` of data.
+   * The first entry is included even if it exceeds the limit.
    */
   slice(from: number, count: number, bytes: number): readonly RaftEntry[] {
     const first = from - this.firstIndex;
@@ -112,7 +115,7 @@ export class EntryLog {
     this.#baseTerm = term;
   }
 
-  /** A snapshot replaces all entries. */
+  /** Discards all entries, because a snapshot that ends at `index` and `term` replaces them. */
   reset(index: number, term: number): void {
     this.#baseIndex = index;
     this.#baseTerm = term;

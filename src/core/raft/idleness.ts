@@ -12,7 +12,7 @@ import type { RaftInit, RaftInput } from './contract.ts';
 /** A group is idle after this time without proposals and reads. */
 export const IDLE_AFTER_MS = 10_000;
 
-/** No read has this number, so the response is ignored. */
+/** A read number that no real read uses, so a response that carries it is ignored. */
 export const NO_READ = 0;
 
 /** Whether this input ends the idle period. */
@@ -29,7 +29,10 @@ export class Idleness {
   #sinceMs: number | null = null;
   #endedAtMs = Number.NEGATIVE_INFINITY;
 
-  /** Both times stay below the longest election timeout (raft/heartbeat-within-timeout). */
+  /**
+   * Derives the heartbeat interval and the followers' patience, keeping both below the longest
+   * election timeout (raft/heartbeat-within-timeout).
+   */
   constructor({ electionTimeoutMaxMs }: Pick<RaftInit, 'electionTimeoutMaxMs'>) {
     this.heartbeatMs = (electionTimeoutMaxMs * 2) / 3;
     this.patienceMs = (electionTimeoutMaxMs * 5) / 6;

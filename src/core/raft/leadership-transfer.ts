@@ -18,7 +18,7 @@ export class LeadershipTransfer {
     return this.#current !== null;
   }
 
-  /** Infinity if there is no transfer. */
+  /** When the current transfer times out, or Infinity if there is none. */
   get deadlineMs(): number {
     return this.#current?.deadlineMs ?? Number.POSITIVE_INFINITY;
   }

@@ -148,8 +148,9 @@ export class LogReplication {
   #sendAppend(to: ReplicaId, progress: Progress, content: AppendContent): void {
     const { previousIndex, previousTerm, entries, quiesce } = content;
     const { term, commit, nowMs, electionTimeout, idleness, init } = this.#replica;
-    // A follower that needs compacted entries is probed at the start of the log, so `previousIndex`
-    // says nothing about it. Use `match` as well, or the same commit index is sent again and again.
+    // Take `match` into account too, or the same commit index would be resent forever. A follower
+    // that needs compacted entries is probed at the start of the log, so `previousIndex` does not
+    // reflect its progress.
     const known = Math.max(progress.match, previousIndex + entries.length);
     progress.commitSent = Math.max(progress.commitSent, Math.min(commit, known));
     this.#replica.send(to, {
@@ -209,8 +210,8 @@ export class LogReplication {
   }
 
   /**
-   * Has a quorum confirm the waiting reads: each response to these heartbeats echoes the number of
-   * the round. A leader that is the only voter needs no response.
+   * Sends heartbeats so that a quorum confirms the waiting reads by echoing the round number. A
+   * leader that is the only voter needs no responses.
    */
   confirmReads(): void {
     const { readIndex } = this;
@@ -233,14 +234,14 @@ export class LogReplication {
     if (!success || index === previousIndex)
       progress.roundTrip.measured(nowMs - message.sentAtMs, electionTimeout.maxRoundTripMs);
     if (success) {
-      // While probing, the response to a heartbeat does not answer the probe.
+      // While probing, do not mistake a heartbeat response for the response to the probe.
       const isResponse =
         progress.state !== 'probe' || previousIndex === progress.next - 1 || index > progress.match;
       if (isResponse && index <= log.lastIndex) progress.acknowledged(index, nowMs);
       if (progress.match >= commit) progress.isCatchingUp = false;
     } else if (
-      // Otherwise the rejection is stale: the leader has moved on to an earlier or a later index
-      // since.
+      // Ignore a stale rejection, which refers to an index that the leader has since moved away
+      // from.
       progress.state !== 'snapshot' &&
       previousIndex > progress.match &&
       previousIndex < progress.next
@@ -251,8 +252,8 @@ export class LogReplication {
   }
 
   /**
-   * Check-quorum (dissertation 6.2), once in each election timeout. Returns whether the leader has
-   * not heard a quorum, and has to step down, so that its clients use another replica.
+   * Runs check-quorum (dissertation 6.2), once per election timeout. Returns true if the leader has
+   * not heard from a quorum and must step down, so that its clients switch to another replica.
    */
   checkForLostQuorum(): boolean {
     const { progress, nowMs, electionTimeout } = this.#replica;
@@ -272,7 +273,10 @@ export class LogReplication {
     return true;
   }
 
-  /** A group on a slow link never becomes idle, because its usual heartbeats are rare already. */
+  /**
+   * Whether the leader may switch to idle heartbeats. A group on a slow link never does, because
+   * its normal heartbeats are already infrequent.
+   */
   get #mayIdle(): boolean {
     const { activeAtMs, commit, electionTimeout, idleness, init, log, nowMs } = this.#replica;
     return (

@@ -66,8 +66,8 @@ export class MembershipChanges {
   }
 
   /**
-   * raft/one-membership-change: one change at a time, and none before the leader has committed an
-   * entry of its term.
+   * Proposes a membership change. It is refused while another change is in progress, or until the
+   * leader has committed an entry of its own term (raft/one-membership-change).
    */
   propose(proposal: number, change: MembershipChange): void {
     const { commit, ownTermIndex, memberships } = this.#replica;
@@ -88,7 +88,7 @@ export class MembershipChanges {
     this.entriesAppended([entry]);
   }
 
-  /** Puts the memberships among these entries into force. */
+  /** Applies any membership changes among the newly appended entries. */
   entriesAppended(entries: readonly RaftEntry[]): void {
     for (const { kind, index, data } of entries)
       if (kind === 'membership') {
@@ -97,12 +97,15 @@ export class MembershipChanges {
       }
   }
 
-  /** Entries from `index` on were removed. An earlier membership may be in force again. */
+  /**
+   * Reverts to an earlier membership if the current one was among the entries removed from `index`
+   * on.
+   */
   entriesTruncated(index: number): void {
     if (this.#replica.memberships.truncateFrom(index)) this.#changed();
   }
 
-  /** The log was replaced by a snapshot, which holds the members at its end (dissertation 5.1). */
+  /** Adopts the membership of a snapshot that has replaced the log (dissertation 5.1). */
   snapshotAdopted({ index, membership }: SnapshotMetadata): void {
     this.#replica.memberships.reset(index, membership);
     this.#changed();

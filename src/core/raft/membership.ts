@@ -10,7 +10,10 @@ import type { ReplicaRole } from '../model/views/replicas.ts';
 /** The random uid of a replica's data directory. A machine with a new disk is a new replica. */
 export type ReplicaId = string;
 
-/** Ids are used in certificates and URLs, so they contain nothing that needs escaping. */
+/**
+ * Whether `text` is a valid replica id. Ids appear in certificates and URLs, so they contain
+ * nothing that needs escaping.
+ */
 export function isReplicaId(text: string): text is ReplicaId {
   return /^[a-z0-9]{1,32}$/.test(text);
 }
@@ -24,10 +27,10 @@ export interface Replica {
   readonly role: ReplicaRole;
 }
 
-/** Where a follower sends requests. */
+/** Identifies the leader to which a follower forwards requests. */
 export type LeaderAddress = Pick<Replica, 'id' | 'name' | 'url'>;
 
-/** Sorted by id. */
+/** The replicas of a group, sorted by id. */
 export type Membership = readonly Replica[];
 
 export type MembershipChange =
@@ -129,8 +132,8 @@ export class MembershipHistory {
   }
 
   /**
-   * The last committed membership together with all later ones. A later one may still be
-   * overwritten, and the leader that does so may be a replica that it removed.
+   * Returns the union of the last committed membership and all later ones. An uncommitted
+   * membership may still be overwritten, possibly by a leader that it would have removed.
    */
   membersSince(commit: number): Membership {
     if (this.currentIndex <= commit) return this.current;

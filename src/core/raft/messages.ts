@@ -128,8 +128,8 @@ export type RaftMessage =
       readonly data: Uint8Array;
     }
   /**
-   * The next piece that the follower expects. A number past the last piece means that the whole
-   * snapshot is durable.
+   * Acknowledges a snapshot piece by naming the next one that the follower expects. A number past
+   * the last piece means that the whole snapshot is durable.
    */
   | {
       readonly type: 'snapshotResponse';

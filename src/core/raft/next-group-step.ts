@@ -32,7 +32,10 @@ export type GroupStep =
   | { readonly type: 'change'; readonly change: MembershipChange }
   | { readonly type: 'transfer'; readonly to: ReplicaId };
 
-/** Null if the group is as desired, or if a learner has to catch up first. */
+/**
+ * Returns the next step towards the desired membership, or null if the group already matches it or
+ * a learner has to catch up first.
+ */
 export function nextGroupStep(
   desired: Iterable<ReplicaRecord>,
   state: GroupState,

@@ -11,16 +11,19 @@ import { RoundTrip } from './round-trip.ts';
 
 /** The maximum factor by which the response timeout grows when responses are overdue. */
 const TIMEOUT_FACTOR_MAX = 64;
-/** Resending this many bytes is cheap even on a poor link. */
+/** Messages up to this size are cheap to resend, even on a poor link. */
 const CHEAP_BYTES = 4_096;
-/** Even a poor SD card or link handles a piece of a snapshot well within this time. */
+/**
+ * A follower is considered to be making progress if it acknowledged something new within this time.
+ * Even a slow SD card or link handles a snapshot piece much faster.
+ */
 const ADVANCING_MS = 30_000;
 
 export interface ProgressInit {
   readonly next: number;
   /** Whether the logs probably agree up to `next`. Then entries are sent without probing first. */
   readonly assumeMatch: boolean;
-  /** Used until a response has been measured. */
+  /** The round-trip time to assume until one has been measured. */
   readonly expectedRoundTripMs: number;
   readonly nowMs: number;
 }
@@ -114,7 +117,9 @@ export class Progress {
     this.state = 'replicate';
   }
 
-  /** Probes at `next`, which is never before the last index known to agree. */
+  /**
+   * Starts probing at `next`, but never before the last index at which the logs are known to agree.
+   */
   probeFrom(next: number, nowMs: number): void {
     this.state = 'probe';
     this.next = Math.max(this.match + 1, next);
@@ -148,9 +153,9 @@ export class Progress {
   }
 
   /**
-   * Probes again because a response is overdue. Either a message was lost, or the follower's disk
-   * or link is slow. Sending large messages again makes slow ones slower, so the next response may
-   * take twice as long. Small messages are cheap to repeat, and more likely lost.
+   * Probes again because a response is overdue. After a large message the response timeout doubles,
+   * because the follower's disk or link may be slow and resending makes that worse. A small message
+   * is cheap to resend and was more likely lost.
    */
   retry(nowMs: number): void {
     const bytes = this.state === 'probe' ? this.#probeBytes : this.#inflightBytes;

@@ -91,8 +91,8 @@ export class Proposals {
   }
 
   /**
-   * Terms never decrease along the log. After a committed entry of `term`, no proposal of an
-   * earlier term can be committed.
+   * Drops the proposals from terms before `term`. Terms never decrease along the log, so they can
+   * no longer be committed once an entry of `term` is.
    */
   dropOlderThan(term: number): void {
     for (const [index, proposal] of this.#byIndex) {
@@ -102,13 +102,19 @@ export class Proposals {
     }
   }
 
-  /** A received snapshot replaces entries and does not say which they were. */
+  /**
+   * Drops the proposals that a received snapshot covers. Their outcome is unknown, because a
+   * snapshot does not say which entries it replaces.
+   */
   snapshotReceived({ index, term }: SnapshotMetadata): void {
     this.#dropUnknown(0, index, POSSIBLY_OVERWRITTEN);
     this.dropOlderThan(term);
   }
 
-  /** A removed replica cannot learn whether entries after its removal were committed. */
+  /**
+   * Drops the uncommitted proposals with an unknown outcome, because a removed replica cannot learn
+   * whether they were committed.
+   */
   replicaRemoved(): void {
     const reason = 'this replica was removed; it cannot tell whether it was committed';
     this.#dropUnknown(this.#replica.commit + 1, Number.POSITIVE_INFINITY, reason);

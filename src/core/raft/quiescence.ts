@@ -79,8 +79,8 @@ export class Quiescence {
   }
 
   /**
-   * Called when a replica becomes reachable that lacked entries when this one, as the leader,
-   * quiesced the group. Leads again in order to send them.
+   * Makes this replica the leader again if `replica` was still missing entries when this one
+   * quiesced the group, so that it can send them. Called when `replica` becomes reachable.
    */
   leadFor(replica: ReplicaId): void {
     if (this.#replica.isQuiesced && this.#lagging.has(replica)) this.#elections.campaign('real');

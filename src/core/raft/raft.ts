@@ -185,8 +185,9 @@ export class Raft {
   }
 
   /**
-   * Describes a snapshot up to `index` that the state machine is about to write. Null if it is not
-   * needed, or if a slow follower still needs what it would replace.
+   * Returns the metadata for a snapshot up to `index` that the state machine is about to write.
+   * Returns null if no snapshot is needed, or if a slow follower still needs the data that it would
+   * replace.
    */
   metadataAt(index: number, bytes: number): SnapshotMetadata | null {
     return this.#snapshotSender.metadataAt(index, bytes);
@@ -318,7 +319,8 @@ export class Raft {
     const { progress, log } = this.#replica;
     const follower = progress.get(from);
     if (follower === undefined) {
-      // This replica no longer leads. If it has quiesced the group, the follower may need it again.
+      // This replica is no longer the leader. If it quiesced the group and the follower is still
+      // missing entries, it has to lead again to send them.
       const isComplete =
         message.type === 'appendResponse' && message.success && message.index >= log.lastIndex;
       if (!isComplete) this.#quiescence.leadFor(from);
@@ -363,8 +365,8 @@ export class Raft {
   }
 
   /**
-   * log/durable-and-ordered: delivers committed entries once they are on this replica's disk as
-   * well.
+   * Delivers committed entries once they are also durable on this replica's disk
+   * (log/durable-and-ordered).
    */
   #deliver(): void {
     const replica = this.#replica;

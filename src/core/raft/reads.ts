@@ -86,7 +86,10 @@ export class Reads {
     else this.#waiting.push({ read, to: from });
   }
 
-  /** A null `index` means that the leader could not confirm the read. */
+  /**
+   * Handles the leader's response to a forwarded read. A null `index` means that the leader could
+   * not confirm the read.
+   */
   responseReceived(from: ReplicaId, read: number, index: number | null): void {
     if (from !== this.#replica.leader || !this.#forwarded.delete(read)) return;
     if (index === null) this.#refused.push(read);
@@ -109,7 +112,8 @@ export class Reads {
   }
 
   /**
-   * A single voter confirms its own reads, including those of a round that began with more voters.
+   * Confirms all pending reads when this replica is the only voter, including those of a round that
+   * began with more voters.
    */
   confirmAll(readIndex: number | null): void {
     if (readIndex === null) return;
@@ -130,7 +134,7 @@ export class Reads {
     for (const { to, read, index } of this.#responses.splice(0)) this.#respond(to, read, index);
   }
 
-  /** Answers refused reads, and those whose entries are delivered. */
+  /** Responds to refused reads, and to confirmed reads whose index has been delivered. */
   serve(): void {
     if (this.#confirmed.length === 0 && this.#refused.length === 0) return;
     for (const read of this.#refused.splice(0)) this.#answer(read, null);

@@ -142,7 +142,7 @@ export class ReplicaState {
     if (persist !== null) this.#effects.unshift(persist);
   }
 
-  /** Ends the step. */
+  /** Returns and clears the effects collected during this step. */
   takeEffects(): readonly RaftEffect[] {
     const effects = this.#effects;
     this.#effects = [];

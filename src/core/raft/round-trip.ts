@@ -18,7 +18,7 @@ const HALF_LIFE_MS = 30_000;
 /** The weight of each response in the smoothed round-trip time, as in TCP (RFC 6298). */
 const SMOOTHING = 1 / 8;
 
-/** What remains of a measured value after `ms`. */
+/** Returns `value` after `ms` of exponential decay. */
 export function decayed(value: number, ms: number): number {
   return value * 0.5 ** (Math.max(0, ms) / HALF_LIFE_MS);
 }
@@ -42,8 +42,8 @@ export class RoundTrip {
   }
 
   /**
-   * Records a round trip, capped at `maxMs`. Otherwise the late response of a suspended process
-   * would count for many minutes.
+   * Records a round trip, capped at `maxMs` so that one late response from a suspended process does
+   * not inflate the estimate for many minutes.
    */
   measured(tookMs: number, maxMs: number): void {
     const ms = Math.min(tookMs, maxMs);

@@ -41,8 +41,8 @@ export class SnapshotReceiver {
   }
 
   /**
-   * The snapshot that is being received. Another leader's snapshot up to the same index may have
-   * different bytes, so the pieces cannot be mixed, and the transfer starts over.
+   * Returns the state of the incoming snapshot transfer. The transfer starts over if the leader
+   * changes, because another leader's snapshot may have different bytes even at the same index.
    */
   #incomingFrom(from: ReplicaId, head: SnapshotMetadata): { piece: number } {
     const { incoming } = this.#replica;
@@ -68,7 +68,10 @@ export class SnapshotReceiver {
     this.#membershipChanges.snapshotAdopted(head);
   }
 
-  /** Asks for piece `next`. A number past the last piece says that the snapshot is durable. */
+  /**
+   * Asks the leader for piece `next`. A number past the last piece signals that the snapshot is
+   * durable.
+   */
   #respond(to: ReplicaId, head: SnapshotMetadata, next: number): void {
     const { term, writes } = this.#replica;
     this.#replica.send(

@@ -18,9 +18,9 @@ export class SnapshotSender {
   }
 
   /**
-   * Describes a snapshot up to `index` that the state machine is about to write. Null if the
-   * current snapshot already reaches that far, or if a slow follower still needs what the new one
-   * would replace.
+   * Returns the metadata for a snapshot up to `index` that the state machine is about to write.
+   * Returns null if the current snapshot already reaches that far, or if a slow follower still
+   * needs the data that the new one would replace.
    */
   metadataAt(index: number, bytes: number): SnapshotMetadata | null {
     const { delivered, snapshot, log, memberships } = this.#replica;
@@ -59,7 +59,7 @@ export class SnapshotSender {
     return this.#replica.log.tailStart(index, limits.logTailEntries, limits.logTailBytes);
   }
 
-  /** The state machine has written a snapshot: drops the entries that it replaces. */
+  /** Drops the entries covered by a snapshot that the state machine has just written. */
   snapshotTaken(head: SnapshotMetadata): void {
     const { snapshot, log, memberships } = this.#replica;
     if (head.index <= (snapshot?.index ?? 0)) return;

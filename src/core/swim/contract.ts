@@ -3,7 +3,9 @@ import type { MemberList } from './member-list.ts';
 import type { SwimMessage } from './messages.ts';
 
 export type SwimInput =
-  /** The list includes this member, which knows of all others when it starts. */
+  /**
+   * The member list has changed. It includes this member, which is given the full list at startup.
+   */
   | { readonly type: 'membersChanged'; readonly members: MemberList }
   | { readonly type: 'messageReceived'; readonly from: string; readonly message: SwimMessage }
   /**

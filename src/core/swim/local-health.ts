@@ -4,7 +4,7 @@
  * it suspects others.
  */
 
-/** As in the Lifeguard paper. */
+/** The upper bound of the local health score, as in the Lifeguard paper. */
 const WORST = 8;
 
 export class LocalHealth {

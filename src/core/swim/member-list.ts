@@ -8,7 +8,10 @@ import { textHash } from '../base/text-hash.ts';
 
 export interface GossipMember {
   readonly name: string;
-  /** Such as `192.0.2.7:7443` or `[2001:db8::7]:7443`. Null if the address is not known yet. */
+  /**
+   * The member's address, such as `192.0.2.7:7443` or `[2001:db8::7]:7443`. Null if it is not known
+   * yet.
+   */
   readonly address: string | null;
 }
 

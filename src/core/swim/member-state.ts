@@ -13,7 +13,7 @@ export const DEAD = 2;
 /** The member has stopped, and announced it. */
 export const LEFT = 3;
 /**
- * Another witness says that the member is alive, so it is not suspected although it does not
+ * Another witness has vouched that the member is alive, so it is not suspected even if it does not
  * respond.
  */
 export const VOUCHED = 4;

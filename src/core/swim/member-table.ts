@@ -69,7 +69,7 @@ export class MemberTable {
     return this.#unknownCount === 0;
   }
 
-  /** Callers must not modify the returned array. */
+  /** A bitmap of the members that this one has heard of. Callers must not modify it. */
   get known(): Uint8Array {
     return this.#known;
   }
@@ -126,7 +126,7 @@ export class MemberTable {
     else if (state === present && hasStatus(state, SUSPECTED)) this.#confirm(member, witness);
   }
 
-  /** Records that another member has heard of a member that this one does not know. */
+  /** Marks a previously unknown member as alive, because another member has heard of it. */
   hearOf(member: number): void {
     if (member < this.#list.size) this.#set(member, FIRST_ALIVE);
   }
@@ -192,8 +192,8 @@ export class MemberTable {
   }
 
   /**
-   * swim/time-to-refute: another member has declared this one dead, which counts as a confirmed
-   * suspicion.
+   * Handles another member's claim that `member` is dead. With Lifeguard, the claim is treated as a
+   * confirmed suspicion, so that `member` can still refute it (swim/time-to-refute).
    */
   #doubt(member: number, state: number): void {
     const suspected = stateOf(incarnationOf(state), SUSPECTED);
@@ -218,7 +218,8 @@ export class MemberTable {
       return;
     }
     const isFirst = this.stateOf(member) === UNKNOWN && state === FIRST_ALIVE;
-    // In a long list, the table exchange spreads a member's first state with fewer messages.
+    // In a large cluster, do not gossip a member's initial state, because the table exchange
+    // spreads it with fewer messages.
     const isNews = !isFirst || this.#list.size <= limits.gossipPage;
     this.#set(member, state);
     suspicions.end(member);

@@ -8,7 +8,7 @@ export type SwimMessageType =
   | 'pingRequest'
   /** The target of a `pingRequest` has not responded. */
   | 'nack'
-  /** Only carries updates. */
+  /** Carries updates only, and expects no response. */
   | 'news';
 
 export interface SwimMessage {

@@ -22,7 +22,7 @@ import {
 /** A ping that this member sends on its own behalf. */
 interface Probe {
   readonly member: number;
-  /** Null once the helpers have been asked. */
+  /** When to ask other members to ping the target. Null once they have been asked. */
   askHelpersAtMs: number | null;
   readonly endAtMs: number;
   /** The helpers from which neither `ack` nor `nack` has arrived. */
@@ -51,7 +51,10 @@ export class Probes {
   readonly #order = new ProbeOrder();
   readonly #probes = new Map<number, Probe>();
   readonly #relays = new Map<number, Relay>();
-  /** Starts at a random number, so that an `ack` meant for an earlier process matches no probe. */
+  /**
+   * The number of the last ping. It starts at a random value, so that an `ack` meant for an earlier
+   * process matches no probe.
+   */
   #lastPing: number;
   #nextProbeAtMs = 0;
   /** The latest periodic ping. The next period waits until it has finished. */
@@ -67,7 +70,7 @@ export class Probes {
     this.#lastPing = integerBetween(components.random, 0, PING_MAX);
   }
 
-  /** Forgets what is in progress, because the list has changed. */
+  /** Drops the probes in progress. Called when the member list has changed. */
   reset(): void {
     this.#firstProbesLeft = FIRST_PROBES;
     this.#probes.clear();
@@ -143,7 +146,10 @@ export class Probes {
     return FIRST_PROBE_INTERVAL_MS;
   }
 
-  /** A member that is dead or has left only gets a ping, because it may be back. */
+  /**
+   * Probes this period's target. A member that is dead or has left gets only a plain ping, in case
+   * it has come back.
+   */
   #probeNext(): void {
     const { table, send } = this.#components;
     const member = this.#order.targetOf(table.self, this.#period, table.list.size);
@@ -163,7 +169,7 @@ export class Probes {
     if (chance(random, share)) this.#probe(member);
   }
 
-  /** Returns the number of the ping. */
+  /** Starts a probe of `member`, and returns the number of the ping. */
   #probe(member: number): number {
     const { table, health, send } = this.#components;
     const ping = this.#nextPing();
@@ -196,7 +202,10 @@ export class Probes {
     if (isPresent(table.stateOf(member))) this.#failed(probe);
   }
 
-  /** If the helpers are silent too, that suggests that this member itself has trouble receiving. */
+  /**
+   * Suspects the target of a failed probe. Each silent helper also lowers this member's local
+   * health, because it suggests that the problem is on this side.
+   */
   #failed({ member, silentHelpers, hadHelpers }: Probe): void {
     const { table, health } = this.#components;
     health.worsen(hadHelpers ? silentHelpers.size : 1);

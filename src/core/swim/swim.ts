@@ -35,7 +35,7 @@ import { TableExchange } from './table-exchange.ts';
 import { ACK_TIMEOUT_MS, GOSSIP_FAN_OUT, GOSSIP_INTERVAL_MS, LEAVE_RECEIVERS } from './timing.ts';
 import { UpdateQueue } from './update-queue.ts';
 
-/** An input that is this late shows that the process was paused. */
+/** An input that arrives this much later than expected indicates that the process was paused. */
 const PAUSE_MIN_MS = 200;
 
 export class Swim {
@@ -197,7 +197,7 @@ export class Swim {
   ): void {
     const { list, self, stateOf } = this.#table;
     const receiver = stateOf(to);
-    // Lifeguard's buddy system: a suspected member learns of it with the next message.
+    // Lifeguard's buddy system: tell a member that it is suspected in the next message to it.
     const isTold = this.#init.hasLifeguard || !hasStatus(receiver, SUSPECTED);
     this.#effects.push({
       type: 'send',

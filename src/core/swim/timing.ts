@@ -18,11 +18,11 @@ export const ACK_TIMEOUT_MS = 150;
 export const PROBE_TIMEOUT_MS = 400;
 /** The number of other members that are asked to ping as well. */
 export const HELPERS = 3;
-/** Time to refute a suspicion that others confirm, in a cluster of up to ten members. */
+/** How long a member has to refute a confirmed suspicion, in a cluster of up to ten members. */
 export const SUSPICION_MS = 700;
-/** A suspicion that is not confirmed takes this many times longer. */
+/** An unconfirmed suspicion takes this many times longer to expire. */
 export const UNCONFIRMED_FACTOR = 6;
-/** The confirmations after which a suspicion takes no longer than `SUSPICION_MS`. */
+/** The number of confirmations that reduces the suspicion timeout to `SUSPICION_MS`. */
 export const CONFIRMATIONS = 3;
 /** The interval between two messages with the same updates. */
 export const GOSSIP_INTERVAL_MS = 100;

@@ -6,9 +6,9 @@ import { limits } from '../base/limits/limits.ts';
 import type { MemberUpdate } from './messages.ts';
 
 /**
- * If each of N members passes an update on to L others, the update misses a fraction e^-L of them.
- * With L = ln N, that is one member. A few more messages make a miss rare, and the table exchange
- * does the rest.
+ * How many messages carry an update in addition to ln N. If each of N members passes an update on
+ * to L others, it misses a fraction e^-L of them, which is one member for L = ln N. The extra
+ * messages make a miss rare, and the table exchange repairs the rest.
  */
 const MORE_MESSAGES = 2;
 

@@ -43,7 +43,10 @@ import type { VolumeReport } from '../model/messages/volume-ids.ts';
 import { PROTOCOL_VERSION } from '../model/protocol-version.ts';
 import type { PortFailure, PublishedAddress } from '../model/spec/publish.ts';
 
-/** The observed state of a child. The report of an unchanged instance is the same object. */
+/**
+ * The observed state of a child. The report of an instance keeps its object identity until the
+ * instance changes.
+ */
 export interface ChildStatus {
   readonly epoch: string;
   readonly version: number;
@@ -55,8 +58,8 @@ export interface ChildStatus {
   readonly instancesRevision?: number | undefined;
   readonly features?: FeatureStatus | undefined;
   /**
-   * The configs and secrets that nodes have as files. Remains the same object while nothing has
-   * changed. A change is sent with the next heartbeat.
+   * The configs and secrets that nodes have as files. The array keeps its identity until something
+   * changes, and changes are sent with the next heartbeat.
    */
   readonly contents?: readonly ContentsReport[] | undefined;
   /** The published ports that could not be opened. Reported like `contents`. */
@@ -67,7 +70,7 @@ export interface ChildStatus {
   readonly volumes?: readonly VolumeReport[] | undefined;
   /** The last reading of a node. A new one is sent with the next heartbeat. */
   readonly use?: NodeUse | undefined;
-  /** Reported like `use`. */
+  /** The child's latest usage readings. New ones are sent with the next heartbeat. */
   readonly readings?: ChildReadings | undefined;
 }
 
@@ -105,7 +108,10 @@ export class UplinkSession {
   #sentVersion = 0;
   #sentSummary: Summary | null = null;
   #sentReports = new Map<string, InstanceReport>();
-  /** Undefined if `#sentReports` may differ from the instances. */
+  /**
+   * The `instancesRevision` that `#sentReports` reflects. Undefined if the sent reports may differ
+   * from the instances.
+   */
   #sentRevision: number | undefined;
   /** The instances of the hello that have not been sent yet. */
   #restOfHello: InstanceReport[] = [];
@@ -118,12 +124,14 @@ export class UplinkSession {
   #sentUse: NodeUse | undefined;
   #sentReadings: ChildReadings | undefined;
   #lastHeartbeatMs = 0;
-  /** The assignments received so far of a whole desired state that arrives in several messages. */
+  /**
+   * The assignments received so far, while a whole desired state is arriving in several messages.
+   */
   #partialState: SentAssignment[] | null = null;
   /** The version to which the next message must apply (child-session/update-matches-version). */
   #desiredVersion = 0;
   /**
-   * The epochs received since a whole desired state that is not in effect yet
+   * The epochs received since the last whole desired state, while that state is not in effect yet
    * (child-session/reset-version).
    */
   #awaitedEpochs: Set<string> | null = null;
@@ -198,7 +206,8 @@ export class UplinkSession {
     // before it.
     this.#hasNewInterval ||= this.#isAnswered && message.heartbeatMs !== this.#heartbeatMs;
     this.#heartbeatMs = message.heartbeatMs;
-    // Such a message changes nothing else, and must not be mistaken for an empty desired state.
+    // A message with any of these fields carries no assignments, so it must not be mistaken for an
+    // empty desired state.
     if (message.contents || message.published || message.access || hasFeatureOrders(message))
       return { kind: 'nothing' };
     this.#isAnswered = true;
@@ -283,7 +292,8 @@ export class UplinkSession {
     // A change of the load alone waits for the next heartbeat.
     const hasNewCapacity =
       this.#sentSummary !== null && !isSameExceptLoad(this.#sentSummary, status.summary);
-    // If the clock was set back, the child must not be silent until it catches up.
+    // Also send a heartbeat if the clock was set back. Otherwise the child would stay silent until
+    // the clock caught up.
     const isHeartbeatDue =
       nowMs - this.#lastHeartbeatMs >= this.#heartbeatMs || nowMs < this.#lastHeartbeatMs;
     if (!hasChanges && !hasNewCapacity && !isHeartbeatDue) return null;

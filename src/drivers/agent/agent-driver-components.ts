@@ -27,7 +27,10 @@ export interface AgentDriverComponents {
   /** All runtimes that this node supports, available or not. This driver opens and closes them. */
   readonly runtimes: readonly Runtime[];
   readonly meter: Omit<Meter, 'inventory'>;
-  /** Called for the first self-organising service. Rejects if this machine cannot measure users. */
+  /**
+   * Opens the latency probe when the first self-organising service needs it. Rejects if this
+   * machine cannot measure the latency to users.
+   */
   readonly openLatencyProbe: () => Promise<LatencyProbe>;
   readonly startNotes: StartNotes;
   readonly removedOutputs: RemovedOutputs;
@@ -42,7 +45,9 @@ export interface AgentDriverComponents {
   readonly services: ServiceProxySupport;
   readonly networkRules: NetworkRules;
   readonly volumes: VolumeFolders;
-  /** Missing on simulated nodes, which have no virtual machines. */
+  /**
+   * Carries out a live migration effect. Absent on simulated nodes, which have no virtual machines.
+   */
   readonly migrate?: (effect: MigrationEffect, take: (input: AgentInput) => void) => Promise<void>;
   readonly devices: MachineDevices;
   readonly logger: Logger;

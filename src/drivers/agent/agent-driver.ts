@@ -81,7 +81,10 @@ export class AgentDriver {
     for (const effect of this.core.step(this.#components.clock.nowMs(), input))
       this.#perform(effect);
   });
-  /** By instance whose start is under way: the exit of its program, if it has already exited. */
+  /**
+   * The instances that are still being started, each with its program's exit if that has already
+   * happened.
+   */
   readonly #earlyExits = new Map<string, RuntimeExit | null>();
   #cancelWake: (() => void) | null = null;
   #isClosed = false;
@@ -414,8 +417,9 @@ export class AgentDriver {
   }
 
   /**
-   * A start continues after the program runs, for example with its firewall rules. The core ignores
-   * exits until it has the outcome of the start, so an early exit has to wait for that.
+   * Passes an instance's exit to the core. If the start is still in progress, for example setting
+   * up firewall rules, the exit is held back, because the core ignores exits until it has the
+   * outcome of the start.
    */
   #exited(id: string, exit: RuntimeExit): void {
     if (this.#earlyExits.has(id)) {
@@ -436,7 +440,10 @@ export class AgentDriver {
     this.#contents.refresh();
   }
 
-  /** One save at a time, in order: the newest state must be the last on disk. */
+  /**
+   * Saves the desired state. Saves run one at a time and in order, so that the newest state ends up
+   * on disk.
+   */
   #save(stored: StoredAssignments): void {
     const { epoch, version } = stored;
     this.#saving = this.#saving

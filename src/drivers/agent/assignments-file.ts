@@ -31,15 +31,15 @@ export class AssignmentsFile {
     return this.#isDiskFull;
   }
 
-  /** Returns null if nothing was ever saved. */
+  /** Reads the saved desired state, or returns null if none was ever saved. */
   async read(): Promise<StoredAssignments | null> {
     const content = await this.#store.read(DOCUMENT);
     return content ? readStoredAssignments(new TextDecoder().decode(content)) : null;
   }
 
   /**
-   * Resolves once the state is durable. The next write must wait for that, so that the newest state
-   * wins.
+   * Writes the desired state, and resolves once it is durable. Callers must wait for that before
+   * the next write, so that the newest state wins.
    */
   write(stored: StoredAssignments): Promise<void> {
     const content = new TextEncoder().encode(writeStoredAssignments(stored));

@@ -11,7 +11,10 @@ export interface CompletedAssignment {
   readonly secrets: InstanceSecrets | undefined;
 }
 
-/** Throws if this node lacks a label that the service uses, or cannot open a secret. */
+/**
+ * Fills in an assignment's node values and secrets. Throws if this node lacks a label that the
+ * service uses, or cannot unseal a secret.
+ */
 export type CompleteAssignment = (assignment: Assignment) => CompletedAssignment;
 
 /**

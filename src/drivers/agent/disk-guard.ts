@@ -20,7 +20,7 @@ import { sha256 } from '../sha256.ts';
 import type { NodeRuntimes } from './node-runtimes.ts';
 import type { WorkloadDriver } from './workload-driver.ts';
 
-/** A check is one statfs(2). */
+/** The interval between checks of the free space. Each check costs only one statfs(2) call. */
 const CHECK_MS = 2_000;
 
 export interface DiskGuardComponents {
@@ -35,7 +35,10 @@ export interface DiskGuardComponents {
 
 interface MeasurableWorkload extends DiskWorkload {
   readonly runtime: () => Runtime;
-  /** Relative to the data directory. Null if the workload has no volumes. */
+  /**
+   * The folder of the workload's volumes, relative to the data directory. Null if it has no
+   * volumes.
+   */
   readonly volumeFolder: string | null;
   readonly hasState: boolean;
 }
@@ -110,7 +113,8 @@ export class DiskGuard {
   #workloads(): readonly MeasurableWorkload[] {
     const { core, runtimes, workloads: others } = this.#components;
     const workloads = new Map<string, MeasurableWorkload>();
-    // A successor that waits for its turn has written nothing, but already names the volumes.
+    // Skip a successor that is still waiting to start. It has written nothing yet, although its
+    // spec already names the volumes.
     const hasStarted = (id: string) =>
       this.#marked.has(id) || core.reports.get(id)?.state !== 'SCHEDULED_NODE';
     const started = core.assignments.filter(({ id }) => hasStarted(id));
@@ -141,7 +145,10 @@ export class DiskGuard {
     return [...workloads.values()];
   }
 
-  /** A marker is an empty document, because an empty file needs no free block. */
+  /**
+   * Keeps a marker on disk for each instance in `stops`. Markers are empty files, so they can be
+   * written even when the disk has no free blocks.
+   */
   async #mark(stops: DiskVerdict['stops']): Promise<void> {
     const { core, store } = this.#components;
     for (const id of this.#marked) {
@@ -162,7 +169,8 @@ async function measure(workload: MeasurableWorkload, disk: DiskMeter): Promise<D
   const own = (await runtime().writablePlaces?.(id)) ?? [];
   const keepsData =
     workload.hasState || own.some(({ path }) => path.includes(`/${IMAGE_VOLUMES}/`));
-  // The volumes of a container's image are in this folder too, and must not count twice.
+  // The volumes declared by a container's image are inside `volumeFolder`, so filter them out to
+  // avoid counting them twice.
   const places =
     volumeFolder === null
       ? own

@@ -145,7 +145,10 @@ export class HealthChecker {
     return failed(`the command ${reason}${said}`);
   }
 
-  /** Long output is read slowly, so that it takes little of tendril's CPU time. */
+  /**
+   * Reads the output of a check and returns its tail. Long output is throttled, so that it takes
+   * little of tendril's CPU time.
+   */
   async #endOf(output: AsyncIterable<Uint8Array>, signal: AbortSignal): Promise<OutputTail> {
     const tail = new OutputTail();
     let readBytes = 0;

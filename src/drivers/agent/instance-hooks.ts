@@ -24,7 +24,10 @@ export interface ExistingInstances {
   readonly running: ReadonlySet<string>;
 }
 
-/** Expected failures are `CodedError`s. */
+/**
+ * Manages one kind of resource for instances. Its methods report expected failures as
+ * `CodedError`s.
+ */
 export interface InstanceHook {
   /**
    * Fetches files that the instance needs. This can take long, so it happens before anything is
@@ -32,8 +35,8 @@ export interface InstanceHook {
    */
   download?(assignment: Assignment): Promise<readonly PlacedArtifact[]> | undefined;
   /**
-   * Fails as `prepare` would, but reserves nothing, because the previous version still runs.
-   * `declared` is the assignment before any hook has completed it.
+   * Checks that `prepare` would succeed, but reserves nothing, because the previous version is
+   * still running. `declared` is the assignment before any hook has completed it.
    */
   stage?(request: StageRequest, declared: Assignment): Promise<StageRequest> | StageRequest;
   /**
@@ -45,9 +48,12 @@ export interface InstanceHook {
     request: StartRequest,
     afterStart: (step: () => Promise<void>) => void,
   ): Promise<StartRequest> | StartRequest;
-  /** Called only when the instance has no processes, and also if it was never prepared. */
+  /**
+   * Frees what `prepare` reserved. Called only once the instance has no processes, and even if it
+   * was never prepared.
+   */
   release?(id: string): Promise<void> | void;
-  /** Called once, before the first start. */
+  /** Restores the hook's state for the existing instances. Called once, before the first start. */
   restore?(instances: ExistingInstances): Promise<void> | void;
   /** Releases the resources of this process. The instances keep running. */
   close?(): void;
@@ -57,14 +63,19 @@ export interface InstanceHooksComponents {
   readonly network?: InstanceHook;
   readonly volumes?: InstanceHook;
   readonly devices: InstanceHook;
-  /** Also fills in the node's values and the variables of the hooks before it. */
+  /**
+   * Unseals the secrets, and also fills in the node's values and the variables from earlier hooks.
+   */
   readonly secrets: InstanceHook;
   readonly features: readonly InstanceHook[];
 }
 
 type HookName = keyof InstanceHooksComponents;
 
-/** The processes have ended, the runtime has deleted the instance, or a start is given up. */
+/**
+ * The point at which hooks are released: the processes have exited, the runtime has deleted the
+ * instance, or a start has been abandoned.
+ */
 type ReleaseStage = 'stopped' | 'removed' | 'failed';
 
 const START_ORDER: readonly HookName[] = ['network', 'volumes', 'devices', 'secrets', 'features'];
@@ -92,7 +103,7 @@ export class InstanceHooks {
     };
   }
 
-  /** Resolves to undefined if the instance needs no files. */
+  /** Downloads the files that the instance needs. Resolves to undefined if it needs none. */
   async download(assignment: Assignment): Promise<StartRequest['artifacts']> {
     const downloads = this.#inStartOrder.flatMap((hook) => hook.download?.(assignment) ?? []);
     if (downloads.length === 0) return undefined;
@@ -115,7 +126,10 @@ export class InstanceHooks {
     for (const [id, cancel] of this.#cancels) if (!isWanted(id)) cancel();
   }
 
-  /** Runs the checks first, so that nothing is downloaded for an instance that cannot start. */
+  /**
+   * Checks that the instance could start, and then downloads its files. The checks come first, so
+   * that nothing is downloaded in vain.
+   */
   async stage(assignment: Assignment): Promise<StageRequest> {
     let request: StageRequest = { assignment };
     for (const hook of this.#inReleaseOrder)

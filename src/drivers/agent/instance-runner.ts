@@ -66,7 +66,10 @@ export class InstanceRunner {
     this.#components = components;
   }
 
-  /** `onProgress` gets the inputs that come before the outcome. */
+  /**
+   * Starts an instance and resolves with the outcome. Intermediate progress is reported through
+   * `onProgress`.
+   */
   async start(
     { assignment, endpoints }: Effect<'startInstance'>,
     onProgress: (input: AgentInput) => void,
@@ -86,11 +89,13 @@ export class InstanceRunner {
     } catch (error) {
       const reason = messageOf(error);
       const code = error instanceof CodedError ? error.code : 'internal';
-      // The reason can quote the spec or the program's output, so only the service's users see it.
+      // Log only the error code. The reason may quote the spec or the program's output, which only
+      // the service's users may see.
       if (error instanceof CodedError)
         logger.warn({ instance: id, code }, 'the instance did not start');
       else logDefect(logger, error, `start of ${id}`);
-      // Without a parent, no other node can take over, so this node waits for the device.
+      // While the parent is unreachable, no other node can take over, so this node keeps waiting
+      // for a missing device.
       const isNodeUnable =
         code === 'device_missing' ? isParentConnected() : NODE_UNABLE.includes(code);
       const isVolumeMissing = code === 'volume_missing';
@@ -100,7 +105,10 @@ export class InstanceRunner {
     }
   }
 
-  /** Also finds a missing label, secret, volume or mount while the old instance still runs. */
+  /**
+   * Prepares a new version while the old instance is still running. This also detects a missing
+   * label, secret, volume or mount before the old instance is stopped.
+   */
   async stage(
     { assignment }: Effect<'stageInstance'>,
     onProgress: (input: AgentInput) => void,
@@ -172,7 +180,10 @@ export class InstanceRunner {
     return { type: 'instanceRemoved', id };
   }
 
-  /** An instance whose start fails keeps its reservations, because the start is retried. */
+  /**
+   * Runs the hooks and starts the instance. If the start fails, the instance keeps its reservations
+   * for the retry.
+   */
   async #start(
     declared: Assignment,
     before: readonly Endpoint[],
@@ -193,7 +204,10 @@ export class InstanceRunner {
     return { endpoints, warning: warnings.join('; ') || undefined };
   }
 
-  /** A restarted instance keeps its ports if they are free: clients may still know them. */
+  /**
+   * Chooses the instance's host ports. A restarted instance keeps its previous ports if they are
+   * free, because clients may still be using them.
+   */
   async #chooseHostPorts(
     ports: readonly PortSpec[],
     before: readonly Endpoint[],

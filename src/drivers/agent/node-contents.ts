@@ -24,7 +24,10 @@ const DOCUMENT = 'contents.json';
 const storedSchema = tolerant(z.array(nodeContentsSchema));
 
 export interface NodeContentsSupport {
-  /** The same store for the node's whole life, even while it works in a formed cluster. */
+  /**
+   * The store for the saved contents. It stays the same for the node's whole life, even while the
+   * node works in a formed cluster.
+   */
   readonly store: Store;
   readonly files: NodeFiles;
 }
@@ -67,7 +70,10 @@ export class NodeContentsDriver {
     this.refresh();
   }
 
-  /** Also called when the node's labels have changed, because the files can contain them. */
+  /**
+   * Rewrites the files in the background. Also called when the node's labels change, because the
+   * files can contain them.
+   */
   refresh(): void {
     this.#isDue = true;
     this.#working ??= this.#writeUntilDone();
@@ -88,7 +94,7 @@ export class NodeContentsDriver {
     this.#working = null;
   }
 
-  /** Rejects if a retry may help. */
+  /** Saves the wanted contents and writes their files. Rejects only if a retry may help. */
   async #write(): Promise<void> {
     this.#isDue = false;
     const { changed, files, store } = this.#components;
@@ -122,8 +128,8 @@ export class NodeContentsDriver {
   }
 
   /**
-   * Null if the values are sealed to a different key. The parent sends them again in the next
-   * session.
+   * Returns the values of a config or secret, or null if they are sealed to a different key. In
+   * that case the parent resends them in the next session.
    */
   #valuesOf({ data, sealed }: NodeContents): {
     readonly texts: Readonly<Record<string, string>>;

@@ -82,7 +82,10 @@ export class NodeDevices {
     if (this.#components.machine.mayHaveChanged()) this.#list();
   }
 
-  /** Resolves to undefined if the spec requests no devices. Rejects with `device_missing`. */
+  /**
+   * Claims the devices that the spec requests, or resolves to undefined if it requests none.
+   * Rejects with `device_missing`.
+   */
   async claim({ id: user, spec }: Assignment): Promise<ClaimedDevices | undefined> {
     const wanted = Object.entries(spec.resources.devices ?? {});
     if (wanted.length === 0) return undefined;
@@ -103,7 +106,8 @@ export class NodeDevices {
   }
 
   /**
-   * The environment variables that tell a program where its devices are. A guest has its own paths.
+   * Returns the environment variables that tell a program where its devices are. Virtual machines
+   * get none, because a guest has its own device paths.
    */
   variablesOf({ id: user, spec }: Assignment): Record<string, string> {
     if (spec.runtime === 'vm') return {};
@@ -118,7 +122,10 @@ export class NodeDevices {
     return variables;
   }
 
-  /** Must be called only when the users of the devices have no running processes left. */
+  /**
+   * Releases the devices of the users that `isEnded` selects. Those users must have no running
+   * processes left.
+   */
   async release(isEnded: (user: string) => boolean): Promise<void> {
     const ended = this.#claims.filter(({ user }) => isEnded(user));
     if (ended.length === 0) return;
@@ -161,8 +168,8 @@ export class NodeDevices {
   }
 
   /**
-   * `starting` is a user that is about to get new devices, and therefore does not count as losing
-   * any.
+   * Rescans the devices, and drops the claims on those that have disappeared. `starting` is a user
+   * that is about to get new devices, so it is not reported as having lost any.
    */
   #list(starting?: string): void {
     const { logger, lost, machine } = this.#components;
@@ -218,7 +225,10 @@ export class NodeDevices {
   }
 }
 
-/** Has no `restore`, because instances and tasks share the claims, which the agent restores. */
+/**
+ * Creates the instance hook for devices. It has no `restore`, because instances and tasks share the
+ * claims and the agent restores them itself.
+ */
 export function createDeviceHook(devices: Pick<NodeDevices, 'claim' | 'release'>): InstanceHook {
   return {
     prepare: async (request) => ({ ...request, devices: await devices.claim(request.assignment) }),
@@ -226,13 +236,19 @@ export function createDeviceHook(devices: Pick<NodeDevices, 'claim' | 'release'>
   };
 }
 
-/** Limits the list, because the parent would refuse a report with more devices. */
+/**
+ * Truncates the device list to the limits, because the parent would refuse a report that exceeds
+ * them.
+ */
 function withinLimits(devices: readonly Device[]): readonly Device[] {
   const kinds = [...new Set(devices.map(({ kind }) => kind))].slice(0, limits.deviceKinds);
   return devices.filter(({ kind }) => kinds.includes(kind)).slice(0, limits.nodeDevices);
 }
 
-/** A function, so that a node without claims does not keep the schema in memory. */
+/**
+ * Builds the schema of the saved claims on demand, so that a node without claims does not keep it
+ * in memory.
+ */
 function claimsSchema() {
   const [text, number] = [z.string(), z.number()];
   const device = z.object({

@@ -43,7 +43,7 @@ export class NodeLabels implements PlaceValues {
     }
   }
 
-  /** Resolves once the changes are on disk. They take effect immediately. */
+  /** Applies label changes immediately, and resolves once they are on disk. */
   async change(changes: LabelChanges): Promise<void> {
     if (isEqual(changes, this.#changes)) return;
     this.#changes = changes;

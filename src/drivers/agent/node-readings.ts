@@ -28,7 +28,7 @@ export interface NodeReadingsComponents {
 interface InstanceSample {
   readonly cpuMs: number;
   readonly atMs: number;
-  /** Null in the first sample of an instance. */
+  /** The usage since the previous sample. Null for an instance's first sample. */
   readonly reading: ChildReadings['instances'][number] | null;
 }
 
@@ -109,7 +109,7 @@ export class NodeReadings {
     const reserved = requirementOf(spec);
     const reading = {
       id,
-      // After a restart, the CPU time starts from zero again.
+      // Clamp at zero, because the CPU time counter resets when an instance restarts.
       cpuMilli: Math.round((1000 * Math.max(0, cpuMs - before.cpuMs)) / (atMs - before.atMs)),
       totalCpuMilli: reserved.cpuMilli,
       memoryBytes,

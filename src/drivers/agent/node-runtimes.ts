@@ -28,7 +28,10 @@ export interface NodeRuntimesListener extends RuntimeListener {
   failed(error: Error): void;
 }
 
-/** When a machine boots, Docker can become available later than tendril. */
+/**
+ * How often to look for missing runtimes. After a boot, Docker may become available later than
+ * tendril.
+ */
 const DETECT_EACH_MS = 30_000;
 
 export class NodeRuntimes {

@@ -8,7 +8,10 @@ import type { Clock } from '../../ports/clock.ts';
 import type { LogQuery, Runtime } from '../../ports/runtime.ts';
 import { OutputTail } from './output-tail.ts';
 
-/** This many lines usually exceed `limits.outputTailBytes`. */
+/**
+ * How many lines to read from the end of the output. This is usually enough to fill
+ * `limits.outputTailBytes`.
+ */
 const READ_LINES = 1_000;
 /** A timeout is needed because a container engine may not respond. */
 const READ_MS = 2_000;
@@ -31,8 +34,9 @@ export class OutputReader {
   }
 
   /**
-   * The line of the instance's output that explains a failure. More people can read reasons than
-   * secrets, so the instance's secrets are masked. Empty if its secrets are not known.
+   * Returns the line of the instance's output that explains a failure. Secrets are masked, because
+   * failure reasons are visible to people who may not read them. Returns an empty string if the
+   * instance's secrets are not known.
    */
   messageOf(id: string, output: OutputTail): string {
     const secrets = this.#secretsOf(id);
@@ -88,7 +92,7 @@ export class OutputReader {
         resolve();
       });
     });
-    // The runtime does not know an instance that never started.
+    // Ignore read errors, because the runtime has no record of an instance that never started.
     await Promise.race([read().catch(() => undefined), isLate]);
     cancelTimer();
   }

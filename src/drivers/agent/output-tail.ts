@@ -2,7 +2,10 @@
 import { limits } from '../../core/base/limits/limits.ts';
 import { hideValues } from '../../core/model/spec/secrets.ts';
 
-/** Lines of a stack trace or an object are indented. Node prints its version after them. */
+/**
+ * Matches detail lines: the indented lines of a stack trace or an object, and the version that Node
+ * prints after them.
+ */
 const DETAIL = /^(\s|[\^}\])]|Node\.js v\d)/;
 
 export class OutputTail {
@@ -14,7 +17,7 @@ export class OutputTail {
     this.#bytes = joined.subarray(-limits.outputTailBytes);
   }
 
-  /** The last characters, without these secret values. */
+  /** Returns the last `length` characters of the output, with the given secrets masked. */
   endWithout(secrets: readonly string[], length: number): string {
     const text = this.#bytes.toString();
     const shown = secrets.length === 0 ? text : hideValues(text, secrets, text.length);
@@ -22,8 +25,8 @@ export class OutputTail {
   }
 
   /**
-   * The last line that is not a detail of the lines before it, without these secret values. Empty
-   * if there is no output.
+   * Returns the last line that is not a detail line, such as a stack frame, with the given secrets
+   * masked. Empty if there is no output.
    */
   messageWithout(secrets: readonly string[]): string {
     const lines = this.#bytes.toString().split('\n');

@@ -6,7 +6,8 @@ import type { Clock } from '../../ports/clock.ts';
 import type { StartNotes } from '../../ports/start-notes.ts';
 
 /**
- * How long a finished start stays in the notes, because a crash may follow the start with a delay.
+ * How long a finished start stays recorded as a possible cause of a crash, because the crash may
+ * come with a delay.
  */
 const KEPT_MS = 1_000;
 
@@ -74,8 +75,8 @@ export class StartTracker {
   }
 
   /**
-   * `isCrash` means that tendril is exiting because of a defect, which one of the starts may have
-   * caused.
+   * Stops tracking, and clears the recorded starts unless `isCrash` is set. `isCrash` means that
+   * tendril is exiting because of a defect, which one of the starts may have caused.
    */
   close(isCrash: boolean): void {
     this.#isClosed = true;
@@ -88,8 +89,8 @@ export class StartTracker {
   }
 
   /**
-   * Writes the notes as they should be if tendril crashes now. Instances that have yet to start
-   * keep their count from earlier runs.
+   * Saves the crash counts that the next run should see if tendril crashes now. Instances that have
+   * yet to start keep their count from earlier runs.
    */
   #write(): void {
     const crashes = new Map(this.#crashes);

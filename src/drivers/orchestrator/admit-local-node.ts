@@ -10,8 +10,8 @@ export interface LocalAdmissionComponents {
 }
 
 /**
- * The node joins like any other: with a token, which is created for it and deleted again. Does
- * nothing if the node is already a child, and rejects with a `CodedError` if it is refused.
+ * Admits the local node through the normal join procedure, using a temporary token. Does nothing if
+ * the node is already a child, and rejects with a `CodedError` if it is refused.
  */
 export async function admitLocalNode(
   { core, driver, newToken }: LocalAdmissionComponents,

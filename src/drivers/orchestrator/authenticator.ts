@@ -22,11 +22,14 @@ import type { Clock } from '../../ports/clock.ts';
 
 export interface AuthenticatorComponents {
   readonly clock: Clock;
-  /** If absent, this orchestrator accepts no ID tokens. */
+  /**
+   * Verifies an OIDC ID token and returns its user. If absent, this orchestrator accepts no ID
+   * tokens.
+   */
   readonly oidcUserOf?: (token: string) => Result<OidcUser, RequestRefusal>;
   /**
-   * Checks whether the token was signed for this cluster. If absent, no user from above is
-   * accepted.
+   * Checks whether the token was signed for this cluster. If absent, users declared at higher
+   * levels are not accepted.
    */
   readonly verifySiteToken?: (token: Token, siteKey: string) => boolean;
   readonly driver: { readonly core: Pick<Orchestrator, 'isInformed' | 'state'> };
@@ -41,7 +44,10 @@ export class Authenticator {
     this.#components = components;
   }
 
-  /** `address` is the client's address, given if this call counts as a use of the token. */
+  /**
+   * Resolves a token to its principal. If the client's `address` is given, the call is recorded as
+   * a use of the token.
+   */
   authenticate(tokenText: string, address?: string): Result<Principal, RequestRefusal> {
     const { driver, oidcUserOf } = this.#components;
     if (oidcUserOf && isIdToken(tokenText)) {
@@ -89,8 +95,8 @@ export class Authenticator {
   }
 
   /**
-   * Users from above need a site token, because their own token would also work at the parent
-   * (site-token/reveals-no-token).
+   * Validates a token. Users declared at a higher level must present a site token, because their
+   * own token would also work at the parent (site-token/reveals-no-token).
    */
   #check(token: Token): Result<UserToken | TokenRecord, TokenRefusal> {
     const { clock, verifySiteToken } = this.#components;

@@ -7,7 +7,9 @@ import { limits } from '../../core/base/limits/limits.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type { Clock } from '../../ports/clock.ts';
 
-/** Enough for several TLS handshakes over a slow link. */
+/**
+ * How long a child has to dial back, which is enough for several TLS handshakes over a slow link.
+ */
 const DIAL_BACK_TIMEOUT_MS = 15_000;
 
 interface PendingStream {
@@ -17,7 +19,7 @@ interface PendingStream {
 
 export interface ChildStreamsComponents {
   readonly clock: Clock;
-  /** Ids must not be guessable. */
+  /** Generates a stream id, which must not be guessable. */
   readonly newId: () => string;
   /** Sends the request to the child. */
   readonly request: (child: string, id: string) => void;
@@ -31,7 +33,10 @@ export class ChildStreams {
     this.#components = components;
   }
 
-  /** Rejects with `unavailable` when the child does not dial back. */
+  /**
+   * Asks the child to dial back, and resolves with the stream. Rejects with `unavailable` if the
+   * child does not do so in time.
+   */
   dial(child: string): Promise<Duplex> {
     const { clock, newId, request } = this.#components;
     if (this.#pending.size >= limits.openStreams)

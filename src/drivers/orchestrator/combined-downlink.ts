@@ -16,7 +16,10 @@ export class CombinedDownlink implements Downlink {
     for (const downlink of this.#downlinks) await downlink.open(listener);
   }
 
-  /** Each child is linked with one of the downlinks. The others ignore messages for it. */
+  /**
+   * Sends the message through all downlinks. Only the one to which the child is connected delivers
+   * it.
+   */
   send(child: string, message: DownMessage): void {
     for (const downlink of this.#downlinks) downlink.send(child, message);
   }

@@ -15,7 +15,10 @@ import type { Clock } from '../../ports/clock.ts';
 import type { LogQuery } from '../../ports/runtime.ts';
 import type { OrchestratorDriver } from './orchestrator-driver.ts';
 
-/** While a user follows an instance that has no copy, the state is checked this often. */
+/**
+ * How often to look for a replacement while a user follows the output of an instance that has no
+ * running copy.
+ */
 const NEXT_COPY_POLL_MS = 250;
 
 export interface OutputSource {
@@ -25,7 +28,7 @@ export interface OutputSource {
   readonly id: string;
   /** The path from this child to the node, if the child may no longer know it. */
   readonly node: string | undefined;
-  /** Where a user needs the permission to read logs. */
+  /** The scope in which a user needs permission to read logs. */
   readonly scope: Scope;
 }
 
@@ -52,8 +55,8 @@ export class InstanceOutputs {
   }
 
   /**
-   * `node` is the path to the node of a finished task. `isReadable` is needed because the id may
-   * refer to something of the parent's, which does not exist for a user of this cluster.
+   * Opens the output of an instance or a task. `node` is the path to the node of a finished task.
+   * `isReadable` hides the workloads that the user may not see, such as those of the parent.
    */
   async read(
     id: string,
@@ -82,8 +85,8 @@ export class InstanceOutputs {
   }
 
   /**
-   * A cluster moves and updates the copies of its parent's instance while the parent keeps the same
-   * id, so the output continues with the next copy.
+   * Streams the output of a parent's instance across its successive copies. A cluster replaces the
+   * copy when it moves or updates the instance, while the parent keeps using the same id.
    */
   async *#followCopies(
     first: InstanceRecord,
@@ -96,7 +99,10 @@ export class InstanceOutputs {
       yield* await this.#logsOf(copy.child, copy.id, { ...options, tailLines: undefined });
   }
 
-  /** Resolves when a node has the next copy, or with null if there will be none. */
+  /**
+   * Waits until a node has the copy that replaces `ended`, and returns it. Resolves with null if
+   * there will be none.
+   */
   async #nextCopy(ended: InstanceRecord, signal: AbortSignal): Promise<InstanceRecord | null> {
     const { clock, driver } = this.#components;
     while (!signal.aborted) {
@@ -124,7 +130,10 @@ export class InstanceOutputs {
     return Readable.from(await this.#components.callNode(child, READ_LOGS, input, { signal }));
   }
 
-  /** The node of an instance keeps its last output for a day after it was removed. */
+  /**
+   * Reads the output of a removed instance from its former node, which keeps the last output for a
+   * day.
+   */
   async #removedLogs(
     id: string,
     options: LogQuery,

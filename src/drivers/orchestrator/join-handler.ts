@@ -32,7 +32,7 @@ import {
 import type { Clock } from '../../ports/clock.ts';
 import { checkClocks, parseBody, readCredentials, unwrap } from './join-request.ts';
 
-/** Reads and adds records of the orchestrator. */
+/** Looks up and registers children in the orchestrator's state. */
 export interface ChildRegistry {
   token(request: Pick<AdmissionRequest, 'tokenId' | 'name'>): TokenRecord | undefined;
   child(name: string): ChildRecord | undefined;
@@ -42,7 +42,7 @@ export interface ChildRegistry {
 
 export interface CertificateSigner {
   readonly caPem: string;
-  /** Throws `invalid_request`. */
+  /** Parses a certificate signing request. Throws `invalid_request` if it is invalid. */
   readRequest(csrPem: string): Promise<{ readonly publicKeyFingerprint: string }>;
   signChild(input: {
     readonly csrPem: string;
@@ -56,7 +56,7 @@ export interface JoinHandlerComponents {
   readonly registry: ChildRegistry;
   readonly signer: CertificateSigner;
   readonly clock: Clock;
-  /** sha256, hex. */
+  /** Returns the hex-encoded SHA-256 hash of a secret. */
   readonly hashSecret: (secret: string) => string;
 }
 
@@ -75,7 +75,10 @@ export class JoinHandler {
     this.#init = init;
   }
 
-  /** `body` is not validated yet. Throws a CodedError with the reason for a refusal. */
+  /**
+   * Validates a join request and admits the child. Throws a CodedError with the reason for a
+   * refusal.
+   */
   async join(body: unknown): Promise<JoinResponse> {
     const { registry, signer, clock, hashSecret } = this.#components;
     const {

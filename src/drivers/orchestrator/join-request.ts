@@ -5,7 +5,7 @@ import { CodedError, type ErrorCode } from '../../core/model/errors.ts';
 import { parseToken } from '../../core/model/token.ts';
 import { CLOCK_SKEW_MAX_MS, NO_TOKEN } from '../../core/orchestrator/children/admission.ts';
 
-/** Throws `invalid_request`. */
+/** Parses a request body with `schema`. Throws `invalid_request` if it does not match. */
 export function parseBody<T extends z.core.$ZodType>(schema: T, body: unknown): z.output<T> {
   const parsed = z.safeParse(schema, body);
   if (parsed.success) return parsed.data;

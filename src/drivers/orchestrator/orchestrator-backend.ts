@@ -73,7 +73,7 @@ export interface BackendComponents
   readonly hooks: readonly (OutputHooks & RequestHooks)[];
   readonly dialChild: (child: string) => Promise<Duplex>;
   readonly metrics: (withServices: boolean) => Promise<string>;
-  /** Null if the operator gave no file. */
+  /** The positions of users, or null if the operator did not provide a file with them. */
   readonly positions: UserPositions | null;
   readonly policyModule?: PolicyModule | null;
 }
@@ -338,8 +338,9 @@ export class OrchestratorBackend {
   }
 
   /**
-   * Returns null for the views that only features watch. For example, many runs can finish at
-   * once, so clients wait for individual ones instead.
+   * Converts a changed view into a change for watching clients. Returns null for views that only
+   * features watch, such as runs: many can finish at once, so clients wait for individual ones
+   * instead.
    */
   #changeOf({ kind, name }: ChangedView): ViewChange | null {
     if (kind === 'resource') {

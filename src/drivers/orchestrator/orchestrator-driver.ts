@@ -33,12 +33,15 @@ export interface OrchestratorDriverComponents {
   readonly clock: Clock;
   readonly log: Log;
   readonly downlink: Downlink;
-  /** Null for a root, and for a replica that does not hold the identity: see `setParent`. */
+  /**
+   * The link to the parent. Null for a root, and for a replica that has not received the cluster's
+   * identity yet (see `setParent`).
+   */
   readonly parent: ParentLinkComponents | null;
   readonly logger: Logger;
-  /** The parent asks this orchestrator to dial a stream with this id. */
+  /** Called when the parent asks this orchestrator to dial back a stream with this id. */
   readonly onStreamRequest: (id: string) => void;
-  /** Called after the core has processed the change. */
+  /** Called after the core has processed a change of leadership. */
   readonly onLeadershipChanged?: (leadership: Leadership) => void;
   /** Access to the other replicas, for leadership on demand (ADR 0013). */
   readonly group?: {
@@ -49,14 +52,20 @@ export interface OrchestratorDriverComponents {
      */
     reportToLeader(options: { readonly whileQuiesced: boolean }): void;
   };
-  /** A function, because features are created after the driver that they use. */
+  /**
+   * Returns the features' effect handlers. They are looked up lazily, because features are created
+   * after the driver that they use.
+   */
   readonly effectHandlers?: () => readonly EffectHandler[];
-  /** Needed if the core `hasPolicyModule`. */
+  /** The policy module, which is required if the core's `hasPolicyModule` is set. */
   readonly policyModule?: PolicyModule | null | undefined;
-  /** In a formed cluster: the core vouches for a member whose gossip does not arrive (ADR 0026). */
+  /**
+   * Called in a formed cluster when the core starts or stops vouching for a member that gossip
+   * cannot reach (ADR 0026).
+   */
   readonly onVouched?: (member: string, isAlive: boolean) => void;
   readonly onChildConnected?: (child: string) => void;
-  /** Log entries or a snapshot have been applied to the state. */
+  /** Called after log entries or a snapshot have been applied to the state. */
   readonly onStateChanged?: () => void;
   /** Called when the log has failed permanently and the process should exit. */
   readonly onFailure: (error: Error) => void;
@@ -139,8 +148,8 @@ export class OrchestratorDriver {
   }
 
   /**
-   * Links are open exactly while the core says so (orchestrator/sessions-need-serving). Changes run
-   * one after another.
+   * Opens or closes the links to match what the core requests (orchestrator/sessions-need-serving).
+   * Updates run one at a time.
    */
   #updateLinks(): Promise<void> {
     if (!this.#isUpdatingLinks) this.#linksUpdated = this.#openAndCloseLinks();
@@ -195,13 +204,14 @@ export class OrchestratorDriver {
   }
 
   /**
-   * With leadership on demand: `peers` are the names of the replicas that this one is connected to.
+   * With leadership on demand: tells the core the names of the replicas that this one is connected
+   * to.
    */
   peersConnected(peers: readonly string[]): void {
     this.#take({ type: 'peersConnected', peers });
   }
 
-  /** `voters` are the names of the current voting replicas. */
+  /** Tells the core the names of the current voting replicas. */
   votersChanged(voters: readonly string[]): void {
     this.#take({ type: 'votersChanged', voters });
   }
@@ -251,7 +261,7 @@ export class OrchestratorDriver {
       ...(effectHandlers?.() ?? []).map((handler) => () => handler.close()),
       () => this.#parentLink?.close(),
       () => downlink.close(),
-      // A pending update of the links may have reopened the downlink.
+      // Close the downlink once more after any pending link update, which may have reopened it.
       () => (this.#isUpdatingLinks ? this.#linksUpdated.then(() => downlink.close()) : undefined),
       () => log.close(),
       () => this.#answers.resolveAll(SHUTTING_DOWN),
@@ -343,7 +353,7 @@ export class OrchestratorDriver {
           changes.set(`${effect.kind}/${effect.name}`, effect);
           break;
         case 'happened':
-          // Only system events, because the events of users can quote the output of their programs.
+          // Log only system events, because user events can quote the output of users' programs.
           if (isSystemEvent(effect.event))
             logger[effect.event.level === 'warning' ? 'warn' : 'info'](
               { subject: effect.event.subject },

@@ -16,7 +16,10 @@ import type { OrchestratorDriver } from './orchestrator-driver.ts';
 
 /** What a feature checks on the leader before a request goes to the log. */
 export interface RequestHooks {
-  /** For refusals that depend on more than the replicated state. Also called for dry runs. */
+  /**
+   * Refuses a request for reasons that depend on more than the replicated state. Also called for
+   * dry runs.
+   */
   refuseRequest?(request: ClientRequest): RequestRefusal | null;
   /** Does the I/O that must precede the log entry. Resolves to the request to propose. */
   prepareRequest?(request: ClientRequest): Promise<Result<ClientRequest, RequestRefusal>>;
@@ -29,7 +32,7 @@ export interface RequestCheckerComponents {
   readonly hooks: readonly RequestHooks[];
   /** Whether the rest of the disk reserve must be kept for deletions (ADR 0050). */
   readonly isReserveLow: () => boolean;
-  /** Null while this replica does not hold the key of the voters. */
+  /** Returns the cipher for secrets, or null while this replica does not hold the voters' key. */
   readonly cipher: () => SecretCipher | null;
 }
 
@@ -52,9 +55,13 @@ export class RequestChecker {
     });
   }
 
-  /** Returns null if the request has to go to the log. */
+  /**
+   * Returns the response to a request that needs no log entry, or null if the request has to go to
+   * the log.
+   */
   precheck(request: ClientRequest): Result<RequestOutcome, RequestRefusal> | null {
-    // The requests that create something in a namespace can store a lot of data.
+    // While the disk reserve is low, refuse requests that create something in a namespace, because
+    // they can store a lot of data.
     if (definitionOf(request).createsIn !== null && this.#components.isReserveLow()) {
       const what = 'the orchestrator accepts only deletions until space is freed';
       return refused({ code: 'disk_full', what, details: [] });
@@ -109,7 +116,8 @@ export class RequestChecker {
     child,
   }: RemoveRequest): Result<RequestOutcome, RequestRefusal> | null {
     const { state } = this.#components.driver.core;
-    // One of several replicas can be removed, even the leader: it hands over first.
+    // The local node cannot be removed if it is the only replica. With several replicas, even the
+    // leader can be removed, because it hands over first.
     if (child === this.#localNode && state.replicas.size <= 1)
       return refused({
         code: 'conflict',
@@ -129,7 +137,10 @@ export class RequestChecker {
       : refused({ code: 'invalid_manifest', what: '', details: [...details] });
   }
 
-  /** Rate-limits these requests, because unauthenticated clients cause them with DNS queries. */
+  /**
+   * Rate-limits on-demand starts of services, because unauthenticated clients can trigger them with
+   * DNS queries.
+   */
   #limitStarts(name: string): Result<RequestOutcome, RequestRefusal> | null {
     const { replicas = 0 } = this.#components.driver.core.state.services.get(name) ?? {};
     if (replicas > 0) return ok({ effect: 'unchanged', name });
@@ -141,7 +152,10 @@ export class RequestChecker {
     });
   }
 
-  /** Checked before the proposal, because the log does not contain the state of an instance. */
+  /**
+   * Refuses to live-migrate an instance that is not running. This is checked before the proposal,
+   * because the log does not contain the state of an instance.
+   */
   #checkRunning({ instance, live }: MigrateRequest): Result<RequestOutcome, RequestRefusal> | null {
     const { clock, driver } = this.#components;
     const record = driver.core.state.instances.get(instance);

@@ -31,7 +31,10 @@ const decoder = new TextDecoder();
 export class StepPacer {
   readonly #components: StepPacerComponents;
   readonly #waiting: LogEntry[] = [];
-  /** Not null while the core has an unfinished snapshot. */
+  /**
+   * Cancels the timer for the next part of a snapshot. Null unless the core has an unfinished
+   * snapshot.
+   */
   #cancelPart: (() => void) | null = null;
   #cancelEncoding: (() => void) | null = null;
   #cancelWork: (() => void) | null = null;
@@ -55,7 +58,7 @@ export class StepPacer {
     this.#components.take(input);
   }
 
-  /** Ignores effects of other types. */
+  /** Carries out the effects that concern pacing, and ignores all others. */
   carryOut(effect: OrchestratorEffect): void {
     if (effect.type === 'continueWork') this.#continueWork();
     else if (effect.type === 'continueSnapshot') this.#continueSnapshot();
@@ -83,7 +86,10 @@ export class StepPacer {
     });
   }
 
-  /** Encodes one part at a time. A newer snapshot replaces this one if it is not complete. */
+  /**
+   * Encodes the snapshot one part at a time, and then compacts the log. Any earlier snapshot that
+   * is still in progress is abandoned.
+   */
   #compact(parts: readonly string[], index: number): void {
     const { clock, log, onFailure } = this.#components;
     this.#giveUpSnapshot();
@@ -97,14 +103,20 @@ export class StepPacer {
     encodeNext();
   }
 
-  /** Nothing is lost: the log still has all entries since the previous snapshot. */
+  /**
+   * Abandons the snapshot in progress. This is safe, because the log still has all entries since
+   * the previous snapshot.
+   */
   #giveUpSnapshot(): void {
     this.#cancelPart?.();
     this.#cancelEncoding?.();
     this.#cancelPart = this.#cancelEncoding = null;
   }
 
-  /** `mayWait` is the number of entries that may wait for an unfinished snapshot. */
+  /**
+   * Passes the waiting entries to the core. While a snapshot is unfinished, up to `mayWait` entries
+   * are left waiting.
+   */
   #apply(mayWait: number): void {
     let hasApplied = false;
     while (this.#cancelPart === null || this.#waiting.length > mayWait) {

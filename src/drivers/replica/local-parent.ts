@@ -10,7 +10,7 @@ import type { Membership, Replica, ReplicaId } from '../../core/raft/membership.
 export interface GroupStatus {
   readonly self: ReplicaId;
   readonly leads: boolean;
-  /** Null if the leader is unknown or is this replica. */
+  /** The current leader, or null if it is unknown or is this replica. */
   readonly leader: { readonly id: ReplicaId } | null;
   readonly group: {
     readonly membership: Membership;
@@ -18,7 +18,10 @@ export interface GroupStatus {
   };
 }
 
-/** Null if no suitable replica is known. */
+/**
+ * Returns the replica that should act as the local node's parent, or null if no suitable one is
+ * known.
+ */
 export function parentOfLocalNode(
   leadership: LeadershipMode,
   { self, leads, leader, group }: GroupStatus,

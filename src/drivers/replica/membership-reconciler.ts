@@ -100,7 +100,7 @@ export class MembershipReconciler {
     if (step.type === 'transfer') await this.#handOverTo(step.to);
     else if (!(await this.#mustWait(step.change))) {
       const refusal = await log.changeMembership(step.change);
-      // No event for the address of a single replica, which records it at startup.
+      // Emit no event when a lone replica records its own address, which it does at startup.
       const isNews = !isAlone || step.change.do !== 'setUrl';
       if (refusal === null && isNews)
         onEvent('group membership changed', { change: describe(step.change) });
@@ -145,7 +145,7 @@ export class MembershipReconciler {
     this.#reconcileLater();
   }
 
-  /** Null unless this replica leads. */
+  /** Returns the group's state as the leader sees it, or null if this replica is not the leader. */
   #groupState(): GroupState | null {
     const status = this.#components.log.status;
     if (status?.role !== 'leader') return null;

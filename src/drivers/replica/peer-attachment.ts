@@ -6,7 +6,10 @@ import { limits } from '../../core/base/limits/limits.ts';
 import { type PeerReport, peerReportSchema } from '../../core/model/messages/peer-report.ts';
 import { ORCHESTRATOR_FEATURES } from '../../features/orchestrator.ts';
 
-/** Omits what does not fit. The leader places instances only on children that it knows. */
+/**
+ * Encodes the report in at most `maxBytes`, dropping children that do not fit. The leader places no
+ * instances on children that it has not heard about.
+ */
 export function encodeReport(
   report: PeerReport,
   maxBytes: number = limits.peerAttachmentBytes,
@@ -20,7 +23,7 @@ export function encodeReport(
   }
 }
 
-/** Returns null if the attachment is invalid. */
+/** Decodes the report attached to a vote, or returns null if it is invalid. */
 export function decodeReport(attachment: Uint8Array): PeerReport | null {
   try {
     const parsed = peerReportSchema.safeParse(JSON.parse(new TextDecoder().decode(attachment)));

@@ -13,12 +13,12 @@ interface LogMembership {
 }
 
 export class PeerDirectory {
-  /** The newest membership that a member has announced. */
+  /** The version of the newest membership that a member has announced. */
   #version = 0;
   #members: Membership = [];
 
   peers({ peers, peersVersion }: LogMembership): Membership {
-    // The log has caught up with the announcement.
+    // Discard the announced members once this replica's own log has caught up with them.
     if (this.#version <= peersVersion) this.#members = [];
     return [...peers, ...this.#members.filter(({ id }) => !peers.some((peer) => peer.id === id))];
   }

@@ -24,8 +24,8 @@ export class PeerReporter {
   /** Reports that arrived since this replica was elected. */
   #heldReports: GrantedVote[] = [];
   /**
-   * This replica's children have changed since its last report, and there was no leader to send a
-   * new one to.
+   * Whether this replica's children have changed since its last report while there was no leader to
+   * notify.
    */
   #hasUnsentChange = false;
 
@@ -61,7 +61,10 @@ export class PeerReporter {
     this.#hasUnsentChange = false;
   }
 
-  /** `votedFor` is the vote of this replica in this term. */
+  /**
+   * Sends a report to the new leader, unless it already received a current one with this replica's
+   * vote. `votedFor` is this replica's vote in the current term.
+   */
   leadershipChanged(
     leader: ReplicaId | null,
     votedFor: ReplicaId | null,

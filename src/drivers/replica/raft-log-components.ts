@@ -1,4 +1,4 @@
-/** The parts that the driver of a replica uses. */
+/** The components that a replica's driver depends on. */
 import type { Random } from '../../core/base/prng.ts';
 import type { Membership } from '../../core/raft/membership.ts';
 import type { PeerMessage } from '../../core/raft/messages.ts';

@@ -46,8 +46,8 @@ export class RaftLog implements Log {
   readonly #reporter: PeerReporter;
   #resolveLeading: () => void = () => undefined;
   /**
-   * Numbers reads and, negated, membership changes. Starts at a random value, because responses to
-   * an earlier process may still arrive.
+   * The next id for a read or, negated, for a membership change. It starts at a random value,
+   * because responses to an earlier process may still arrive.
    */
   #nextNumber: number;
   readonly #reads = new PendingReplies<boolean>();
@@ -119,7 +119,8 @@ export class RaftLog implements Log {
     this.#leadership.setTerm(restored.hard.term);
     this.#peers.open();
     if (isOnlyVoter(this.#raft.status.membership, this.#init.id)) {
-      // it elects itself, and has then delivered the whole log (log/snapshot-first)
+      // A sole voter elects itself. Wait for that, because it has then delivered the whole log
+      // (log/snapshot-first).
       this.#isOnlyVoterStarting = true;
       const leads = new Promise<void>((resolve) => {
         this.#resolveLeading = resolve;

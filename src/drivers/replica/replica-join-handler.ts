@@ -30,7 +30,7 @@ import { checkClocks, parseBody, readCredentials, unwrap } from '../orchestrator
 
 export interface ReplicaJoinHandlerComponents<Sealed> {
   readonly clock: Clock;
-  /** sha256, hex. */
+  /** Returns the hex-encoded SHA-256 hash of a secret. */
   readonly hashSecret: (secret: string) => string;
   readonly records: {
     token(request: Pick<AdmissionRequest, 'tokenId' | 'name'>): TokenRecord | undefined;
@@ -39,7 +39,10 @@ export interface ReplicaJoinHandlerComponents<Sealed> {
     submit(request: ClientRequest): Promise<Result<unknown, RequestRefusal>>;
   };
   readonly group: () => Membership;
-  /** Each method throws `unavailable` on a replica that does not have the CA key. */
+  /**
+   * The operations that need the CA key. Each throws `unavailable` on a replica that does not have
+   * it.
+   */
   readonly signer: {
     readRequest(csrPem: string): Promise<{ readonly publicKeyFingerprint: string }>;
     issue(request: {
@@ -70,7 +73,10 @@ export class ReplicaJoinHandler<Sealed> {
     this.#init = init;
   }
 
-  /** `body` is not validated yet. Throws a CodedError with the reason for a refusal. */
+  /**
+   * Validates a join request and admits the replica. Throws a CodedError with the reason for a
+   * refusal.
+   */
   async join(body: unknown): Promise<ReplicaJoinResponse> {
     const { records, signer, clock, hashSecret } = this.#components;
     const request = parseBody(replicaJoinRequestSchema, body);
@@ -106,7 +112,10 @@ export class ReplicaJoinHandler<Sealed> {
     return { ...issued, ...this.#init, group: [...others, { id, name, url, role: 'learner' }] };
   }
 
-  /** Throws `not_a_member`, `unavailable`, `invalid_request`. */
+  /**
+   * Issues new certificates to a replica. Throws `not_a_member`, `unavailable` or
+   * `invalid_request`.
+   */
   async renew(peer: ReplicaPeer, body: unknown): Promise<IssuedCertificates> {
     const { signer, clock } = this.#components;
     const { csrPem, serverNames } = parseBody(replicaRenewRequestSchema, body);
@@ -130,8 +139,8 @@ export class ReplicaJoinHandler<Sealed> {
    * Seals the secrets to the key of the sender. Throws `not_a_member`, `forbidden`, `unavailable`.
    */
   async secrets(peer: ReplicaPeer): Promise<Sealed> {
-    // Sealing comes first, and fails if this voter does not hold the secrets. A former voter
-    // deletes its copy only after it is refused by a voter that does hold them
+    // Seal first, so that a voter without the secrets fails before it can refuse the sender. A
+    // former voter must delete its copy only when it is refused by a voter that does hold them
     // (ReplicaMaintenance).
     const sealed = await this.#components.signer.sealSecretsFor(peer.publicKeyPem);
     const { role } = this.#member(peer);
@@ -151,7 +160,7 @@ export class ReplicaJoinHandler<Sealed> {
     if (!moved.ok) throw new CodedError(moved.error.code, moved.error.what, moved.error.details);
   }
 
-  /** Throws `not_a_member`. */
+  /** Throws `not_a_member` unless the peer is a known replica of this orchestrator. */
   checkMember(peer: ReplicaPeer): void {
     this.#member(peer);
   }

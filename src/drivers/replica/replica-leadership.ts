@@ -47,7 +47,7 @@ export class ReplicaLeadership {
     return this.#leader === this.#self ? null : this.#leader;
   }
 
-  /** Whether this replica is elected, but may not decide yet. */
+  /** Whether this replica has won the election but may not make decisions yet. */
   get isElected(): boolean {
     return this.#leader === this.#self && !this.#leads;
   }
@@ -56,7 +56,7 @@ export class ReplicaLeadership {
     this.#term = term;
   }
 
-  /** Returns whether anything changed. */
+  /** Records Raft's current term and leader, and returns whether anything changed. */
   update(
     term: number,
     leader: ReplicaId | null,
@@ -86,8 +86,8 @@ export class ReplicaLeadership {
   }
 
   /**
-   * Whether this replica leads from now on, although no entry of its term is delivered yet. `index`
-   * is the index of the last delivered entry.
+   * Whether this replica can start leading before an entry of its own term is delivered. `index` is
+   * the index of the last delivered entry.
    */
   canLeadEarly(
     index: number,

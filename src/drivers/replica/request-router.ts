@@ -15,8 +15,8 @@ import type { LeaderAddress, ReplicaId } from '../../core/raft/membership.ts';
 import type { Clock } from '../../ports/clock.ts';
 
 /**
- * Long enough for several elections, including the back-off if several gateways want to lead at
- * once.
+ * How long a request waits for a leader. This allows for several elections, including the back-off
+ * when several gateways campaign at once.
  */
 const LEAD_TIMEOUT_MS = 8_000;
 const ELECTION_TIMEOUT_MS = 1_000;
@@ -28,7 +28,7 @@ const REPORTS_INTERVAL_MS = 1_000;
 export interface RoutedRequest {
   /** Whether the request is served from the state, without a log entry. A dry run is a read. */
   readonly isRead: boolean;
-  /** Whether the request is a read that may be served without a leader. A dry run is not. */
+  /** Whether the request is a read that may be served without a leader. This excludes dry runs. */
   readonly isQuery: boolean;
   /** The node whose usage history is requested, or null for any other request. */
   readonly usageOf: string | null;
@@ -51,7 +51,7 @@ export interface RoutingGroup {
     wantLeadership(): void;
     requestReports(): void;
   };
-  /** Null if the leader is unknown or is this replica. */
+  /** The current leader, or null if it is unknown or is this replica. */
   readonly leader: LeaderAddress | null;
   /** The voters except this replica, the leader first. */
   readonly otherVoters: readonly LeaderAddress[];
@@ -99,7 +99,7 @@ export class RequestRouter {
     });
   }
 
-  /** Call it when the leader, the members or the connections have changed. */
+  /** Must be called when the leader, the members or the connections have changed. */
   groupChanged(): void {
     this.#groupCondition.notifyAll();
   }
@@ -120,16 +120,17 @@ export class RequestRouter {
     const node = this.#leadership === 'on-demand' ? request.usageOf : null;
     if (node !== null) await this.#serveUsage(node, request);
     else if (!core.leads) await this.#routeWithoutLeading(request);
-    // Another replica may have been elected and committed more entries. A write needs no
-    // confirmation, because its commit would fail in that case.
+    // Confirm the leadership before a read, because another replica may have been elected and
+    // committed more entries. A write needs no confirmation, because its commit would fail in that
+    // case.
     else if (!request.isRead || (await group.log.confirmRead())) request.serve();
     else await this.#routeUnconfirmed(request);
   }
 
   /**
-   * With on-demand leadership, each replica keeps the usage history of the nodes connected to it.
-   * For other nodes it only has what their replicas have reported, which must suffice for requests
-   * from the parent.
+   * Serves a request for a node's usage history. With on-demand leadership, each replica keeps the
+   * history of the nodes connected to it. For other nodes it has only what their replicas have
+   * reported, which must suffice for requests from the parent.
    */
   async #serveUsage(node: string, request: RoutedRequest): Promise<void> {
     const { core, group } = this.#components;
@@ -154,15 +155,18 @@ export class RequestRouter {
   }
 
   /**
-   * Requests of the parent are never forwarded: they have no token that another replica could
-   * check.
+   * Forwards the request to another replica. Requests from the parent are refused instead, because
+   * they carry no token that the other replica could check.
    */
   #forward(request: RoutedRequest, to: LeaderAddress): void {
     if (request.isFromParent) request.refuse('not_leading');
     else request.forward(to);
   }
 
-  /** Elections are short, so a request that arrives during one waits for its end. */
+  /**
+   * Holds a request that arrives during an election until the election is over, which normally
+   * takes little time.
+   */
   async #serveAfterElection(request: RoutedRequest): Promise<void> {
     const { group } = this.#components;
     if (group.hasQuorum) await this.#untilLeader(ELECTION_TIMEOUT_MS);

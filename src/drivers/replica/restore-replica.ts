@@ -9,7 +9,8 @@ export interface StoredReplica {
 }
 
 /**
- * If the snapshot cannot be read, closes the storage, as `load` does if an entry cannot be read.
+ * Loads the replica's stored state and snapshot. If the snapshot cannot be read, the storage is
+ * closed, as it is when `load` cannot read an entry.
  */
 export async function restoreReplica(storage: RaftStorage): Promise<StoredReplica> {
   const restored = await storage.load();

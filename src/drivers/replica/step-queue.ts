@@ -35,13 +35,18 @@ export class StepQueue {
     this.#run();
   }
 
-  /** Defers the step, so that no callback runs inside a call of the listener. */
+  /**
+   * Queues an input for a later step, so that the log's listener is never called back from within
+   * its own call.
+   */
   addLater(input: RaftInput): void {
     this.#inputs.push(input);
     this.#runLater();
   }
 
-  /** Returns the reason if the proposal is refused. */
+  /**
+   * Queues a proposal. Returns null if it is accepted, and otherwise the reason for the refusal.
+   */
   propose(proposal: Proposal): string | null {
     const refusal = this.#proposals.offer(proposal);
     if (refusal === null) this.#runLater();

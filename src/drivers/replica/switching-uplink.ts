@@ -11,7 +11,10 @@ export class SwitchingUplink implements Uplink {
   #isOpen = false;
   #listener: UplinkListener | null = null;
 
-  /** A null `next` closes the uplink until the next switch. */
+  /**
+   * Switches to the uplink `next`. If `next` is null, the uplink stays closed until the next
+   * switch.
+   */
   switchTo(next: Uplink | null, reason: string): void {
     const previous = this.#current;
     if (previous === next) return;

@@ -27,8 +27,8 @@ function isSealed({ sealed }: { readonly sealed?: unknown }): boolean {
 }
 
 /**
- * Seals once for each assignment, and once for all instances of a service. If `open` throws, the
- * instances get no sealed values, which their nodes then report.
+ * Reseals the secrets in a message, reusing the result for instances that have the same secrets. If
+ * `open` throws, the affected instances get no sealed values, and their nodes report the error.
  */
 export function resealMessage(
   message: DesiredMessage,

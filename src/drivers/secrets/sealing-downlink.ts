@@ -15,9 +15,12 @@ type Seal = (text: string) => string;
 export interface SealingDownlinkComponents {
   readonly downlink: Downlink;
   readonly logger: Logger;
-  /** Null while this replica does not hold the key of the voters. */
+  /** Returns the cipher for secrets, or null while this replica does not hold the voters' key. */
   readonly cipher: () => (SecretCipher & GossipKeySource) | null;
-  /** Throws if `publicKey` is not the key with which the child has joined. */
+  /**
+   * Creates a function that seals secrets for the child. Throws if `publicKey` is not the key with
+   * which the child joined.
+   */
   readonly createSeal: (child: string, publicKey: string) => Seal;
 }
 
@@ -26,8 +29,8 @@ export class SealingDownlink implements Downlink {
   /** The public keys that the connected children have announced. */
   readonly #publicKeys = new Map<string, string>();
   /**
-   * A seal is created only for a child's first secret, because the computation for a new key is
-   * slow.
+   * The sealing function of each child. It is created when the child first needs a secret, because
+   * setting up a new key is slow.
    */
   readonly #seals = new Map<string, Seal>();
 
@@ -55,7 +58,8 @@ export class SealingDownlink implements Downlink {
       return;
     }
     const own = cipher();
-    // A new voter gets the key soon, and the child receives this message after it reconnects.
+    // Without the key, disconnect the child. A new voter gets the key soon, and the message is sent
+    // again when the child reconnects.
     if (own === null) {
       downlink.disconnect(child);
       return;

@@ -17,7 +17,7 @@ export interface SecretOpenerComponents {
   readonly files: SecretFiles;
 }
 
-/** An assignment, or what is left of it. */
+/** The part of an assignment that holds its sealed secrets. */
 export interface SecretUser {
   readonly spec: Pick<ServiceSpec, 'sealed'>;
 }
@@ -29,7 +29,7 @@ export class SecretOpener {
     this.#components = components;
   }
 
-  /** Returns undefined if the instance has no secrets. */
+  /** Unseals the instance's secrets, or returns undefined if it has none. */
   open({ id, spec: { sealed, variant } }: Assignment): InstanceSecrets | undefined {
     if (sealed === undefined) return undefined;
     const { files: secretFiles } = this.#components;
@@ -48,7 +48,7 @@ export class SecretOpener {
     }
   }
 
-  /** Removes the files of instances that no longer exist. Called after a restart. */
+  /** Removes the secret files of all instances except those listed. Called after a restart. */
   keepFilesOf(instances: readonly string[]): void {
     this.#components.files.keepOnly(new Set(instances));
   }
@@ -69,8 +69,8 @@ export class SecretOpener {
   }
 
   /**
-   * A failure reaches the parent as a refusal, so it assigns the instance again, sealed to the
-   * current key.
+   * Unseals `texts`. A failure is reported to the parent as a refusal, so that the parent assigns
+   * the instance again with secrets sealed to the current key.
    */
   #openTexts(texts: readonly string[]): SecretValues[] {
     try {

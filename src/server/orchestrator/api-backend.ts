@@ -1,4 +1,4 @@
-/** Connects what the API reads and writes with a running replica. */
+/** Implements the API's reads and writes on top of a running replica. */
 
 import type { DiskReserve } from '../../adapters/file-store/disk-reserve.ts';
 import type { UplinkCounters } from '../../adapters/mqtt/payload.ts';
@@ -37,7 +37,7 @@ export interface ApiBackendComponents {
   readonly relay: Pick<Relay, 'counters'>;
   readonly localNode: LocalNode | null;
   readonly published: Pick<PublishedServices, 'uses'>;
-  /** Null if the operator gave no file. */
+  /** The positions of users, or null if the operator supplied no file. */
   readonly positions: UserPositions | null;
   readonly policyModule: PolicyModule | null;
 }
@@ -65,8 +65,8 @@ export function createBackend(
       clock,
       positions,
       policyModule: components.policyModule,
-      // In a group, a replica whose disk is full exits instead, and another one takes over as
-      // leader.
+      // This only applies to a sole voter. If there are other voters, a replica whose disk is full
+      // exits instead, and another one takes over as leader.
       isReserveLow: () => components.reserve.isLow && group.otherVoters.length === 0,
       dialChild: (child) => dialChild(components, child),
       callNode: (child, call, input, options) =>

@@ -36,8 +36,8 @@ export class ClusterEndorsements {
   }
 
   /**
-   * The endorsements from this cluster upwards. Unauthenticated clients can request them, so each
-   * certificate signs only once.
+   * Returns the endorsements from this cluster upwards. This cluster's own is cached per
+   * certificate, because unauthenticated clients can request the list.
    */
   list(): Endorsement[] {
     const { identity } = this.#components.membership;
@@ -58,7 +58,7 @@ export class ClusterEndorsements {
   }
 
   async #refresh(): Promise<void> {
-    // The link with the parent logs its own failures.
+    // Failures are retried without logging, because the parent link already logs them.
     const delayMs = await this.#fetch().then(
       () => REFRESH_MS,
       () => RETRY_MS,

@@ -12,7 +12,10 @@ export interface ChildDialer {
   readonly streams: ChildStreams;
 }
 
-/** With on-demand leadership, the child may be linked to another replica. */
+/**
+ * Opens a stream to a child. With on-demand leadership, the child may be linked to another replica,
+ * in which case the stream goes through that replica.
+ */
 export async function dialChild(
   { core, group, identity, streams }: ChildDialer,
   child: string,

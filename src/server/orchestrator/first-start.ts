@@ -1,6 +1,6 @@
 /**
- * Creates what an orchestrator needs when its first replica leads for the first time: a token for
- * the operator, and the membership of the node in the same process.
+ * Sets up what a new orchestrator needs when it first gains a leader: the operator's token, and the
+ * membership of the node in the same process.
  */
 import { certificateFingerprint } from '../../adapters/tls/fingerprint.ts';
 import { makeToken } from '../../adapters/tls/token-secret.ts';
@@ -37,7 +37,7 @@ export class AdminToken implements Subsystem {
     this.#profile = profile;
   }
 
-  /** Null on a replica that joined an existing group. */
+  /** The token, or null on a replica that joined an existing group. */
   get text(): string | null {
     return this.#text;
   }
@@ -68,7 +68,7 @@ export class AdminToken implements Subsystem {
   }
 }
 
-/** See `admitLocalNode`. */
+/** Registers the node in this process as a child of the orchestrator (see `admitLocalNode`). */
 export function ensureLocalMember(
   { identity, core, driver }: FirstStartComponents,
   name: string,

@@ -35,13 +35,13 @@ export interface HttpRoutingComponents {
   readonly isKnown: (request: IncomingMessage) => boolean;
   /** Whether the request came over a connection that this replica has dialled to its parent. */
   readonly isParent: (request: IncomingMessage) => boolean;
-  /** An exception here is a defect. It fails only the one request. */
+  /** Called for an unexpected exception, which indicates a bug. Only the affected request fails. */
   readonly onDefect: (error: unknown, where: string) => void;
 }
 
 export class HttpRouting {
   readonly #components: HttpRoutingComponents;
-  /** This replica, or the URL of another one. */
+  /** Identifies the current leader: either this replica or the URL of another one. */
   #leader = '';
 
   constructor(components: HttpRoutingComponents) {
@@ -56,7 +56,7 @@ export class HttpRouting {
     });
   }
 
-  /** Call it when the leader, the members or the connections have changed. */
+  /** Must be called when the leader, the members or the connections have changed. */
   groupChanged(): void {
     const { core, group, forwarding, router } = this.#components;
     router.groupChanged();

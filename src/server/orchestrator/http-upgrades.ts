@@ -134,7 +134,10 @@ function replicaOf({ core }: UpgradeComponents, request: IncomingMessage): Repli
   return peer === null || 'refused' in peer ? null : (core.state.replicas.get(peer.id) ?? null);
 }
 
-/** Returns null if this replica may connect the other replica to the child. */
+/**
+ * Checks whether the requesting replica may be connected to the child through this one. Returns the
+ * error code if not, and null otherwise.
+ */
 function refusalOfReplica(
   { core, group }: UpgradeComponents,
   request: IncomingMessage,
@@ -142,8 +145,8 @@ function refusalOfReplica(
 ): ErrorCode | null {
   const peer = replicaPeerOf(request.socket);
   if (peer === null || 'refused' in peer) return 'certificate_refused';
-  // The child treats the other end as its parent, and a learner must not be able to run programs on
-  // it.
+  // Only voters are allowed, because the child trusts the other end as its parent, and a learner
+  // must not be able to run programs on it.
   const isVoter = group.membership.some(({ id, role }) => id === peer.id && role === 'voter');
   if (!isVoter) return 'not_a_member';
   return core.state.children.has(child) && core.viaOf(child) === null ? null : 'not_found';

@@ -19,7 +19,10 @@ export class Logins {
     this.#settings = settings;
   }
 
-  /** Resolves when `userOf` knows the token. Returns null if there is nothing to wait for. */
+  /**
+   * Verifies an ID token, and resolves once `userOf` can return the result. Returns null if OpenID
+   * Connect is off or this is not an ID token.
+   */
   verify(token: string | undefined): Promise<void> | null {
     const settings = this.#settings;
     if (!settings || token === undefined || !isIdToken(token)) return null;

@@ -12,13 +12,16 @@ import type { RelayCounters } from '../../services/connections/node/relay.ts';
 import { addReadingMetrics } from './reading-metrics.ts';
 
 export interface Metrics {
-  /** Prometheus text format. A provider gets it without the metrics about services. */
+  /**
+   * Renders the metrics in the Prometheus text format. `withServices` is false for a provider, who
+   * must not see metrics about services.
+   */
   text(withServices: boolean): Promise<string>;
 }
 
 const OF_SERVICES = /^# HELP tendril_(?:service|instances|published_port)/;
 
-/** Values are computed only when they are read. */
+/** Creates the orchestrator's metrics. Values are only computed when they are scraped. */
 export function createMetrics({
   backend,
   latestReadings,

@@ -127,12 +127,12 @@ export class OrchestratorApi implements Subsystem {
     return this.#api?.acceptsUpgrade(path) ?? false;
   }
 
-  /** See `RequestRouter`. */
+  /** Delegates to the `RequestRouter` method of the same name. */
   async collectReports(): Promise<void> {
     await this.#router?.collectReports();
   }
 
-  /** See `RequestRouter`. */
+  /** Delegates to the `RequestRouter` method of the same name. */
   async ensureLeader(): Promise<void> {
     await this.#router?.ensureLeader();
   }

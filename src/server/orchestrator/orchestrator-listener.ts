@@ -63,7 +63,8 @@ export class OrchestratorListener implements Subsystem {
     if (verified === null) this.#route(request, response);
     else
       verified.then(
-        // A stream for a client that has disconnected would never be closed.
+        // Skip the request if the client has already disconnected, because a stream opened for it
+        // would never be closed.
         () => request.socket.destroyed || this.#route(request, response),
         () => response.destroy(),
       );

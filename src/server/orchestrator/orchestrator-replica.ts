@@ -48,7 +48,10 @@ export interface OrchestratorReplicaComponents {
   /** The positions of users. Null if the operator supplied no file. */
   readonly positions: UserPositions | null;
   readonly policyModule: PolicyModule | null;
-  /** The features are created after the replica. This is not called before it starts. */
+  /**
+   * Returns the features' hooks. This is a function because the features are created after the
+   * replica, and it is not called until the replica starts.
+   */
   readonly hooks: () => readonly ReplicaHooks[];
 }
 

@@ -136,7 +136,7 @@ function coreInitOf(settings: NodeSettings): Partial<OrchestratorInit> {
   return init;
 }
 
-/** Null if the operator gave no file. */
+/** Loads the file that the operator supplied, or returns null if there is none. */
 async function createUserPositions(
   components: Pick<NodeComponents, 'clock' | 'logger'>,
   { userPositions }: Profile,
@@ -146,7 +146,7 @@ async function createUserPositions(
   return new PositionsFile(components, userPositions);
 }
 
-/** Null if the operator gave no file. */
+/** Loads the file that the operator supplied, or returns null if there is none. */
 async function createPolicyModule(
   components: Pick<NodeComponents, 'clock' | 'logger'>,
   { policyModule }: Profile,

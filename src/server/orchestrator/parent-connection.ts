@@ -1,6 +1,7 @@
 /**
- * An orchestrator as a child of its parent. Only voters hold the identity for it, so a replica that
- * becomes a voter gets it while it runs (replica-maintenance.ts). In a root this does nothing.
+ * Manages an orchestrator's connection to its parent, and does nothing in a root. Only voters hold
+ * the identity for this connection, so a replica that is promoted receives it at run time
+ * (replica-maintenance.ts).
  */
 
 import type { Duplex } from 'node:stream';
@@ -40,13 +41,16 @@ export class ParentConnection implements Subsystem {
   #membership: ParentMembership | null = null;
   #endorsements: ClusterEndorsements | null = null;
 
-  /** `name`: the name of the orchestrator. */
+  /** `name` is the orchestrator's name. */
   constructor(components: ParentConnectionComponents, name: string) {
     this.#components = components;
     this.#name = name;
   }
 
-  /** Null without a parent, or while this replica does not hold the identity. */
+  /**
+   * The parent's URL. Null if there is no parent, or while this replica does not hold the identity
+   * for it.
+   */
   get url(): string | null {
     return this.#membership?.parentUrl() ?? null;
   }
@@ -61,7 +65,10 @@ export class ParentConnection implements Subsystem {
     return this.#membership === null && this.#components.core.state.upstream !== null;
   }
 
-  /** Call this again once the identity has been stored. */
+  /**
+   * Connects to the parent if this replica holds the identity for it. Otherwise, call this again
+   * once the identity has been stored.
+   */
   async start(): Promise<void> {
     const { driver, hooks, store } = this.#components;
     const parent = (await readProfile(store))?.parent ?? null;
@@ -85,7 +92,7 @@ export class ParentConnection implements Subsystem {
     await this.#endorsements.start();
   }
 
-  /** Seals the secrets of a message from the parent to the key of the voters. */
+  /** Re-encrypts the secrets in a message from the parent with the voters' shared key. */
   #reseal(message: DesiredMessage, keyPem: string): DesiredMessage | null {
     const { identity, logger } = this.#components;
     const { cipher } = identity;

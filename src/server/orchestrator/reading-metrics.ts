@@ -18,7 +18,9 @@ const METRICS: Readonly<Record<keyof Reading, FigureMetric>> = {
   loadPercent: { name: 'load_ratio', help: 'Load average per core', divisor: 100 },
 };
 
-/** Returns a function that sets the values, before each scrape. */
+/**
+ * Registers the metrics, and returns a function to call before each scrape to update their values.
+ */
 export function addReadingMetrics(registry: Registry): (latest: LatestReadings) => void {
   const figures = Object.keys(METRICS) as (keyof Reading)[];
   const gauges = (['node', 'cluster', 'service'] as const).flatMap((kind) =>

@@ -26,7 +26,7 @@ export class RejectionLog {
     this.#lines = new TokenBucket({ burst: BURST, oneEachMs: 1_000, nowMs: clock.nowMs() });
   }
 
-  /** `subject`: the name of a node or a replica, or an address. */
+  /** Logs a rejection. `subject` is the name of a node or replica, or an address. */
   add(reason: string, subject: string): void {
     if (!this.#lines.take(this.#clock.nowMs())) {
       this.#omitted += 1;

@@ -14,7 +14,7 @@ export class ReplicaEvents extends EventEmitter<{
   peerReported: [replica: string, report: PeerReport];
   /** Log entries or a snapshot have changed the state. */
   stateChanged: [];
-  /** This replica says in gossip whether another member is alive. */
+  /** This replica has declared, through gossip, whether another member is alive. */
   vouched: [member: string, isAlive: boolean];
   /** A child has begun a session with this replica. */
   childConnected: [child: string];

@@ -39,7 +39,7 @@ export interface ReplicaFeatureComponents {
   readonly streams: ChildStreams;
   readonly parent: ParentConnection;
   readonly relay: Relay;
-  /** Has the features that come earlier in the list. */
+  /** Gives access to the features that come earlier in the list. */
   readonly features: Pick<ReplicaFeatures, 'get'>;
 }
 

@@ -1,4 +1,4 @@
-/** Creates the group of replicas: on a log of its own, or on a log in etcd. */
+/** Creates the replica group, backed either by the built-in Raft log or by etcd. */
 
 import type { DiskReserve } from '../../adapters/file-store/disk-reserve.ts';
 import type { Orchestrator } from '../../core/orchestrator/orchestrator.ts';
@@ -26,7 +26,10 @@ export interface GroupComponents {
   readonly prepareVoter: (replica: Replica) => Promise<boolean>;
 }
 
-/** Throws `invalid_request` if a file that the log in etcd needs cannot be read. */
+/**
+ * Creates the replica group. Throws `invalid_request` if a file needed to access etcd cannot be
+ * read.
+ */
 export async function createGroup(
   components: GroupComponents,
   { profile, directory }: { readonly profile: Profile; readonly directory: string },

@@ -13,7 +13,10 @@ import { readText, writeText } from '../documents.ts';
 import type { GroupComponents } from './create-group.ts';
 import type { ReplicatedGroup, ReplicatedLog } from './replicated-group.ts';
 
-/** Contains the id of the log that this replica follows. It must never follow another one. */
+/**
+ * The document that stores the id of the log that this replica follows, so that it never switches
+ * to a different log.
+ */
 const LOG_ID = 'etcd-log';
 
 export interface EtcdGroupInit {
@@ -122,7 +125,7 @@ export class EtcdGroup implements ReplicatedGroup {
     };
   }
 
-  /** The replicas have no links with each other. */
+  /** Does nothing, because replicas that use etcd do not connect to each other. */
   serve(): void {}
 
   desiredChanged(): void {
@@ -133,7 +136,7 @@ export class EtcdGroup implements ReplicatedGroup {
     this.#components.events.emit('groupChanged');
   }
 
-  /** Closing the log gives up the leadership. */
+  /** Nothing needs to be handed over, because closing the log gives up the leadership. */
   handOver(): Promise<void> {
     return Promise.resolve();
   }

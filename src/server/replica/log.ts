@@ -1,4 +1,4 @@
-/** Checks the settings of a log in etcd, and reads the files that they name. */
+/** Validates the settings for an etcd-backed log, and reads the files that they refer to. */
 import { readFile } from 'node:fs/promises';
 import { parseEtcdAddress } from '../../adapters/etcd/address.ts';
 import type { EtcdAccess } from '../../adapters/etcd/gateway.ts';
@@ -7,7 +7,7 @@ import type { LeadershipMode } from '../../core/model/views/replicas.ts';
 import type { LogSettings } from '../up/log-settings.ts';
 import type { Profile } from '../up/profile.ts';
 
-/** Throws `invalid_request` if the log contradicts the other options. */
+/** Throws `invalid_request` if the log settings conflict with the other options. */
 export function checkLog(
   { log, leadership }: { log?: LogSettings | undefined; leadership?: LeadershipMode | undefined },
   isOrchestrator: boolean,
@@ -48,8 +48,8 @@ export function sharedLog({ log }: Profile): { readonly log?: string } {
 }
 
 /**
- * Reads the files at every start, so that new certificates and passwords take effect. Throws
- * `invalid_request`.
+ * Reads the etcd credentials. This happens on every start, so that new certificates and passwords
+ * take effect. Throws `invalid_request`.
  */
 export async function readAccess(settings: LogSettings): Promise<EtcdAccess> {
   const { secure, endpoints } = parseEtcdAddress(settings.address);

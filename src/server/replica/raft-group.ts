@@ -1,6 +1,6 @@
 /**
- * A group of replicas with a log of its own: Raft on LevelDB, links between the replicas, and the
- * reconciler that brings the members to the desired ones.
+ * A replica group that uses the built-in log. It combines Raft on LevelDB, the links between
+ * replicas, and the reconciler that converges the membership on the desired one.
  */
 import type { IncomingMessage } from 'node:http';
 import { join } from 'node:path';
@@ -36,7 +36,7 @@ const QUIET_MS = 1_000;
 export interface RaftGroupInit {
   readonly id: string;
   readonly directory: string;
-  /** Applies until the log contains a membership. */
+  /** The initial membership, used until the log contains one. */
   readonly membership: Membership;
   readonly leadership: GroupView['leadership'];
 }
@@ -207,7 +207,10 @@ export class RaftGroup extends RaftMembers implements ReplicatedGroup {
     );
   }
 
-  /** Null unless this replica leads. */
+  /**
+   * Returns how many entries the given replica is behind, or null if this replica is not the
+   * leader.
+   */
   #entriesBehind(id: ReplicaId): number | null {
     const { status } = this.log;
     if (status?.role !== 'leader') return null;

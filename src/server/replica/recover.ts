@@ -32,8 +32,8 @@ export interface RecoveryPlan {
 }
 
 /**
- * Returns the plan, and carries it out only if `confirmed` is the name of the replica. Throws a
- * CodedError.
+ * Returns the recovery plan, and executes it only if `confirmed` matches the replica's name. Throws
+ * a CodedError.
  */
 export async function recover(
   directory: string,
@@ -88,8 +88,8 @@ export async function recover(
 }
 
 /**
- * Call it before the log is opened, with the data directory locked. If the directory is a copy and
- * this replica is the only one, the log gets a record of the restore (ADR 0058).
+ * Records a restore in the log if the data directory is a copy and this is the only replica (ADR
+ * 0058). Call this with the data directory locked, before the log is opened.
  */
 export async function recoverIfCopied(
   directory: string,
@@ -125,7 +125,7 @@ function membershipIn({ snapshot, entries }: RestoredReplica, profile: Profile):
   return snapshot?.membership ?? groupOf(profile);
 }
 
-/** Appends a membership of this replica alone, and the record of the recovery. */
+/** Appends a membership that contains only this replica, followed by the recovery record. */
 async function removeOthers(
   storage: LevelRaftStorage,
   { hard }: RestoredReplica,

@@ -22,7 +22,7 @@ export class RelayedPorts {
     this.#components = components;
   }
 
-  /** Null if the replica has no port here. */
+  /** Returns the URL of the local port that relays to the replica, or null if there is none. */
   urlOf(id: ReplicaId): string | null {
     const listener = this.#listeners.get(id);
     return listener ? `https://127.0.0.1:${listener.port}` : null;

@@ -41,7 +41,10 @@ const CERTIFICATE = 'replica.pem';
 const NODE_CERTIFICATE = 'node.pem';
 const SECRETS = 'authority.sealed';
 
-/** On disk, `parent` is null: that part has files of its own (membership.ts). */
+/**
+ * On disk, `parent` is always null, because the parent identity is stored in separate files
+ * (membership.ts).
+ */
 const secretsSchema = z.object({ caKeyPem: z.string(), parent: z.nullable(parentIdentitySchema) });
 type Secrets = z.output<typeof secretsSchema>;
 
@@ -120,7 +123,8 @@ export class ReplicaIdentity {
     nowMs: number,
   ): Promise<ReplicaIdentity> {
     const { caPem, caKeyPem } = await makeAuthority(nowMs);
-    // The certificate is written last. Without it, the rest was never used.
+    // Write the certificate last. If it is missing after a crash, the other files are known to be
+    // unused.
     await writeSecrets(store, keyPem, caKeyPem);
     await writeText(store, CA, caPem);
     return new ReplicaIdentity(store, init, { keyPem, caPem, issued: null, caKeyPem });
@@ -130,12 +134,15 @@ export class ReplicaIdentity {
     return this.#caPem;
   }
 
-  /** Null on a learner, and on a new voter until it has fetched the secrets. */
+  /**
+   * The certificate authority. Null on a learner, and on a new voter until it has fetched the
+   * secrets.
+   */
   get authority(): Authority | null {
     return this.#authority;
   }
 
-  /** Throws `unavailable` if this replica does not have the CA key. */
+  /** Like `authority`, but throws `unavailable` if this replica does not have the CA key. */
   get signer(): Authority {
     if (this.#authority) return this.#authority;
     throw new CodedError('unavailable', 'this replica does not have the CA key; only voters do');
@@ -148,7 +155,7 @@ export class ReplicaIdentity {
     return this.#cipher;
   }
 
-  /** For the port and the other replicas. */
+  /** The identity used for the TLS port and for connections to other replicas. */
   get replica(): ChildIdentity {
     return {
       caPem: this.#caPem,
@@ -157,7 +164,7 @@ export class ReplicaIdentity {
     };
   }
 
-  /** For the node in this process. */
+  /** The identity of the node that runs in this process. */
   get node(): ChildIdentity {
     return {
       caPem: this.#caPem,
@@ -170,7 +177,10 @@ export class ReplicaIdentity {
     return publicKeyFingerprint(new X509Certificate(this.#certificates.certificatePem));
   }
 
-  /** Of the node's certificate, which decides when both are renewed. The other may not expire. */
+  /**
+   * The validity period of the node's certificate. It determines when both certificates are
+   * renewed, because the replica's certificate may have no expiry.
+   */
   get validity() {
     return validityOf(this.#certificates.nodeCertificatePem);
   }
@@ -182,14 +192,18 @@ export class ReplicaIdentity {
     };
   }
 
-  /** Without the CA key, `askVoter` requests the new certificates from a voter. */
+  /**
+   * Renews both certificates. If this replica does not have the CA key, it requests them from a
+   * voter through `askVoter`.
+   */
   async renew(
     nowMs: number,
     askVoter?: (request: ReplicaIdentity['request']) => Promise<IssuedCertificates>,
   ): Promise<void> {
     const { id, name, lifetimeMs } = this.#init;
     const { request } = this;
-    // A machine that boots in 1970 with a new address must not sign an expired certificate.
+    // Never sign earlier than the previous certificate. Otherwise, a machine that boots with its
+    // clock at 1970 and a new address would issue itself an expired one.
     const signedAtMs = Math.max(nowMs, this.#issued ? this.validity.issuedAtMs : 0);
     const own = { ...request, id, name, nowMs: signedAtMs, lifetimeMs, holdsAuthority: true };
     const issued = this.#authority
@@ -226,8 +240,8 @@ export class ReplicaIdentity {
   }
 
   /**
-   * For a replica that is no longer a voter. Copies may still exist: see
-   * docs/explanations/security.md.
+   * Deletes the orchestrator's secrets from a replica that is no longer a voter. Copies may still
+   * exist: see docs/explanations/security.md.
    */
   async dropSecrets(): Promise<void> {
     this.#authority = null;
@@ -264,8 +278,9 @@ export async function issueCertificates(
     readonly nowMs: number;
     readonly lifetimeMs: number | undefined;
     /**
-     * The replica's certificate then does not expire, so that clients with any clock accept it
-     * (ADR 0054). A thief of its key has the key of the authority too.
+     * Whether the replica holds the CA key. If so, its certificate never expires, so that clients
+     * accept it whatever their clock says (ADR 0054). Expiry would not help, because the replica's
+     * key also unlocks the CA key.
      */
     readonly holdsAuthority?: boolean;
   },
@@ -291,13 +306,16 @@ export async function issueCertificates(
   };
 }
 
-/** The id of a replica that joins others. A new data directory has a new key, and so a new id. */
+/**
+ * Derives a joining replica's id from its key. A new data directory has a new key, and therefore a
+ * new id.
+ */
 export function replicaIdOf(keyPem: string): string {
   const key = createPublicKey(keyPem).export({ type: 'spki', format: 'der' });
   return createHash('sha256').update(key).digest('hex').slice(0, 16);
 }
 
-/** Creates the key at the first start. */
+/** Reads the replica's private key, generating it on the first start. */
 export async function readReplicaKey(store: Store): Promise<string> {
   const stored = await readText(store, KEY);
   if (stored !== null) return stored;
@@ -306,7 +324,7 @@ export async function readReplicaKey(store: Store): Promise<string> {
   return keyPem;
 }
 
-/** For a replica whose key the others know already. */
+/** Stores an existing private key, for a replica that the others already know by that key. */
 export function writeReplicaKey(store: Store, keyPem: string): Promise<void> {
   return writeText(store, KEY, keyPem);
 }

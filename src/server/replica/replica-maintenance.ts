@@ -57,7 +57,7 @@ export class ReplicaMaintenance implements Subsystem {
   #cancelTimer: () => void = () => undefined;
   #loggedProblem = '';
 
-  /** `id`: the id of this replica. */
+  /** `id` is this replica's id. */
   constructor(
     components: ReplicaMaintenanceComponents,
     id: string,
@@ -123,7 +123,7 @@ export class ReplicaMaintenance implements Subsystem {
     return identity.authority !== null && group.log.status !== null && !group.isVoter;
   }
 
-  /** Whether the log lacks anything that this replica announces. */
+  /** Whether any of the details that this replica announces are missing from the log. */
   #isAnnouncementDue(): boolean {
     const { core, port } = this.#components;
     const record = core.state.replicas.get(this.#id);
@@ -133,7 +133,10 @@ export class ReplicaMaintenance implements Subsystem {
     return record.url !== port.url || record.software !== software || record.protocol !== protocol;
   }
 
-  /** Undefined outside a formed cluster, where operators choose the voters. */
+  /**
+   * Whether this replica has the CA key. Undefined outside a formed cluster, because operators
+   * choose the voters there.
+   */
   #holdsAuthority(): boolean | undefined {
     const { core, identity } = this.#components;
     return managedClusterOf(core.state) ? identity.authority !== null : undefined;
@@ -173,8 +176,9 @@ export class ReplicaMaintenance implements Subsystem {
   }
 
   /**
-   * Guards against deleting the last copy. A voter that holds the secrets refuses them to this
-   * replica, whereas one that lacks them responds with `unavailable`.
+   * Checks that another voter holds the secrets, so that the last copy is never deleted. It works
+   * by requesting them: a voter that has them refuses this replica, while one that lacks them
+   * responds with `unavailable`.
    */
   async #doesAnotherVoterHoldSecrets(): Promise<boolean> {
     for (const voter of this.#components.group.otherVoters) {
@@ -191,7 +195,7 @@ export class ReplicaMaintenance implements Subsystem {
     return false;
   }
 
-  /** Returns the first valid response. */
+  /** Sends the request to the other voters, and returns the first valid response. */
   async #askVoters<T extends z.core.$ZodType>(
     path: string,
     body: unknown,

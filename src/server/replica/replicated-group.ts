@@ -10,7 +10,7 @@ import type { RoutingGroup } from '../../drivers/replica/request-router.ts';
 import type { Log } from '../../ports/log.ts';
 
 export interface ReplicatedLog extends Log {
-  /** Null before the log is open. */
+  /** This replica's role in the group, or null before the log is open. */
   readonly status: { readonly role: string } | null;
   /** The other replicas that this one is connected with. */
   readonly connected: ReadonlySet<ReplicaId>;
@@ -34,8 +34,8 @@ export interface ReplicatedGroup extends RoutingGroup {
   readonly log: ReplicatedLog;
   readonly membership: Membership;
   /**
-   * The URL at which this replica dials another one. The replica's `url` is the one given to
-   * others.
+   * Returns the URL that this replica dials to reach another one. It can differ from that replica's
+   * advertised `url`.
    */
   dialUrl(replica: Pick<Replica, 'id' | 'url'>): string;
   view(): GroupView;

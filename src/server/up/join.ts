@@ -25,7 +25,10 @@ interface JoinTarget {
   readonly token: string | undefined;
 }
 
-/** Returns the parent for the profile. */
+/**
+ * Joins the parent unless the node has already joined, and returns the `parent` field for the
+ * profile.
+ */
 export async function joinParent(
   { store, clock }: JoinComponents,
   { name, orchestrates, parent }: Profile,

@@ -4,7 +4,10 @@ import type { Membership } from '../../core/raft/membership.ts';
 import { ownAddress } from './own-address.ts';
 import type { Profile } from './profile.ts';
 
-/** `HOST:PORT`, `:PORT` or `[::]:PORT`. Throws `invalid_request`, with the name of the flag. */
+/**
+ * Parses `HOST:PORT`, `:PORT` or `[::]:PORT`. Throws `invalid_request` with a message that names
+ * the flag.
+ */
 export function parseListen(text: string, flag = '--listen'): { host: string; port: number } {
   const match = /^(?:\[([0-9a-fA-F:]+)\]|([^:]*)):(\d{1,5})$/.exec(text);
   const port = Number(match?.[3]);
@@ -29,7 +32,7 @@ export function portUrl(profile: Profile, port: number): string {
   return `https://${bracketed}:${port}`;
 }
 
-/** Throws `invalid_request`. */
+/** Parses the replica's public URL. Throws `invalid_request` if it is invalid. */
 export function parsePublicUrl(text: string): string {
   const url = URL.canParse(text) ? new URL(text) : null;
   if (url?.protocol === 'https:' && url.origin === text.replace(/\/$/, '')) return url.origin;

@@ -27,7 +27,10 @@ export interface LogFlags {
   readonly logPasswordFile?: string;
 }
 
-/** Returns undefined without `--log`. Throws `invalid_request`. */
+/**
+ * Parses the `--log` and `--log-*` flags. Returns undefined if `--log` is not set. Throws
+ * `invalid_request`.
+ */
 export function parseLogFlags(flags: LogFlags): LogSettings | undefined {
   const { log: address, logUser: user } = flags;
   const files = {
@@ -65,7 +68,10 @@ export function parseLogFlags(flags: LogFlags): LogSettings | undefined {
   };
 }
 
-/** The log of an orchestrator cannot move. Only its address and credentials can change. */
+/**
+ * Combines the requested log settings with the stored ones. An orchestrator cannot switch to a
+ * different log, so only the address and credentials may change.
+ */
 export function settleLog(
   requested: LogSettings | undefined,
   stored: { readonly isFirstStart: boolean; readonly log: LogSettings | undefined },

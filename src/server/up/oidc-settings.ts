@@ -28,7 +28,10 @@ export function addOidcFlags(command: Command): void {
     .option('--no-oidc-issuer', 'stop accepting OpenID Connect users');
 }
 
-/** Returns undefined if there is no provider. Throws `invalid_request`. */
+/**
+ * Merges the OpenID Connect flags into the stored settings. Returns undefined if no provider is
+ * configured. Throws `invalid_request`.
+ */
 export function settleOidc(
   flags: OidcFlags,
   stored?: StoredOidcSettings,

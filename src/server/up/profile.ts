@@ -16,7 +16,9 @@ export const ISOLATIONS = ['required', 'optional'] as const;
 export type IsolationMode = (typeof ISOLATIONS)[number];
 
 const profileSchema = z.object({
-  /** Marks the instances of this node, as another node may run on the same machine. */
+  /**
+   * Tags this node's instances, to distinguish them from those of other nodes on the same machine.
+   */
   uid: z.string().check(z.regex(/^[0-9a-f]{16}$/)),
   name: nameSchema,
   /** Whether the node is the orchestrator of a cluster or of the root. */
@@ -40,7 +42,7 @@ const profileSchema = z.object({
    */
   formation: z.optional(z.int()),
   orchestratorName: z.optional(nameSchema),
-  /** Only for orchestrators. */
+  /** The leadership mode. Only set for orchestrators. */
   leadership: z.optional(z.enum(LEADERSHIP_MODES)),
   /** The group that a replica has joined. Applies until its own log contains a membership. */
   group: z.optional(
@@ -58,7 +60,10 @@ const profileSchema = z.object({
       ),
     }),
   ),
-  /** Only for an orchestrator with its log outside its data directory. */
+  /**
+   * The settings of an external log. Only set if the orchestrator's log is outside its data
+   * directory.
+   */
   log: z.optional(logSettingsSchema),
   listen: z.string(),
   advertise: z.array(z.string()),
@@ -86,7 +91,7 @@ const profileSchema = z.object({
   load: z.optional(z.object({ cpu: z.number(), memory: z.number() })),
   /** A file from which the load is read, for experiments. */
   loadFrom: z.optional(z.string()),
-  /** Limits in percent that differ from the default. */
+  /** The overload thresholds that override the defaults, in percent. */
   overload: z.optional(z.partialRecord(z.enum(MEASURED_RESOURCES), z.number())),
   /** Devices that the operator has named. */
   devices: z.optional(z.array(z.object({ kind: z.string(), path: z.string() }))),
@@ -103,7 +108,10 @@ export function optional<K extends string, V>(key: K, value: V | undefined): { [
   return (value === undefined ? {} : { [key]: value }) as { [P in K]?: V };
 }
 
-/** An orchestrator is named after its first replica, unless it belongs to a formed cluster. */
+/**
+ * Returns the orchestrator's name, which is that of its first replica unless it belongs to a formed
+ * cluster.
+ */
 export function orchestratorName(profile: Profile): string {
   return profile.group?.name ?? profile.orchestratorName ?? profile.name;
 }

@@ -13,7 +13,10 @@ import { type RunningNode, up } from './up.ts';
 import { addFlags, oneOf, parseFlags, type UpFlags } from './up-flags.ts';
 import { describeContext, describeNode, writeContext } from './up-summary.ts';
 
-/** Long enough for a leader to hand over, and shorter than the 90 s after which systemd kills. */
+/**
+ * The shutdown timeout. It is long enough for a leader to hand over, and shorter than the 90 s
+ * after which systemd kills the process.
+ */
 const STOP_TIMEOUT_MS = 30_000;
 
 export function register(program: Command, shell: Shell): void {
@@ -95,8 +98,8 @@ async function runUp(flags: UpFlags, token: string | undefined, shell: Shell): P
 }
 
 /**
- * A crash is safe at any time, and instances outlive it. `process.exit` alone would wait for a
- * thread that hangs in a disk operation.
+ * Kills the process if shutdown takes too long, which is safe because instances survive a crash.
+ * Uses SIGKILL, because `process.exit` would wait for a thread that is stuck in disk I/O.
  */
 function forceExitLater(shell: Shell): void {
   setTimeout(() => {
@@ -109,7 +112,7 @@ function forceExitLater(shell: Shell): void {
   }, STOP_TIMEOUT_MS).unref();
 }
 
-/** A version on trial must not outlive the launcher that watches it. */
+/** Calls `stop` when the launcher exits, because a version on trial must not run unsupervised. */
 function stopWithLauncher(stop: () => void): void {
   process.once('disconnect', stop);
   process.channel?.unref();
@@ -124,7 +127,10 @@ function createLoggers(flags: UpFlags, shell: Shell): (node: string) => Logger {
       : jsonLogger(level, { node });
 }
 
-/** Returns the name of the context that was written for the CLI, or an empty string. */
+/**
+ * Prints the start-up summary and saves a CLI context. Returns the context's name, or an empty
+ * string if none was saved.
+ */
 async function announce(
   node: RunningNode,
   { saveContext }: UpFlags,

@@ -68,7 +68,7 @@ export interface UpFlags extends LogFlags, DnsFlags, OidcFlags {
   readonly logLevel: string;
 }
 
-/** In the order of the help text. */
+/** Adds the flags to the command, in the order in which they appear in the help text. */
 export function addFlags(command: Command): void {
   addJoinFlags(command.optionsGroup('Start or join:'));
   addPortFlags(command.optionsGroup('Addresses of an orchestrator:'));
@@ -212,7 +212,7 @@ function addOutputFlags(command: Command): void {
     .option('--log-level <LEVEL>', LOG_LEVELS.join(', '), 'info');
 }
 
-/** Throws `invalid_request`. */
+/** Converts the command-line flags into options. Throws `invalid_request` if a flag is invalid. */
 export function parseFlags(
   flags: UpFlags,
 ): Omit<UpOptions, 'directory' | 'token' | 'environmentToken' | 'dockerHost'> {
@@ -264,7 +264,10 @@ function ifGiven<F, T>(flag: F | undefined, parse: (flag: F) => T): T | undefine
   return flag === undefined ? undefined : parse(flag);
 }
 
-/** Later errors repeat the address, and a token must not appear in them. */
+/**
+ * Throws if a token was passed where an address is expected, because later error messages would
+ * print it.
+ */
 function refuseToken(address: string, flag: string): string {
   if (!parseToken(address).ok) return address;
   throw new CodedError(

@@ -41,8 +41,8 @@ export function observeRefusals(
                 'the orchestrator rejects this node, so it gets no work',
               );
             wasRefused = isRefused;
-            // A follower's refusal is not a decision, and the uplink tries the next replica
-            // immediately.
+            // Ignore a refusal from a follower: it is not final, and the uplink immediately tries
+            // the next replica.
             if (!reason.includes('(not_leading)')) answered(isRefused);
             listener.closed(reason, silentMs);
           },

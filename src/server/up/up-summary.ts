@@ -81,7 +81,8 @@ export async function writeContext(
 ): Promise<string> {
   if (api === null || api.token === null) return '';
   const context = { name, server: api.url, token: api.token, caPem: api.caPem };
-  // On the machine of its root, a cluster must not replace the context of the root.
+  // Only a root makes its context current, so that a cluster on the same machine does not displace
+  // it.
   const makeCurrent = firstStart && profile.parent === null;
   try {
     await saveContext(context, { makeCurrent }, { env: shell.env, home: shell.home });

@@ -34,7 +34,7 @@ export interface RunningNode extends Omit<NodeParts, 'stop'> {
   close(): Promise<void>;
 }
 
-/** Releases all resources before it rejects with a CodedError. */
+/** Starts the node. On failure, releases all resources and rejects with a CodedError. */
 export async function up(options: UpOptions, context: UpContext): Promise<RunningNode> {
   const directory = await openDataDirectory(options.directory);
   try {
@@ -84,7 +84,8 @@ export async function up(options: UpOptions, context: UpContext): Promise<Runnin
 }
 
 async function storeChanges(store: Store, profile: Profile): Promise<void> {
-  // A replica that has become a voter meanwhile has stored its parent.
+  // Re-read the parent from disk, because the replica may have stored one in the meantime by
+  // becoming a voter.
   const parent = (await readProfile(store))?.parent ?? profile.parent;
   await writeProfile(store, { ...profile, parent });
 }

@@ -44,7 +44,10 @@ export interface UpOptions extends OidcFlags {
   readonly advertise?: readonly string[] | undefined;
   readonly publicUrl?: string | undefined;
   readonly broker?: string | undefined;
-  /** Only for an orchestrator with its log outside its data directory. */
+  /**
+   * The settings of an external log. Only set if the orchestrator's log is outside its data
+   * directory.
+   */
   readonly log?: LogSettings | undefined;
   /** Only for an orchestrator. Null turns the DNS server off. */
   readonly dns?: Partial<DnsSettings> | null | undefined;
@@ -69,7 +72,10 @@ export interface UpOptions extends OidcFlags {
   readonly dockerHost?: string | undefined;
 }
 
-/** Joins an orchestrator if the options ask for it. `stored` is null at the first start. */
+/**
+ * Applies the options to the stored profile, and joins an orchestrator if they ask for it. `stored`
+ * is null on the first start.
+ */
 export async function updateProfile(
   components: { readonly store: Store; readonly clock: Clock },
   options: UpOptions,
@@ -91,7 +97,8 @@ export async function updateProfile(
     );
   if (!orchestrates && options.oidcIssuer)
     throw new CodedError('invalid_request', '--oidc-issuer is for orchestrators, not for workers');
-  // A module that has broken since the last start must not keep the orchestrator from starting.
+  // Only check a newly specified module. One that has broken since the last start must not prevent
+  // the orchestrator from starting.
   if (options.policyModule && options.policyModule !== stored?.policyModule)
     await (await import('../../services/scheduling/node/policy-module.ts')).checkPolicyModule(
       components,
@@ -141,8 +148,8 @@ function checkOptions(options: UpOptions, stored: Profile | null): void {
       'invalid_request',
       '--join starts a worker and --parent starts a cluster: use only one of them',
     );
-  // A new node would become a root by mistake. An existing node must still start, even with its old
-  // flags.
+  // An unused token is only an error on the first start, when the node would become a root by
+  // mistake. An existing node must still be able to start with its old flags.
   const problem = tokenProblem(options);
   if (problem !== null && stored === null) throw new CodedError('invalid_request', problem);
   const name = options.name ?? stored?.name ?? defaultName();
@@ -243,7 +250,7 @@ async function readToken(file: string, hasJoined: boolean): Promise<string | und
   }
 }
 
-/** The name of the machine, as far as it is valid as a node's name. */
+/** Derives a valid node name from the machine's host name. */
 function defaultName(): string {
   const host = hostname().toLowerCase().split('.', 1)[0] ?? '';
   const name = trimHyphens(host.replace(/[^a-z0-9-]/g, '-')).slice(0, 63);

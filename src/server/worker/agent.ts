@@ -65,8 +65,8 @@ export interface RunningAgent {
 }
 
 /**
- * The directory of a machine's instances, and the uid that marks them. A node of a formed cluster
- * keeps both for its whole life, so its instances keep running when its part changes (ADR 0025).
+ * The directory that holds a machine's instances, and the uid that tags them. A node in a formed
+ * cluster never changes either, so its instances keep running when its role changes (ADR 0025).
  */
 export interface InstanceHome {
   readonly directory: string;
@@ -266,12 +266,17 @@ async function createDriver(
   return driver;
 }
 
-/** The operator's labels override the machine's. */
+/**
+ * Returns the node's labels. Those set by the operator override those detected from the machine.
+ */
 function labelsOf({ labels }: Profile, { gpu, os }: MachineInventory): Labels {
   return withChanges(gpu === null ? { os } : { os, gpu }, labels);
 }
 
-/** Only experiments need this module. */
+/**
+ * Opens the file that supplies the node's load. The module is imported lazily, because only
+ * experiments use it.
+ */
 async function openLoadFile(logger: Logger, path: string): Promise<LoadFile> {
   const { LoadFile } = await import('../../adapters/os-meter/load-file.ts');
   return new LoadFile(logger, path);
@@ -290,12 +295,15 @@ async function openProbe(logger: Logger): Promise<LatencyProbe> {
   return probe;
 }
 
-/** Without duplicates: several runtimes may have the same warning. */
+/** Collects the runtimes' warnings, removing duplicates. */
 export function warningsOf(runtimes: RunningAgent['runtimes']): readonly string[] {
   return [...new Set(runtimes.flatMap(({ warning }) => warning ?? []))];
 }
 
-/** `running`: null while the node is starting. */
+/**
+ * Creates the server for calls from the parent. `running` returns null while the node is still
+ * starting.
+ */
 export function createNodeServer(running: () => RunningAgent | null): NodeServer {
   return new NodeServer({
     handlers: async () => {
@@ -313,7 +321,7 @@ export function createNodeServer(running: () => RunningAgent | null): NodeServer
 
 interface RuntimeComponents {
   readonly clock: Clock;
-  /** Tasks and instances use the same images. */
+  /** Shared by tasks and instances, because they use the same images. */
   readonly images: PulledImages;
 }
 

@@ -46,7 +46,10 @@ export interface LocalNodeComponents extends FirstStartComponents {
 
 export class LocalNode implements Subsystem {
   readonly name: string;
-  /** Replicas use it too: this one directly, and others over a connection that they have made. */
+  /**
+   * The node's call server. This replica calls it directly, and other replicas over connections
+   * that they have opened.
+   */
   readonly server = createNodeServer(() => this.#agent);
   readonly #components: LocalNodeComponents;
   readonly #init: NodeSettings;
@@ -143,7 +146,10 @@ export class LocalNode implements Subsystem {
     this.#uplink.switchTo(this.#remote.uplink, `switched to ${parent.name}`);
   }
 
-  /** The node reaches even its own replica over TLS. */
+  /**
+   * The URL of the replica that serves this node. It is a TLS URL even if that replica is in this
+   * process.
+   */
   get #parentUrl(): string {
     const { host, port } = parseListen(this.#init.profile.listen);
     return this.#remote?.url ?? `https://${isAnyAddress(host) ? '127.0.0.1' : host}:${port}`;
@@ -173,8 +179,8 @@ export class LocalNode implements Subsystem {
 }
 
 /**
- * The host that determines this machine's address: the address facing it is used. Empty if any
- * address will do.
+ * Returns the host used to select this machine's address, which is the one that faces that host.
+ * Empty if any address will do.
  */
 function parentHostOf({ parent, listen }: Profile): string {
   if (parent) return new URL(parent.url).hostname;

@@ -34,7 +34,10 @@ export class NodeLogs {
     this.#components = components;
   }
 
-  /** Throws `not_found` immediately, so that the response can still have that status. */
+  /**
+   * Streams the output of a task or instance. Throws `not_found` synchronously, so that the HTTP
+   * response can still carry that status.
+   */
   read(id: string, query: LogQuery): AsyncIterable<Uint8Array> {
     const { agent, removedOutputs } = this.#components;
     const ofWorkload = agent.workloads?.logs(id, query);
@@ -65,7 +68,10 @@ export class NodeLogs {
   }
 }
 
-/** Returns false for an instance that has never started, which its runtime does not know. */
+/**
+ * Yields the instance's output. Returns false if the instance has never started, and is therefore
+ * unknown to its runtime.
+ */
 async function* readIfStarted(
   logs: AsyncIterable<Uint8Array>,
 ): AsyncGenerator<Uint8Array, boolean> {

@@ -28,7 +28,7 @@ export async function startWorker(
   return { ...worker, stop: () => closeAll([worker.stop, () => membership.close()]) };
 }
 
-/** The caller closes the membership. */
+/** Starts the worker. The caller is responsible for closing the membership. */
 export async function runWorker(
   components: NodeComponents & { readonly membership: ParentMembership },
   settings: NodeSettings,

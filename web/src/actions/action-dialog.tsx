@@ -75,7 +75,7 @@ export function ActionDialog({ verb, subject, action, onClose, children }: Actio
   );
 }
 
-/** For an action without fields. */
+/** A button that opens the confirmation dialog for an action without input fields. */
 export function ActionButton(props: Omit<ActionDialogProps, 'onClose'>) {
   return (
     <DialogButton label={props.verb}>

@@ -12,7 +12,7 @@ export interface Action {
 /** A node of this orchestrator, a cluster, or a node of a cluster. */
 export interface ChosenPlace {
   readonly kind: ChildKind;
-  /** `n2` or `garching/n2`. */
+  /** The name or path of the place, such as `n2` or `garching/n2`. */
   readonly name: string;
 }
 
@@ -37,7 +37,7 @@ export function rollBack(service: string, to: number): Action {
   return onService('rollback', service, ['--to', String(to)], { to });
 }
 
-/** A null `target` means any other node. */
+/** Builds the action that migrates an instance. A null `target` means any other node. */
 export function migrate(instance: string, target: ChosenPlace | null, isLive: boolean): Action {
   const to = target ? ['--to', `${target.kind}/${target.name}`] : [];
   return {
@@ -53,7 +53,7 @@ export function drain(kind: ChildKind, name: string, force = false): Action {
   return { command, path, body: { draining: true, ...(force && { force }) } };
 }
 
-/** Also ends a drain. */
+/** Builds the action that uncordons a node or cluster, which also ends a drain. */
 export function uncordon(kind: ChildKind, name: string): Action {
   const path = `/v1/${kind}s/${encodeURIComponent(name)}/cordon`;
   return { command: [kind, 'uncordon', name], path, body: { cordoned: false } };
@@ -63,15 +63,19 @@ export function cancelRun(id: string): Action {
   return { command: ['task', 'cancel', id], path: `/v1/runs/${encodeURIComponent(id)}/cancel` };
 }
 
-/** `cluster`: the path from the orchestrator that serves the page. */
+/**
+ * Formats the equivalent `tendril` command. `cluster` is the path from the orchestrator that serves
+ * the page.
+ */
 export function commandLine(words: readonly string[], cluster: readonly string[]): string {
   const place = cluster.length > 0 ? ['--cluster', cluster.join('/')] : [];
   return ['tendril', ...place, ...words].map(quoteForShell).join(' ');
 }
 
 /**
- * Names reported by a cluster are untrusted. A terminal interprets a pasted control character even
- * inside quotes, and fish interprets a backslash there.
+ * Makes a word safe to paste into a shell, because names reported by a cluster are untrusted.
+ * Quoting alone is not enough: terminals interpret pasted control characters inside quotes, and
+ * fish interprets backslashes.
  */
 function quoteForShell(word: string): string {
   if (/^[\w@%+=:,./-]+$/.test(word)) return word;

@@ -1,4 +1,7 @@
-/** Opens the dialog for manifests, whose parser and schemas are a large part of the page. */
+/**
+ * The button that opens the manifest dialog. The dialog is loaded on demand, because its parser and
+ * schemas are large.
+ */
 import type { Permission } from '../../../src/core/access/permissions.ts';
 import { namespaceOf } from '../../../src/core/base/namespaces.ts';
 import type { ServiceView } from '../../../src/core/model/views/views.ts';
@@ -8,7 +11,7 @@ import { DialogButton } from './action-dialog.tsx';
 import { LazyDialog } from './lazy-dialog.tsx';
 
 interface ApplyButtonProps {
-  /** The permission for the kind that the view shows. */
+  /** The permission needed to apply the kind of resource that the view shows. */
   readonly needs: Permission;
   /** The service whose manifest prefills the dialog. */
   readonly service?: ServiceView;

@@ -59,7 +59,10 @@ function wordsFor(verb: string, { name }: ManifestText, namespace: string): stri
   return [verb, '-f', name ?? '-', ...(namespace === DEFAULT_NAMESPACE ? [] : ['-n', namespace])];
 }
 
-/** The element that had the focus is gone after each step. */
+/**
+ * Returns a ref whose element is focused whenever `step` changes, because each step removes the
+ * previously focused element.
+ */
 function useFocus<Focused extends HTMLElement>(step?: unknown) {
   const ref = useRef<Focused>(null);
   useLayoutEffect(() => ref.current?.focus(), [step]);

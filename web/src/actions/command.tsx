@@ -7,7 +7,7 @@ import { commandLine } from './actions.ts';
 export function Command({ words }: { readonly words: readonly string[] }) {
   const line = commandLine(words, clusterPath.value);
   const [copied, setCopied] = useState('');
-  // Without permission for the clipboard, a click on the text still selects all of it.
+  // Ignore clipboard errors, because the user can still click on the text to select all of it.
   const copy = () =>
     navigator.clipboard.writeText(line).then(
       () => setCopied(line),

@@ -1,4 +1,6 @@
-/** Follows the output of an instance or a task. It scrolls along until the user scrolls up. */
+/**
+ * Follows the output of an instance or a task, scrolling automatically until the user scrolls up.
+ */
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { logsPath } from '../../../src/core/model/views/log-options.ts';
 import { streamText } from '../api/client.ts';
@@ -16,7 +18,7 @@ interface LogsProps {
   readonly id: string;
   /** For a finished task, the path to its node. */
   readonly node?: string | undefined;
-  /** A stream ends with its process. It is opened again when this value changes. */
+  /** The stream is reopened when this value changes, because it ends when its process exits. */
   readonly revision?: string;
 }
 
@@ -29,10 +31,12 @@ export function Logs({ id, node, revision }: LogsProps) {
   const [{ text, error }, setOutput] = useState<ShownOutput>({ text: '', error: null });
   const path = logsPath(id, { follow: true, tail: TAIL_LINES, node });
   const isVisible = useIsVisible();
-  // A stopping orchestrator may close the stream as if the process had exited.
+  // Track the connection so that the stream is reopened after an outage. A stopping orchestrator
+  // may close it as if the process had exited.
   const isConnected = connectionError.value === null;
   useEffect(() => {
-    // A browser opens only six connections to a host, for all its tabs.
+    // Do not stream in a hidden tab, because a browser allows only six connections per host across
+    // all tabs.
     if (!isVisible || !isConnected) return;
     const stopped = new AbortController();
     void follow(path, stopped.signal, (change) => setOutput((last) => ({ ...last, ...change })));
@@ -58,8 +62,8 @@ export function Logs({ id, node, revision }: LogsProps) {
 }
 
 /**
- * dashboard/reconnect-equals-reload: each stream starts with the stored lines, and replaces the
- * text.
+ * Streams the output into `show`. Each stream starts with the stored lines and replaces the
+ * previous text (dashboard/reconnect-equals-reload).
  */
 async function follow(
   path: string,

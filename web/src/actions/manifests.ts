@@ -42,7 +42,7 @@ export async function readManifestFile(file: File): Promise<ManifestText> {
   return { name: file.name, text: await file.text() };
 }
 
-/** Throws a `RequestError` with the line of each mistake. */
+/** Parses and validates a manifest. Throws a `RequestError` that gives the line of each mistake. */
 export async function parseManifestText(
   { name, text }: ManifestText,
   namespace: string,

@@ -9,7 +9,7 @@ export const SHELL = 'sh';
 
 const INPUT = 0;
 const CONTROL = 3;
-/** A frame has at most 256 KiB. */
+/** Input is sent in chunks of this size, to stay below the frame limit of 256 KiB. */
 const INPUT_BYTES = 64 * 1024;
 
 export interface ShellListener {
@@ -76,8 +76,8 @@ export class ShellSession {
   async #explainClose(): Promise<void> {
     if (this.#phase === 'open') this.#end({ health: 'bad', label: 'Connection lost' });
     if (this.#phase === 'ended') return;
-    // A browser hides why a WebSocket was refused. A plain request is refused for the same reasons,
-    // and otherwise only because it is not a WebSocket.
+    // Browsers do not reveal why a WebSocket was refused, so repeat it as a plain request to get
+    // the error. If nothing else is wrong, that request fails only because it is not a WebSocket.
     const { code, message, hint } = toRequestError(await request(this.#path).catch((e) => e));
     const label =
       code === 'invalid_request'

@@ -85,7 +85,7 @@ function openTerminal(
   const session = new ShellSession(instance, size, { output, changed });
   terminal.onData((text) => session.write(text));
   terminal.onResize(({ rows, cols }) => session.resize({ rows, columns: cols }));
-  // The shell gets Tab and Escape, so the keyboard needs another way out.
+  // Let Shift+Tab move the focus out of the terminal, because Tab and Escape are sent to the shell.
   terminal.attachCustomKeyEventHandler(({ key, shiftKey }) => !(key === 'Tab' && shiftKey));
   terminal.focus();
   const observer = new ResizeObserver(() => fit.fit());

@@ -13,7 +13,7 @@ interface RequestOptions {
   /** Sent as JSON. */
   readonly body?: unknown;
   readonly signal?: AbortSignal;
-  /** The path of a cluster, if it is not the current cluster of the page. */
+  /** The path of the cluster to call. Defaults to the cluster that the page shows. */
   readonly clusters?: readonly string[];
 }
 
@@ -43,7 +43,10 @@ export async function* streamText(
   }
 }
 
-/** A WebSocket has no headers, so the credential is a subprotocol. */
+/**
+ * Opens an authenticated WebSocket. The credential is sent as a subprotocol, because browsers
+ * cannot set WebSocket headers.
+ */
 export function openWebSocket(path: string, clusters = clusterPath.peek()): WebSocket {
   const url = new URL(addressOf(path, clusters), location.href);
   url.protocol = url.protocol.replace('http', 'ws');
@@ -73,13 +76,16 @@ async function send(path: string, options: RequestOptions): Promise<Response> {
   const error = await readError(response);
   if (response.status !== 401 || sent !== credential.peek()) throw error;
   if (path === STATUS_PATH && clusters.length === 0) signOut(error);
-  // The response may come from a cluster or a node, which must not be able to put text on the
-  // sign-in page.
+  // Confirm the refusal with the orchestrator that serves the page. The response may have come from
+  // a cluster or node, which must not be able to put text on the sign-in page.
   else await request(STATUS_PATH, { clusters: [] });
   throw error;
 }
 
-/** Relative to the page, which a reverse proxy may serve below a prefix. */
+/**
+ * Builds the URL for an API path. It is relative to the page, because a reverse proxy may serve the
+ * page under a prefix.
+ */
 function addressOf(path: string, clusters: readonly string[]): string {
   const through = clusters.map((name) => `clusters/${encodeURIComponent(name)}/api/`);
   return path.replace('/v1/', `v1/${through.join('')}`);

@@ -16,7 +16,10 @@ export class RequestError extends Error {
   }
 }
 
-/** Failures that the API has not explained are treated as connection failures. */
+/**
+ * Converts any error to a `RequestError`. Errors that did not come from the API are treated as
+ * connection failures.
+ */
 export function toRequestError(cause: unknown): RequestError {
   if (cause instanceof RequestError) return cause;
   return new RequestError({

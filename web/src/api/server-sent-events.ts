@@ -17,7 +17,8 @@ export class EventParser {
     this.#rest = blocks.pop() ?? '';
     if (this.#rest.length > EVENT_CHARACTERS) throw new Error('an event is too long');
     return blocks.flatMap((block) => {
-      // Not a regular expression: its line ends include U+2028, which JSON does not escape.
+      // Split on `\n` rather than matching with a regular expression, which would treat U+2028 as a
+      // line ending even though JSON does not escape it.
       const lines = block.split('\n');
       const field = (name: string) =>
         lines.find((line) => line.startsWith(name))?.slice(name.length);

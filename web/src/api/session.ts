@@ -18,7 +18,8 @@ export const signInError = signal<RequestError | null>(null);
 export const isProxied = signal(false);
 
 export async function startSession(): Promise<void> {
-  // A new link in the same tab changes only the fragment.
+  // Opening a new sign-in link in the same tab only changes the fragment, and does not reload the
+  // page.
   addEventListener('hashchange', () => void exchangeCode());
   isProxied.value = localStorage.getItem(KEY) !== null;
   credential.value = sessionStorage.getItem(TOKEN) ?? localStorage.getItem(KEY);
@@ -27,8 +28,8 @@ export async function startSession(): Promise<void> {
 
 async function exchangeCode(): Promise<void> {
   const code = new URLSearchParams(location.hash.slice(1)).get('code');
-  // On the TLS port, a link from a third party could otherwise hide the form and the sign-out
-  // button.
+  // Only accept a code over plain HTTP, as served by `tendril dashboard`. On the TLS port, a third
+  // party's link could otherwise hide the sign-in form and the sign-out button.
   if (code === null || location.protocol !== 'http:') return;
   history.replaceState(null, '', '#/');
   isProxied.value = true;
@@ -43,7 +44,8 @@ async function exchangeCode(): Promise<void> {
     localStorage.setItem(KEY, key);
     credential.value = key;
   } catch (error) {
-    // The key of an earlier visit may still be valid.
+    // Show the error but keep the stored key, because a key from an earlier visit may still be
+    // valid.
     signInError.value = toRequestError(error);
   }
 }
@@ -61,7 +63,7 @@ export async function signIn(token: string): Promise<void> {
   }
 }
 
-/** `error` is null if the user asked to sign out. */
+/** Discards the credential. `error` is the reason, or null if the user asked to sign out. */
 export function signOut(error: RequestError | null): void {
   sessionStorage.removeItem(TOKEN);
   signInError.value = error;

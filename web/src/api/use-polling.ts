@@ -47,7 +47,7 @@ export function useAllNodes(everyMs: number): PolledResponse<NodeList> {
   );
 }
 
-/** Returns a function that stops the polling. A hidden tab reads only once. */
+/** Polls `path`, and returns a function that stops the polling. A hidden tab only fetches once. */
 export function poll<T>(
   path: string,
   everyMs: number,

@@ -16,7 +16,7 @@ export interface ChartLook {
 const FONT = '10px Inter, system-ui, sans-serif';
 const POWERS_OF_TWO = Array.from({ length: 60 }, (_, exponent) => 2 ** exponent);
 
-/** Returns the function that removes the chart. */
+/** Draws a chart into `element`, and returns a function that removes it. */
 export function drawChart(element: HTMLElement, series: ChartSeries, look: ChartLook): () => void {
   const { width, height, format, isBinary, onPoint } = look;
   // A canvas cannot read CSS variables, so the colours come from the element's properties.
@@ -54,7 +54,7 @@ export function drawChart(element: HTMLElement, series: ChartSeries, look: Chart
           stroke: accentColor,
           width: 1.5,
           fill: `color-mix(in srgb, ${accentColor} 14%, transparent)`,
-          // A reading without neighbours has no line.
+          // Draw isolated readings as dots, because they are not part of any line.
           points: { show: false, size: 4, fill: accentColor, filter: () => lonely(series.values) },
         },
         { stroke: color, dash: [3, 3], points: { show: false } },

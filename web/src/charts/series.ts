@@ -1,4 +1,4 @@
-/** The readings of the API as the series of a chart. */
+/** Converts the API's readings into chart series. */
 import type { ReadingsView } from '../../../src/core/model/views/readings-view.ts';
 
 export type ReadingField = keyof ReadingsView['series'];
@@ -10,10 +10,13 @@ export interface ChartSeries {
   readonly limits: (number | null)[];
 }
 
-/** A shorter history still fills a chart. */
+/** The minimum number of time steps on a chart. A shorter history is padded to this length. */
 const STEPS_MIN = 10;
 
-/** The last `spanMs` of the readings. If `limit` is null, the field is a percentage. */
+/**
+ * Builds a chart series from the last `spanMs` of the readings. If `limit` is null, the field is a
+ * percentage.
+ */
 export function seriesOf(
   { firstMs, stepMs, series }: ReadingsView,
   [field, limit]: readonly [ReadingField, ReadingField | null],
@@ -29,7 +32,7 @@ export function seriesOf(
   };
 }
 
-/** In the time zone of the browser. */
+/** Formats a timestamp to the minute, in the browser's time zone. */
 export function formatMinute(seconds: number): string {
   return new Date(seconds * 1000).toTimeString().slice(0, 5);
 }

@@ -27,7 +27,7 @@ const HOURS = [1, 6, 24];
 const HOUR_MS = 3_600_000;
 const EVERY_MS = 10_000;
 
-/** `path`: such as `/v1/readings/nodes/n2`. */
+/** Shows the usage charts for the readings at `path`, such as `/v1/readings/nodes/n2`. */
 export function Usage({ path }: { readonly path: string }) {
   const { value, error } = usePolling<ReadingsView>(path, EVERY_MS);
   const [hours, setHours] = useState(1);
@@ -71,7 +71,8 @@ function Chart({ figure: { title, fields, format }, readings, spanMs }: ChartPro
   const series = useMemo(() => seriesOf(readings, fields, spanMs), [readings, fields, spanMs]);
   const [library, setLibrary] = useState<typeof import('./chart.ts') | null>(null);
   useEffect(() => {
-    // The current value is still useful without the chart.
+    // Ignore a failure to load the chart code, because the current value is still useful without
+    // it.
     import('./chart.ts').then(setLibrary).catch(() => undefined);
   }, []);
   useEffect(() => {

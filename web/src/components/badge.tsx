@@ -1,7 +1,7 @@
 /** Health as a shape, a colour and a word, so that colour is never the only sign. */
 import type { HealthCondition, HealthLevel } from '../state/health.ts';
 
-/** Within a square from -6 to 6. */
+/** The SVG shape for each health level, with coordinates from -6 to 6. */
 export const HEALTH_SHAPES: Readonly<Record<HealthLevel, string>> = {
   good: 'M-4.5 0a4.5 4.5 0 1 0 9 0a4.5 4.5 0 1 0-9 0',
   busy: 'M-5 0a5 5 0 1 0 10 0a5 5 0 1 0-10 0M0-3.5a3.5 3.5 0 0 0 0 7z',

@@ -5,7 +5,7 @@ import { useId, useLayoutEffect, useRef } from 'preact/hooks';
 interface DialogProps {
   readonly title: string;
   readonly onClose: () => void;
-  /** For logs, terminals and files. */
+  /** Makes the dialog wide enough for logs, terminals and files. */
   readonly isWide?: boolean;
   readonly children: ComponentChildren;
 }

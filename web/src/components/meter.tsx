@@ -8,7 +8,7 @@ interface MeterProps {
   readonly ratio: number;
   /** Marks a progress bar, for which being full is the goal rather than a warning. */
   readonly isProgress?: boolean;
-  /** Default: the percentage. */
+  /** The text beside the bar. Defaults to the percentage. */
   readonly children?: ComponentChildren;
 }
 

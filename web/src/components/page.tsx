@@ -5,9 +5,9 @@ import { useEffect } from 'preact/hooks';
 
 interface PageProps {
   readonly title: string;
-  /** Beside the title. */
+  /** Shown beside the title. */
   readonly badge?: ComponentChildren;
-  /** Buttons. */
+  /** The view's action buttons. */
   readonly actions?: ComponentChildren;
   readonly children?: ComponentChildren;
 }
@@ -40,12 +40,12 @@ export function Section({ title, actions, children }: Omit<PageProps, 'badge'>) 
   );
 }
 
-/** Side by side on a wide screen. */
+/** Lays out its children side by side on a wide screen. */
 export function Columns({ children }: { readonly children: ComponentChildren }) {
   return <div class="columns">{children}</div>;
 }
 
-/** Facts without a value are left out. */
+/** Shows a list of labelled values, omitting those that are empty. */
 export function Facts({ facts }: { readonly facts: Readonly<Record<string, ComponentChildren>> }) {
   const known = Object.entries(facts).filter(([, value]) => value || value === 0);
   return (

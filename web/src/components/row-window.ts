@@ -3,7 +3,7 @@ import { useState } from 'preact/hooks';
 
 /** Must match `--row` in tokens.css. */
 export const ROW_PX = 34;
-/** More than a list shows at once. */
+/** An upper bound on the number of rows that a list shows at once. */
 const VISIBLE_ROWS = 40;
 /** Rows before and after the visible ones, so that the Tab key finds the next link. */
 const MARGIN_ROWS = 10;

@@ -9,7 +9,7 @@ export interface TableColumn<Row> {
   readonly title: string;
   /** The sort key of a row. The filter searches strings, but not numbers. */
   readonly value: (row: Row) => string | number;
-  /** Default: the value. */
+  /** Renders the cell. Defaults to showing the result of `value`. */
   readonly cell?: (row: Row) => ComponentChildren;
   /** A CSS length, such as `8rem`. Columns without a width share the remaining space. */
   readonly width?: string;
@@ -32,7 +32,7 @@ interface Sorting {
   readonly isDescending: boolean;
 }
 
-/** Shorter tables have no filter. */
+/** The minimum number of rows for which a table shows its filter box. */
 const FILTER_FROM_ROWS = 8;
 
 export function Table<Row>({ label, rows, columns, keyOf, empty }: TableProps<Row>) {
@@ -139,7 +139,7 @@ function Heading<Row>({ column, sorting, setSorting }: HeadingProps<Row>) {
   );
 }
 
-/** A row has to contain each word. */
+/** Returns the rows that contain every word of the filter, ignoring case. */
 function filterRows<Row>(
   rows: readonly Row[],
   columns: readonly TableColumn<Row>[],

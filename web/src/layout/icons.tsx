@@ -1,4 +1,4 @@
-/** Line drawings in a square of 16 units. */
+/** The icons, as line drawings on a 16 by 16 grid. */
 const ICONS = {
   overview: 'M2 2h5v6H2zM9 2h5v3H9zM9 7.5h5V14H9zM2 10.5h5V14H2z',
   nodes: 'M2 2.5h12v4.5H2zM2 9h12v4.5H2zM4.5 4.75h.5M4.5 11.25h.5',

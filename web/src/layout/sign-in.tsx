@@ -1,4 +1,4 @@
-/** Asks for a token, or for a new link of `tendril dashboard`. */
+/** The sign-in page, which asks for a token or for a new link from `tendril dashboard`. */
 import { useState } from 'preact/hooks';
 import { isProxied, signIn, signInError } from '../api/session.ts';
 import { ErrorNotice } from '../components/states.tsx';

@@ -23,7 +23,8 @@ export function gestures(move: (change: (camera: Camera) => Camera) => void) {
         move((camera) => panCamera(camera, { x: event.movementX, y: event.movementY }));
     },
     onWheel(event: TargetedWheelEvent<SVGSVGElement>): void {
-      // The wheel scrolls the page until the user has clicked on the map. A pinch sets ctrlKey.
+      // Let the wheel scroll the page until the user has clicked on the map. Pinch gestures, which
+      // set ctrlKey, always zoom.
       if (!event.ctrlKey && !event.currentTarget.matches(':focus-within')) return;
       event.preventDefault();
       const { left, top, width, height } = event.currentTarget.getBoundingClientRect();

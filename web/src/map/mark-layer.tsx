@@ -18,7 +18,7 @@ interface MarkLayerProps {
 }
 
 const RADIUS_PX = { min: 8, max: 17 };
-/** With more marks on the screen, their names would cover each other. */
+/** Names are hidden if more marks than this are on screen, because they would overlap. */
 const NAMED_MAX = 30;
 
 export function MarkLayer({ placed, camera, size, onZoom }: MarkLayerProps) {

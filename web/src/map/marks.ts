@@ -1,13 +1,13 @@
-/** Things on a map. Marks that are near each other on the screen are drawn as one. */
+/** The marks on a map. Marks that are close together on screen are merged into one. */
 import type { Position } from '../../../src/core/model/spec/service.ts';
 import type { HealthCondition } from '../state/health.ts';
 import type { MapPoint } from './projection.ts';
 
 export interface MapMark extends HealthCondition {
-  /** Such as `garching/n2`. Marks that are drawn as one show the path that they share. */
+  /** The mark's path, such as `garching/n2`. Merged marks show their common path prefix. */
   readonly name: string;
   readonly position: Position;
-  /** In any unit. The area of the mark grows with it. */
+  /** The mark's relative weight, in any unit, which determines its area. */
   readonly weight: number;
   readonly href: string;
 }
@@ -19,7 +19,10 @@ export interface MarkGroup<Mark> extends MapPoint {
 /** The minimum distance between two groups. */
 const APART_PX = 48;
 
-/** Each group is positioned at its first mark. Runs in time linear in the number of marks. */
+/**
+ * Merges marks that are close together on screen, in linear time. Each group is positioned at its
+ * first mark.
+ */
 export function groupMarks<Mark extends MapPoint>(
   marks: readonly Mark[],
   scale: number,

@@ -12,15 +12,20 @@ export interface MapSize {
   readonly height: number;
 }
 
-/** `x` and `y`: the centre in the world. `scale`: the width of the world in pixels. */
+/**
+ * The visible part of the map. `x` and `y` are its centre in world coordinates, and `scale` is the
+ * width of the world in pixels.
+ */
 export interface Camera extends MapPoint {
   readonly scale: number;
 }
 
 const LATITUDE_MAX = 85;
-/** From a world that fits a phone to a street that fills the map. */
+/** The zoom range, from the whole world on a phone screen down to a single street. */
 const SCALE = { min: 256, max: 2 ** 26 };
-/** A single place is shown with its surroundings: the outlines of its country. */
+/**
+ * The zoom level for a single location, which is wide enough to show the outline of its country.
+ */
 const SINGLE_PLACE_SCALE = 8_000;
 const PADDING_PX = 64;
 
@@ -36,7 +41,7 @@ export function toScreen({ x, y }: MapPoint, camera: Camera, size: MapSize): Map
   };
 }
 
-/** Shows all points; without points, the world. */
+/** Returns a camera that shows all points, or the whole world if there are none. */
 export function fitCamera(points: readonly MapPoint[], { width, height }: MapSize): Camera {
   if (points.length === 0) return { x: 0.5, y: 0.4, scale: Math.max(width, SCALE.min) };
   let [left, top, right, bottom] = [1, 1, 0, 0];
@@ -60,7 +65,10 @@ export function panCamera({ x, y, scale }: Camera, by: MapPoint): Camera {
   return { x: clamp(x - by.x / scale, 0, 1), y: clamp(y - by.y / scale, 0, 1), scale };
 }
 
-/** `fixed` is the pixel that stays in place, relative to the centre of the map. */
+/**
+ * Zooms by `factor` around `fixed`, the pixel that stays in place, given relative to the centre of
+ * the map.
+ */
 export function zoomCamera(camera: Camera, factor: number, fixed = { x: 0, y: 0 }): Camera {
   const scale = clamp(camera.scale * factor, SCALE.min, SCALE.max);
   const growth = scale / camera.scale - 1;

@@ -21,7 +21,7 @@ import {
 interface WorldMapProps {
   readonly label: string;
   readonly marks: readonly MapMark[];
-  /** Further positions that the map shows at first, such as those of the overlay. */
+  /** Additional positions to include in the initial view, such as those of the overlay. */
   readonly include?: readonly Position[];
   /** Returns SVG elements, which are drawn below the marks. `locate` returns pixels. */
   readonly overlay?: (locate: (position: Position) => MapPoint) => ComponentChildren;
@@ -76,7 +76,7 @@ export function WorldMap({ label, marks, include, overlay, children }: WorldMapP
 function Land({ camera, size }: { readonly camera: Camera; readonly size: MapSize }) {
   const [outlines, setOutlines] = useState<Outlines | null>(null);
   useEffect(() => {
-    // The marks are still useful without outlines.
+    // Ignore a failure to load the outlines, because the marks are still useful without them.
     import('./outlines.ts').then((loaded) => setOutlines(loaded.outlines)).catch(() => undefined);
   }, []);
   if (outlines === null) return null;

@@ -4,11 +4,11 @@
  */
 
 export interface ViewAddress {
-  /** From the orchestrator that serves the page down to the current cluster. */
+  /** The cluster path from the orchestrator that serves the page down to the current cluster. */
   readonly clusters: readonly string[];
-  /** Empty for the overview. */
+  /** The name of the view, or empty for the overview. */
   readonly view: string;
-  /** Empty for the view's list. */
+  /** The name of the resource shown, or empty for the view's list. */
   readonly name: string;
 }
 
@@ -26,12 +26,18 @@ export function formatAddress({ clusters, view, name }: ViewAddress): string {
   return `#/${[...above, view, encode(name)].filter(Boolean).join('/')}`;
 }
 
-/** A cluster can report a name with a lone surrogate, on which `encodeURIComponent` throws. */
+/**
+ * URL-encodes a name. It must handle lone surrogates, which a cluster can report and on which
+ * `encodeURIComponent` throws.
+ */
 function encode(name: string): string {
   return encodeURIComponent(name.replace(/\p{Cs}/gu, '-'));
 }
 
-/** Names become segments of request paths, where a name of only dots would lead elsewhere. */
+/**
+ * Decodes a name from the address. Names that consist only of dots are replaced with `-`, because
+ * they become segments of request paths and would allow path traversal.
+ */
 function decode(part: string): string {
   try {
     return decodeURIComponent(part).replace(/^\.+$/, '-');

@@ -12,7 +12,7 @@ const TOLERANCE_MS = 1_500;
 
 let offsetMs = 0;
 
-/** Changes once a second. */
+/** The current time on the orchestrator's clock, updated once a second. */
 export const nowMs = signal(Date.now());
 
 export function startClock(): void {

@@ -30,7 +30,10 @@ type ViewsByName = Map<string, unknown>;
 
 /** Changes within this time are drawn together. */
 const DRAW_MS = 100;
-/** The orchestrator sends a heartbeat every 15 s. */
+/**
+ * The watch counts as broken after this long without data. The orchestrator sends a heartbeat every
+ * 15 s.
+ */
 const SILENCE_MS = 40_000;
 const RETRY_MS = { min: 250, max: 4_000 };
 const STATUS_MS = 5_000;
@@ -38,9 +41,9 @@ const EVENTS_MAX = 2_000;
 
 const lists = signal<Partial<Record<WatchedKind, readonly unknown[]>>>({});
 
-/** Whether the state has arrived. It stays when the connection is lost. */
+/** Whether the initial state has arrived. Remains true if the connection is lost later. */
 export const isLoaded = signal(false);
-/** Null while the state is current or loading. */
+/** Why the connection failed, or null while the state is current or loading. */
 export const connectionError = signal<RequestError | null>(null);
 export const status = signal<StatusView | null>(null);
 
@@ -53,7 +56,7 @@ export const services = watched<ServiceView>('service');
 export const instances = watched<InstanceView>('instance');
 /** The nodes and clusters of this orchestrator itself. */
 export const children = watched<ChildView>('child');
-/** Oldest first. */
+/** The orchestrator's events, oldest first. */
 export const events = watched<EventView>('event');
 
 /** The same lists, filtered by the chosen namespace. */
@@ -63,7 +66,7 @@ export const chosen = {
   events: computed(() => events.value.filter((event) => isChosen(scopeOfEvent(event)))),
 };
 
-/** `web-2` comes before `web-10`. */
+/** Compares names in natural order, so that `web-2` comes before `web-10`. */
 export const compareNames = new Intl.Collator('en', { numeric: true }).compare;
 
 export function startLiveState(): void {
@@ -75,11 +78,13 @@ export function startLiveState(): void {
   credential.subscribe(forgetState);
   effect(() => {
     const clusters = clusterPath.value;
-    // The watches of six hidden tabs would take all connections that the browser allows.
+    // Do not watch in a hidden tab, because six such tabs would use up all connections that the
+    // browser allows.
     if (credential.value === null || isHidden.value) return;
     const stopped = new AbortController();
     void keepWatching(clusters, stopped.signal);
-    // An open watch outlives its token. These requests notice that the token has expired.
+    // Poll the status to detect an expired token, because a watch that is already open keeps
+    // running after the token expires.
     const stopPolling = poll<StatusView>('/v1/status', STATUS_MS, ({ value }) => {
       status.value = value;
     });

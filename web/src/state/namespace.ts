@@ -1,4 +1,4 @@
-/** The namespace that lists are limited to. The page of a single thing does not depend on it. */
+/** The namespace by which lists are filtered. Detail pages are not affected. */
 import { computed, signal } from '@preact/signals';
 import type { Scope } from '../../../src/core/access/principal.ts';
 import { DEFAULT_NAMESPACE } from '../../../src/core/base/namespaces.ts';
@@ -6,7 +6,7 @@ import { user } from './user.ts';
 
 const STORED = 'tendril-namespace';
 
-/** Empty for all namespaces that the user may read. */
+/** The selected namespace, or empty for all namespaces that the user may read. */
 export const chosenNamespace = signal(sessionStorage.getItem(STORED) ?? '');
 
 export function chooseNamespace(namespace: string): void {
@@ -14,7 +14,10 @@ export function chooseNamespace(namespace: string): void {
   chosenNamespace.value = namespace;
 }
 
-/** A null `scope` means that the item belongs to the system, which all namespaces depend on. */
+/**
+ * Whether an item passes the namespace filter. A null `scope` marks a system item, which is always
+ * shown because all namespaces depend on it.
+ */
 export function isChosen(scope: Scope | null): boolean {
   return (
     chosenNamespace.value === '' || scope === null || scope.namespace === chosenNamespace.value

@@ -5,7 +5,10 @@ import { formatAddress, parseAddress } from './address.ts';
 export const route = signal(parseAddress(''));
 
 const clustersText = computed(() => JSON.stringify(route.value.clusters));
-/** Changes only when the page goes to another orchestrator. */
+/**
+ * The path of the cluster that the page shows. It only changes when the user navigates to another
+ * orchestrator.
+ */
 export const clusterPath = computed((): readonly string[] => JSON.parse(clustersText.value));
 
 export function startRouter(): void {
@@ -16,18 +19,24 @@ export function startRouter(): void {
   read();
 }
 
-/** `href('services', 'web')`. `below`: clusters below the current cluster. */
+/**
+ * Builds the link to a view, as in `href('services', 'web')`. `below` is a path of clusters
+ * relative to the current one.
+ */
 export function href(view: string, name = '', below: readonly string[] = []): string {
   return formatAddress({ clusters: [...clusterPath.value, ...below], view, name });
 }
 
-/** `path`: such as `n2` or `garching/n2`. The orchestrator of the node shows it. */
+/**
+ * Builds the link to a node's page at the node's own orchestrator. `path` is, for example, `n2` or
+ * `garching/n2`.
+ */
 export function nodeHref(path: string): string {
   const names = path.split('/');
   return href('nodes', names.at(-1), names.slice(0, -1));
 }
 
-/** `path`: such as `garching` or `eu/garching`. */
+/** Builds the link to a cluster from its path, such as `garching` or `eu/garching`. */
 export function clusterHref(path: string): string {
   return href('', '', path.split('/'));
 }

@@ -1,6 +1,6 @@
 /**
- * Who is signed in, and what this user may do at the orchestrator that the page shows. The page
- * only leaves out what would be refused. The API decides.
+ * The signed-in user, and their permissions at the orchestrator that the page shows. The page only
+ * uses these to hide what would be refused, and the API enforces them.
  */
 import { signal } from '@preact/signals';
 import type { Permission } from '../../../src/core/access/permissions.ts';
@@ -8,10 +8,13 @@ import type { Whoami } from '../../../src/core/model/views/whoami.ts';
 import { request } from '../api/client.ts';
 import { toRequestError } from '../api/error.ts';
 
-/** Null if not known yet, or if the cluster's release has no users. */
+/**
+ * The signed-in user. Null if not loaded yet, or if the cluster runs a release that does not
+ * support users.
+ */
 export const user = signal<Whoami | null>(null);
 
-/** Throws a `RequestError`. */
+/** Fetches the signed-in user from the API. Throws a `RequestError`. */
 export function readUser(
   clusters: readonly string[],
   stopped: AbortSignal,
@@ -22,7 +25,10 @@ export function readUser(
   });
 }
 
-/** Without `namespace`, checks for the permission in at least one namespace. */
+/**
+ * Whether the user has the permission in `namespace` or, if that is omitted, in at least one
+ * namespace.
+ */
 export function may(permission: Permission, namespace?: string): boolean {
   return (
     user.value?.grants.some(

@@ -5,10 +5,10 @@ import { Empty, ErrorNotice, Loading } from '../components/states.tsx';
 import { href } from '../state/router.ts';
 
 interface MissingProps {
-  /** Such as `service`. */
+  /** The kind of resource, such as `service`. */
   readonly noun: string;
   readonly name: string;
-  /** The view with the list. */
+  /** The view that lists resources of this kind. */
   readonly view: string;
 }
 
@@ -22,7 +22,10 @@ export function Missing({ noun, name, view }: MissingProps) {
   );
 }
 
-/** `error` is null while the first request is in progress. */
+/**
+ * The placeholder page for a resource that is still loading or failed to load. `error` is null
+ * while the first request is in progress.
+ */
 export function Unanswered({ error, ...props }: MissingProps & { error: RequestError | null }) {
   if (error?.code === 'not_found') return <Missing {...props} />;
   return <Page title={props.name}>{error ? <ErrorNotice error={error} /> : <Loading />}</Page>;

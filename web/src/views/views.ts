@@ -22,9 +22,9 @@ interface DashboardView {
   readonly title: string;
   /** A view without an icon does not appear in the navigation. */
   readonly icon?: IconName;
-  /** At `#/VIEW`. */
+  /** The list page, shown at `#/VIEW`. */
   readonly List: ComponentType;
-  /** At `#/VIEW/NAME`. */
+  /** The detail page, shown at `#/VIEW/NAME`. */
   readonly Detail?: ComponentType<{ readonly name: string }>;
 }
 
@@ -47,7 +47,8 @@ export const VIEWS: ReadonlyMap<string, DashboardView> = new Map<string, Dashboa
 ]);
 
 /**
- * Each listed view needs one of its permissions. The other views show whatever the user may see.
+ * The permissions for each view, of which the user needs at least one. Views that are not listed
+ * show whatever the user may see.
  */
 const NEEDS: ReadonlyMap<string, readonly Permission[]> = new Map([
   ['nodes', ['nodes.read']],

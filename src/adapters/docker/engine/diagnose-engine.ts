@@ -59,7 +59,10 @@ function explainSilence(place: string, cause: unknown, other?: string): EngineDi
   return { finding, advice };
 }
 
-/** Looks where Docker and Podman have their sockets, for this user and for root. */
+/**
+ * Returns an existing engine socket other than `tried`, looking in the default locations of Docker
+ * and Podman for this user and for root.
+ */
 function otherSocket({ XDG_RUNTIME_DIR: own }: Variables, tried: string): string | undefined {
   return [...(own ? [own] : []), '/var/run']
     .flatMap((folder) => [`${folder}/docker.sock`, `${folder}/podman/podman.sock`])

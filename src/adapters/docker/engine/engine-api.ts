@@ -81,7 +81,7 @@ export interface EngineLogQuery {
 
 export type Filters = Readonly<Record<string, readonly string[]>>;
 
-/** Podman refuses to read a log while its last line is half written. */
+/** How many times to try reading a log. Podman refuses while the last line is half written. */
 const LOG_ATTEMPTS = 20;
 /** `ModeSymlink` of Go's package io/fs. */
 const LINK_MODE = 2 ** 27;
@@ -187,7 +187,7 @@ export class EngineApi {
     return reply.status === 409 || found(reply);
   }
 
-  /** The container need not run. Missing folders are created. */
+  /** Copies files into a container, creating missing folders. The container need not be running. */
   async putFiles(container: string, files: readonly TarFile[]): Promise<void> {
     const path = `/containers/${container}/archive`;
     succeeded(await this.#call({ method: 'PUT', path, query: { path: '/' }, body: tarOf(files) }));
@@ -222,9 +222,9 @@ export class EngineApi {
   }
 
   /**
-   * The network of new containers; null if it has no IPv4 addresses. An engine that has made this
-   * network does not name its gateway before its next start (moby issue 26799). The gateway is the
-   * first address of the subnet.
+   * Returns the default bridge network, or null if it has no IPv4 subnet. An engine that has just
+   * created this network does not report its gateway until it restarts (moby issue 26799), so the
+   * subnet's first address is used as a fallback.
    */
   async bridge(): Promise<ContainerBridge | null> {
     const reply = succeeded(await this.#call({ method: 'GET', path: '/networks/bridge' }));
@@ -246,7 +246,9 @@ export class EngineApi {
     );
   }
 
-  /** stdout and stderr, merged. null when there is no such container. */
+  /**
+   * Streams the container's stdout and stderr, merged. Returns null if there is no such container.
+   */
   async containerLogs(
     container: string,
     query: EngineLogQuery,
@@ -317,7 +319,10 @@ export class EngineApi {
   }
 }
 
-/** For a symbolic link, Podman sends the target file, and only this header reveals the link. */
+/**
+ * Whether the file in an archive response is a symbolic link. Podman sends the link's target
+ * instead of the link, so only a response header reveals it.
+ */
 function isLink({ headers }: IncomingMessage): boolean {
   const stat = Buffer.from(String(headers['x-docker-container-path-stat']), 'base64').toString();
   return (parseReply(pathStatSchema, stat).mode & LINK_MODE) !== 0;

@@ -50,7 +50,7 @@ export class EngineImages {
     return new Map(pairs.filter(([name]) => name !== '<none>:<none>'));
   }
 
-  /** Gives the image one more name. */
+  /** Adds `name` as another tag of the image. */
   async tag(image: string, name: string): Promise<void> {
     const { repository: repo, version: tag } = parseImageReference(name);
     const path = `${pathOf(image)}/tag`;

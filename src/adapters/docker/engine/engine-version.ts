@@ -19,8 +19,8 @@ export interface EngineVersion {
 }
 
 /**
- * `answer`: the response to GET /version. Throws `runtime_missing` if both sides have no API
- * version in common.
+ * Chooses the API version from `answer`, the response to GET /version. Throws `runtime_missing` if
+ * the engine and this client have no version in common.
  */
 export function chooseVersion(answer: z.output<typeof versionSchema>): EngineVersion {
   const isPodman = answer.Components?.some((component) => /podman/i.test(component.Name)) ?? false;

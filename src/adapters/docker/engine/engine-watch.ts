@@ -14,7 +14,7 @@ export interface EngineWatchInit {
   readonly filters: Filters;
   readonly onEvent: (event: EngineEvent) => void;
   readonly onOpened: () => Promise<void>;
-  /** Whether a missed event would do harm. */
+  /** Whether the stream has to stay open, because a missed event would matter. */
   readonly isNeeded: () => boolean;
 }
 
@@ -37,7 +37,10 @@ export class EngineWatch {
     this.#init = init;
   }
 
-  /** Resolves once no later event can be missed. Rejects if the engine does not respond. */
+  /**
+   * Opens the event stream if necessary, and resolves once no further event can be missed. Rejects
+   * if the engine does not respond.
+   */
   ensure(): Promise<void> {
     this.#connection ??= this.#connect().catch((error: unknown) => {
       this.#lost();

@@ -9,7 +9,10 @@ const HEADER_BYTES = 8;
 const STDERR = 2;
 const NEWLINE = 0x0a;
 
-/** Buffers no more than a header, so a frame may have any length. */
+/**
+ * Extracts the payload from a stream of log frames. It buffers only the header, so frames may have
+ * any length.
+ */
 export class LogFrames {
   readonly #header = Buffer.alloc(HEADER_BYTES);
   #headerBytes = 0;

@@ -109,7 +109,7 @@ export class Cgroups {
         readFileSync('/proc/self/cgroup', 'utf8'),
       );
     } catch {
-      // A kernel without control groups.
+      // The kernel has no control groups.
     }
     const sites: CgroupRoot[] = [];
     // Try version 2 first. A hybrid system has both versions, and each controller is in only one of

@@ -52,20 +52,21 @@ const LIMIT_PROCESSES = `{ ulimit -p ${limits.instanceProcesses} || ulimit -u ${
 const OOM_SCORE_MAX = 1000;
 
 /**
- * The last shell keeps running and writes the program's exit code to a file, so the code is known
- * even if tendril restarts meanwhile. The program can neither write to this file nor terminate the
- * shell with the signal that tendril uses to stop both.
+ * Shell code that runs the program and writes its exit code to a file, so that the code is known
+ * even if tendril restarts meanwhile. The program does not inherit the file, and the shell survives
+ * the SIGTERM that tendril sends to both of them.
  */
 const RUN_AND_NOTE_EXIT = [
   'exec 4>"$1" 5>&2; shift; trap : TERM;',
-  // Shells print a line about a program that was killed.
+  // Silence the shell's own stderr, because shells print a message when a program is killed.
   `exec 2> /dev/null; (exec "$@" 2>&5 ${NAMESPACE_FD}>&- 4>&- 5>&-);`,
   'set -- $?; echo $1 >&4; exit $1',
 ].join(' ');
 
 /**
- * Without `entrance`, the program runs as tendril's user. `exitFile`: where the program's exit code
- * is written, as a path in the instance's mount namespace.
+ * Builds the chain of commands that starts the program. Without `entrance`, the program runs as
+ * tendril's user. `exitFile` is where its exit code is written, as a path in the instance's mount
+ * namespace.
  */
 export function chainTo(
   { executable, args, workingDir }: Launch,
@@ -106,7 +107,10 @@ function closeFiles(first: number): string {
   return `exec ${low}; ${forHigh(`exec ${able} -c '${forHigh(CLOSE)}' sh "$@"`)}`;
 }
 
-/** Uses no shell variables, because the instance's environment may have one of the same name. */
+/**
+ * Returns shell code that sets oom_score_adj and joins `count` control groups. It uses no shell
+ * variables, because they could collide with the instance's environment.
+ */
 function enterGroups(count: number): string {
   const entering = Array.from(
     { length: count },
@@ -115,7 +119,10 @@ function enterGroups(count: number): string {
   return `{ echo "$1" > /proc/self/oom_score_adj; } 2> /dev/null; ${entering.join('')}shift ${count + 1};`;
 }
 
-/** Renames the variables. The script restores their original names. */
+/**
+ * Gives the environment variables meaningless names, so that they cannot affect the commands that
+ * run as root. The returned script restores the original names.
+ */
 function hide(environment: Readonly<Record<string, string>>): {
   environment: Record<string, string>;
   script: string;
@@ -138,8 +145,8 @@ function hide(environment: Readonly<Record<string, string>>): {
 }
 
 /**
- * Whether a variable keeps its name. This applies to the marks by which tendril finds the process,
- * and to variables that scripts cannot set in some shells.
+ * Whether `hide` leaves a variable's name unchanged. It does so for the marker variables by which
+ * tendril finds the process, and for variables that some shells do not let scripts set.
  */
 function isHarmless(name: string): boolean {
   return name.startsWith('TENDRIL_') || ['EUID', 'PPID', 'UID'].includes(name);

@@ -20,7 +20,10 @@ const LINKS_MAX = 40;
 /** How many characters of a command an error message shows. */
 const SHOWN_LENGTH = 80;
 
-/** `command`: the program and its arguments, as an instance of the service would start them. */
+/**
+ * Resolves `command` (a program and its arguments) to an executable and a working directory, as an
+ * instance of the service would see them.
+ */
 export function findProgram(command: readonly string[], spec: ServiceSpec, runAs: RunAs): Launch {
   const [program, ...args] = command;
   assert(program !== undefined, 'a command without words');
@@ -73,8 +76,8 @@ function checkWorkingDir(workingDir: string, view: FileView): void {
 }
 
 /**
- * Omits generated user ids, because they change with every attempt and the failure reason must stay
- * the same.
+ * Returns the " by USER" part of an error message. It omits generated user ids, because they change
+ * with every attempt and the failure reason must stay the same.
  */
 function byUser(view: FileView | null): string {
   if (!view?.user) return '';
@@ -82,8 +85,8 @@ function byUser(view: FileView | null): string {
 }
 
 /**
- * null when there is no such file, or the path is too long or a loop of links. execvp(3) skips
- * these too.
+ * Returns the file's stats, or `out of reach` if the user cannot traverse the path. Returns null if
+ * the file is missing, or the path is too long or has a link loop; execvp(3) skips these too.
  */
 function lookUp(path: string, view: FileView | null): Stats | 'out of reach' | null {
   try {

@@ -37,7 +37,7 @@ const MOUNT_POINT = '/run/tendril/instances';
 const VOLUMES_POINT = '/run/tendril/volumes';
 const TOOLS = ['mount', 'nsenter', 'setpriv', 'unshare'] as const;
 const TOOL_TIMEOUT_MS = 10_000;
-/** capabilities(7) */
+/** The capability's bit number, from capabilities(7). */
 const CAP_SYS_ADMIN = 21n;
 
 type Tools = Readonly<Record<(typeof TOOLS)[number], string>>;
@@ -100,8 +100,8 @@ interface Namespace {
 export class Isolation {
   readonly #init: IsolationInit;
   /**
-   * Keyed by the identity of the mounted directories. Running instances may still use older
-   * namespaces.
+   * The mount namespaces, keyed by the device and inode numbers of the mounted directories. Older
+   * ones are kept because running instances may still use them.
    */
   readonly #namespaces = new Map<string, Promise<Namespace>>();
 
@@ -109,7 +109,10 @@ export class Isolation {
     this.#init = init;
   }
 
-  /** Rejects with a CodedError when the node cannot run the instance as `spec` asks. */
+  /**
+   * Chooses the instance's user and maps its folders into the mount namespace. Rejects with a
+   * CodedError if the node cannot run the instance as `spec` asks.
+   */
   async runAs(id: string, spec: PlainSpec, folders: InstanceFolders): Promise<RunAs> {
     assert(spec.runtime !== 'container', 'a container at a native runtime');
     const { user: name, isolation } = spec;
@@ -142,8 +145,8 @@ export class Isolation {
   }
 
   /**
-   * The commands that enter the mount namespace and change from root to `user`. `hostsFile`: see
-   * hosts-file.ts.
+   * Returns the commands that enter the mount namespace and switch from root to `user`. `hostsFile`
+   * is the instance's own `/etc/hosts`, if any (see hosts-file.ts).
    */
   async entranceOf(
     user: ServiceUser,
@@ -218,7 +221,10 @@ export class Isolation {
       : [instances, { source: volumes, target: VOLUMES_POINT }];
   }
 
-  /** A mount follows its directory, so a directory that was replaced needs a new namespace. */
+  /**
+   * Returns the mount namespace for the instances, creating it if necessary. A bind mount stays
+   * attached to the original directory, so replacing a directory requires a new namespace.
+   */
   #open(): Promise<Namespace> {
     const key = this.#mounts.map(({ source }) => identifyDirectory(source)).join();
     const opening =
@@ -249,7 +255,10 @@ interface Mount {
   readonly target: string;
 }
 
-/** Creates the directory if it is missing. */
+/**
+ * Returns the directory's device and inode numbers as a key, creating the directory if it is
+ * missing.
+ */
 function identifyDirectory(path: string): string {
   mkdirSync(path, { recursive: true });
   const { dev, ino } = statSync(path, { bigint: true });
@@ -325,7 +334,8 @@ async function findObstacle(): Promise<string | null> {
     closeSync(await openNamespace(findTools(), [{ source: '/', target: '/' }]));
     return null;
   } catch (error) {
-    // These errors occur in some containers. The last message comes from a chroot.
+    // These errors mean that mount namespaces are unavailable here. The first two occur in some
+    // containers, and the last in a chroot.
     if (
       /permission denied|not permitted|change root filesystem propagation/i.test(
         (error as Error).message,
@@ -353,7 +363,10 @@ export async function changeOwner(folder: string, user: ServiceUser | null): Pro
   await chown(folder, uid, gid);
 }
 
-/** Paths are bytes, because the name of a file need not be valid UTF-8. */
+/**
+ * Recursively changes the owner of everything in the folder. Paths are buffers, because file names
+ * need not be valid UTF-8.
+ */
 async function changeOwnerOfEntries(folder: Buffer, uid: number, gid: number): Promise<void> {
   for (const entry of await readdir(folder, { withFileTypes: true, encoding: 'buffer' })) {
     const path = Buffer.concat([folder, Buffer.from('/'), entry.name]);
@@ -386,7 +399,7 @@ function identityFlags(
     `--reuid=${uid}`,
     `--regid=${gid}`,
     groups.length === 0 ? '--clear-groups' : `--groups=${groups.join(',')}`,
-    // Programs with the setuid bit, such as sudo, do not run as root.
+    // Prevents setuid programs, such as sudo, from gaining root.
     '--no-new-privs',
     ...(bindsLowPort ? ['--inh-caps=+net_bind_service', '--ambient-caps=+net_bind_service'] : []),
   ];

@@ -12,8 +12,8 @@ import { sleep } from '../../../async/sleep.ts';
 import type { Clock } from '../../../ports/clock.ts';
 
 /**
- * `sl  local_address rem_address  st tx_queue:rx_queue tr:tm->when retrnsmt  uid`: state 0A is
- * LISTEN (proc(5)).
+ * Matches a listening socket (state 0A) in a /proc TCP table. The columns are `sl  local_address
+ * rem_address  st tx_queue:rx_queue tr:tm->when retrnsmt  uid` (proc(5)).
  */
 const LISTENING =
   /^ *\d+: [0-9A-F]+:([0-9A-F]{4}) [0-9A-F]+:[0-9A-F]{4} 0A [0-9A-F]+:[0-9A-F]+ [0-9A-F]+:[0-9A-F]+ [0-9A-F]+ +(\d+) /gm;

@@ -12,8 +12,8 @@ export interface ProcessStat {
   /** The number of running threads, plus the first thread even if it has exited. */
   readonly threads: number;
   /**
-   * In clock ticks since boot. Process ids are reused, so it takes the id, the boot and the start
-   * time to identify a process.
+   * The process's start time in clock ticks since boot. Pids are reused, so identifying a process
+   * requires its pid, the boot id and this time.
    */
   readonly startTicks: number;
 }
@@ -43,14 +43,14 @@ export function readStat(pid: number): ProcessStat | null {
 }
 
 /**
- * State Z alone is not enough: a process whose first thread has exited is in that state while its
- * other threads still run.
+ * Whether the process has exited. State Z alone is not enough, because a process whose first thread
+ * has exited is in that state while its other threads still run.
  */
 export function isEnded(stat: ProcessStat | null): boolean {
   return stat === null || stat.state === 'X' || (stat.state === 'Z' && stat.threads <= 1);
 }
 
-/** Differs from boot to boot. */
+/** Returns the kernel's boot id, which changes with every boot. */
 export function bootId(): string {
   return readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim();
 }
@@ -62,12 +62,16 @@ export interface MarkedProcess {
   readonly environment: ReadonlyMap<string, string>;
 }
 
-/** A service could fill its environment with megabytes to slow down readers. */
+/**
+ * How much of a process's environment is read. Without a limit, a service could slow tendril down
+ * with megabytes of variables.
+ */
 const ENVIRONMENT_BYTES = 1024 * 1024;
 
 /**
- * Returns the running processes whose environment has all `marks`, or that belong to `session`. Any
- * process can set such marks, so `believes` decides which users' marks to trust.
+ * Returns the running processes whose environment contains all variables in `marks`, or that belong
+ * to `session`. Any process can set those variables, so `believes` decides which users' processes
+ * to trust.
  */
 export function findProcesses(
   marks: Readonly<Record<string, string>>,
@@ -122,7 +126,10 @@ export function processesOf(uids: ReadonlySet<number>): number[] {
     .filter((pid) => Number.isInteger(pid) && uids.has(userOf(pid)) && !isEnded(readStat(pid)));
 }
 
-/** Does not use the owner of /proc/PID, which is root for a process that is not dumpable. */
+/**
+ * Returns the real user id of a process, or -1 if it has exited. The owner of /proc/PID cannot be
+ * used, because it is root for a process that is not dumpable.
+ */
 function userOf(pid: number): number {
   return Number(/^Uid:\t(\d+)/m.exec(readOrNull(`/proc/${pid}/status`) ?? '')?.[1] ?? -1);
 }

@@ -10,7 +10,10 @@ import { type InstanceRun, isAlive, isTrusted, membersOf, type ProcessScope } fr
 import { cgroupMembers, removeCgroups } from './cgroup.ts';
 import { findProcesses, processesOf, signalProcess } from './proc.ts';
 
-/** How often a process that is being stopped is checked, after the first checks. */
+/**
+ * The longest interval between checks of whether a stopping process has exited. The first checks
+ * come sooner.
+ */
 const END_CHECK_MS = 20;
 /**
  * How long the kernel may take to remove a killed process. A process that is blocked on a device

@@ -17,7 +17,10 @@ export interface ProcessTree {
 }
 
 const PAUSE_MS = 10;
-/** A process that is blocked on a device may never exit. */
+/**
+ * How many times to try killing the tree. The number is limited because a process that is blocked
+ * on a device may never exit.
+ */
 const ATTEMPTS = 100;
 
 export async function endProcesses(clock: Clock, pid: number): Promise<void> {
@@ -31,7 +34,10 @@ export async function endProcessTree(clock: Clock, tree: ProcessTree): Promise<v
     await sleep(clock, PAUSE_MS);
 }
 
-/** Returns true if no process was left. A process may fork while it is being killed. */
+/**
+ * Sends SIGKILL to every process in the tree, and returns true if there were none. Call it until it
+ * does, because a process may fork while it is being killed.
+ */
 export function killProcessTree(tree: ProcessTree): boolean {
   const { pid, startTicks, cgroup } = tree;
   const present = readStat(pid);
@@ -44,7 +50,8 @@ export function killProcessTree(tree: ProcessTree): boolean {
 
 function descendantsOf({ pid: session, startTicks }: ProcessTree): ReadonlySet<number> {
   const present = readStat(session);
-  // The kernel reuses the id only when no member of the session is left.
+  // If the pid now belongs to another process, the session is empty: the kernel does not reuse the
+  // id while any member is left.
   if (present !== null && present.startTicks !== startTicks) return new Set();
   const members = new Set([session]);
   const children = new Map<number, number[]>();

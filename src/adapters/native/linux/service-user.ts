@@ -36,7 +36,10 @@ export interface IdRange {
   readonly count: number;
 }
 
-/** The second range is for containers that have only ids up to 65,535. */
+/**
+ * The ranges from which user ids are generated. The second is for containers that only have ids up
+ * to 65,535.
+ */
 const RANGES: readonly IdRange[] = [
   { first: 0x7800_0000, count: 2 ** 26 },
   { first: 60_578, count: 606 },
@@ -51,8 +54,8 @@ export function idRange(): IdRange | null {
 }
 
 /**
- * user_namespaces(7): each line has the first id inside the namespace, the first id outside, and
- * the number of ids.
+ * Returns the first id range that `uidMap` covers, or null. Each line of the map has the first id
+ * inside the namespace, the first id outside, and the number of ids (user_namespaces(7)).
  */
 export function chooseRange(uidMap: string): IdRange | null {
   const mapped = uidMap.split('\n').map((line) => line.trim().split(/\s+/).map(Number));
@@ -137,7 +140,10 @@ export function namedUser(
   };
 }
 
-/** A link and its target are created in one atomic step. */
+/**
+ * Claims `uid` by creating a symbolic link to the owner's name, which is atomic. Returns false if
+ * another owner holds the id.
+ */
 function claim(uid: number, owner: string): boolean {
   try {
     symlinkSync(owner, join(CLAIMS, String(uid)));

@@ -34,7 +34,10 @@ export async function startInTerminal(
   let device: string | undefined;
   let wanted: TerminalSize | undefined;
   let resizing = Promise.resolve();
-  /** Of the sizes that arrive while `stty` runs, only the last is applied. */
+  /**
+   * Resizes the terminal. If several sizes arrive while `stty` is running, only the last is
+   * applied.
+   */
   const resize = (size = wanted): void => {
     wanted = size;
     resizing = resizing

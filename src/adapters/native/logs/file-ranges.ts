@@ -36,8 +36,8 @@ export async function readRange(
 }
 
 /**
- * Synchronous, because for the output of a short task the thread pool costs ten times as much as
- * the read.
+ * Reads up to `length` bytes at `position`. The read is synchronous, because for the output of a
+ * short task the thread pool costs ten times as much as the read itself.
  */
 function readPage(path: string, position: number, length: number): Uint8Array {
   let file: number;
@@ -55,8 +55,8 @@ function readPage(path: string, position: number, length: number): Uint8Array {
 }
 
 /**
- * Synchronous, so that the instance writes as little as possible before the file is emptied.
- * Returns the new end.
+ * Copies what was appended since the last copy, and returns the new end position. It is
+ * synchronous, so that the instance writes as little as possible before the file is truncated.
  */
 export function copyRest(source: number, target: number, { from, end }: CopyProgress): number {
   const buffer = Buffer.allocUnsafe(CHUNK_BYTES);

@@ -37,11 +37,11 @@ import type { LogIndex, Timestamper } from './log-index.ts';
 export const LOG_FILE = 'output.log';
 
 /**
- * How much of a flood of output is kept. Copying more takes so long that the disk could fill
- * meanwhile.
+ * How much output is kept when an instance floods its log (see `FLOOD_FACTOR`). Copying more takes
+ * so long that the disk could fill meanwhile.
  */
 const FLOOD_KEPT_BYTES = 256 * 1024;
-/** A burst is a flood when the file is larger than this many times its limit. */
+/** A burst of output counts as a flood once the file exceeds its size limit by this factor. */
 const FLOOD_FACTOR = 8;
 /**
  * If checks are further apart than this, they cannot tell whether the instance writes continuously.
@@ -49,9 +49,9 @@ const FLOOD_FACTOR = 8;
 const CONTINUOUS_MS = 40;
 const NEWLINE = 0x0a;
 
-/** The delay between checks of new or fast-growing output ... */
+/** The delay between checks of new or fast-growing output. */
 export const LOG_CHECK_MIN_MS = 20;
-/** ... and of slowly growing output. */
+/** The delay between checks of slowly growing output. */
 const LOG_CHECK_MAX_MS = 1_000;
 
 /**
@@ -65,8 +65,8 @@ export function nextCheckMs(sinceMs: number, grownBytes: number, maxBytes: numbe
 }
 
 /**
- * Non-blocking, because a program that runs as tendril's user could hold a lease on its output
- * (fcntl(2)).
+ * The flags for opening the output file. The open is non-blocking, because a program that runs as
+ * tendril's user could hold a lease on the file (fcntl(2)).
  */
 const APPEND = constants.O_WRONLY | constants.O_APPEND | constants.O_CREAT | constants.O_NONBLOCK;
 
@@ -79,7 +79,10 @@ export class LogFile {
   #start: number;
   /** The end of the output at the last check. */
   #checkedTo: number;
-  /** Null until there is output, so that a node without any does not load the module. */
+  /**
+   * The timestamp index. Null until there is output, so that a node without any does not load the
+   * module.
+   */
   #index: LogIndex | null = null;
   #indexedTo = 0;
   readonly #queue = new SerialQueue();
@@ -115,7 +118,8 @@ export class LogFile {
     this.#checkedTo = this.#start + size;
     const isContinuous = sinceMs <= CONTINUOUS_MS && grownBytes > FLOOD_KEPT_BYTES;
     const isFlood = isContinuous && size > FLOOD_FACTOR * this.#maxBytes;
-    // The last lines of a burst matter most, and a rotation during the burst could lose them.
+    // Postpone rotation during a burst, unless it is a flood, because rotating could lose the
+    // burst's last lines, which matter most.
     const isRotated = size > this.#maxBytes && (isFlood || !isContinuous);
     if (isRotated) await this.#queue.run(() => this.#rotate(isFlood));
     if (isRotated || this.#checkedTo !== this.#indexedTo) await this.#withIndex(() => undefined);
@@ -185,8 +189,8 @@ export class LogFile {
     const start = await this.#positionOfTail(tailLines, end);
     const since = sinceMs ? await this.#withIndex((index) => index.positionAt(sinceMs)) : 0;
     if (since <= start) return { start, end };
-    // A program that buffers its output writes partial lines, in which case the whole line counts
-    // as new.
+    // `since` can fall in the middle of a line if the program buffers its output, so move back to
+    // the start of that line.
     return { start: since < end ? await this.#positionOfTail(1, since + 1) : end, end };
   }
 
@@ -195,7 +199,7 @@ export class LogFile {
     return new Timestamper((position) => this.#withIndex((index) => index.marksFrom(position)));
   }
 
-  /** Brings the index up to date, and uses it before anything else changes it. */
+  /** Brings the index up to date and calls `use` with it, before anything else can change it. */
   #withIndex<T>(use: (index: LogIndex) => T | Promise<T>): Promise<T> {
     return this.#queue.run(async () => {
       this.#index ??= await (await import('./log-index.ts')).LogIndex.open(this.#directory);
@@ -225,7 +229,8 @@ export class LogFile {
   }
 
   /**
-   * Returns null if the system has run out of watches, in which case only `check` wakes the reader.
+   * Watches the output for changes. Returns null if the system has run out of watches, in which
+   * case only `check` wakes the reader.
    */
   #watch(changed: () => void): FSWatcher | null {
     closeSync(this.openForAppend());
@@ -247,8 +252,8 @@ export class LogFile {
   }
 
   /**
-   * Moves the output from `first` on to the older file, and empties the current file. Of a flood,
-   * only the end is moved.
+   * Moves the output from position `first` onwards to the older file, and truncates the current
+   * file. During a flood, only the newest output is moved.
    */
   async #moveToOlder(source: FileHandle, first: number, isFlood: boolean): Promise<CopyProgress> {
     const temporary = `${this.#older}.new`;
@@ -264,7 +269,8 @@ export class LogFile {
           moved.end = await copyRange(source, target, moved.from);
         }
         if (isFlood || isBehind) {
-          // The disk is busy, so synchronous calls would block tendril.
+          // Use asynchronous calls here, because the disk is busy and synchronous ones would block
+          // tendril.
           await rename(temporary, this.#older);
           await source.truncate(0);
           return moved;
@@ -277,7 +283,7 @@ export class LogFile {
         await target.close();
       }
     } catch {
-      // The disk is most likely full, so free space matters more than old output.
+      // The disk is most likely full, so discard the stored output to free space.
       const end = fstatSync(source.fd).size;
       await source.truncate(0);
       await rm(temporary, { force: true });
@@ -287,7 +293,8 @@ export class LogFile {
   }
 
   async #positionOfTail(lines: number | undefined, end: number): Promise<number> {
-    // Each line has at least one byte.
+    // Each line has at least one byte, so if there are no more bytes than requested lines, the tail
+    // is the whole output.
     if (lines === undefined || end - this.#olderStart <= lines) return this.#olderStart;
     let position = end;
     if (lines === 0) return position;
@@ -330,8 +337,8 @@ export class LogFile {
 }
 
 /**
- * Also returns size 0 if the instance has replaced the file, which loses only the instance's own
- * output.
+ * Returns the file's size and modification time, or zeros if it is missing or the instance has
+ * replaced it with something unreadable. In that case only the instance's own output is lost.
  */
 function statOf(path: string): { readonly size: number; readonly mtimeMs: number } {
   const none = { size: 0, mtimeMs: 0 };

@@ -19,7 +19,10 @@ import { replaceFile } from '../../../io/replace-file.ts';
 
 const NEWLINE = 0x0a;
 const LINE = /^(\d{1,15}) (\d{1,15}|restart)\n/gm;
-/** A program that runs as tendril's user could replace the index with a pipe. */
+/**
+ * Open the index without blocking, because a program that runs as tendril's user could replace it
+ * with a pipe.
+ */
 const READ = constants.O_RDONLY | constants.O_NONBLOCK;
 const WRITE = constants.O_WRONLY | constants.O_CREAT | constants.O_NONBLOCK;
 
@@ -65,9 +68,9 @@ export class LogIndex {
     return this.#restart;
   }
 
-  /** Writes only if the range has changed. */
+  /** Updates the index to match the stored output. Writes to disk only if the range has changed. */
   async update({ start, currentStart, end, modifiedMs }: StoredRange): Promise<void> {
-    // A program empties its output when it opens /dev/stdout with O_TRUNC.
+    // The output has shrunk, which happens when a program opens /dev/stdout with O_TRUNC.
     if (end < this.#end) await this.#rewrite(start, currentStart);
     else if (start !== this.#origin || this.#count >= limits.logIndexEntries)
       await this.#rewrite(start, end);
@@ -120,7 +123,7 @@ export class LogIndex {
     return { marks, restart };
   }
 
-  /** Keeps the marks between these positions. */
+  /** Rewrites the index with only the time marks between `start` and `end`. */
   async #rewrite(start: number, end: number): Promise<void> {
     const all = await this.#marks();
     const marks = thin(all.filter((mark) => mark.end > start && mark.end <= end));

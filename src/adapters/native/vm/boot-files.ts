@@ -18,7 +18,10 @@ import { withoutFiles } from '../linux/exec-chain.ts';
 import { type DiskFormat, OVERLAY } from './qemu-arguments.ts';
 import { findOnNode, type GuestArchitecture } from './vm-runtime.ts';
 
-/** The header of Multiboot can be anywhere in the first 8 KiB. */
+/**
+ * How much of a kernel is read to identify it. A Multiboot header can be anywhere in the first 8
+ * KiB.
+ */
 const HEADER_BYTES = 8192;
 const MULTIBOOT_MAGIC = Buffer.from('02b0ad1b', 'hex');
 const GZIP_MAGIC = '\x1f\x8b';
@@ -35,7 +38,10 @@ const LINUX_VERSION_WITH_SIZE = 0x20a;
 
 export interface KernelImage {
   readonly isLinux: boolean;
-  /** With less memory, the kernel cannot decompress itself and prints nothing. 0 if unknown. */
+  /**
+   * The memory that the kernel needs to decompress itself, or 0 if unknown. With less, it fails
+   * without printing anything.
+   */
   readonly neededBytes: number;
 }
 
@@ -74,7 +80,8 @@ export async function inspectKernel(
 }
 
 /**
- * Every file that is not in qcow2 format counts as a raw image. Rejects with `invalid_manifest`.
+ * Reads the format and size of a disk image. Any file that is not qcow2 is treated as a raw image.
+ * Rejects with `invalid_manifest`.
  */
 export async function inspectDisk(path: string): Promise<DiskImage> {
   const { header, size } = await readHeader(path);
@@ -98,8 +105,8 @@ export async function inspectDisk(path: string): Promise<DiskImage> {
 }
 
 /**
- * A restarted instance keeps its overlay. The file is outside the working folder, so the instance
- * can write to it, but cannot replace it.
+ * Creates the writable overlay for the instance's disk, unless an earlier run left one. The file is
+ * outside the working folder, so the instance can write to it but cannot replace it.
  */
 export async function provideOverlay({ bytes }: DiskImage, runAs: RunAs): Promise<void> {
   const { folders, hostPath, user } = runAs;

@@ -2,12 +2,15 @@
 import { CodedError } from '../../../core/model/errors.ts';
 import type { Device } from '../../../ports/devices.ts';
 
-// Devices are recognised by path, because operators can give them any kind. No matching path can
-// inject an option (vm/no-option-injection).
+// Matches the path of a serial port. Devices are recognised by path because operators can set their
+// `kind` freely. No matching path can inject an option (vm/no-option-injection).
 const SERIAL_PORT = /^\/dev\/(tty\w+|pts\/\d+)$/;
 const USB_DEVICE = /^\/dev\/bus\/usb\/\d+\/\d+$/;
 
-/** Throws `node_unsuitable` for any other device. */
+/**
+ * Returns the QEMU arguments for serial ports and USB devices. Throws `node_unsuitable` for any
+ * other device.
+ */
 export function deviceArguments(devices: readonly Pick<Device, 'kind' | 'path'>[]): string[] {
   const hasUsb = devices.some(({ path }) => USB_DEVICE.test(path));
   const words = devices.flatMap(({ kind, path }, at) => {

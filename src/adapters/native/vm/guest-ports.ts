@@ -34,7 +34,8 @@ export async function isGuestListening(
       const accepted = await listAccepted(qmp, hostPort);
       if (accepted.some((descriptor) => !earlier.includes(descriptor))) return true;
       if (wasClosed) return false;
-      // The connection may have reused the descriptor of an earlier one.
+      // At the timeout, count any accepted connection, because ours may have reused the descriptor
+      // of an earlier one and so not look new.
       if (isLate) return accepted.length > 0;
       await sleep(clock, POLL_MS);
     }

@@ -12,17 +12,20 @@ import { X86_BASE_CPU } from './qemu-arguments.ts';
 import { type GuestArchitecture, nodeArchitecture } from './vm-runtime.ts';
 
 const DEVICE = '/dev/kvm';
-/** With KVM the trial takes a tenth of a second. */
+/** The timeout for the trial run, which takes a tenth of a second when KVM works. */
 const TRIAL_TIMEOUT_MS = 10_000;
 const GROUP_READ_WRITE = 0o060;
 const OTHERS_READ_WRITE = 0o006;
 
 export type KvmAccess =
-  /** `groups`: the supplementary groups that the user needs. */
+  /** KVM works, provided that the user has the supplementary `groups`. */
   | { readonly isUsable: true; readonly groups: readonly number[] }
   | { readonly isUsable: false; readonly reason: string };
 
-/** The firmware runs until it finds nothing to boot. The board for arm64 has no firmware. */
+/**
+ * The arguments and input for the trial run. On x86-64 the firmware runs until it finds nothing to
+ * boot. The arm64 board has no firmware, so QEMU starts paused and is told to quit.
+ */
 const TRIALS: Readonly<Record<GuestArchitecture, { args: string[]; input: string }>> = {
   x86_64: {
     args: ['-cpu', `${X86_BASE_CPU},enforce`, '-no-reboot', '-boot', 'reboot-timeout=0'],
@@ -34,7 +37,10 @@ const TRIALS: Readonly<Record<GuestArchitecture, { args: string[]; input: string
   },
 };
 
-/** `user`: null for the user of tendril. */
+/**
+ * Checks with a trial run of QEMU whether `user` can use KVM. A null `user` means tendril's own
+ * user.
+ */
 export async function tryKvm(
   qemu: string,
   architecture: GuestArchitecture,
@@ -46,7 +52,7 @@ export async function tryKvm(
   const device = statSync(DEVICE, { throwIfNoEntry: false });
   if (device === undefined) return unusable(`${DEVICE} does not exist`);
   const needsGroup = user !== null && (device.mode & OTHERS_READ_WRITE) !== OTHERS_READ_WRITE;
-  // Membership in root's group would give access to many other files.
+  // Never add the user to root's group, because that would give access to many other files.
   if (needsGroup && (device.gid === 0 || (device.mode & GROUP_READ_WRITE) !== GROUP_READ_WRITE))
     return unusable(`${DEVICE} needs mode 660 and a dedicated group, such as kvm`);
   const groups = needsGroup ? [device.gid] : [];

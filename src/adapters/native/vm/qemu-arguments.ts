@@ -11,16 +11,16 @@ import type { BootFile } from '../../../core/model/spec/vm.ts';
 import { EVENTS_FILES } from './vm-exit.ts';
 import type { GuestArchitecture } from './vm-runtime.ts';
 
-/** In the working folder of the instance. */
+/** The name of QEMU's control socket, in the instance's working folder. */
 export const QMP_SOCKET = 'qmp';
 /**
- * A separate socket, because a live migration holds its connection and QEMU serves only one per
- * socket.
+ * A second control socket for live migration, which holds its connection open. QEMU serves only one
+ * connection per socket.
  */
 export const MIGRATION_QMP_SOCKET = 'qmp-migration';
 /** The name of the overlay in commands for QEMU. */
 export const DISK_NODE = 'disk';
-/** Relative to the working folder. */
+/** The path of the disk's writable overlay, relative to the working folder. */
 export const OVERLAY = '../overlay.qcow2';
 /** QEMU reads the environment of the guest from this descriptor. */
 export const ENVIRONMENT_FD = 6;
@@ -64,7 +64,7 @@ const BOARDS = {
     machine: 'pc-q35-7.2,sata=off,smbus=off,smm=off,vmport=off',
     cpu: () => `${X86_BASE_CPU},+aes,+pdpe1gb`,
     console: 'ttyS0',
-    // Guests expect the exit device at one of these two ports.
+    // Guests expect the exit device at one of these two I/O ports, so provide both.
     devices: ['isa-debug-exit,iobase=0xf4', 'isa-debug-exit,iobase=0x501', 'pvpanic'],
   },
   aarch64: {
@@ -75,11 +75,15 @@ const BOARDS = {
   },
 } as const;
 
-/** Without `tb-size`, emulation keeps up to 1 GiB of translated code. */
+/**
+ * The accelerator option for emulation. Without `tb-size`, QEMU caches up to 1 GiB of translated
+ * code.
+ */
 const EMULATION = 'tcg,tb-size=32';
 /**
- * In emulation, QEMU 7.2 loses writes of the guest during a live migration if the memory is a
- * multiple of 256 KiB. test/long/qemu-machine.test.ts fails without this.
+ * Extra guest memory under emulation. It works around a bug in QEMU 7.2, which loses guest writes
+ * during a live migration if the memory size is a multiple of 256 KiB.
+ * test/long/qemu-machine.test.ts fails without this.
  */
 const EMULATION_EXTRA_KIB = 8;
 const SANDBOX = 'on,obsolete=deny,elevateprivileges=deny,spawn=deny,resourcecontrol=deny';
@@ -90,7 +94,7 @@ export function qemuArguments(machine: VirtualMachine): string[] {
   const memoryKib = 1024 * Math.ceil(memoryBytes / 2 ** 20) + (hasKvm ? 0 : EMULATION_EXTRA_KIB);
   const devices = [
     ...board.devices,
-    // The network boot ROM would only delay the start.
+    // The empty `romfile` disables the network boot ROM, which would only delay the start.
     'virtio-net-pci,netdev=network,romfile=',
     ...['virtio-rng-pci', 'virtio-serial-pci,max_ports=8', 'virtconsole,chardev=console'],
   ];
@@ -134,7 +138,10 @@ function kernelArguments({ architecture, kernel }: VirtualMachine): string[] {
   ];
 }
 
-/** All formats and backing files are explicit, so QEMU reads none of them from an image header. */
+/**
+ * Returns the QEMU arguments for the disk and its overlay. All formats and backing files are
+ * explicit, so QEMU reads none of them from an image header.
+ */
 function diskArguments({ disk }: VirtualMachine): string[] {
   if (disk === null) return [];
   const image = {
@@ -149,7 +156,8 @@ function diskArguments({ disk }: VirtualMachine): string[] {
     backing: image,
     file: { driver: 'file', filename: OVERLAY },
   };
-  // By default QEMU pauses the guest when the disk of the node is full.
+  // Report write errors to the guest. By default QEMU would pause the guest when the node's disk is
+  // full.
   const device = `virtio-blk-pci,drive=${DISK_NODE},werror=report`;
   return ['-blockdev', JSON.stringify(overlay), '-device', device];
 }

@@ -38,17 +38,29 @@ import { findQemu, type GuestArchitecture } from './vm-runtime.ts';
 
 /** The memory that QEMU needs on top of the guest's, including emulation and its disk cache. */
 const QEMU_MEMORY_BYTES = 128 * 2 ** 20;
-/** Page tables grow with the memory of the guest. */
+/**
+ * Additional memory for QEMU as a fraction of the guest's, because page tables grow with the
+ * guest's memory.
+ */
 const QEMU_MEMORY_SHARE = 1 / 64;
-/** The board for arm64 has no firmware of its own. */
+/** The UEFI firmware for arm64 guests, whose board has none built in. */
 const ARM_FIRMWARE = '/usr/share/qemu-efi-aarch64/QEMU_EFI.fd';
-/** A guest that is still booting misses the power button. */
+/**
+ * How often the power button is pressed during a stop. It is repeated because a guest that is still
+ * booting misses it.
+ */
 const PRESS_EACH_MS = 1_000;
 
-/** Supplies the command that a monitor needs before it sends events. */
+/**
+ * The descriptor that supplies `qmp_capabilities`, the command that a QEMU monitor needs before it
+ * sends events.
+ */
 const COMMAND_FD = ENVIRONMENT_FD + 1;
 
-/** A here-document is a pipe (vm/guest-only-environment). The shell replaces itself with QEMU. */
+/**
+ * A shell script that execs QEMU. It passes the guest's environment in a here-document, which is a
+ * pipe and so stays off the disk and the command line (vm/guest-only-environment).
+ */
 const START_QEMU = `exec 2>../${ERRORS_FILE} ${ENVIRONMENT_FD}<<END ${COMMAND_FD}<<END
 $TENDRIL_GUEST_ENV
 END
@@ -59,7 +71,7 @@ unset TENDRIL_GUEST_ENV; exec "$@"`;
 export class QemuLauncher {
   readonly #clock: Clock;
   readonly #architecture: GuestArchitecture | null;
-  /** Keyed by whether instances have their own users. */
+  /** The cached results of the KVM check, keyed by whether instances have their own users. */
   readonly #kvm = new Map<boolean, Promise<KvmAccess>>();
 
   constructor(clock: Clock, architecture: GuestArchitecture | null) {
@@ -133,7 +145,10 @@ export class QemuLauncher {
   }
 }
 
-/** `folders`: as tendril sees them. */
+/**
+ * Returns the path of QEMU's control socket. Pass the folders as tendril sees them, not those in
+ * the instance's mount namespace.
+ */
 export function qmpPathOf({ work }: InstanceFolders): string {
   return join(work, QMP_SOCKET);
 }

@@ -125,13 +125,15 @@ export class QemuMachine {
     const { arch: architecture } = await this.#query('query-target');
     const { enabled: hasKvm } = await this.#query('query-kvm');
     const { qemu } = await this.#query('query-version');
-    // vm/same-machine-everywhere
+    // Only KVM on arm64 exposes the node's processor model to the guest
+    // (vm/same-machine-everywhere).
     const processor = hasKvm && architecture === 'aarch64' ? armProcessor() : '';
     return { architecture, accelerator: hasKvm ? 'KVM' : 'emulation', processor, qemu };
   }
 
   /**
-   * `empty` means that the machine was started as a target and does not have the whole guest yet.
+   * Returns the machine's run state. `empty` means that it was started as a migration target and
+   * has not received the whole guest yet.
    */
   async state(): Promise<'empty' | 'paused' | 'running'> {
     const { status } = await this.#query('query-status');
@@ -139,7 +141,10 @@ export class QemuMachine {
     return status === 'running' ? 'running' : 'paused';
   }
 
-  /** Resolves when the target has the disk's changes. Later changes are mirrored immediately. */
+  /**
+   * Starts mirroring the disk, and resolves when the target has caught up. Later writes are
+   * mirrored immediately.
+   */
   async copyDisk(request: CopyRequest): Promise<void> {
     if (!(await this.#hasNode(DISK_NODE))) return;
     await this.#send('disk', request, (path) =>
@@ -168,7 +173,10 @@ export class QemuMachine {
     });
   }
 
-  /** Resolves when QEMU has paused the guest, with the time elapsed since the pause. */
+  /**
+   * Copies the guest's memory until QEMU pauses the guest for the switchover. Resolves with the
+   * time elapsed since that pause.
+   */
   async copyMemory(request: CopyRequest): Promise<number> {
     await this.#enable('events', 'auto-converge', 'pause-before-switchover');
     await this.#qmp.execute('migrate-set-parameters', {
@@ -194,10 +202,11 @@ export class QemuMachine {
     return this.#components.clock.elapsedMs() - this.#components.events.stoppedAtMs;
   }
 
-  /** Completes both copies. The guest stays paused. */
+  /** Completes the copies of the disk and the memory. The guest stays paused. */
   async copyRest(signal: AbortSignal): Promise<void> {
     if (await this.#mirror()) {
-      // For a job that is ready, this command completes the copy. The guest keeps its own disk.
+      // Despite its name, this command completes a mirror job that has caught up. The guest keeps
+      // using its own disk.
       await this.#qmp.execute('block-job-cancel', { device: MIRROR });
       await this.#until(signal, async () => (await this.#mirror())?.status === 'concluded');
     }
@@ -205,7 +214,7 @@ export class QemuMachine {
     await this.#until(signal, async () => (await this.#migration()).status === 'completed');
   }
 
-  /** Prepares an empty machine for the two streams. */
+  /** Prepares a migration target to receive the disk and memory streams. */
   async listen(): Promise<void> {
     await this.#enable('events');
     if (await this.#hasNode(DISK_NODE)) {
@@ -221,7 +230,7 @@ export class QemuMachine {
     return connectToQemu(this.#folders, `incoming-${stream}`);
   }
 
-  /** Resolves when an empty machine has the whole guest. */
+  /** Resolves when a migration target has received the whole guest. */
   received(signal: AbortSignal): Promise<void> {
     return this.#until(signal, async () => (await this.state()) !== 'empty');
   }
@@ -240,7 +249,7 @@ export class QemuMachine {
     await this.#removeMirror(signal);
   }
 
-  /** Leaves QEMU running. */
+  /** Closes the connections to QEMU, but leaves QEMU running. */
   close(): void {
     this.#qmp.close();
     for (const socket of this.#sockets) socket.destroy();
@@ -272,14 +281,17 @@ export class QemuMachine {
     await acceptFromQemu(this.#folders, `outgoing-${name}`, accept, ask);
   }
 
-  /** Returns undefined if there is no disk. Rejects if the copy has failed. */
+  /**
+   * Returns the status of the job that copies the disk, or undefined if there is no disk. Rejects
+   * if the copy has failed.
+   */
   async #mirror(): Promise<Answer<'query-jobs'>[number] | undefined> {
     const [job] = await this.#query('query-jobs');
     if (job?.error === undefined) return job;
     throw new CodedError('runtime_failed', `QEMU cannot copy the disk: ${job.error}`);
   }
 
-  /** Rejects if the copy has failed. */
+  /** Returns the status of the memory migration. Rejects if it has failed. */
   async #migration(): Promise<Answer<'query-migrate'>> {
     const migration = await this.#query('query-migrate');
     const { status, 'error-desc': problem = status } = migration;
@@ -298,8 +310,8 @@ export class QemuMachine {
   }
 
   /**
-   * Rechecks at each QEMU event, so that no polling interval adds to the time for which the guest
-   * is paused.
+   * Waits until `isDone` returns true. Rechecks at each QEMU event, so that a polling interval does
+   * not lengthen the guest's pause.
    */
   async #until(signal: AbortSignal, isDone: () => Promise<boolean>): Promise<void> {
     const { clock, events } = this.#components;

@@ -50,14 +50,18 @@ export class QmpClient {
   #lastId = 0;
   #unread = '';
 
-  /** Rejects with `runtime_failed`, including when QEMU has not created the socket yet. */
+  /**
+   * Connects to QEMU's control socket. Rejects with `runtime_failed`, including when QEMU has not
+   * created the socket yet.
+   */
   static async connect(
     clock: Clock,
     path: string,
     onEvent: QmpEventListener = () => undefined,
   ): Promise<QmpClient> {
     const file = openSocket(path);
-    // This path is also short enough for a socket, wherever the data directory is.
+    // Connect through the verified descriptor. This also keeps the path within the length limit for
+    // sockets, wherever the data directory is.
     const client = new QmpClient(clock, dial({ path: `/proc/self/fd/${file}` }), onEvent);
     try {
       await client.execute('qmp_capabilities');
@@ -83,7 +87,9 @@ export class QmpClient {
     });
   }
 
-  /** Returns the result, which is not checked. Rejects with `runtime_failed`. */
+  /**
+   * Runs a QMP command and returns its result without validating it. Rejects with `runtime_failed`.
+   */
   async execute(command: string, parameters: object = {}): Promise<unknown> {
     const reply = this.#socket.destroyed ? CLOSED : await this.#request(command, parameters);
     if (reply.error)
@@ -126,8 +132,8 @@ const CLOSED: QmpMessage = { error: { desc: 'the connection was closed' } };
 const LATE: QmpMessage = { error: { desc: 'no response' } };
 
 /**
- * Requires the file to be a socket owned by the instance's user, because that user owns the folder
- * and could put a link to another program's socket there.
+ * Opens a descriptor for a socket file, and verifies that it is a socket owned by the instance's
+ * user. That user owns the folder and could otherwise plant a link to another program's socket.
  */
 export function openSocket(path: string): number {
   let file: number | undefined;

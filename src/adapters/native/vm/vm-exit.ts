@@ -22,7 +22,7 @@ export const EVENTS_FILES = 'qemu-events';
 export const LOG_START_FILE = 'log-start';
 export const LOG_FILE = 'output.log';
 
-/** Enough for a panic with its stack trace. */
+/** How much of the end of a file is read: enough for a kernel panic with its stack trace. */
 const TAIL_BYTES = 16 * 1024;
 /** Higher codes stand for signals. */
 const EXIT_CODE_MAX = 127;
@@ -40,7 +40,8 @@ export function guestExit(exit: RuntimeExit, { own }: InstanceFolders): RuntimeE
     .split('\n')
     .find((line) => line !== '' && !/warning/i.test(line));
   if (exitCode === 1 && error !== undefined) {
-    // QEMU repeats the offending option before the problem, and the disk option is long.
+    // Strip unprintable characters and shorten the message. QEMU repeats the offending option
+    // before the error, and the disk option is long.
     const line = error.replace(/[^ -~]/g, '');
     const start = line.indexOf('-blockdev {');
     const end = start < 0 ? -1 : line.indexOf('}: ', start);
@@ -52,8 +53,9 @@ export function guestExit(exit: RuntimeExit, { own }: InstanceFolders): RuntimeE
 }
 
 /**
- * A guest can cause unlimited events and errors. QEMU keeps writing at its old offset, so a
- * truncated file keeps its size but takes no space.
+ * Truncates QEMU's event and error files when they get too large, because a guest can make them
+ * grow without limit. QEMU keeps writing at its old offset, so the check uses allocated blocks
+ * rather than file size.
  */
 export function trimQemuFiles({ own }: InstanceFolders): void {
   for (const name of [ERRORS_FILE, `${EVENTS_FILES}.out`])
@@ -65,7 +67,10 @@ export function trimQemuFiles({ own }: InstanceFolders): void {
     }
 }
 
-/** Null if the guest has powered off. */
+/**
+ * Describes the guest's crash or reboot from QEMU's events and the log. Returns null if the guest
+ * powered off.
+ */
 function findCrash(own: string): string | null {
   const events = readTail(join(own, `${EVENTS_FILES}.out`));
   const cause = /"reason": "guest-(reset|panic)"/.exec(events)?.[1];

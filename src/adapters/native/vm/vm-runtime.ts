@@ -12,7 +12,7 @@ import { guestExit, trimQemuFiles } from './vm-exit.ts';
 
 export type GuestArchitecture = 'x86_64' | 'aarch64';
 
-/** Debian's packages. */
+/** The Debian package that provides QEMU for each architecture. */
 const PACKAGES = { x86_64: 'qemu-system-x86', aarch64: 'qemu-system-arm' } as const;
 
 /** Null if the node's architecture cannot run guests. */
@@ -42,7 +42,7 @@ export function findQemu(architecture: GuestArchitecture | null): Qemu {
     : { executable, architecture };
 }
 
-/** `architecture`: the architecture of the guests. */
+/** Creates the `vm` runtime for guests of `architecture`, which defaults to the node's. */
 export function createVmRuntime(
   components: NativeComponents,
   init: NativeInit,

@@ -10,7 +10,8 @@
  */
 
 /**
- * Sent as one line of JSON. The response is the exit code as one byte, unless the process exits.
+ * One run of the module, sent to this process as a line of JSON. The process responds with the exit
+ * code as a single byte, unless it exits first.
  */
 export interface WasmJob {
   readonly args: readonly string[];
@@ -76,7 +77,7 @@ function main(node: NodeModules): void {
   if (mode === 'serve') serve(node, module, args[0] ?? '');
   else {
     const job = { args: [path, ...args], env: process.env, folder: process.cwd() };
-    // A second descriptor, because the module can close its standard error.
+    // Open a second descriptor for error messages, because the module can close its standard error.
     const errors = openToAppend(node, '/proc/self/fd/2');
     const { exitCode, problem } = runModule(node, module, job, [0, 1, 2]);
     node.fs.writeSync(errors, problem);
@@ -84,7 +85,10 @@ function main(node: NodeModules): void {
   }
 }
 
-/** If tendril exits, the current job continues and writes its exit code to its file. */
+/**
+ * Runs the module once for each job that arrives on the socket at `path`. If tendril exits, the
+ * current job still finishes and writes its exit code to its file.
+ */
 function serve(node: NodeModules, module: object | string, path: string): void {
   const { fs, net, readline } = node;
   const append = (path: string, text: string) => {
@@ -98,7 +102,8 @@ function serve(node: NodeModules, module: object | string, path: string): void {
   const freeMemory = createMemoryFreer();
   jobs.on('line', (line) => {
     const job: WasmJob = JSON.parse(line);
-    // An uncaught error, such as a full disk, terminates the process, whose own output is not kept.
+    // Write uncaught errors, such as a full disk, to the job's output, because they terminate this
+    // process and its own output is discarded.
     process.removeAllListeners('uncaughtExceptionMonitor');
     process.on('uncaughtExceptionMonitor', (error) => append(job.outputFile, `${error}\n`));
     const output = () => openToAppend(node, job.outputFile);
@@ -126,7 +131,8 @@ function createMemoryFreer(): () => boolean {
     globalThis.gc?.();
     globalThis.gc?.();
     cleanBytes = process.memoryUsage.rss();
-    // The first job also compiles the code, which stays in memory.
+    // The first job has no baseline to compare with, because it also compiles the code, which stays
+    // in memory.
     return beforeBytes === null || cleanBytes < beforeBytes + keptMaxBytes;
   };
 }
@@ -141,7 +147,7 @@ function compile({ fs }: NodeModules, path: string): object | string {
   try {
     const bytes = fs.readFileSync(path);
     if (bytes.toString('latin1', 0, 4) !== '\0asm') return `it is not WebAssembly; ${target}`;
-    // The field `layer` of the component model's binary format.
+    // Byte 6 is the `layer` field of the binary format, which is 1 for a component.
     if (bytes[6] === 1) return `it is a component (WASI preview 2); ${target}`;
     const module = new WebAssembly.Module(bytes);
     const foreign = WebAssembly.Module.imports(module).find(
@@ -157,7 +163,10 @@ function compile({ fs }: NodeModules, path: string): object | string {
   }
 }
 
-/** Closes the three files, and all files that the module has opened. */
+/**
+ * Runs the module once. Afterwards, closes its three standard streams and every file that it
+ * opened.
+ */
 function runModule(
   node: NodeModules,
   module: object | string,
@@ -184,9 +193,11 @@ function runModule(
       descriptors += 1;
       return calls.path_open(...values);
     },
-    // A link could lead out of the folder. 58 is `notsup`.
+    // Refuse to create symbolic links, because they could point outside the folder. 58 is WASI's
+    // `notsup` error.
     path_symlink: () => 58,
-    // SIGUSR1 would expose Node's debugger to all users of the machine.
+    // Refuse to raise signals, because SIGUSR1 would expose Node's debugger to all users of the
+    // machine.
     proc_raise: () => 58,
   });
   let exitCode: number;
@@ -245,7 +256,7 @@ function checkPaths(calls: WasiCalls, memoryOf: () => ModuleMemory | undefined):
         const start = Number(values[at]) >>> 0;
         return memory.toString('latin1', start, start + (Number(values[at + 1]) >>> 0));
       });
-      // 76 is `notcapable`.
+      // 76 is WASI's `notcapable` error.
       return paths.every(staysBelow) ? calls[name]?.(...values) : 76;
     };
     return [name, call];
@@ -265,8 +276,9 @@ function staysBelow(path: string): boolean {
 }
 
 /**
- * Artifacts, secrets and volumes are links out of the working folder, which WASI does not follow.
- * Replaces links to files by copies, and returns the links to folders by their paths in the module.
+ * Makes artifacts, secrets and volumes accessible to the module. They are symbolic links out of the
+ * working folder, which WASI does not follow, so links to files are replaced with copies. Returns
+ * the links to folders, keyed by their path in the module.
  */
 function openLinks(node: NodeModules, top: string, folder: string): Record<string, string> {
   const { fs } = node;

@@ -134,7 +134,10 @@ export class WasmPool {
     return this.supervisor.remove(id);
   }
 
-  /** Busy runners exit after their current tasks. */
+  /**
+   * Rejects the waiting tasks and stops the idle runners. Busy runners exit after their current
+   * task.
+   */
   async close(): Promise<void> {
     for (const { waiters } of this.#groups.values())
       for (const waiter of waiters.splice(0))
@@ -145,7 +148,10 @@ export class WasmPool {
     await this.supervisor.close();
   }
 
-  /** If the removal fails, the next start of tendril repeats it. */
+  /**
+   * Kills and removes the runner in the background. If the removal fails, tendril retries it at its
+   * next start.
+   */
   #discard(id: string): void {
     this.end(id).catch(() => undefined);
   }

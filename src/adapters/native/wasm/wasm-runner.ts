@@ -38,7 +38,7 @@ export class WasmRunner {
    */
   async listen(runAs: RunAs): Promise<string> {
     this.#runAs = runAs;
-    // The path of a socket has at most 107 bytes, so both sides use short ones.
+    // A socket path is limited to 107 bytes, so both sides reach the socket through a short path.
     const folder = openFolder(runAs.hostPath(runAs.folders.own));
     const path = at(folder, SOCKET);
     const server = createServer((socket) => this.#accept(socket));
@@ -61,7 +61,7 @@ export class WasmRunner {
     this.#socket?.write(`${JSON.stringify(job)}\n`);
   }
 
-  /** The process exits after its current job. */
+  /** Disconnects from the runner, whose process then exits after its current job. */
   close(): void {
     this.#stopListening?.();
     this.#socket?.destroy();
@@ -70,7 +70,7 @@ export class WasmRunner {
   #accept(socket: Socket): void {
     this.#stopListening?.();
     this.#socket = socket;
-    // The supervisor reports the exit of the process.
+    // Ignore socket errors, because the supervisor reports when the process exits.
     socket.on('error', () => undefined);
     socket.on('data', ([exitCode = 0]: Buffer) => this.#listener.finished(exitCode));
     this.#listener.connected();

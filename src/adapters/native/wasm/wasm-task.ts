@@ -66,7 +66,7 @@ export class WasmTask {
     }
   }
 
-  /** Writes all that the runner needs, and the record. */
+  /** Creates the task's folders, files and record, and returns the job to send to the runner. */
   async prepare(request: StartRequest, runner: WasmRunner, nodeUid: string): Promise<WasmJob> {
     const { artifacts = [], assignment, note, secrets } = request;
     const { args, files, module } = wasmSpecOf(assignment.spec);
@@ -108,10 +108,10 @@ export class WasmTask {
     const { own, work } = this.folders;
     this.log.close();
     try {
-      // Most tasks leave only these files, and scanning their folders would cost more than running
-      // them.
+      // Delete the known files by name. Most tasks leave nothing else, and scanning their folders
+      // would take longer than running them.
       for (const name of [RECORD, EXIT_FILE, LOG_FILE]) unlinkSync(`${own}/${name}`);
-      // These calls free blocks and may wait for the disk.
+      // Remove the folders asynchronously, because freeing their blocks may wait for the disk.
       await rmdir(work);
       await rmdir(own);
     } catch {
@@ -120,8 +120,8 @@ export class WasmTask {
   }
 
   /**
-   * Later tasks on the same runner have the same user id, and must not be able to access this
-   * task's files.
+   * Marks the task as finished and revokes the runner's access to its files, because later tasks on
+   * that runner have the same user id.
    */
   end(exitCode: number | null): void {
     this.runner = null;

@@ -36,7 +36,7 @@ export class WasmTasks implements Runtime {
   readonly #pool: WasmPool;
   readonly #queue = new KeyedQueue();
   readonly #tasks = new Map<string, WasmTask>();
-  /** By runner. */
+  /** The running tasks, keyed by runner id. */
   readonly #running = new Map<string, WasmTask>();
   readonly #logChecks: LogChecks;
   #listener: RuntimeListener | null = null;
@@ -47,7 +47,8 @@ export class WasmTasks implements Runtime {
     this.#nodeUid = init.nodeUid;
     this.#pool = new WasmPool(
       components,
-      // Runners reach the folders of their tasks as instances reach their volumes.
+      // Pass the tasks' directory as the volume directory, so that a runner can access task folders
+      // in the same way that an instance accesses its volumes.
       { ...init, directory: join(init.directory, 'runners'), volumes: this.#directory },
       {
         finished: (runner, exitCode) => this.#finished(runner, exitCode),
@@ -175,7 +176,7 @@ export class WasmTasks implements Runtime {
         'command_not_found',
         `the module ${spec.module} is not in the task's artifacts`,
       );
-    // Only the runner needs the file of the module.
+    // Leave the module out of the task's artifacts, because only the runner reads that file.
     const artifacts = request.artifacts?.filter(
       ({ path }) => normalize(path) !== normalize(spec.module),
     );
@@ -186,7 +187,8 @@ export class WasmTasks implements Runtime {
       this.#pool.release(runner.id);
       throw error;
     }
-    // The runner was killed while idle, perhaps for lack of memory, and has not begun the task.
+    // Start over if the runner was killed while idle, for example for lack of memory. It has not
+    // begun the task.
     if (!this.#pool.has(runner.id)) return this.#start(task, request);
     task.runner = runner.id;
     task.exitCode = null;
@@ -213,7 +215,10 @@ export class WasmTasks implements Runtime {
     if (task) this.#end(runner, exitAfterRunner(task, exit));
   }
 
-  /** Returns false if the runner has no task. */
+  /**
+   * Finishes the runner's current task and reports its exit. Returns false if the runner has no
+   * task.
+   */
   #end(runner: string, exit: RuntimeExit): boolean {
     const task = this.#running.get(runner);
     if (!task) return false;
@@ -224,7 +229,10 @@ export class WasmTasks implements Runtime {
     return true;
   }
 
-  /** Returns false if the task has never reached a runner. */
+  /**
+   * Restores a task from its record after a restart. Returns false if the task never reached a
+   * runner.
+   */
   #recover(id: string, runners: readonly FoundInstance[]): boolean {
     const task = new WasmTask(this.#directory, id);
     const recorded = task.readRecord();
@@ -244,7 +252,7 @@ function exitWith(exitCode: number): RuntimeExit {
   return { exitCode, reason: `exited with code ${exitCode}` };
 }
 
-/** The exit of a task whose runner has exited with `exit`. */
+/** Determines how a task ended, given that its runner exited with `exit`. */
 function exitAfterRunner({ folders }: WasmTask, exit: RuntimeExit): RuntimeExit {
   const written = readExitCode(folders);
   if (written !== null) return exitWith(written);

@@ -25,14 +25,18 @@ export function prepareWasm(): Launcher['prepare'] {
   };
 }
 
-/** `words`: see wasm-host.ts. */
+/**
+ * Builds the command that runs the module in the WebAssembly host. `words` are the host's arguments
+ * after the module path (see wasm-host.ts).
+ */
 export async function launchHost(
   node: OwnNode,
   { module, resources }: WasmSpec,
   runAs: RunAs,
   words: readonly string[],
 ): Promise<Launch> {
-  // This limit also holds on a machine without control groups.
+  // Have V8 limit the module's memory, so that the limit applies even on a machine without control
+  // groups.
   const pages = Math.min(PAGES_MAX, Math.ceil((resources.memory || Infinity) / PAGE_BYTES));
   // Node warns that `node:wasi` is experimental.
   const flags = ['--no-warnings', '--expose-gc', `--wasm-max-mem-pages=${pages}`];

@@ -1,6 +1,9 @@
 /** Splits a list for messages of limited size. */
 
-/** The JSON of a batch has at most about `maxLength` characters, unless it has only one item. */
+/**
+ * Splits `items` into batches whose JSON is at most about `maxLength` characters long. An item that
+ * is longer gets a batch of its own.
+ */
 export function* splitByLength<T>(items: readonly T[], maxLength: number): Iterable<T[]> {
   let batch: T[] = [];
   let length = 0;

@@ -5,7 +5,7 @@
  */
 export class FairQueue {
   readonly #schedule: (next: () => void) => void;
-  /** The waiting tasks by owner. The first owner is next. */
+  /** The queued tasks by owner. The first owner in the map is served next. */
   readonly #waiting = new Map<string, (() => void)[]>();
 
   /**
@@ -15,7 +15,7 @@ export class FairQueue {
     this.#schedule = schedule;
   }
 
-  /** `task` must not throw. */
+  /** Queues `task` behind the owner's other tasks. The task must not throw. */
   add(owner: string, task: () => void): void {
     if (this.#waiting.size === 0) this.#schedule(() => this.#runNext());
     const tasks = this.#waiting.get(owner);

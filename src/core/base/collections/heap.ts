@@ -5,7 +5,7 @@
 import { assert } from '../assert.ts';
 
 export interface HeapItem {
-  /** The position in the heap, which only the heap sets. -1 outside of a heap. */
+  /** The item's index in the heap, or -1 if it is not in one. Only the heap may set this. */
   at: number;
 }
 
@@ -13,7 +13,7 @@ export class Heap<T extends HeapItem> {
   readonly #items: T[];
   readonly #before: (a: T, b: T) => boolean;
 
-  /** The heap modifies `items` in place. */
+  /** Builds a heap from `items`, taking over the array and reordering it in place. */
   constructor(items: T[], before: (a: T, b: T) => boolean) {
     this.#items = items;
     this.#before = before;

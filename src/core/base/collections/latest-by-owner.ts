@@ -9,7 +9,10 @@ export class LatestByOwner<T> {
   readonly #share: number;
   /** The items of each owner, oldest first. The owners are in the order of their last push. */
   readonly #items = new Map<string, T[]>();
-  /** The owners with 0, 1, 2 ... items. The last set is never empty, unless it is the only one. */
+  /**
+   * The owners, indexed by how many items they have. The last set is never empty, unless it is the
+   * only one.
+   */
   readonly #owners: Set<string>[] = [new Set()];
   #length = 0;
 
@@ -28,7 +31,7 @@ export class LatestByOwner<T> {
     else this.#length++;
   }
 
-  /** Oldest first. */
+  /** Returns the owner's items, oldest first. */
   of(owner: string): readonly T[] {
     return this.#items.get(owner) ?? [];
   }

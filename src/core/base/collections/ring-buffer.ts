@@ -22,7 +22,7 @@ export class RingBuffer<T> {
     return this.#items[(this.#start + index) % this.length];
   }
 
-  /** Returns the evicted item, if there is one. */
+  /** Appends an item. If the buffer is full, evicts and returns the oldest one. */
   push(item: T): T | undefined {
     if (this.length < this.#capacity) {
       this.#items.push(item);

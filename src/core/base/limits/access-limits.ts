@@ -1,4 +1,4 @@
-/** The limits of users, roles and their tokens. They are part of `limits`. */
+/** Limits on users, roles and tokens. They are part of `limits`. */
 export const accessLimits = {
   /** Users that one orchestrator declares. Protects the memory of each cluster below it. */
   users: 1_000,
@@ -6,9 +6,15 @@ export const accessLimits = {
   roles: 100,
   /** Role bindings that one orchestrator declares. Protects the time to authenticate a user. */
   roleBindings: 1_000,
-  /** Users, groups, namespaces or clusters in one role binding. Protects the uplink. */
+  /**
+   * Number of users, groups, namespaces or clusters in one role binding. Protects the uplink from
+   * oversized messages.
+   */
   bindingNames: 100,
-  /** The name of a group, or the path of a cluster, in a role binding. Protects the uplink. */
+  /**
+   * Length of a group name or cluster path in a role binding. Protects the uplink from oversized
+   * messages.
+   */
   bindingNameLength: 256,
   /** Valid tokens of one user. Protects the log from a user who creates tokens in a loop. */
   tokensPerUser: 20,
@@ -16,6 +22,9 @@ export const accessLimits = {
   userTokenLifeMs: 365 * 86_400_000,
   /** Addresses that are remembered for one token. Protects the memory of the API. */
   tokenAddresses: 4,
-  /** Levels between a cluster and the CA in a token. Protects the command line from a server. */
+  /**
+   * Levels of the tree between a cluster and the CA that a token names. Protects the command line
+   * from a server that sends an endless chain of endorsements.
+   */
   endorsements: 32,
 } as const;

@@ -1,14 +1,16 @@
 /** Limits of the blobs and objects that a service spec can name (ADR 0030). */
 export const blobLimits = {
-  /** Characters of the key of an object. Protects the size of snapshots. */
+  /** Length of an object's key. Protects the size of snapshots. */
   objectKeyLength: 253,
-  /** Patterns of objects that one service or task uses. Protects the messages to nodes. */
+  /**
+   * Object key patterns that one service or task may use. Protects the size of messages to nodes.
+   */
   objectUses: 32,
   /** Connections of one instance to its object socket. Protects the memory of the node. */
   objectConnections: 32,
-  /** One file of an artifact. Protects the disks of voters from a typing error. */
+  /** Size of one file in an artifact. Protects the disks of voters from an accidental upload. */
   blobBytes: 64 * 1024 ** 3,
-  /** Files in the folder of one artifact. Protects the memory, which holds their list. */
+  /** Files in one folder artifact. Protects memory, because the whole file list is held there. */
   artifactFiles: 10_000,
   /**
    * Subfolders in the folder of one artifact. Protects the disks of nodes, which create them for
@@ -30,8 +32,8 @@ export const blobLimits = {
    */
   blobPieceBytes: 512 * 1024,
   /**
-   * Time for which a download may receive no bytes. Protects the start of an instance from a link
-   * that hangs.
+   * How long a download may stall without receiving data. Protects a starting instance from a hung
+   * connection.
    */
   blobIdleMs: 30_000,
 } as const;

@@ -1,4 +1,4 @@
-/** Limits of namespaces, configs and secrets: a part of limits.ts. */
+/** Limits on namespaces, configs and secrets. They are part of `limits`. */
 export const configLimits = {
   /** Namespaces of one orchestrator. Protects its memory and its snapshots. */
   namespaces: 1_000,
@@ -6,21 +6,26 @@ export const configLimits = {
   sharedWith: 64,
   /** Configs of one orchestrator. Protects its memory and its snapshots. */
   configs: 1_000,
-  /** Values of one config. Protects the log and the messages to nodes. */
+  /** Number of values in one config. Protects the log and the messages to nodes. */
   configValues: 256,
-  /** A whole config. Protects the messages to nodes, which carry it for each instance. */
+  /**
+   * Total size of one config. Protects the messages to nodes, which carry a copy for each instance.
+   */
   configBytes: 256 * 1024,
   /** Secrets of one orchestrator. Protects its memory and its snapshots. */
   secrets: 1_000,
-  /** Values of one secret. Protects the log. */
+  /** Number of values in one secret. Protects the log. */
   secretValues: 256,
-  /** A whole secret. Protects the memory of nodes, which keep its files there. */
+  /** Total size of one secret. Protects the memory of nodes, which keep a secret's files in RAM. */
   secretBytes: 64 * 1024,
   /**
-   * Configs and secrets of one orchestrator that nodes get as files. Protects its CPU time: each
-   * child is compared with all of them.
+   * Configs and secrets that one orchestrator distributes to nodes as files. Protects its CPU time,
+   * because every child is matched against all of them.
    */
   nodeConfigs: 100,
-  /** Nodes that are listed by name as lacking such a config. Protects the size of reports. */
+  /**
+   * Nodes that a report lists by name as missing a distributed config or secret. Protects the size
+   * of reports.
+   */
   lackingNodes: 10,
 } as const;

@@ -4,7 +4,10 @@ export const connectionLimits = {
   usedServices: 32,
   /** Additional names for one used service. Protects the messages to nodes. */
   usedServiceNames: 16,
-  /** Instances of one service at one site that other sites use. Protects the size of reports. */
+  /**
+   * Instances of a service that a site lists for other sites to connect to. Protects the size of
+   * reports.
+   */
   listedCopies: 32,
   /**
    * Tunnels that one child or replica has open to an orchestrator. Protects the orchestrator's
@@ -30,8 +33,8 @@ export const connectionLimits = {
   /** Orchestrators that open one published port. Protects the size of messages to clusters. */
   publishedPlaces: 32,
   /**
-   * Ports that an orchestrator opens, or has clusters below it open. Protects the size of messages
-   * to clusters.
+   * Published ports that an orchestrator opens itself or asks its clusters to open. Protects the
+   * size of messages to clusters.
    */
   publishedPorts: 1_000,
   /**
@@ -42,18 +45,20 @@ export const connectionLimits = {
   /** Published ports that could not be opened, in the report of a cluster. Protects its size. */
   closedPorts: 32,
   /**
-   * Time for a client to send the message that names the host. Protects the connections of other
-   * clients.
+   * Time for a client of a published port to send its TLS ClientHello, which names the host.
+   * Protects the connections of other clients.
    */
   clientHelloMs: 10_000,
-  /** Size of the message that names the host, usually about 2 kB. Protects memory. */
+  /** Size of a TLS ClientHello, which is usually about 2 kB. Protects memory. */
   clientHelloBytes: 32 * 1024,
   /**
-   * Packets of that message. Protects the CPU, because the message is parsed from the start with
-   * each packet.
+   * Packets over which a TLS ClientHello may be split. Protects the CPU, because the message is
+   * parsed again from the start after each packet.
    */
   clientHelloPackets: 100,
-  /** Connections of users at one published port. Protects the memory, and other connections. */
+  /**
+   * Concurrent user connections to one published port. Protects memory and the other connections.
+   */
   publishedConnections: 2_000,
   /**
    * Time without a response after which a tunnel and its connections are closed. Protects programs
@@ -62,7 +67,7 @@ export const connectionLimits = {
   tunnelSilenceMs: 20_000,
   /** Time without a response after which new connections use another tunnel. */
   tunnelResponseMs: 3_000,
-  /** Time for the first instance to start, for a service that runs only while it has users. */
+  /** How long a connection waits for the first instance of a service that starts on demand. */
   serviceStartMs: 30_000,
   /** Time for an instance to accept a connection before the next instance is tried. */
   connectMs: 3_000,
@@ -74,8 +79,8 @@ export const connectionLimits = {
   /** Connections of one instance with one used service. Protects the memory of the node. */
   serviceConnections: 10_000,
   /**
-   * Service connections that are being opened at once, while the others wait. Protects them from
-   * timeouts in a burst.
+   * Service connections that may be in the process of opening at once; further ones are queued.
+   * Protects them from timing out in a burst.
    */
   openingConnections: 128,
   /** Clients of one used service over UDP. Protects the memory of the node. */

@@ -1,4 +1,4 @@
-/** The limits of containers and their engine: a part of limits.ts. */
+/** Limits on containers and the container engine. They are part of `limits`. */
 export const containerLimits = {
   /**
    * Mounts of one container, and likewise its devices and its tmpfs mounts. Protects the log and
@@ -7,13 +7,16 @@ export const containerLimits = {
   mounts: 32,
   /** Capabilities that a container adds or drops. Protects the log. Linux has about 40. */
   capabilities: 64,
-  /** Entries of each list in `allow` of a namespace. Protects the log. */
+  /** Entries in each of a namespace's `allow` lists. Protects the log. */
   hostAllowances: 64,
   /** Concurrent short requests to the container engine. Protects small machines. */
   engineConnections: 8,
-  /** Images whose check for device files a node remembers. Protects memory. */
+  /** Images for which a node caches the result of its check for device files. Protects memory. */
   checkedImages: 1_000,
-  /** A path in an image. Protects the check for device files, which a longer path could evade. */
+  /**
+   * Length of a path in an image. Protects the check for device files, which a longer path could
+   * evade.
+   */
   imagePathBytes: 3_072,
   /**
    * Time for a response from the container engine. Protects tendril from an engine that hangs. An
@@ -21,8 +24,8 @@ export const containerLimits = {
    */
   engineReplyTimeoutMs: 120_000,
   /**
-   * Time without progress while an image is pulled or loaded. Protects a start from registries that
-   * hang. It expires before the default deadline of an update.
+   * How long an image pull or load may make no progress. Protects a starting instance from a
+   * registry that hangs. It is shorter than the default update deadline.
    */
   imagePullIdleMs: 180_000,
   /** Initial back-off between attempts to reach a container engine. Protects the CPU. */

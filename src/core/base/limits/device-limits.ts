@@ -1,6 +1,9 @@
-/** The limits of devices and variants: a part of limits.ts. */
+/** Limits on devices and variants. They are part of `limits`. */
 export const deviceLimits = {
-  /** Devices of one node. Protects its reports. The node ignores further ones, and says so. */
+  /**
+   * Devices on one node. Protects the size of its reports. The node ignores further devices, and
+   * reports that it does.
+   */
   nodeDevices: 64,
   /**
    * Kinds of devices in one spec, node or cluster. Protects the size of summaries. Above the limit,

@@ -1,11 +1,14 @@
 /** Limits for a disk that fills up (ADR 0050). */
 export const diskLimits = {
   /**
-   * Disk space that an orchestrator sets aside, in addition to the size of its log. Protects its
-   * start and deletions on a full disk.
+   * Disk space that an orchestrator reserves, in addition to the size of its log. Protects its
+   * ability to start and to process deletions when the disk is full.
    */
   reserveMinBytes: 8 * 1024 * 1024,
-  /** The largest such reserve. Protects the space of services. */
+  /**
+   * Maximum disk space that an orchestrator reserves for a full disk. Protects the space available
+   * to services.
+   */
   reserveMaxBytes: 256 * 1024 * 1024,
   /** With fewer free inodes than this, a disk counts as full. Protects against many empty files. */
   freeInodesMin: 64,
@@ -14,10 +17,16 @@ export const diskLimits = {
    * then stops workloads that grow beyond their limit. Protects the log and the other services.
    */
   lowDiskMaxBytes: 512 * 1024 * 1024,
-  /** The longest grace period for such a stop. Protects against a program that keeps writing. */
+  /**
+   * Maximum grace period for a workload that is stopped because the disk is low. Protects against a
+   * program that keeps writing.
+   */
   diskStopGraceMs: 10_000,
-  /** Time to measure one folder. Protects the checks of the other instances. */
+  /**
+   * Time allowed for measuring the size of one folder. Protects the disk checks of other instances
+   * from delay.
+   */
   diskMeasureMs: 120_000,
-  /** Disk quotas of namespaces that a child knows. Protects its memory. */
+  /** Namespace disk quotas that a child stores. Protects its memory. */
   diskQuotas: 2_000,
 } as const;

@@ -1,4 +1,4 @@
-/** The limits of a log in an existing etcd. They are a part of limits.ts. */
+/** Limits that apply when the log is stored in an external etcd. They are part of `limits`. */
 export const etcdLimits = {
   /**
    * Members of an etcd cluster that a replica tries in turn. Protects the time until it finds a
@@ -24,9 +24,12 @@ export const etcdLimits = {
   etcdRetryMinMs: 50,
   /** Longest back-off between attempts to reach etcd. Protects the requests that wait for etcd. */
   etcdRetryMaxMs: 2_000,
-  /** One value in etcd. Protects the memory: a page of values is read at once. */
+  /** Size of one value in etcd. Protects memory, because a whole page of values is read at once. */
   etcdRecordBytes: 256 * 1024,
-  /** Log entries kept in etcd behind a snapshot. Protects the small storage of etcd. */
+  /**
+   * Size of the log entries that stay in etcd after a snapshot has covered them. Protects etcd's
+   * limited storage.
+   */
   etcdTailBytes: 8 * 1024 * 1024,
   /**
    * Size of one write to etcd. Protects the write from being refused: by default etcd accepts 1.5

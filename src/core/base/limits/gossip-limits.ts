@@ -5,11 +5,11 @@ export const gossipLimits = {
    * datagrams: one bit per member fits into one datagram.
    */
   gossipMembers: 10_000,
-  /** A datagram between members. Protects it from fragmentation on most links. */
+  /** Size of a gossip datagram. Protects it from fragmentation on most links. */
   datagramBytes: 1_400,
   /**
-   * The content of a datagram. Protects `datagramBytes`: the rest is for the seal and the name of
-   * the sender.
+   * Size of a gossip datagram's payload. Protects `datagramBytes`, by leaving room for the
+   * encryption overhead and the sender's name.
    */
   datagramContentBytes: 1_290,
   /**

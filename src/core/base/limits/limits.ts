@@ -26,11 +26,14 @@ import { vmLimits } from './vm-limits.ts';
 import { volumeLimits } from './volume-limits.ts';
 
 export const limits = {
-  /** One manifest with its inline scripts. Protects the memory of client and API. */
+  /**
+   * Size of one manifest, including its inline scripts. Protects the memory of the client and the
+   * API.
+   */
   manifestBytes: 1024 * 1024,
   /** Resources in one manifest. Protects the orchestrator from very long requests. */
   manifestDocuments: 500,
-  /** The body of an API request. Protects the memory of the API. */
+  /** Size of an API request's body. Protects the memory of the API. */
   requestBodyBytes: 1024 * 1024,
   /**
    * Body of a request without a token, such as a request to join. Protects the memory of the API
@@ -44,7 +47,7 @@ export const limits = {
    * Size of an inline script. Protects the log and the messages to nodes, which contain the script.
    */
   scriptBytes: 256 * 1024,
-  /** Instances of one service. Protects the orchestrator from a typing error. */
+  /** Instances of one service. Protects the orchestrator from a mistyped replica count. */
   replicas: 1_000,
   /** Instances of one orchestrator. Protects its memory. A larger deployment adds clusters. */
   instances: 100_000,
@@ -81,7 +84,7 @@ export const limits = {
   selectorLength: 2_048,
   /** Environment variables of a service. Protects the log and the messages to nodes. */
   envEntries: 256,
-  /** One environment variable. Protects the log and the messages to nodes. */
+  /** Size of one environment variable's value. Protects the log and the messages to nodes. */
   envValueBytes: 32 * 1024,
   /**
    * Lower bound of the initial restart back-off of a failing instance, even if its service sets
@@ -111,7 +114,7 @@ export const limits = {
    * Words of a command: the program and its arguments. Protects the log and the messages to nodes.
    */
   commandWords: 256,
-  /** One argument of a command. Protects the log and the messages to nodes. */
+  /** Size of one argument of a command. Protects the log and the messages to nodes. */
   commandWordBytes: 32 * 1024,
   /**
    * Added to the kernel's out-of-memory score of instances, in thousandths of the machine's memory.
@@ -123,20 +126,26 @@ export const limits = {
    * bombs. The limit is an eighth of what a small machine allows.
    */
   instanceProcesses: 4_096,
-  /** The extended header of a file in a tar archive. Protects the memory of the reader. */
+  /** Size of a file's extended header in a tar archive. Protects the memory of the reader. */
   tarHeaderBytes: 1024 * 1024,
-  /** Characters of trailing output that a result contains. Protects the log. */
+  /**
+   * Characters from the end of a task's output that are stored with its result. Protects the log.
+   */
   taskOutputLength: 1_024,
-  /** How long a process waits for the next task of its WebAssembly module. Protects memory. */
+  /**
+   * How long an idle WebAssembly process is kept for the next task that uses the same module.
+   * Protects memory.
+   */
   wasmIdleMs: 5_000,
   /**
-   * Idle WebAssembly processes on one node. Protects the node's memory, because they reserve none.
+   * Idle WebAssembly processes on one node. Protects the node's memory, because idle processes have
+   * no memory reservation.
    */
   wasmIdleProcesses: 8,
   ...versionLimits,
   /**
-   * Time for which the instances of a node that restarts are not replaced. An upgrade renews it.
-   * Protects services from an upgrade that was interrupted.
+   * How long a node may be offline for a restart before its instances are replaced. An upgrade
+   * renews this lease. Protects services from an interrupted upgrade.
    */
   restartLeaseMs: 30_000,
   /**
@@ -166,14 +175,15 @@ export const limits = {
   /** Ports of one service. Protects the size of reports. */
   ports: 32,
   /**
-   * Changes of a child's desired state that its parent can recognise in a hello. A child that has
-   * missed more gets its whole desired state. Protects the memory and the snapshots of the parent.
+   * Recent changes to a child's desired state that the parent remembers, so that it can recognise
+   * the version in a hello. A child that is further behind gets its whole desired state. Protects
+   * the memory and the snapshots of the parent.
    */
   versionStamps: 32,
   ...volumeLimits,
   /**
-   * One message between a child and its parent. Protects the memory of both. Desired state, hellos
-   * and reports that are larger are sent in parts.
+   * Size of one message between a child and its parent. Protects the memory of both. A larger
+   * desired state, hello or report is sent in parts.
    */
   uplinkMessageBytes: 4 * 1024 * 1024,
   /**
@@ -273,8 +283,8 @@ export const limits = {
    */
   logBytesPerSnapshot: 8 * 1024 * 1024,
   /**
-   * One log entry. Protects the memory of the replicas. The largest request body fits, with the
-   * data that the orchestrator adds.
+   * Size of one log entry. Protects the memory of the replicas. It leaves room for the largest
+   * request body plus the data that the orchestrator adds.
    */
   logEntryBytes: 4 * 1024 * 1024,
   /**
@@ -283,9 +293,9 @@ export const limits = {
   logBatchEntries: 512,
   /** Size of the log entries in one disk sync. Protects memory, which holds two copies of them. */
   logBatchBytes: 4 * 1024 * 1024,
-  /** Proposals that wait for the disk. Protects the memory of the leader. */
+  /** Proposals queued for writing to disk. Protects the memory of the leader. */
   logQueueEntries: 16_384,
-  /** Size of the proposals that wait for the disk. Protects the memory of the leader. */
+  /** Total size of the proposals queued for writing to disk. Protects the memory of the leader. */
   logQueueBytes: 32 * 1024 * 1024,
   /**
    * Unacknowledged messages with log entries to one follower. Protects the memory of leader and
@@ -313,8 +323,8 @@ export const limits = {
   /** Reads that wait until a quorum confirms the leader. Protects the memory of the leader. */
   raftReads: 4_096,
   /**
-   * One message between replicas. Protects the memory of the receiver. A full batch of log entries
-   * fits, or a piece of a snapshot.
+   * Size of one message between replicas. Protects the memory of the receiver. It is large enough
+   * for a full batch of log entries or a piece of a snapshot.
    */
   peerFrameBytes: 4 * 1024 * 1024 + 64 * 1024,
   /**
@@ -333,18 +343,19 @@ export const limits = {
    */
   peerAttachmentBytes: 256 * 1024,
   /**
-   * The list of replicas in a message between replicas. Protects the memory of the receiver. All
-   * replicas fit with the longest names and addresses.
+   * Size of the replica list in a message between replicas. Protects the memory of the receiver. It
+   * is large enough for the maximum number of replicas with the longest names and addresses.
    */
   peerMembershipBytes: 32 * 1024,
   ...etcdLimits,
   /**
-   * One piece of a snapshot. Protects the latency of proposals, which wait for at most one piece.
+   * Size of one piece of a snapshot. Protects the latency of proposals, which wait for at most one
+   * piece.
    */
   snapshotPieceBytes: 1024 * 1024,
   /**
-   * One document in a node's store, such as its desired state. Protects the node's memory and disk.
-   * Hundreds of assignments with inline scripts fit.
+   * Size of one document in a node's store, such as its desired state. Protects the node's memory
+   * and disk. It is large enough for hundreds of assignments with inline scripts.
    */
   documentBytes: 64 * 1024 * 1024,
   ...containerLimits,
@@ -352,8 +363,8 @@ export const limits = {
   ...oidcLimits,
   ...deviceLimits,
   /**
-   * A certificate, key or certificate request in PEM form. Protects the memory of the receiver. The
-   * limit is ten times the usual size, so many names fit.
+   * Size of a certificate, key or certificate request in PEM form. Protects the memory of the
+   * receiver. The limit is ten times the usual size, which leaves room for many host names.
    */
   pemBytes: 16 * 1024,
   /**
@@ -361,7 +372,7 @@ export const limits = {
    * On a machine with more addresses, only some are in the certificate.
    */
   certificateNames: 128,
-  /** A response that a client reads into memory in full. Protects the client's memory. */
+  /** Size of a response that a client reads into memory in full. Protects the client's memory. */
   responseBodyBytes: 16 * 1024 * 1024,
   /** Time for a TLS handshake. Protects the server from unfinished connections. */
   handshakeTimeoutMs: 10_000,

@@ -1,13 +1,15 @@
-/** The part of `limits` (limits.ts) about events, and about the output of instances. */
+/** Limits on events and on the output of instances. They are part of `limits`. */
 export const logLimits = {
   /** Events that an orchestrator keeps for `tendril events`. Protects its memory. */
   events: 2_000,
   /**
-   * Events of one subject, above which its new events evict its own old ones first. Protects the
-   * events of other subjects.
+   * Events per subject, beyond which a subject's new events evict its own old ones first. Protects
+   * the events of other subjects.
    */
   eventsPerSubject: 20,
-  /** Events in the file of an orchestrator, until it is compacted. Protects its disk. */
+  /**
+   * Events that an orchestrator's event file may hold before it is compacted. Protects its disk.
+   */
   storedEvents: 4_000,
   /** Size of each of the two log files of an instance. Protects the node's disk. */
   instanceLogBytes: 5 * 1024 * 1024,
@@ -19,8 +21,8 @@ export const logLimits = {
   /** How long a node keeps the output of an instance that it has removed. Protects its disk. */
   removedOutputMs: 24 * 3_600_000,
   /**
-   * Final lines of a removed instance's output that a node keeps. Protects the duration of a
-   * removal.
+   * Lines that a node keeps from the end of a removed instance's output. Protects removals from
+   * taking long.
    */
   removedOutputLines: 10_000,
   /**
@@ -32,6 +34,9 @@ export const logLimits = {
   removedOutputs: 1_000,
   /** Total size of the output of all removed instances. Protects the node's disk. */
   removedOutputsBytes: 32 * 1024 * 1024,
-  /** The tail of an instance's output that may explain a failure. Protects the node's memory. */
+  /**
+   * Bytes at the end of an instance's output that are examined to explain a failure. Protects the
+   * node's memory.
+   */
   outputTailBytes: 64 * 1024,
 } as const;

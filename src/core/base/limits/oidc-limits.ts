@@ -1,4 +1,4 @@
-/** The limits of OpenID Connect: a part of limits.ts. */
+/** Limits on OpenID Connect. They are part of `limits`. */
 export const oidcLimits = {
   /**
    * Length of an ID token or a refresh token. Protects memory. HTTP headers are limited to 16 KiB.

@@ -1,4 +1,7 @@
-/** The limits of steps, lists, policy modules and rebalancing. They are a part of limits.ts. */
+/**
+ * Limits on the work done in one orchestrator step, and on lists, policy modules and rebalancing.
+ * They are part of `limits`.
+ */
 export const placementLimits = {
   /** Children or instances that one step examines. Protects heartbeats, which wait for the step. */
   recordsPerStep: 1_000,
@@ -13,17 +16,17 @@ export const placementLimits = {
    * meanwhile.
    */
   listPartMs: 2,
-  /** The file of a policy module. Protects the memory of the orchestrator. */
+  /** Size of a policy module's file. Protects the memory of the orchestrator. */
   policyModuleBytes: 1024 * 1024,
   /** Time for Node to start the process of a policy module. Protects waiting placements. */
   policyModuleStartMs: 10_000,
   /** Time for a policy module to load and to respond. Protects waiting placements. */
   policyModuleTimeoutMs: 2_000,
-  /** The memory of the process of a policy module. Protects the machine of the orchestrator. */
+  /** Memory that the process of a policy module may use. Protects the orchestrator's machine. */
   policyModuleMemoryBytes: 256 * 1024 * 1024,
   /**
    * Size of what a policy module prints and returns for one query. Protects the memory of the
-   * orchestrator. The scores of as many candidates as the `children` limit allows fit.
+   * orchestrator. It is large enough for one score per child, up to the `children` limit.
    */
   policyModuleOutputBytes: 1024 * 1024,
   /** Responses of a policy module that an orchestrator caches. Protects its memory. */

@@ -5,13 +5,17 @@ export const quotaLimits = {
    * orchestrator. At the limit, the user with the most audit data loses their oldest records.
    */
   auditLength: 2 * 1024 * 1024,
-  /** Chains of audit records. Protects snapshots. Further users share one chain. */
+  /**
+   * Separate hash chains in the audit trail, normally one per user. Protects the size of snapshots.
+   * Users beyond the limit share one chain.
+   */
   auditChains: 1_000,
   /**
-   * Changed fields that an audit record lists; the rest are only counted. Protects other records.
+   * Changed fields that an audit record lists; the rest are only counted. Protects other records
+   * from being evicted.
    */
   auditFields: 24,
-  /** Characters of a name or a value in an audit record. Protects other records. */
+  /** Length of a name or a value in an audit record. Protects other records from being evicted. */
   auditTextLength: 160,
   /** Audit records in one response. Protects the memory of the API. */
   auditPage: 10_000,

@@ -1,4 +1,4 @@
-/** The limits of the history of nodes, clusters and services. They are part of `limits`. */
+/** Limits on the usage history of nodes, clusters and services. They are part of `limits`. */
 export const readingLimits = {
   /**
    * Instances whose resource usage one child reports; further instances are not counted. Protects

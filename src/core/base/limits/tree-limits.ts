@@ -1,9 +1,9 @@
 /** The limits that keep the load of a parent independent of the nodes below its children. */
 export const treeLimits = {
   /**
-   * Nodes up to which a cluster reports each change immediately. Protects its parent: a larger
-   * cluster batches the changes of its summary, and the progress of services that run on every
-   * node.
+   * Number of nodes up to which a cluster reports each change immediately. Protects its parent: a
+   * larger cluster batches the changes to its summary, and the progress of services that run on
+   * every node.
    */
   smallClusterNodes: 16,
   /**
@@ -29,8 +29,9 @@ export const treeLimits = {
    */
   summaryPointsInAll: 1_024,
   /**
-   * Work spent on merging summaries in one step, counted in amounts of free capacity. Protects
-   * other requests, which wait meanwhile. The summary of a node counts as about 12.
+   * Work spent on merging summaries in one step, measured in points of their free-capacity
+   * histograms. Protects other requests, which wait meanwhile. A single node's summary costs about
+   * 12.
    */
   summaryWorkPerStep: 2_048,
   /**

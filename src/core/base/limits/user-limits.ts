@@ -3,11 +3,14 @@
  * are a part of limits.ts.
  */
 export const userLimits = {
-  /** Cells of a capacity grid: 8 by 8. Protects the size of reports and of desired state. */
+  /**
+   * Cells in a capacity grid, the 8 by 8 map of where a service's instances run. Protects the size
+   * of reports and of desired state.
+   */
   gridCells: 64,
   /**
-   * Grids in one message to a cluster. Protects `uplinkMessageBytes`: a grid takes up to 16 KiB.
-   * The others follow in the next message.
+   * Capacity grids in one message to a cluster. Protects `uplinkMessageBytes`, because a grid takes
+   * up to 16 KiB. The remaining grids follow in the next message.
    */
   siblingGrids: 64,
   /**
@@ -35,13 +38,13 @@ export const userLimits = {
    */
   userMoves: 4_096,
   /**
-   * The file with the positions of users. Protects the memory of the orchestrator, which holds the
-   * whole file.
+   * Size of the file that maps users to positions. Protects the memory of the orchestrator, which
+   * holds the whole file.
    */
   userPositionBytes: 256 * 1024 * 1024,
   /**
-   * The file with the positions of users, if it is CSV. Protects the orchestrator, which is blocked
-   * while it reads the file.
+   * Size of the file that maps users to positions, if it is in CSV format. Protects the
+   * orchestrator, which is blocked while it reads the file.
    */
   userPositionTextBytes: 10 * 1024 * 1024,
   /**
@@ -66,8 +69,8 @@ export const userLimits = {
    */
   dnsQueriesPerNetwork: 200,
   /**
-   * Time until one more DNS query from the same network is answered. Protects the orchestrator from
-   * floods, and third parties from responses to spoofed queries.
+   * Refill interval of a network's DNS rate limit: one more query is allowed per interval. Protects
+   * the orchestrator from floods, and third parties from responses to spoofed queries.
    */
   dnsQueryPerNetworkMs: 10,
   /** Networks whose DNS query rate is tracked. Protects the memory of the DNS server. */
@@ -78,8 +81,8 @@ export const userLimits = {
    */
   dnsQueries: 2_000,
   /**
-   * Time until one more DNS query from any network is answered. Protects the orchestrator from
-   * floods.
+   * Refill interval of the overall DNS rate limit: one more query is allowed per interval. Protects
+   * the orchestrator from floods.
    */
   dnsQueryMs: 1,
   /** DNS queries that wait for an instance or for the leader. Protects memory. */
@@ -102,12 +105,13 @@ export const userLimits = {
    */
   dnsConnectionMs: 10_000,
   /**
-   * Burst of first instances that DNS queries can start in one orchestrator. Protects its machines,
-   * because any unauthenticated client can send queries.
+   * Burst of stopped services that DNS queries can start on demand in one orchestrator. Protects
+   * its machines, because any unauthenticated client can send queries.
    */
   dnsStarts: 10,
   /**
-   * Time until a DNS query can start one more first instance. Protects the orchestrator's machines.
+   * Time until DNS queries can start one more stopped service, once the burst is used up. Protects
+   * the orchestrator's machines.
    */
   dnsStartMs: 6_000,
 } as const;

@@ -9,7 +9,7 @@ export const versionLimits = {
    */
   packageBytes: 64 * 1024 * 1024,
   /**
-   * Time in which a new version of tendril has to report back. Protects a node from a version that
+   * How long a new version of tendril has to report back. Protects a node from a version that
    * hangs.
    */
   upgradeTrialMs: 120_000,

@@ -1,17 +1,20 @@
-/** The limits of virtual machines: a part of limits.ts. */
+/** Limits on virtual machines. They are part of `limits`. */
 export const vmLimits = {
   /**
    * Minimum memory of a guest, whose firmware alone needs some. Protects users from a typing error.
    */
   vmMemoryMinBytes: 16 * 1024 ** 2,
-  /** The command line of a kernel. Protects the log. Linux reads 2,048 characters. */
+  /**
+   * Length of a guest kernel's command line. Protects the log. Linux reads only 2,048 characters.
+   */
   vmCommandLineLength: 4_096,
   /** The size of a disk as its guest sees it. Protects the memory of QEMU from a forged header. */
   vmDiskBytes: 2 * 1024 ** 4,
   /** Processors of a guest. Protects the node: each is a thread of QEMU. */
   vmProcessors: 64,
   /**
-   * One message from QEMU. Protects the memory of the node from a guest that has compromised QEMU.
+   * Size of one message from QEMU. Protects the memory of the node from a guest that has
+   * compromised QEMU.
    */
   qmpMessageBytes: 1024 * 1024,
   /**

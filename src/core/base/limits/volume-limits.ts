@@ -11,9 +11,15 @@ export const volumeLimits = {
   reportedVolumes: 1_024,
   /** Characters in the host folders that one child reports. Protects its messages and the log. */
   reportedFoldersLength: 32_768,
-  /** Volumes or instances that a refused removal or drain lists. Protects the response. */
+  /**
+   * Volumes or instances listed in the error when a removal or a drain is refused. Protects the
+   * size of the response.
+   */
   consentDetails: 50,
-  /** Subfolders in which a node looks for the first file of a host folder. Protects its disk. */
+  /**
+   * Subfolders that a node searches to find out whether a host folder contains any file. Protects
+   * its disk.
+   */
   searchedSubfolders: 64,
   /** How long a node waits for the file system of a host folder. Protects its other services. */
   hostFolderTimeoutMs: 10_000,

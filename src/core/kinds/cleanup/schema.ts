@@ -1,4 +1,7 @@
-/** A CleanupPolicy: how long an orchestrator and its nodes keep what nothing needs any more. */
+/**
+ * The CleanupPolicy resource, which sets how long an orchestrator and its nodes keep data that is
+ * no longer needed.
+ */
 import * as z from 'zod/mini';
 import { DURATION_PATTERN, parseDurationMs } from '../../base/duration.ts';
 import { limits } from '../../base/limits/limits.ts';

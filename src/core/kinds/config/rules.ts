@@ -80,10 +80,11 @@ export function contentsRules<Spec extends ForNodes>({
       const present = state.resource(kind, name);
       if (!present) return refused({ code: 'not_found', what: `${singular} ${name}`, details: [] });
       const resource = `${kind}/${name}`;
-      // Another team cannot block the deletion of a resource that is no longer shared with it.
+      // Only users that the resource is still shared with can block its deletion.
       const mayUseIt = (user: string) =>
         mayUse(namespaceOf(user), namespaceOf(name), present.spec as Shared);
-      // The owner must not see the names of another team.
+      // Name only the namespace of a user in another namespace, so that the error does not reveal
+      // another team's service names.
       const describe = (user: string, text: string) => {
         if (!mayUseIt(user)) return [];
         return namespaceOf(user) === namespaceOf(name) ? text : `namespace ${namespaceOf(user)}`;

@@ -17,7 +17,10 @@ import { declaredPrograms } from '../../orchestrator/state/queries.ts';
 import type { OrchestratorState } from '../../orchestrator/state/state.ts';
 import type { NamespaceSpec } from './schema.ts';
 
-/** Must be called before the namespace's new spec is stored. */
+/**
+ * Warns about workloads whose host access the namespace's new spec no longer allows. Must be called
+ * before that spec is stored.
+ */
 export function warnOfKeptAccess(
   state: OrchestratorState,
   namespace: string,

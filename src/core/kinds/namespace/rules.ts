@@ -43,7 +43,8 @@ export const namespaceRules: ResourceRules<NamespaceSpec> = {
     const answer = records.store(state, declaration, atMs, changes, present);
     const excess = explainExcess(state, name, spec.quota);
     if (excess !== null) changes.event(`namespace/${name}`, excess, 'warning');
-    // The limits of the namespace's services, and the reasons why they wait, depend on the quota.
+    // Reconcile the namespace's services, because the quota affects both their limits and their
+    // reasons for waiting.
     for (const { key } of servicesIn(state, name)) changes.changedServices.add(key);
     return answer;
   },
@@ -75,7 +76,7 @@ export function rateLimitOf(state: OrchestratorState, name: string): NamespaceSp
   return (state.resource(KIND, name)?.spec as NamespaceSpec | undefined)?.rateLimit;
 }
 
-/** What is in the namespace, such as `service web`. */
+/** Lists the contents of the namespace, as strings such as `service web`. */
 function membersOf(state: OrchestratorState, namespace: string): string[] {
   const isInside = (scope: Scope) => scope.level === 0 && scope.namespace === namespace;
   const resources = Object.keys(REFERENCE_FIELDS).flatMap((kind) => state.resourcesOf(kind));

@@ -32,7 +32,10 @@ export function bindingsOfNamespace(state: OrchestratorState, namespace: string)
   );
 }
 
-/** A cluster declares namespaces and clusters of its own, which this log does not contain. */
+/**
+ * Returns the binding's namespaces that belong to this orchestrator. A binding for clusters has
+ * none, because its namespaces are declared in those clusters, not in this log.
+ */
 function namespacesHere({ clusters, namespaces }: RoleBindingSpec): readonly string[] {
   return clusters.length === 0 ? namespaces : [];
 }

@@ -21,7 +21,10 @@ export function bindingsOfRole(state: OrchestratorState, role: string): string[]
   return bindingsIn(state).flatMap(({ name, spec }) => (spec.role === role ? name : []));
 }
 
-/** `bindings` are the names of the role bindings that depend on `what`. */
+/**
+ * Refuses to delete `what` while role bindings still refer to it. `bindings` holds their names.
+ * Returns null if there are none.
+ */
 export function refuseBound(what: string, bindings: readonly string[]) {
   if (bindings.length === 0) return null;
   const names = bindings.join(', ');

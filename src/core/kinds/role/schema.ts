@@ -23,7 +23,10 @@ export const roleViewSchema = z.strictObject({
   isBuiltIn: z.boolean(),
   /** The role bindings that refer to this role. */
   usedBy: z.array(z.string()),
-  /** A newer orchestrator may know more permissions than its client. */
+  /**
+   * Permissions are plain strings here, because a newer orchestrator may have some that the client
+   * does not know.
+   */
   spec: z.strictObject({ permissions: z.array(z.string()) }),
 });
 export type RoleView = z.output<typeof roleViewSchema>;

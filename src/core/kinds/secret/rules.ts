@@ -7,7 +7,7 @@ export const secretRules = contentsRules<SealedSecretSpec>({
   kind: 'Secret',
   singular: 'secret',
   max: limits.secrets,
-  // Sealing the same contents yields a different ciphertext each time.
+  // Compare digests, because sealing the same contents yields a different ciphertext each time.
   hasSameContents: (before, after) =>
     before.digest === after.digest && isEqual(before.nodes, after.nodes),
 });

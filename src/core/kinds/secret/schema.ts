@@ -7,7 +7,7 @@ import { metadataSchema } from '../../model/names.ts';
 import { API_VERSION } from '../../model/spec/service.ts';
 import { nodesSchema } from '../config/schema.ts';
 
-/** Validation errors must not quote a secret value. */
+/** The schema of a secret's value. Its validation errors must never quote the value. */
 const valueSchema = z
   .string({
     error: ({ input }) =>
@@ -44,7 +44,7 @@ export const secretSchema = z.strictObject({
   spec: secretSpecSchema,
 });
 
-/** A secret in the log and in the state. */
+/** The encrypted form in which a secret is stored in the log and in the state. */
 export interface SealedSecretSpec {
   readonly nodes?: SecretSpec['nodes'];
   /** A keyed digest of each value. */
@@ -62,9 +62,9 @@ export const secretViewSchema = z.strictObject({
   updatedAtMs: z.number(),
   /** The services that use this secret. */
   usedBy: z.array(z.string()),
-  /** See `ConfigView`. */
+  /** How many nodes have the secret, if nodes receive it as files. */
   progress: z.optional(contentsProgressSchema),
-  /** Only the names of the values. */
+  /** The view shows only the names of the secret's values, never the values themselves. */
   spec: z.strictObject({
     nodes: z.optional(nodesSchema),
     data: z.record(z.string(), z.null()),

@@ -2,7 +2,8 @@ import type { SecretCipher } from '../../model/spec/secrets.ts';
 import type { SealedSecretSpec, SecretSpec } from './schema.ts';
 
 /**
- * The digests contain the names, so that equal values of different secrets have different digests.
+ * Encrypts a secret's values and computes their digests. Each digest also covers the secret's name
+ * and the value's key, so that digests do not reveal equal values in different secrets.
  */
 export function sealSecret(
   name: string,

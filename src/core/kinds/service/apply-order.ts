@@ -18,7 +18,8 @@ export function inApplyOrder<T extends NamedService>(services: readonly T[]): T[
   const byName = new Map(services.map((service) => [service.metadata.name, service]));
   const seen = new Set<T>();
   const reversed: T[] = [];
-  // Depth first, so that even in a cycle, a service that uses the others precedes the last one.
+  // Visit depth first, so that even in a cycle, the last service to be applied is one that an
+  // earlier service uses.
   const visit = (service: T) => {
     if (seen.has(service)) return;
     seen.add(service);
@@ -30,7 +31,8 @@ export function inApplyOrder<T extends NamedService>(services: readonly T[]): T[
   };
   for (const service of groupByFolders(services).toReversed()) visit(service);
   const ordered = reversed.toReversed();
-  // Another namespace can refer to a service only once it is shared.
+  // Apply shared services first, because another namespace can refer to a service only once it is
+  // shared.
   const isShared = ({ spec }: T) => spec.sharedWith !== undefined;
   return [...ordered.filter(isShared), ...ordered.filter((service) => !isShared(service))];
 }

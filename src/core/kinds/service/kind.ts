@@ -50,8 +50,8 @@ export const serviceKind: ResourceKind<ServiceSpec, ServiceView> = {
 };
 
 /**
- * Whether an update leaves a gap, because a new instance can only start, or is meant to start, in
- * the place of the old one.
+ * Whether an update causes downtime, because an old instance has to stop before its replacement
+ * starts, either by configuration or to free a host port.
  */
 function hasUpdateGap(spec: ServiceSpec, { children }: OrchestratorState): boolean {
   const { order, strategy } = spec.update;

@@ -11,7 +11,8 @@ export const userRules: ResourceRules<UserSpec> = {
   delete(state, name, atMs, changes) {
     const refusal = refuseLastAdministrator(state, { user: name }, atMs);
     if (refusal) return refusal;
-    // A user created later with the same name must not inherit the tokens or the roles.
+    // Delete the user's tokens and remove the user from all role bindings, so that a user created
+    // later with the same name inherits nothing.
     for (const { id, user } of state.tokens.values()) if (user === name) state.tokens.delete(id);
     for (const binding of bindingsIn(state)) {
       if (!binding.spec.users.includes(name)) continue;

@@ -14,7 +14,10 @@ export const TUNNEL_PATH = '/v1/tunnel';
 export const INSTANCE = 'tendril-instance';
 export const SERVICE = 'tendril-service';
 export const TARGET = 'tendril-target';
-/** The `scope` of a use that was declared in a cluster, and is therefore unknown to its parent. */
+/**
+ * The header that carries the `scope` of a `uses` entry that was declared in a cluster, and is
+ * therefore unknown to its parent.
+ */
 export const SCOPE = 'tendril-scope';
 /** The fingerprint of the key of the node at the other end. */
 export const KEY = 'tendril-key';
@@ -31,7 +34,10 @@ export const PEER = 'tendril-peer';
 /** The ticket that admits the other node at the `PEER` URL. */
 export const TICKET = 'tendril-ticket';
 
-/** The target port of the instance: its protocol, and its name unless it is the first port. */
+/**
+ * The headers that select the instance's target port: its protocol, and its name unless it is the
+ * first port.
+ */
 export const PROTOCOL = 'tendril-protocol';
 export const PORT = 'tendril-port';
 /** The host name requested by a user whose stream carries TLS. */
@@ -73,7 +79,9 @@ export type ConnectionScope = z.output<typeof connectionScopeSchema>;
 /** Errors that cross a tunnel unchanged, and are not retried. All others become `unavailable`. */
 export const FINAL_REFUSALS = ['not_found', 'no_local_instance'] as const;
 
-/** The prefix of a service name or an instance id that only the parent knows. */
+/**
+ * The prefix that marks a service name or an instance id as belonging to the parent orchestrator.
+ */
 export const ABOVE = '../';
 
 /** A ready instance of a used service. */
@@ -99,7 +107,10 @@ export const connectionViewSchema = z.strictObject({
   instance: z.string(),
   service: z.string(),
   target: z.string(),
-  /** On the same node, directly to another node, or relayed through the orchestrators. */
+  /**
+   * The route of the connection: within the same node, directly to another node, or relayed through
+   * the orchestrators.
+   */
   way: z.enum(['node', 'direct', 'relayed']),
   /** How long the last connection took to open. */
   openedInMs: z.number(),

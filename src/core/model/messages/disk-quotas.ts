@@ -33,7 +33,7 @@ export class DiskQuotas {
     return this.#quotas.get(keyOf(scope))?.bytes ?? null;
   }
 
-  /** Ignores new quotas above the limit. */
+  /** Applies changed quotas. New quotas beyond `limits.diskQuotas` are ignored. */
   change(changes: readonly DiskQuota[]): void {
     for (const quota of changes) {
       this.#quotas.delete(keyOf(quota));

@@ -13,7 +13,10 @@ export interface DiskUse {
   readonly keepsData?: boolean;
 }
 
-/** Human-readable reasons, keyed by workload id. */
+/**
+ * The workloads to warn about or to stop because of their disk use. Both maps hold human-readable
+ * reasons, keyed by workload id.
+ */
 export interface DiskVerdict {
   readonly warnings: ReadonlyMap<string, string>;
   readonly stops: ReadonlyMap<string, string>;

@@ -21,22 +21,33 @@ export type FeatureFields<Message extends keyof Schemas> = {
 type DesiredFields = FeatureFields<'desired'>;
 
 export interface MessageFeature {
-  /** Called for each session of a child with its parent. */
+  /**
+   * Creates the reporter for this feature's status. Called once for each session of a child with
+   * its parent.
+   */
   createReporter(): FieldReporter;
   /** Whether the message has orders for this feature. Such a message changes nothing else. */
   hasOrders?(message: DesiredFields): boolean;
   /** Returns the fields whose JSON differs from their parsed form, or null if there are none. */
   encode?(message: DesiredFields): object | null;
-  /** The specs in the feature's fields. Each orchestrator on the way reseals their secrets. */
+  /**
+   * Gives access to the service specs in the feature's fields, so that each orchestrator on the way
+   * can reseal their secrets.
+   */
   readonly specs?: {
     of(message: DesiredFields): readonly ServiceSpec[];
     /** Returns the fields that have specs, with each spec converted. */
     map(message: DesiredFields, convert: <S extends ServiceSpec>(spec: S) => S): DesiredFields;
   };
-  /** Keys that the core does not have, and that are added when the message is sent. */
+  /**
+   * Adds cryptographic keys to a message when it is sent, because the core has no access to them.
+   */
   readonly keys?: {
     areNeeded(message: DesiredFields): boolean;
-    /** Returns the fields that need keys, completed. `seal` seals a string to the child. */
+    /**
+     * Returns the fields that need keys, with the keys filled in. `seal` encrypts a string for the
+     * child.
+     */
     add(
       message: DesiredFields,
       source: GossipKeySource,

@@ -25,7 +25,10 @@ const pem = boundedString(limits.pemBytes).check(
 /** The maximum is the latest time that a `Date` can represent. */
 const timeMs = z.number().check(z.minimum(0), z.maximum(8.64e15));
 
-/** See formats/endorsements.ts. */
+/**
+ * One link in the chain of signatures from a cluster's CA to the CA that a user's token names (see
+ * formats/endorsements.ts).
+ */
 const endorsementSchema = z.object({
   parentCaPem: pem,
   certificatePem: pem,
@@ -59,7 +62,7 @@ export const joinResponseSchema = z.object({
    * used.
    */
   broker: z.optional(boundedString(512)),
-  /** The node is in the pool of its parent, and gets no work. */
+  /** Whether the child is a free node, which waits in its parent's pool and is assigned no work. */
   isFree: z.optional(z.boolean()),
 });
 export type JoinResponse = z.output<typeof joinResponseSchema>;
@@ -126,7 +129,7 @@ export const replicaMoveRequestSchema = z.object({
   url: replicaUrl,
   software: boundedString(limits.softwareLength),
   protocol: protocolVersionSchema,
-  /** See `ReplicaAnnouncement`. */
+  /** In a formed cluster: whether the replica has the CA key (see `ReplicaAnnouncement`). */
   holdsAuthority: z.optional(z.boolean()),
 });
 

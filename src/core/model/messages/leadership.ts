@@ -30,10 +30,15 @@ export const LEADER_HEADER = 'tendril-leader';
  */
 export const FORWARDED_HEADER = 'tendril-forwarded-by';
 
-/** A learner forwards to a voter, which may have to forward once more. */
+/**
+ * A request is forwarded at most twice: from a learner to a voter, and from there to the leader.
+ */
 const HOPS_MAX = 2;
 
-/** Prevents forwarding loops. `hops`: the replicas that have already forwarded the request. */
+/**
+ * Whether `replica` may forward a request without risking a loop. `hops` lists the replicas that
+ * have already forwarded it.
+ */
 export function mayForward(replica: string, hops: readonly string[]): boolean {
   return hops.length < HOPS_MAX && !hops.includes(replica);
 }

@@ -9,7 +9,7 @@ import { limits } from '../../base/limits/limits.ts';
 /** The header that marks a stream from the source to the target. */
 export const MIGRATION = 'tendril-migration';
 
-/** The problem of a migration that a user has cancelled. */
+/** The failure reason that is reported when a user cancels a migration. */
 export const CANCELLED = 'the move was cancelled';
 
 /**
@@ -23,7 +23,9 @@ const amount = z.optional(z.int().check(z.minimum(0)));
 export const migrationOrderSchema = z.strictObject({
   id,
   role: z.enum(['source', 'target']),
-  /** The source aborts the migration, unless it has already handed the machine over. */
+  /**
+   * Tells the source to abort the migration, unless it has already handed the virtual machine over.
+   */
   isCancelled: z.optional(z.literal(true)),
 });
 export type MigrationOrder = z.output<typeof migrationOrderSchema>;
@@ -47,7 +49,7 @@ export const migrationReportSchema = z.strictObject({
    */
   remainingBytes: amount,
   totalBytes: amount,
-  /** How long the guest ran on neither node. */
+  /** How long the guest was paused, running on neither node. */
   pauseMs: amount,
   problem: z.optional(boundedString(limits.reasonLength).check(z.regex(/^\P{Cc}*$/u))),
 });

@@ -6,7 +6,7 @@ import type { ByteStream, NodeCall } from './node-call.ts';
 const count = z.optional(z.coerce.number().check(z.minimum(0), z.multipleOf(1)));
 const flag = z.optional(z.stringbool());
 
-/** See `LogOptions`. */
+/** The parameters of a request for logs (see `LogOptions`). */
 const input = z.object({
   id: z.string().check(z.regex(new RegExp(`^${ID_SOURCE}$`))),
   follow: flag,
@@ -23,7 +23,7 @@ export const READ_LOGS: NodeCall<z.output<typeof input>, ByteStream> = {
   path: '/v1/instances/:id/logs',
   input,
   output: 'log',
-  // A cluster has up to 15 s to dial back, and then waits as long for its node.
+  // Allows 15 s for a cluster to dial back, and another 15 s for its node to do the same.
   timeoutMs: 30_000,
   onRefusal: ({ code }, { id }) => {
     throw new CodedError(

@@ -6,7 +6,7 @@ export type ChildKind = (typeof CHILD_KINDS)[number];
 
 export interface TokenRecord {
   readonly id: string;
-  /** sha256 of the secret, hex. */
+  /** The SHA-256 hash of the token's secret, in hex. */
   readonly secretHash: string;
   readonly role: TokenRole;
   /** The user that the token belongs to, if its role is `user`. */
@@ -31,7 +31,7 @@ export interface TokenRecord {
 export interface ChildRecord {
   readonly name: string;
   readonly kind: ChildKind;
-  /** sha256 of the public key's SubjectPublicKeyInfo in DER, hex. */
+  /** The SHA-256 hash of the public key's DER-encoded SubjectPublicKeyInfo, in hex. */
   readonly publicKeyFingerprint: string;
   readonly joinedAtMs: number;
   /**
@@ -48,13 +48,13 @@ export interface ChildPeer {
   readonly name: string;
   readonly kind: ChildKind;
   readonly publicKeyFingerprint: string;
-  /** sha256 of the certificate's DER, hex. */
+  /** The SHA-256 hash of the DER-encoded certificate, in hex. */
   readonly certificateFingerprint: string;
 }
 
 /**
- * A valid certificate is not enough, because it stays valid after its child was removed. The
- * child's record must exist too.
+ * Whether the peer is a current member, with a matching child record. A valid certificate alone is
+ * not enough, because it stays valid after its child has been removed.
  */
 export function isMember(child: ChildRecord | undefined, peer: ChildPeer): child is ChildRecord {
   return (

@@ -52,8 +52,8 @@ const heartbeatMs = z.int().check(z.minimum(100), z.maximum(3_600_000));
 const instanceId = z.string().check(z.regex(ID_PATTERN));
 
 /**
- * Users read these strings in terminals, where control characters from a hostile node could
- * overwrite other output.
+ * Rejects control characters, because users read these strings in terminals, where a hostile node
+ * could use them to overwrite other output.
  */
 const printable = z.regex(/^\P{Cc}*$/u, 'must not contain control characters');
 
@@ -64,7 +64,10 @@ export const endpointSchema = z.strictObject({
 });
 export type Endpoint = z.output<typeof endpointSchema>;
 
-/** `address` is the address of the machine. Not every port is reachable from other machines. */
+/**
+ * Returns the endpoint at which a port can be reached. `address` is the machine's address, which is
+ * replaced by loopback unless the port is open to the network.
+ */
 export function endpointOf(
   { name, reach }: Pick<PortSpec, 'name' | 'reach'>,
   { address, port }: Omit<Endpoint, 'name'>,
@@ -93,7 +96,9 @@ export const instanceReportSchema = z.strictObject({
   /** When this state began, on the child's clock. */
   sinceMs: z.number(),
   exitCode: z.nullable(z.int()),
-  /** It stays in the report after a restart of the instance. */
+  /**
+   * The instance's most recent failure, which is still reported after the instance has restarted.
+   */
   lastFailure: z.optional(failureSchema),
   /** The variant that the node has chosen. */
   variant: z.optional(variantNameSchema),
@@ -102,8 +107,8 @@ export const instanceReportSchema = z.strictObject({
   /** The reply to `isStaging`: the node has everything that the instance needs to start. */
   isStaged: z.optional(z.literal(true)),
   /**
-   * Set by a cluster that has restarted, while the nodes with the instance have not connected. What
-   * it has reported before is still true.
+   * Set by a restarted cluster until the nodes that run the instance have reconnected. The parent
+   * keeps using the previous report in the meantime.
    */
   isUnheard: z.optional(z.literal(true)),
   /**
@@ -111,20 +116,20 @@ export const instanceReportSchema = z.strictObject({
    * their nodes. Services at other sites choose among them.
    */
   readyCopies: z.optional(z.array(instanceId).check(maxItems(limits.listedCopies))),
-  /** For a self-organising service. */
+  /** The users and the load of the instance, if its service is self-organising. */
   usage: z.optional(instanceUsageSchema),
   /**
-   * Set while a cluster replaces the copies of a self-organising service: how often a new one has
-   * failed.
+   * Set while a cluster is updating its instances of a self-organising service: the number of times
+   * that a new instance has failed.
    */
   updateFailures: z.optional(z.int().check(z.minimum(0))),
   /**
-   * For a service with one instance per place: the cluster's remaining work is waiting for offline
+   * For a `per-node` or `per-cluster` service: the cluster's remaining work is waiting for offline
    * or cordoned nodes, so a rollout skips the cluster.
    */
   isDeferred: z.optional(z.literal(true)),
   /**
-   * For a service with one instance per place: how many copies the cluster has, and how many it
+   * For a `per-node` or `per-cluster` service: how many instances the cluster has, and how many it
    * would have without a quota.
    */
   copies: z.optional(z.strictObject({ present: copyCount, wanted: copyCount })),
@@ -175,11 +180,11 @@ export const assignmentSchema = z.strictObject({
   /** The node downloads the image and the artifacts, but does not start the instance yet. */
   isStaging: z.optional(z.literal(true)),
   /**
-   * For a service with one instance per place: how many copies the quota allows in the receiving
+   * For a `per-node` or `per-cluster` service: how many instances the quota allows in the receiving
    * cluster.
    */
   allowedCopies: z.optional(copyCount),
-  /** Present during a live migration. */
+  /** The instance's role in a live migration. Present only while one is in progress. */
   migration: z.optional(migrationOrderSchema),
   /** The volumes of this service that the child has reported before. Absent if there are none. */
   knownVolumes: z.optional(knownVolumesSchema),
@@ -193,12 +198,15 @@ export interface Assignment extends Omit<SentAssignment, 'spec'> {
 
 export const helloSchema = z.strictObject({
   type: z.literal('hello'),
-  /** A cluster announces the lowest version among its replicas. */
+  /** The child's protocol version. A cluster announces the lowest version among its replicas. */
   protocol: protocolVersionSchema,
   session,
   kind: z.enum(['node', 'cluster']),
   software: boundedString(limits.softwareLength).check(printable),
-  /** The epoch of the parent's state, and the version of the desired state, that the child has. */
+  /**
+   * The epoch and the version identify the desired state that the child last received from its
+   * parent.
+   */
   epoch: boundedString(64),
   version,
   /**
@@ -232,11 +240,11 @@ export type Hello = z.output<typeof helloSchema>;
 export const reportSchema = z.strictObject({
   type: z.literal('report'),
   session,
-  /** Counts from 1 in each session. */
+  /** The report's sequence number, which starts at 1 in each session. */
   sequence: z.int().check(z.minimum(1)),
   /** The version of the desired state that the child has saved and applied. */
   version,
-  /** The interval of its heartbeats, once after each change. */
+  /** The child's heartbeat interval, sent once after each change to confirm it. */
   heartbeatMs: z.optional(heartbeatMs),
   summary: z.optional(summarySchema),
   changed: z.array(instanceReportSchema).check(maxItems(limits.instances)),
@@ -244,13 +252,19 @@ export const reportSchema = z.strictObject({
   gone: z.array(instanceId).check(maxItems(limits.instances)),
   /** This report is part of the hello, and more parts follow. */
   more: z.optional(z.literal(true)),
-  /** The complete list, sent when any entry has changed. */
+  /**
+   * The configs and secrets that the child has as files. The complete list is sent whenever an
+   * entry changes.
+   */
   contents: z.optional(z.array(contentsReportSchema)),
-  /** See `Hello`. The complete list, sent when any entry has changed. */
+  /**
+   * The published ports that the child could not open. The complete list is sent whenever an entry
+   * changes.
+   */
   published: z.optional(z.array(closedPortSchema).check(maxItems(limits.closedPorts))),
   publishedAt: z.optional(publishedAddressesSchema),
   volumes: z.optional(volumeReportsSchema),
-  /** From a node, with its first heartbeat after each measurement. */
+  /** A node's resource usage, sent with its first heartbeat after each measurement. */
   use: z.optional(nodeUseSchema),
   /** The resource usage of the child's instances, and of a cluster as a whole. Sent like `use`. */
   readings: z.optional(childReadingsSchema),
@@ -295,7 +309,10 @@ export const desiredSchema = z.strictObject({
   contents: z.optional(contentsOrdersSchema),
   /** Changes of users and role bindings. Sent to clusters. */
   access: z.optional(accessOrdersSchema),
-  /** All published ports that the receiving cluster has to open. Sent like `contents`. */
+  /**
+   * All published ports that the receiving cluster has to open. A message with this field changes
+   * nothing else.
+   */
   published: z.optional(z.array(publishedPortSchema).check(maxItems(limits.publishedPorts))),
   /**
    * The labels that operators have changed, for the templates of services. Sent to nodes in
@@ -330,7 +347,9 @@ export type DesiredMessage = z.output<typeof desiredSchema>;
 
 export const streamRequestSchema = z.strictObject({
   type: z.literal('stream'),
-  /** The child opens the stream at `/v1/streams/<id>` of its parent. */
+  /**
+   * The id of the stream, which the child opens by connecting to `/v1/streams/<id>` on its parent.
+   */
   id: z.string().check(z.regex(/^[A-Za-z0-9_-]{16,64}$/)),
 });
 

@@ -9,11 +9,14 @@ export type ByteStream = AsyncIterable<Uint8Array>;
 
 export interface NodeCall<Input extends object, Output> {
   readonly method: 'GET' | 'POST' | 'DELETE';
-  /** `/v1/volumes/:name` takes `name` from the input. */
+  /**
+   * The URL path. Parameters are filled in from the input, such as `name` in `/v1/volumes/:name`.
+   */
   readonly path: string;
   /**
-   * A POST sends the input as JSON. Other methods send it in the path and the query, so the schema
-   * must parse strings; fields that are undefined or false are left out.
+   * The schema of the call's input. A POST sends the input as JSON. Other methods send it in the
+   * path and the query, so the schema must parse strings; fields that are undefined or false are
+   * left out.
    */
   readonly input: z.core.$ZodType<Input>;
   /**
@@ -22,11 +25,14 @@ export interface NodeCall<Input extends object, Output> {
    */
   readonly output: z.core.$ZodType<Output> | (ByteStream extends Output ? 'file' | 'log' : never);
   /**
-   * Includes the time that the child takes to dial back. It limits a whole JSON response, each
-   * pause in a `file`, and the wait for the start of a `log`.
+   * The timeout, including the time that the child takes to dial back. It applies to a whole JSON
+   * response, to each pause in a `file`, and to the wait for the start of a `log`.
    */
   readonly timeoutMs: number;
-  /** Turns an error of the child into a result, or throws another. By default it is thrown. */
+  /**
+   * Handles an error from the child by returning a result or throwing a different error. Without
+   * it, the child's error is thrown.
+   */
   readonly onRefusal?: (error: CodedError, input: Input) => Output;
 }
 

@@ -18,11 +18,11 @@ const id = z.string().check(z.regex(/^(?:Config|Secret)\/[a-z0-9](?:[a-z0-9-]{0,
 const digest = boundedString(128).check(z.minLength(1));
 
 export const nodeContentsSchema = z.strictObject({
-  /** Such as `Config/motd`. */
+  /** The kind and name of the config or secret, such as `Config/motd`. */
   id,
   /** A label selector for the nodes that receive the files. */
   select: boundedString(limits.selectorLength),
-  /** Changes only when the values or `select` change. */
+  /** A digest that changes only when the values or `select` change. */
   digest,
   /** The values of a config. */
   data: z._default(z.record(valueNameSchema, z.string()), {}),
@@ -31,7 +31,10 @@ export const nodeContentsSchema = z.strictObject({
 });
 export type NodeContents = z.output<typeof nodeContentsSchema>;
 
-/** From a parent to its child, in `desired`. */
+/**
+ * The configs and secrets to add or remove, which a parent sends to its child in a `desired`
+ * message.
+ */
 export const contentsOrdersSchema = z.strictObject({
   set: z.array(nodeContentsSchema),
   unset: z.array(id),
@@ -56,6 +59,8 @@ export const contentsProgressSchema = z.strictObject({
 });
 export type ContentsProgress = z.output<typeof contentsProgressSchema>;
 
-/** From a child, in `hello` and `report`. */
+/**
+ * A child's progress in distributing one config or secret, sent in `hello` and `report` messages.
+ */
 export const contentsReportSchema = z.extend(contentsProgressSchema, { id, digest });
 export type ContentsReport = z.output<typeof contentsReportSchema>;

@@ -20,7 +20,7 @@ export const nodeUseSchema = z.strictObject({
   cpu: percent,
   memory: percent,
   disk: percent,
-  /** The load average of the last minute for each core. */
+  /** The one-minute load average per core, in percent. */
   load: z.optional(z.int().check(z.minimum(0), z.maximum(LOAD_MAX_PERCENT))),
 });
 export type NodeUse = z.output<typeof nodeUseSchema>;
@@ -36,7 +36,10 @@ const figuresSchema = z.strictObject({
 });
 export type UseFigures = z.output<typeof figuresSchema>;
 
-/** Figures are null if there was no reading in their period. */
+/**
+ * The history and statistics of one resource. A statistic is null if there was no reading in its
+ * period.
+ */
 const seriesSchema = z.strictObject({
   lastHour: z.nullable(figuresSchema),
   all: z.nullable(figuresSchema),
@@ -52,7 +55,7 @@ export const nodeUsageViewSchema = z.strictObject({
   lastReadingMs: z.nullable(z.number()),
   /** How long readings are kept. */
   retentionMs: z.number(),
-  /** Null until the first reading arrives. */
+  /** The usage history of each resource, or null until the first reading arrives. */
   use: z.nullable(z.strictObject({ cpu: seriesSchema, memory: seriesSchema, disk: seriesSchema })),
 });
 export type NodeUsageView = z.output<typeof nodeUsageViewSchema>;

@@ -1,6 +1,6 @@
 /**
- * The report of a replica on the children that are connected to it, under leadership on demand. It
- * sends the report with its vote, and after changes while another replica leads (Messina, section
+ * With leadership on demand: a replica's report on the children that are connected to it. The
+ * replica sends it with its vote, and after changes while another replica leads (Messina, section
  * 4.1, step 2: "the state of the nodes in the network is asked").
  */
 
@@ -30,7 +30,7 @@ const childReportSchema = z.strictObject({
   /** For each ready instance, how long it has been ready, as the replica observed it. */
   runningForMs: z.record(z.string(), z.number().check(z.minimum(0))),
   heardAgoMs: z.number().check(z.minimum(0)),
-  /** See `Hello`. */
+  /** The configs and secrets that the child has as files, as in `Hello`. */
   contents: z.optional(z.array(contentsReportSchema)),
   volumes: z.optional(volumeReportsSchema),
   /** The last reading, if the child is a node. */

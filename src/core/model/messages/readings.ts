@@ -11,7 +11,7 @@ const upTo = (max: number) => z.number().check(z.minimum(0), z.maximum(max));
 const amount = upTo(SUMMARY_MAX.amount);
 
 const figures = {
-  /** The mean since the previous reading, in thousandths of a core. */
+  /** The mean CPU usage since the previous reading, in thousandths of a core. */
   cpuMilli: amount,
   /** The totals are the capacity of nodes, or the reservation of instances. */
   totalCpuMilli: amount,
@@ -21,13 +21,16 @@ const figures = {
    * The usage of the fullest disk among the nodes or, for instances, among the nodes that run them.
    */
   diskPercent: upTo(100),
-  /** The load average per core of the same nodes. Above 100 %, processes have to wait. */
+  /**
+   * The load average per core of the measured nodes, in percent. Above 100 %, processes have to
+   * wait for a CPU.
+   */
   loadPercent: upTo(LOAD_MAX_PERCENT),
 };
 const readingSchema = z.strictObject(figures);
 export type Reading = z.output<typeof readingSchema>;
 
-/** Sent by a child about once a minute. */
+/** The resource usage readings that a child sends about once a minute. */
 export const childReadingsSchema = z.strictObject({
   /** The sum over the nodes of a cluster. A node reports its `NodeUse` instead. */
   total: z.optional(readingSchema),

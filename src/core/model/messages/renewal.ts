@@ -3,14 +3,14 @@
  * while the parent cannot be reached.
  */
 export interface Validity {
-  /** Measured by the issuer's clock. */
+  /** When the certificate was issued, by the issuer's clock. */
   readonly issuedAtMs: number;
   readonly notAfterMs: number;
 }
 
 /**
- * `jitter` in [0, 1) spreads the renewals of children that joined together over a twelfth of the
- * lifetime.
+ * Returns when a certificate should be renewed. `jitter`, in [0, 1), spreads the renewals of
+ * children that joined together over a twelfth of the lifetime.
  */
 export function renewAtMs(validity: Validity, jitter: number): number {
   const lifetimeMs = validity.notAfterMs - validity.issuedAtMs;

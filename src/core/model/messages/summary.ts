@@ -13,8 +13,8 @@ import { deviceCountsSchema, deviceReportSchema } from '../spec/devices.ts';
 import { nameSchema, positionSchema } from '../spec/service.ts';
 
 /**
- * Replaces details that differ between the nodes of a group. No label, architecture or runtime has
- * this name.
+ * A placeholder for a property that differs between the nodes of a group. It is not a valid label,
+ * architecture or runtime.
  */
 export const UNCLEAR = '*';
 
@@ -37,7 +37,10 @@ export const resourceVectorSchema = z.strictObject({
 });
 export type ResourceVector = z.output<typeof resourceVectorSchema>;
 
-/** Stands for `count` nodes that each have at least `free`. */
+/**
+ * A point in the histogram of free resources: `count` nodes that each have at least `free`
+ * available.
+ */
 const pointSchema = z.strictObject({
   free: resourceVectorSchema,
   count: nodeCount.check(z.minimum(1)),
@@ -49,9 +52,9 @@ export type FreePoint = z.output<typeof pointSchema>;
  * properties can differ between the nodes of a group: they are `UNCLEAR`.
  */
 const groupSchema = z.strictObject({
-  /** `UNCLEAR` if the nodes differ. */
+  /** The CPU architecture of the nodes, or `UNCLEAR` if they differ. */
   architecture: boundedString(32),
-  /** If the list contains `UNCLEAR`, some nodes have only some of these runtimes. */
+  /** The runtimes of the nodes. If the list contains `UNCLEAR`, not every node has all of them. */
   runtimes: z.array(boundedString(32)).check(maxItems(16)),
   /** The labels that all nodes have. */
   labels: labelsSchema,
@@ -71,8 +74,8 @@ const groupSchema = z.strictObject({
 export type SummaryGroup = z.output<typeof groupSchema>;
 
 /**
- * The nodes of a cluster that are offline or cordoned. They offer no capacity, so their points are
- * empty, but they still decide which services belong in the cluster (ADR 0048).
+ * The nodes of a cluster that are offline or cordoned. They offer no free resources, but still
+ * count when the parent decides which services belong in the cluster (ADR 0048).
  */
 const unavailableNodesSchema = z.strictObject({
   groups: z.array(groupSchema).check(maxItems(limits.summaryGroups)),
@@ -83,7 +86,10 @@ const unavailableNodesSchema = z.strictObject({
 });
 export type UnavailableNodes = z.output<typeof unavailableNodesSchema>;
 
-/** All fields except `unavailable` describe the nodes that can start instances now. */
+/**
+ * The summary of a node's or a cluster's resources. All fields except `unavailable` describe the
+ * nodes that can start instances now.
+ */
 export const summarySchema = z.strictObject({
   nodes: nodeCount.check(z.minimum(0)),
   total: resourceVectorSchema,
@@ -102,8 +108,8 @@ export const summarySchema = z.strictObject({
   /** Whether `nodeNames` contains all nodes. */
   namesComplete: z.boolean(),
   /**
-   * Whether the disk of any node is full. The point of such a node has no free resources, because
-   * the node could not save an assignment.
+   * Whether the disk of any node is full. Such a node offers no free resources, because it could
+   * not save an assignment.
    */
   isDiskFull: z.optional(z.literal(true)),
   /** Whether Docker has lost its firewall rules on any node, so containers are cut off there. */
@@ -116,11 +122,11 @@ export const summarySchema = z.strictObject({
 });
 export type Summary = z.output<typeof summarySchema>;
 
-/** What `lacksDockerRules` means, and what to do. */
+/** The message that explains `lacksDockerRules` to an operator, and how to fix it. */
 export const DOCKER_RULES_ADVICE =
   "Docker's firewall rules are missing, so containers cannot reach the network; run `systemctl restart docker` on the node";
 
-/** Whether both are equal apart from the measured load. */
+/** Whether two summaries are equal apart from the measured load. */
 export function isSameExceptLoad(a: Summary, b: Summary): boolean {
   return a === b || isEqual({ ...a, load: 0 }, { ...b, load: 0 });
 }

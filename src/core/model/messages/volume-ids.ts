@@ -30,7 +30,8 @@ export const volumeReportsSchema = z
   .check(maxItems(limits.reportedVolumes));
 
 /**
- * Omits the `folders` that exceed the limit. The volume itself still pins its service to the child.
+ * Drops `folders` from the reports once their total length exceeds the limit. The volumes
+ * themselves are still reported, so they keep pinning their services to the child.
  */
 export function limitFolders(reports: readonly VolumeReport[]): VolumeReport[] {
   let length = 0;
@@ -43,7 +44,7 @@ export function limitFolders(reports: readonly VolumeReport[]): VolumeReport[] {
 }
 
 const knownVolumeSchema = z.strictObject({
-  /** As in `spec.volumes`. */
+  /** The volume's name, as in `spec.volumes`. */
   name: boundedString(63),
   id,
   /** An operator has accepted the loss of this volume. */

@@ -30,7 +30,7 @@ export interface BlobSender {
   readonly maySkip: boolean;
 }
 
-/** A blob that is a file. */
+/** A reference to a blob that holds a single file rather than a folder. */
 export const fileBlobSchema = z.strictObject({ sha256: hashSchema, bytes: blobBytesSchema });
 export type FileBlob = z.output<typeof fileBlobSchema>;
 
@@ -66,7 +66,9 @@ export function writeFolder(files: readonly FolderFile[]): string {
   return JSON.stringify({ files: sorted });
 }
 
-/** Throws `artifact_damaged`. */
+/**
+ * Decodes a folder blob into its list of files. Throws `artifact_damaged` if the blob is invalid.
+ */
 export function readFolder(text: string): readonly FolderFile[] {
   const folder = folderSchema.safeParse(parseJson(text));
   if (!folder.success) throw new CodedError('artifact_damaged', 'its list of files is not valid');

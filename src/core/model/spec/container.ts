@@ -33,7 +33,7 @@ const mountSchema = z.strictObject({
 
 const deviceSchema = z.strictObject({
   source: pathSchema('device'),
-  /** Defaults to the same path as on the node. */
+  /** The path inside the container. Defaults to the same path as on the node. */
   target: z.optional(pathInContainer),
   readOnly,
 });
@@ -51,7 +51,7 @@ const capabilityList = z._default(
   [],
 );
 
-/** What a container gets of its node. */
+/** The spec fields that control a container's access to its node. */
 export const hostAccessFields = {
   mounts: z._default(z.array(mountSchema).check(maxItems(limits.mounts)), []),
   devices: z.optional(z.array(deviceSchema).check(maxItems(limits.mounts))),
@@ -111,13 +111,14 @@ interface MountedFields {
   readonly volumes: PathList;
   readonly artifacts: PathList;
   readonly secrets: readonly { readonly folder?: string | undefined }[];
-  /** Only tasks have inputs. */
+  /** The input files of a task. Services have none. */
   readonly inputs?: PathList;
 }
 
 /**
- * Every runtime has these fields, but only in a container are their paths mount points
- * (paths/no-engine-syntax).
+ * Validates the paths of volumes, artifacts and other files as mount points
+ * (paths/no-engine-syntax). Specs of other runtimes are skipped, because only containers mount
+ * these paths.
  */
 export function checkMountPoints(spec: MountedFields): z.core.$ZodRawIssue[] {
   if (spec.runtime !== 'container') return [];

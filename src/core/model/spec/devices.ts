@@ -11,7 +11,10 @@ import { limits } from '../../base/limits/limits.ts';
  */
 export const DETECTED_KINDS: readonly string[] = ['gpu', 'camera', 'serial', 'usb'];
 
-/** Every object inherits `constructor`, so it cannot be a key of counts. */
+/**
+ * Matches the name of a device kind. `constructor` is excluded, because kinds are used as object
+ * keys, and every object inherits that one.
+ */
 export const DEVICE_KIND_PATTERN = /^(?!constructor$)[a-z][a-z0-9-]{0,31}$/;
 export const DEVICE_KIND_HINT = 'up to 32 lower-case letters, digits and "-", such as camera';
 

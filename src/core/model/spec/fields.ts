@@ -1,4 +1,4 @@
-/** Schemas of amounts and of commands, which users write in several fields. */
+/** Schemas for amounts and commands, which several spec fields share. */
 
 import * as z from 'zod/mini';
 import { DURATION_PATTERN, parseDurationMs } from '../../base/duration.ts';

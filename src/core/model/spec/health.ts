@@ -9,7 +9,7 @@ import { limits } from '../../base/limits/limits.ts';
 import { quantity, words } from './fields.ts';
 import type { PortSpec } from './service.ts';
 
-/** Listed in the order in which the checks start. */
+/** The kinds of health checks, in the order in which they start. */
 export const CHECK_KINDS = ['startup', 'readiness', 'liveness'] as const;
 export type CheckKind = (typeof CHECK_KINDS)[number];
 
@@ -24,7 +24,7 @@ const pauseSchema = quantity(
 /** The name of a TCP port in `ports`. Defaults to the first one. */
 const port = z.optional(boundedString(63));
 
-/** `interval` and `threshold` are the default values. */
+/** Builds the schema of one health check, with `interval` and `threshold` as its defaults. */
 function checkSchema(interval: number, threshold: number) {
   return z
     .strictObject({

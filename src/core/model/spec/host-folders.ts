@@ -3,7 +3,7 @@ import { toAbsolutePath } from './paths.ts';
 
 /** A path on the node that may hold data. */
 export interface HostFolder {
-  /** Absolute, without empty segments or a trailing slash. */
+  /** The absolute path, without empty segments or a trailing slash. */
   readonly path: string;
   readonly isWritable: boolean;
 }
@@ -59,7 +59,8 @@ export function hostFoldersOf(spec: SpecWithMounts): readonly HostFolder[] {
   if (!spec.mounts?.length && !spec.variants) return NONE;
   const cached = known.get(spec);
   if (cached) return cached;
-  // `checkVariants` has validated the mounts of each variant, but has not added their defaults.
+  // The mounts of variants may lack their default values, because `checkVariants` only validates
+  // them.
   const mounts =
     spec.mounts ?? spec.variants?.flatMap(({ mounts = [] }) => mounts as readonly Mount[]) ?? [];
   const folders = mounts

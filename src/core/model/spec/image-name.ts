@@ -8,7 +8,10 @@ const PATH_PART = /^[a-z0-9]+(?:(?:\.|__?|-+)[a-z0-9]+)*$/;
 const TAG = /^\w[\w.-]{0,127}$/;
 const DIGEST = /^[a-z0-9]+:[0-9a-f]{32,128}$/;
 
-/** Podman reads `dir:etc` or `oci-archive:a.tar` from the node's disk instead of a registry. */
+/**
+ * Image name prefixes that are rejected, because Podman would read a name such as `dir:etc` or
+ * `oci-archive:a.tar` from the node's disk instead of a registry.
+ */
 const LOCAL_TRANSPORTS = [
   ...['containers-storage', 'dir', 'docker-archive', 'docker-daemon'],
   ...['oci', 'oci-archive', 'ostree', 'sif', 'tarball'],

@@ -13,12 +13,21 @@ import { boundedString } from '../../base/length-checks.ts';
 import { forManifests } from '../compatibility.ts';
 import { CodedError } from '../errors.ts';
 
-/** Lone surrogates are included, because they change when a path is encoded as UTF-8. */
+/**
+ * Matches the characters that no path may contain. Lone surrogates are included, because they
+ * change when a path is encoded as UTF-8.
+ */
 const CONTROL_CHARACTER = /[\p{Cc}\p{Cs}\p{Zl}\p{Zp}]/u;
 
-/** Podman joins the fields of a mount into one line of CSV, and then parses that line. */
+/**
+ * Characters that are forbidden in a mount's paths, because Podman joins the fields of a mount into
+ * one line of CSV and then parses it.
+ */
 const MOUNT_SYNTAX = [',', '"'];
-/** Podman does the same for a tmpfs or a device, with colons as separators. */
+/**
+ * Mount points must not contain colons either, because Podman uses them to separate the fields of a
+ * tmpfs or a device.
+ */
 const MOUNT_POINT_SYNTAX = [...MOUNT_SYNTAX, ':'];
 
 /** Each rule returns the problem with a path, or null. */
@@ -90,12 +99,15 @@ export function pathSchema(kind: PathKind, maxLength = 4096) {
   );
 }
 
-/** The names in a path: `a` and `b` for `/a/b`, `a//b/` and `./a/b`. */
+/** Splits a path into its segments: `a` and `b` for `/a/b`, `a//b/` and `./a/b`. */
 export function partsOf(path: string): string[] {
   return path.split('/').filter((part) => part !== '' && part !== '.');
 }
 
-/** `/a/b` for `/a/b/`, `a//b` and `./a/b`. A `..` part stays. */
+/**
+ * Normalises a path and makes it absolute, so `/a/b/`, `a//b` and `./a/b` all become `/a/b`. `..`
+ * segments are not resolved.
+ */
 export function toAbsolutePath(path: string): string {
   return `/${partsOf(path).join('/')}`;
 }

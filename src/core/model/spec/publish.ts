@@ -42,7 +42,7 @@ export const publishSchema = z
          * TLS itself.
          */
         certificate: z.optional(fullNameSchema),
-        /** Whether the program gets the user's address in a header. */
+        /** Whether the user's address is passed to the program in a PROXY protocol header. */
         proxyProtocol: z._default(z.boolean(), false),
         scope: connectionScopeSchema,
       })

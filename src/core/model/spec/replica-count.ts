@@ -1,4 +1,7 @@
-/** What the field `replicas` of a service means: a number, or one instance for each place. */
+/**
+ * Interprets the `replicas` field of a service, which is either a number, `per-node` or
+ * `per-cluster`.
+ */
 import type { SelfOrganising } from './self-organising.ts';
 import type { ServiceSpec } from './service.ts';
 
@@ -6,12 +9,15 @@ export function isForEachPlace(spec: ServiceSpec): boolean {
   return typeof spec.replicas === 'string';
 }
 
-/** The number of replicas, or 0 if the service has one instance per place instead of a number. */
+/** Returns the number of replicas, or 0 for a `per-node` or `per-cluster` service. */
 export function replicasOf({ replicas }: ServiceSpec): number {
   return typeof replicas === 'number' ? replicas : 0;
 }
 
-/** Stands for all nodes of this orchestrator. No child has this name. */
+/**
+ * A pseudo child name that stands for all nodes directly below this orchestrator. No real child has
+ * this name.
+ */
 export const OWN_NODES = '';
 
 /** Clamps `replicas` to the range from `min` to `max`. */

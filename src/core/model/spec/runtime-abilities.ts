@@ -5,7 +5,10 @@
 import type * as z from 'zod/mini';
 import type { RuntimeName } from './service.ts';
 
-/** Each string completes the sentence "runtime X cannot ...". */
+/**
+ * The abilities that a runtime may lack. Each description completes the sentence "runtime X cannot
+ * ...".
+ */
 export const ABILITIES = {
   listen: 'listen on a port',
   connect: 'connect to other services',
@@ -76,7 +79,7 @@ interface SpecWithNeeds {
   readonly health: Readonly<Record<string, { readonly command?: unknown } | undefined>>;
   readonly stopGrace: number;
   readonly resources: { readonly devices?: object | undefined };
-  /** Only tasks have inputs. */
+  /** The input files of a task. Services have none. */
   readonly inputs?: readonly unknown[];
   readonly outputs?: readonly unknown[];
 }

@@ -32,7 +32,8 @@ export type UsedSecret = z.output<typeof usedSecretSchema>;
 export const sealedSecretsSchema = z.strictObject({
   used: z.array(usedSecretSchema),
   /**
-   * Once unsealed and joined, these strings form a list with the values of each secret in `used`.
+   * The sealed values. Once unsealed and concatenated, these strings form a list with the values of
+   * each secret in `used`.
    */
   texts: z.array(z.string()),
 });
@@ -52,9 +53,11 @@ export interface SecretCipher {
   digest(text: string): string;
 }
 
-/** The voters of a formed cluster derive the same keys for its gossip (ADR 0026). */
+/**
+ * Derives the gossip keys of a formed cluster. All of its voters derive the same keys (ADR 0026).
+ */
 export interface GossipKeySource {
-  /** 32 bytes in base64. */
+  /** Returns the gossip key with this number, as 32 bytes in base64. */
   gossipKey(number: number): string;
 }
 
@@ -93,9 +96,9 @@ export interface SecretContents {
 }
 
 /**
- * `values` holds the values of each secret in `used`, and a later secret overrides an earlier one.
- * `variant` is the instance's variant, whose registry must not receive the credentials of another
- * variant.
+ * Turns a service's secrets into the variables, files and credentials for one instance. `values`
+ * holds the values of each secret in `used`, and a later secret overrides an earlier one. `variant`
+ * is the instance's variant, whose registry must not receive the credentials of another variant.
  */
 export function contentsOf(
   used: readonly UsedSecret[],
@@ -140,7 +143,10 @@ export function findSharedFolder({
   return index < 0 ? null : index;
 }
 
-/** `/a/b/` for `a//b`, `/a/b` and `./a/b`. */
+/**
+ * Normalises a path so that it can be compared by prefix: `a//b`, `/a/b` and `./a/b` all become
+ * `/a/b/`.
+ */
 function locationOf(path: string | undefined): string | null {
   return path === undefined
     ? null
@@ -149,7 +155,10 @@ function locationOf(path: string | undefined): string | null {
         .join('')}`;
 }
 
-/** Shorter values cannot be distinguished from ordinary text. */
+/**
+ * Secret values shorter than this are not masked in output, because they cannot be told apart from
+ * ordinary text.
+ */
 const HIDDEN_MIN_LENGTH = 4;
 
 /**

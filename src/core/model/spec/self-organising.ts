@@ -16,8 +16,8 @@ export const selfOrganisingSchema = z
     min: z._default(copies, 1),
     max: copies.check(z.minimum(1)),
     /**
-     * Users with a longer round-trip time get another instance. If omitted, latency never triggers
-     * this.
+     * The round-trip time above which another instance is started for the affected users. If
+     * omitted, latency never adds instances.
      */
     latency: z.optional(durationSchema),
     /** An instance is stopped after this long without connections. */
@@ -34,8 +34,8 @@ export const selfOrganisingSchema = z
 export type SelfOrganising = z.output<typeof selfOrganisingSchema>;
 
 /**
- * Users find a self-organising service by its DNS name, which has no port, so its TCP ports must be
- * the same on every node.
+ * Checks that a self-organising service has the same TCP ports on every node, because users find it
+ * by its DNS name, which carries no port.
  */
 export function checkUserPorts(spec: {
   readonly replicas: unknown;
@@ -127,8 +127,8 @@ export const capacityGridSchema = z.strictObject({
 export type CapacityGrid = z.output<typeof capacityGridSchema>;
 
 /**
- * What a node reports about an instance of a self-organising service, and a cluster about all of
- * its copies. The figures change in steps, because each change costs a message.
+ * The usage that a node reports for an instance of a self-organising service, or a cluster for all
+ * of its instances. The figures change only in coarse steps, because each change costs a message.
  */
 export const instanceUsageSchema = z.strictObject({
   /**
@@ -142,10 +142,13 @@ export const instanceUsageSchema = z.strictObject({
   overload: z.optional(z.enum(MEASURED_RESOURCES)),
   /** The instance has had no connection for `idleAfter`. */
   isIdle: z.optional(z.literal(true)),
-  /** Sent by a cluster: the number of its copies, and where they are. */
+  /** Sent by a cluster: how many instances it runs for this assignment, and where they are. */
   copies: z.optional(copies.check(z.minimum(1))),
   grid: z.optional(capacityGridSchema),
-  /** Sent by a cluster: the users that it has moved, and the address that they now get. */
+  /**
+   * Sent by a cluster: the user networks that it has redirected, and the address to which each is
+   * now sent.
+   */
   moves: z.optional(
     z.array(z.strictObject({ network, address, port })).check(maxItems(limits.reportedNetworks)),
   ),
@@ -177,13 +180,16 @@ export const serviceDirectorySchema = z.strictObject({
   /** With `distance: measured`: the round trips from a network to `destinations[destination]`. */
   measured: z.array(z.strictObject({ network, destination: z.int(), latencyMs })),
   /**
-   * Whether the service may stop when it has no users, and has no ready instance now. A query
-   * starts one.
+   * Whether the service can scale to zero and currently has no ready instance. A query then starts
+   * one.
    */
   startsOnDemand: z.boolean(),
   /** The service runs at each site, so no other server of the zone may answer for this one. */
   staysInSite: z.optional(z.literal(true)),
-  /** A new leader has not heard from all children yet, so an earlier directory may list more. */
+  /**
+   * Set while a new leader has not heard from all children, so an earlier directory may list
+   * instances that this one lacks.
+   */
   isIncomplete: z.optional(z.literal(true)),
 });
 export type ServiceDirectory = z.output<typeof serviceDirectorySchema>;
@@ -194,7 +200,7 @@ export const serviceUsersViewSchema = z.strictObject({
     z.strictObject({
       id: z.string(),
       node: z.string(),
-      /** For a cluster: how many copies it runs, and how many it may run. */
+      /** For a cluster: how many instances it runs, and how many it is allowed to run. */
       copies,
       mostCopies: copies,
       resources: resourceUseSchema,
@@ -212,7 +218,7 @@ export const serviceUsersViewSchema = z.strictObject({
       latencyMs,
     }),
   ),
-  /** The last moves, oldest first. */
+  /** The most recent moves of user networks between instances, oldest first. */
   moves: z.array(z.strictObject({ network, from: z.string(), to: z.string(), atMs: z.number() })),
   grid: capacityGridSchema,
   /** The instances outside this cluster, as its parent last described them. */

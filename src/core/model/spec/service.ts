@@ -93,7 +93,7 @@ const useSchema = z.strictObject({
   service: fullNameSchema,
   /** Additional host names under which the program can reach the used service. */
   names: z._default(z.array(hostNameSchema).check(maxItems(limits.usedServiceNames)), []),
-  /** Which instance of the used service gets a connection. */
+  /** How an instance of the used service is chosen for each connection. */
   choose: z._default(z.enum(TARGET_CHOICES), 'any'),
   near: z.optional(nearnessSchema),
   scope: connectionScopeSchema,
@@ -128,13 +128,13 @@ const placementSchema = z.strictObject({
   area: z.optional(
     z.strictObject({ latitude, longitude, radiusKm: z.number().check(z.gt(0), z.maximum(20_040)) }),
   ),
-  /** The position for the policy `nearest`. */
+  /** The position from which the `nearest` policy measures distances. */
   near: z.optional(positionSchema),
   /** The name of a cluster, or the value of the nodes' label `location`. Ignores case. */
   location: z.optional(boundedString(128).check(z.minLength(1))),
-  /** The name of the only accepted cluster. */
+  /** Restricts placement to the cluster with this name. */
   cluster: z.optional(nameSchema),
-  /** The name of the only accepted node. */
+  /** Restricts placement to the node with this name. */
   node: z.optional(nameSchema),
 });
 
@@ -247,7 +247,10 @@ const contentsUseSchema = z
   );
 
 const fileSchema = z.strictObject({
-  /** Relative to the working folder of a process; absolute in a container. */
+  /**
+   * Where the instance sees the volume: relative to the working folder of a process, or absolute in
+   * a container.
+   */
   path: pathSchema('file', 1280),
   text: boundedString(limits.configBytes),
   onChange,
@@ -256,7 +259,7 @@ export type InstanceFile = z.output<typeof fileSchema>;
 
 const artifactUseSchema = z.strictObject({
   name: fullNameSchema,
-  /** Interpreted like the path of a file. */
+  /** Relative to the working folder of a process; absolute in a container. */
   path: filePathSchema,
 });
 
@@ -300,7 +303,7 @@ const common = {
   stopGrace: z._default(durationSchema, DEFAULT_STOP_GRACE_MS),
 };
 
-/** The fields of runtimes without containers. */
+/** The spec fields of the runtimes that run directly on the node, without a container. */
 const native = {
   /**
    * A user account on the node, other than root. If omitted, each instance gets its own user id.
@@ -350,11 +353,14 @@ const wasmSpec = z.strictObject({
 
 const containerSpec = z.strictObject({
   runtime: z.literal('container'),
-  /** For example `busybox`, `busybox:1.36` or `busybox@sha256:...`. */
+  /** The image reference, such as `busybox`, `busybox:1.36` or `busybox@sha256:...`. */
   image: imageSchema,
   /** A secret with `username` and `password` for the registry of the image. */
   imageLogin: z.optional(fullNameSchema),
-  /** Defaults to `always` for the tag `latest`, and to `if-missing` otherwise. */
+  /**
+   * When the image is pulled. Defaults to `always` for the tag `latest`, and to `if-missing`
+   * otherwise.
+   */
   imagePullPolicy: z.optional(z.enum(IMAGE_PULL_POLICIES)),
   /** An artifact with the output of `docker save`, from which the node loads the image. */
   imageArchive: z.optional(fullNameSchema),
@@ -379,7 +385,10 @@ const BOOT_FILE_HINT =
 const bootFile = z.optional(z.string().check(z.regex(FULL_NAME_PATTERN, BOOT_FILE_HINT)));
 const vmSpec = z.strictObject({
   runtime: z.literal('vm'),
-  /** Names of artifacts. The guest boots from the kernel, or else from the disk. */
+  /**
+   * The names of the artifacts to boot from. The guest boots from the kernel if there is one, and
+   * from the disk otherwise.
+   */
   kernel: bootFile,
   initrd: bootFile,
   disk: bootFile,
@@ -425,7 +434,7 @@ export const variantsSpecSchema = z.strictObject({
 
 /** The contents that the orchestrator substitutes for the names of secrets and artifacts. */
 interface SpecContents {
-  /** Absent in the namespace `default`. */
+  /** The service's namespace. Absent for `default`. */
   readonly namespace?: string | undefined;
   readonly sealed?: UsedSecrets | undefined;
   readonly blobs?: readonly InstanceBlob[] | undefined;

@@ -8,7 +8,7 @@ export interface Shared {
   readonly sharedWith?: readonly string[] | undefined;
 }
 
-/** `owner` and `user` are namespaces. */
+/** Whether the namespace `user` may use a resource that belongs to the namespace `owner`. */
 export function mayUse(user: string, owner: string, shared: Shared | undefined): boolean {
   return user === owner || shared?.sharedWith?.includes(user) === true;
 }

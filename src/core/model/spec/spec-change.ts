@@ -5,8 +5,9 @@ import type { InstanceFile, ServiceSpec } from './service.ts';
 import { writeSpec } from './stored-spec.ts';
 
 /**
- * `settings`: running instances get the new settings without a restart, as in Nomad. `instances`:
- * every instance is replaced. A change of `replicas` alone is `none`.
+ * How a change of the spec affects running instances. With `settings`, they get the new settings
+ * without a restart, as in Nomad. With `instances`, all of them are replaced. Changing only
+ * `replicas` counts as `none`.
  */
 export type SpecChange = 'none' | 'settings' | 'instances';
 
@@ -15,7 +16,10 @@ export function changeOf(before: ServiceSpec, after: ServiceSpec): SpecChange {
   return isEqual(settingsOf(before), settingsOf(after)) ? 'none' : 'settings';
 }
 
-/** Whether an instance of one spec can continue as an instance of the other. */
+/**
+ * Whether both specs run the same program, so that an instance can switch from one to the other
+ * without a restart.
+ */
 export function isSameProgram(before: ServiceSpec, after: ServiceSpec): boolean {
   return isEqual(programOf(before), programOf(after));
 }
@@ -26,8 +30,9 @@ export function isSamePlace(before: ServiceSpec, after: ServiceSpec): boolean {
 }
 
 /**
- * Omits the sealed strings, which differ each time even for the same contents, and a numeric
- * `replicas`, which is not sent to children. `per-node` and `per-cluster` are sent, so they stay.
+ * Returns the parts of a spec that are compared to detect changed settings. It omits the
+ * ciphertexts, which differ even for the same contents, and a numeric `replicas`, which is not sent
+ * to children. `per-node` and `per-cluster` are sent, so they are kept.
  */
 function settingsOf({ replicas, sealed, ...spec }: ServiceSpec): unknown {
   const places = typeof replicas === 'number' ? null : replicas;
@@ -48,7 +53,10 @@ export function changedContents(
   ];
 }
 
-/** Everything but settings, placement, and files that can change while the program runs. */
+/**
+ * Returns the parts of a spec that cannot change without a restart: everything except settings,
+ * placement, and files that can be updated while the program runs.
+ */
 function programOf({
   replicas,
   update,
@@ -68,12 +76,16 @@ function programOf({
     files: files.filter(({ onChange }) => onChange === 'restart'),
     sealed: (sealed?.used ?? [])
       .filter(isForProgram)
-      // The folders of a running container stay the same, but their files can change.
+      // Compare a secret's digest only if a change requires a restart. A running container cannot
+      // change its mounted folders, but the files in them can be updated.
       .map(({ digest, ...use }) => (use.onChange === 'restart' ? { ...use, digest } : use)),
   };
 }
 
-/** Omits the policy, which only ranks the accepted nodes for new instances. */
+/**
+ * Returns the placement constraints of a spec. The policy is left out, because it only ranks the
+ * eligible nodes for new instances.
+ */
 function acceptedNodesOf({ placement: { policy, ...conditions } }: ServiceSpec): unknown {
   return conditions;
 }
@@ -99,7 +111,10 @@ function fieldNames(...objects: readonly unknown[]): string[] {
   return [...new Set(objects.flatMap((object) => Object.keys(object ?? {})))];
 }
 
-/** Omits the value, which may be a password. */
+/**
+ * Returns `env.KEY` if the environment variable has changed. The value is not shown, because it may
+ * be a password.
+ */
 function changedVariable(key: string, from: unknown, to: unknown): string[] {
   const [before, after] = [from, to].map(
     (env) => (env as Record<string, string> | undefined)?.[key],

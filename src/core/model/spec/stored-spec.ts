@@ -39,7 +39,10 @@ export const storedSpecSchema = z.discriminatedUnion('runtime', [
 
 const storedForms = new WeakMap<ServiceSpec, unknown>();
 
-/** Cached, because thousands of instances can share one spec. */
+/**
+ * Converts a spec to its stored form, without defaults. The result is cached, because thousands of
+ * instances can share one spec.
+ */
 export function writeSpec(spec: ServiceSpec): unknown {
   const cached = storedForms.get(spec);
   if (cached !== undefined) return cached;
@@ -55,7 +58,7 @@ export function readPlainSpec(stored: unknown): PlainSpec {
   return spec;
 }
 
-/** Throws if the spec is not valid. */
+/** Parses a spec from its stored form. Throws if the spec is invalid. */
 export function readSpec(stored: unknown): ServiceSpec {
   return tolerant(storedSpecSchema).parse(stored);
 }

@@ -1,7 +1,8 @@
 /**
- * Values that differ by place: `${node.name}`, `${node.labels.KEY}`, `${cluster.name}` and
- * `${cluster.labels.KEY}` in the environment and the files of a service. `$${` stands for `${`. The
- * orchestrator of a node replaces the values of the cluster, and the node replaces its own.
+ * Templates for values that depend on where an instance runs: `${node.name}`, `${node.labels.KEY}`,
+ * `${cluster.name}` and `${cluster.labels.KEY}` in the environment and the files of a service.
+ * `$${` stands for a literal `${`. A node's orchestrator expands the cluster templates, and the
+ * node expands the node templates.
  */
 import { nearest } from '../../base/nearest.ts';
 import type { ServiceSpec } from './service.ts';
@@ -65,7 +66,10 @@ export function explainMisspelt(text: string): string | null {
     : null;
 }
 
-/** Templates of missing labels stay as they are. */
+/**
+ * Expands the templates of one scope in `text`. A template that refers to a missing label is left
+ * unchanged.
+ */
 function replaceIn(text: string, scope: 'node' | 'cluster', values: PlaceValues): string {
   return replaceTemplates(text, (template) => {
     if (template.isEscaped) return scope === 'node' ? template.text.slice(1) : template.text;
@@ -74,7 +78,8 @@ function replaceIn(text: string, scope: 'node' | 'cluster', values: PlaceValues)
     const { key = '' } = template;
     if (!Object.hasOwn(values.labels, key)) return template.text;
     const value = values.labels[key] ?? '';
-    // The node also expands templates, but must not expand the value of a label.
+    // Escape the value of a cluster's label, because the node expands templates again, and must not
+    // treat the value as one.
     return scope === 'cluster' ? escapeTemplates(value) : value;
   });
 }
@@ -95,14 +100,14 @@ function hasTemplate({ env, files }: Texts): boolean {
   return texts.some((text) => templatesIn(text).length > 0);
 }
 
-/** Returns the same object if there is nothing to replace. */
+/** Expands the cluster templates in a spec. Returns the same object if there are none. */
 export function withClusterValues<T extends Texts>(spec: T, cluster: PlaceValues): T {
   return hasTemplate(spec) ? mapTexts(spec, (text) => replaceIn(text, 'cluster', cluster)) : spec;
 }
 
 /**
- * Returns the expanded spec (the same object if there is nothing to replace) and the first missing
- * label.
+ * Expands the node templates in a spec. Returns the result, which is the same object if there are
+ * none, and the first label that the node lacks.
  */
 export function withNodeValues<T extends Texts>(
   spec: T,

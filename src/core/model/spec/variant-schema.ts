@@ -16,7 +16,7 @@ const variantSchema = z.looseObject({
 });
 export type Variant = z.output<typeof variantSchema>;
 
-/** Such as `vm` or `container/arm64`. */
+/** Returns the name of a variant, such as `vm` or `container/arm64`. */
 export function nameOfVariant({ architecture, runtime }: Variant): string {
   return architecture === undefined ? runtime : `${runtime}/${architecture}`;
 }
@@ -52,8 +52,8 @@ export function mergeVariant(
 }
 
 /**
- * `plainSchema` validates each variant. `sharedFields` are the fields that only the spec itself may
- * have.
+ * Returns a check that merges each variant with the shared fields and validates it against
+ * `plainSchema`. `sharedFields` are the fields that a variant may not set itself.
  */
 export function checkVariants(plainSchema: z.core.$ZodType, sharedFields: readonly string[]) {
   return ({ issues, value: spec }: z.core.ParsePayload<SharedFields>): void => {
@@ -79,7 +79,10 @@ export function checkVariants(plainSchema: z.core.$ZodType, sharedFields: readon
   };
 }
 
-/** The list of known fields in the error of a variant must not offer the shared ones. */
+/**
+ * Removes the shared fields from the list of valid fields in a variant's error message, because a
+ * variant may not set them.
+ */
 function withoutFields(message: string, sharedFields: readonly string[]): string {
   return message.replace(/(?<=valid fields: ).*/, (list) =>
     list
@@ -90,7 +93,8 @@ function withoutFields(message: string, sharedFields: readonly string[]): string
 }
 
 /**
- * In a spec with neither a runtime nor variants, the author has most likely forgotten the runtime.
+ * Returns a check for specs without a runtime. If they have no variants either, it reports only the
+ * missing runtime, which is what the author most likely forgot.
  */
 export function checkHasVariants(message: string) {
   return z.superRefine<{ readonly variants?: unknown }>(

@@ -4,7 +4,10 @@ import type { PlainSpec, ServiceSpec, SpecWithVariants } from './service.ts';
 import { storedPlainSpecSchema } from './stored-spec.ts';
 import { mergeVariant, nameOfVariant, type Variant } from './variant-schema.ts';
 
-/** The result contains only the blobs of this variant, so a node fetches no others. */
+/**
+ * Builds the plain spec of one variant. It lists only that variant's blobs, so that a node fetches
+ * no others.
+ */
 export function plainSpecOf(spec: SpecWithVariants, variant: Variant): PlainSpec {
   const name = nameOfVariant(variant);
   const blobs = spec.blobs?.filter((blob) => blob.variant === name);

@@ -9,7 +9,9 @@ import { limits } from '../../base/limits/limits.ts';
 const BOOT_FILES = ['kernel', 'initrd', 'disk'] as const;
 export type BootFile = (typeof BOOT_FILES)[number];
 
-/** The orchestrator replaces the names with blobs. */
+/**
+ * Clears the names of the boot files in a spec, for when the orchestrator replaces them with blobs.
+ */
 export const WITHOUT_BOOT_FILES = { kernel: undefined, initrd: undefined, disk: undefined };
 
 interface VmFields extends Partial<Readonly<Record<BootFile, string | undefined>>> {

@@ -13,20 +13,23 @@ import { hostFoldersOf, type SpecWithMounts } from './host-folders.ts';
 
 const volumeSchema = z.strictObject({
   name: z.string().check(z.regex(NAME_PATTERN, `expected ${NAME_HINT}`)),
-  /** Relative to the working folder of a process; absolute in a container. */
+  /**
+   * Where the instance sees the volume: relative to the working folder of a process, or absolute in
+   * a container.
+   */
   path: filePathSchema,
-  /** Only for containers. */
+  /** Mounts the volume read-only. Only containers support this. */
   readOnly: z.optional(z.boolean()),
 });
 export const volumesSchema = z.array(volumeSchema).check(maxItems(limits.volumes));
 
-/** `db/data`, see `volumeOwner`. */
+/** Matches a volume's full name, `OWNER/NAME`, such as `db/data` (see `volumeOwner`). */
 export const VOLUME_PATTERN = new RegExp(`^${FULL_NAME_SOURCE}(?:\\.[1-9]\\d?)?/[a-z0-9-]{1,63}$`);
 
 /** Stands for the writable host folders of a service in the list of its volumes. */
 export const HOST_FOLDERS = 'host-folders';
 
-/** `volume` is a name such as `db/data`. */
+/** Whether a volume name, in the form `db/data`, stands for a service's host folders. */
 export function isHostFolders(volume: string): boolean {
   return volume.endsWith(`/${HOST_FOLDERS}`);
 }
@@ -35,8 +38,8 @@ export function isHostFolders(volume: string): boolean {
 export const IMAGE_VOLUMES = 'image-volumes';
 
 /**
- * Whether a node keeps the `VOLUME`s of the image, if it has any. Not for a self-organising
- * service, whose instances have to move.
+ * Whether a node preserves the `VOLUME`s of the image, if it has any. It does not for a
+ * self-organising service, whose instances must be free to move.
  */
 export function keepsImageVolumes(spec: SpecWithMounts & { selfOrganising?: unknown }): boolean {
   const runtimes = [spec, ...(spec.variants ?? [])].map(({ runtime }) => runtime);
@@ -81,7 +84,10 @@ interface SpecWithVolumes extends SpecWithState {
   readonly update: { readonly order?: string | undefined; readonly strategy: string };
 }
 
-/** Two instances never share the same data, so the old one must stop before the new one starts. */
+/**
+ * Validates the volumes of a spec, and the settings that conflict with them. Two instances never
+ * share the same data, so an update must stop the old one before it starts the new one.
+ */
 export function checkVolumes(spec: SpecWithVolumes): z.core.$ZodRawIssue[] {
   const { runtime, selfOrganising, update, volumes } = spec;
   const issues: z.core.$ZodRawIssue[] = [];
@@ -129,7 +135,7 @@ export function volumeOwner(instance: string, service: string): string {
   return level === 0 ? service : `${service}.${level}`;
 }
 
-/** The name of the same owner in a child cluster. */
+/** Returns the name by which a child cluster knows this volume owner, such as `db.1` for `db`. */
 export function ownerInCluster(owner: string): string {
   const { level, name } = splitLevel(owner);
   return `${name}.${level + 1}`;

@@ -14,7 +14,7 @@ export const senderSchema = z.strictObject({
 });
 export type Sender = z.output<typeof senderSchema>;
 
-/** An action that changes nothing in the log. */
+/** An action that is audited although it changes no state, such as `exec`. */
 export interface RecordedAction {
   readonly action: string;
   readonly subject: string;
@@ -24,7 +24,10 @@ export interface RecordedAction {
 /** Stands for a value that may be a secret. */
 export const HIDDEN_VALUE = '(hidden)';
 
-/** `before` or `after` is null if the field is unset or has its default value. */
+/**
+ * One changed field in an audit record. `before` or `after` is null if the field is unset or has
+ * its default value.
+ */
 const fieldChangeSchema = z.strictObject({
   field: z.string(),
   before: z.nullable(z.string()),
@@ -37,12 +40,12 @@ export const auditRecordSchema = z.strictObject({
   number: z.int(),
   atMs: z.number(),
   sender: senderSchema,
-  /** Such as `scale`. */
+  /** What was done, such as `scale`. */
   action: z.string(),
-  /** Such as `service/web`. */
+  /** The resource that was acted on, such as `service/web`. */
   subject: z.string(),
   changes: z.array(fieldChangeSchema),
-  /** How many more fields have changed. */
+  /** The number of further changed fields, which the record does not list. */
   unlisted: z.int(),
   /** The hash of the previous record in the same chain. */
   before: z.string(),
@@ -50,7 +53,7 @@ export const auditRecordSchema = z.strictObject({
 });
 export type AuditRecord = z.output<typeof auditRecordSchema>;
 
-/** A record has to match all fields that are given. */
+/** Selects audit records. A record must match all of the fields that are set. */
 export interface AuditFilter {
   readonly limit: number;
   /** Selects the records after this number instead of the newest ones. */
@@ -59,7 +62,10 @@ export interface AuditFilter {
   /** The name of the sender, or the id of the token. */
   readonly user?: string | undefined;
   readonly action?: string | undefined;
-  /** `service/web`, or `service` for all services. */
+  /**
+   * Selects the records of one resource, such as `service/web`, or of a whole kind, such as
+   * `service`.
+   */
   readonly subject?: string | undefined;
   readonly namespace?: string | undefined;
 }

@@ -7,9 +7,9 @@ import * as z from 'zod/mini';
 import { PLACEMENT_POLICIES } from '../spec/service.ts';
 
 /**
- * Why an instance was placed: a new one is wanted, one was lost, one has to move, one has an old
- * spec, or the chosen child refused it. The last three are for the users of a self-organising
- * service.
+ * Why an instance was placed: a new one was needed, or an earlier one was lost, had to move, had an
+ * outdated spec, or was refused by its child. The last three causes apply to instances added for
+ * the users of a self-organising service.
  */
 export const DECISION_CAUSES = [
   'create',
@@ -38,7 +38,10 @@ export type RejectionReason = (typeof REJECTIONS)[number];
 
 const seenCandidateSchema = z.strictObject({
   name: z.string(),
-  /** Higher is better. Scores of different decisions cannot be compared. */
+  /**
+   * The candidate's score, where higher is better. Scores from different decisions are not
+   * comparable.
+   */
   score: z.number(),
   /**
    * How busy the candidate would be with this instance (see `busyFraction`). Above 1 if it is
@@ -54,11 +57,11 @@ export type CandidateFacts = z.output<typeof seenCandidateSchema>;
 
 const moduleFactsSchema = z.strictObject({
   /**
-   * `narrowed` means that the service has a policy of its own, and `failed` that the module
-   * returned no scores.
+   * How the policy module affected the decision. `narrowed` means that it could only exclude
+   * candidates, because the service has its own policy, and `failed` that it returned no scores.
    */
   effect: z.enum(['ranked', 'narrowed', 'failed']),
-  /** In the order of `candidates`. */
+  /** The policy module's scores, in the order of `candidates`. */
   scores: z.array(z.number()),
   /** The number of eligible candidates that the module excluded. */
   excluded: z.int(),
@@ -74,7 +77,8 @@ export const seenSchema = z.strictObject({
   /** The number of rejected candidates, by reason. */
   rejected: z.partialRecord(z.enum(REJECTIONS), z.int()),
   /**
-   * Present only if the orchestrator has a policy module and the instance had a choice of places.
+   * The policy module's part in the decision. Present only if the orchestrator has a module and
+   * there was a choice of candidates.
    */
   module: z.optional(moduleFactsSchema),
 });
@@ -93,7 +97,7 @@ export const decidedBySchema = z.strictObject({
 export type DecidedBy = z.output<typeof decidedBySchema>;
 
 export const decisionRecordSchema = z.strictObject({
-  /** Counts from 1, without a gap. */
+  /** The record's sequence number. Numbers start at 1 and have no gaps. */
   number: z.int(),
   atMs: z.number(),
   cause: z.enum(DECISION_CAUSES),
@@ -103,7 +107,7 @@ export const decisionRecordSchema = z.strictObject({
   replaces: z.nullable(z.string()),
   /** The idempotency key of the request that caused the decision, or null if no request did. */
   request: z.nullable(z.string()),
-  /** Null: the log entry does not contain these facts. */
+  /** The facts on which the decision was based, or null if the log entry does not contain them. */
   seen: z.nullable(seenSchema),
   choice: z.string(),
   ...decidedBySchema.shape,
@@ -121,9 +125,12 @@ export const chainVerdictSchema = z.strictObject({
   ok: z.boolean(),
   /** The number of verified records. */
   records: z.int(),
-  /** The link before the oldest stored record. */
+  /** The number and hash of the record that precedes the oldest stored one. */
   anchor: linkSchema,
-  /** The newest record. A user who notes it can check later that nothing before it was changed. */
+  /**
+   * The number and hash of the newest record. A user can save them to check later that no earlier
+   * record was changed.
+   */
   tip: linkSchema,
   /** The first record that was tampered with and the evidence for it, or null if there is none. */
   problem: z.nullable(z.strictObject({ number: z.int(), what: z.string() })),

@@ -1,7 +1,7 @@
 /** The query of `GET /v1/instances/ID/logs`, for the clients of an orchestrator or a node. */
 export interface LogOptions {
   readonly follow: boolean;
-  /** Return only the last lines. */
+  /** Return only this many lines from the end of the output. */
   readonly tail?: number | undefined;
   readonly sinceMs?: number | undefined;
   readonly timestamps?: boolean | undefined;
@@ -10,7 +10,7 @@ export interface LogOptions {
   readonly node?: string | undefined;
 }
 
-/** Omits the options that are not used. */
+/** Builds the URL path and query for reading an instance's logs, leaving out unused options. */
 export function logsPath(id: string, options: LogOptions): string {
   const query = [`follow=${options.follow}`];
   for (const name of ['tail', 'sinceMs', 'timestamps', 'previous', 'node'] as const) {

@@ -34,8 +34,8 @@ export const rebalancePlanSchema = z.strictObject({
    */
   skipped: z.array(z.strictObject({ service: z.string(), reason: z.string() })),
   /**
-   * Why the search ended. With `budget`, further moves would help; with `effort`, the search
-   * reached its limit.
+   * Why the search for moves ended. `budget` means that the allowed number of moves was used up
+   * although more would help, and `effort` that the search reached its work limit.
    */
   end: z.enum(['balanced', 'budget', 'effort']),
 });

@@ -1,11 +1,16 @@
 /** The replicas of an orchestrator: their desired roles, and the observed state for users. */
 import * as z from 'zod/mini';
 
-/** In RODS (chapter 3), a voter is a candidate and a learner a replica. */
+/**
+ * The roles of a replica. RODS (chapter 3) calls a voter a "candidate", and a learner a "replica".
+ */
 export const REPLICA_ROLES = ['voter', 'learner'] as const;
 export type ReplicaRole = (typeof REPLICA_ROLES)[number];
 
-/** Also accepts the role names that RODS uses. */
+/**
+ * Parses the name of a replica role, also accepting the names that RODS uses. Returns null for an
+ * unknown name.
+ */
 export function parseReplicaRole(name: string): ReplicaRole | null {
   if (name === 'candidate') return 'voter';
   if (name === 'replica') return 'learner';
@@ -17,7 +22,7 @@ export const LEADERSHIP_MODES = ['standing', 'on-demand'] as const;
 export type LeadershipMode = (typeof LEADERSHIP_MODES)[number];
 
 export interface ReplicaAnnouncement {
-  /** `https://host:port` */
+  /** The replica's address, in the form `https://host:port`. */
   readonly url: string;
   /** The version of the replica's program. Undefined until the replica announces it. */
   readonly software?: string | undefined;
@@ -36,7 +41,7 @@ export interface ReplicaRecord extends ReplicaAnnouncement {
   /** The name of the replica's node. */
   readonly name: string;
   readonly role: ReplicaRole;
-  /** sha256 of the public key's SubjectPublicKeyInfo in DER, hex. */
+  /** The SHA-256 hash of the public key's DER-encoded SubjectPublicKeyInfo, in hex. */
   readonly publicKeyFingerprint: string;
   readonly joinedAtMs: number;
   /** The token with which the replica joined. Empty for the first replica. */

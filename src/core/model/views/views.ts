@@ -15,9 +15,7 @@ import { nameSchema, serviceSpecSchema, variantsSpecSchema } from '../spec/servi
 import { TOKEN_ROLES } from '../token.ts';
 import { groupViewSchema } from './replicas.ts';
 
-/**
- * The phase of a service follows from the states of its instances: the least stable one decides.
- */
+/** The phases of a service. Its phase is determined by the instance in the least stable state. */
 export const SERVICE_PHASES = [
   'REQUESTED',
   'SCALING',
@@ -35,11 +33,14 @@ const shownSpecSchema = z.discriminatedUnion('runtime', [serviceSpecSchema, vari
 export const serviceViewSchema = z.strictObject({
   name: z.string(),
   labels: labelsSchema,
-  /** `user`: declared here. `parent`: an instance that the parent has assigned to this cluster. */
+  /**
+   * Who owns the service: `user` if it was declared here, or `parent` if it runs an instance that
+   * the parent has assigned to this cluster.
+   */
   owner: z.enum(['user', 'parent']),
   /** With the owner `parent`: the id of that instance at the parent. */
   assignment: z.optional(z.string()),
-  /** Counts the changes of the spec. */
+  /** A counter that increases with each change of the spec. */
   generation: z.int(),
   phase: z.enum(SERVICE_PHASES),
   /** Why the observed state differs from the desired state. Empty if they match. */
@@ -69,7 +70,7 @@ export const chosenInstanceSchema = z.strictObject({
 });
 export type ChosenInstance = z.output<typeof chosenInstanceSchema>;
 
-/** One of the last versions of a service. */
+/** An entry in the version history of a service. */
 export const versionViewSchema = z.strictObject({
   generation: z.int(),
   createdAtMs: z.number(),
@@ -98,7 +99,10 @@ export type RefusalView = z.output<typeof refusalViewSchema>;
 export const instanceViewSchema = z.strictObject({
   id: z.string(),
   service: z.string(),
-  /** If the parent owns its service: the id of the parent's instance that it runs. */
+  /**
+   * If the instance's service belongs to the parent: the id of the corresponding instance at the
+   * parent.
+   */
   assignment: z.optional(z.string()),
   generation: z.int(),
   state: z.enum(INSTANCE_STATES),
@@ -114,13 +118,16 @@ export const instanceViewSchema = z.strictObject({
    * unknown.
    */
   variant: z.optional(z.string()),
-  /** Whether it runs and passes its readiness check. */
+  /** Whether the instance is running and passes its readiness check. */
   ready: z.boolean(),
-  /** Filled only while the instance is ready. */
+  /** The addresses at which the instance can be reached. Empty unless it is ready. */
   endpoints: z.array(endpointSchema),
   restarts: z.int(),
   exitCode: z.nullable(z.int()),
-  /** Absent if the instance has not failed since tendril started on its node. */
+  /**
+   * The instance's most recent failure. Absent if it has not failed since tendril started on its
+   * node.
+   */
   lastFailure: z.optional(failureSchema),
   createdAtMs: z.number(),
   sinceMs: z.number(),
@@ -130,7 +137,7 @@ export const instanceViewSchema = z.strictObject({
    * The instance's live migration: its progress, why it failed, or how long the guest was paused.
    */
   migration: z.optional(migrationReportSchema),
-  /** While the instance waits for a place: why each child was rejected. */
+  /** While the instance is waiting to be placed: why each child was rejected. */
   refusals: z.array(refusalViewSchema),
 });
 export type InstanceView = z.output<typeof instanceViewSchema>;
@@ -179,9 +186,11 @@ export type ChildView = z.output<typeof childViewSchema>;
 export const freeNodeViewSchema = z.strictObject({
   /** The node's path, as in `ChildView`. */
   name: z.string(),
-  /** Includes the machine's properties: os, arch, cores, memory, disk and gpu. */
+  /**
+   * The node's labels, including the machine's properties: os, arch, cores, memory, disk and gpu.
+   */
   labels: z.record(z.string(), z.string()),
-  /** Null if the query or the node has no position. */
+  /** The node's distance from the position in the query, or null if either has no position. */
   distanceKm: z.nullable(z.number()),
 });
 export type FreeNodeView = z.output<typeof freeNodeViewSchema>;
@@ -190,7 +199,10 @@ export const eventViewSchema = z.strictObject({
   sequence: z.int(),
   atMs: z.number(),
   level: z.enum(['info', 'warning']),
-  /** `service/web`, `instance/web-3`, `node/n2`, `cluster/garching`, `orchestrator`. */
+  /**
+   * What the event is about, such as `service/web`, `instance/web-3`, `node/n2`, `cluster/garching`
+   * or `orchestrator`.
+   */
   subject: z.string(),
   message: z.string(),
 });
@@ -218,11 +230,14 @@ export const tokenViewSchema = z.strictObject({
 export type TokenView = z.output<typeof tokenViewSchema>;
 
 export const volumeViewSchema = z.strictObject({
-  /** `db/data`. In a cluster, a volume of the parent's service `db` is `db.1/data`. */
+  /**
+   * The volume's name, such as `db/data`. In a cluster, a volume of the parent's service `db` is
+   * called `db.1/data`.
+   */
   name: z.string(),
   /** The node or cluster that stores the volume. */
   child: nameSchema,
-  /** Null if no instance is using the volume. */
+  /** The instance that is using the volume, or null if there is none. */
   instance: z.nullable(z.string()),
   createdAtMs: z.number(),
   /**
@@ -260,7 +275,9 @@ export const statusViewSchema = z.strictObject({
   services: z.int(),
   instances: z.strictObject({ wanted: z.int(), running: z.int(), waiting: z.int() }),
   log: z.strictObject({ index: z.int(), snapshotIndex: z.int() }),
-  /** Null if the orchestrator does not replicate the log itself. */
+  /**
+   * The state of the replica group, or null if the orchestrator does not replicate the log itself.
+   */
   group: z.nullable(groupViewSchema),
 });
 export type StatusView = z.output<typeof statusViewSchema>;

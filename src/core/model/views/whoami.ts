@@ -2,13 +2,16 @@
 import * as z from 'zod/mini';
 
 export const whoamiSchema = z.strictObject({
-  /** `alice`, `alice of the parent`, or `token k3x9` for a token without a user. */
+  /**
+   * The caller's display name: `alice`, `alice of the parent`, or `token k3x9` for a token without
+   * a user.
+   */
   name: z.string(),
   /** The name of the `User`, if this orchestrator has declared it. */
   user: z.optional(z.string()),
   /** The user's groups from OpenID Connect. */
   groups: z.optional(z.array(z.string())),
-  /** Missing in a request that a parent has forwarded. */
+  /** The token that authenticated the request. Absent if a parent forwarded the request. */
   token: z.optional(z.strictObject({ id: z.string(), expiresAtMs: z.nullable(z.number()) })),
   roles: z.array(
     z.strictObject({

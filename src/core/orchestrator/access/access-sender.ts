@@ -37,13 +37,16 @@ export class AccessSender {
       this.#send(child, link, { all: true, set: [...wanted], unset: [] });
   }
 
-  /** Called after each input. */
+  /**
+   * Sends any changes to users and role bindings to the connected clusters. Called after each
+   * input.
+   */
   sendDue(): void {
     const { observations, state } = this.#context;
     const index = accessIndexOf(state);
     if (index === this.#sentIndex) return;
     this.#sentIndex = index;
-    // Most clusters get the same entries, so they share one comparison.
+    // Reuse the previous cluster's diff where possible, because most clusters get the same entries.
     let last: { sent: Entries; wanted: Entries; orders: AccessOrders } | null = null;
     for (const [child, link] of observations.children) {
       const sent = this.#sent.get(link);
@@ -78,7 +81,10 @@ export class AccessSender {
 
 const digests = new WeakMap<Entries, string>();
 
-/** Undefined if there are no entries. Parsing preserves the order in which the fields were sent. */
+/**
+ * Returns a digest of the entries, or undefined if there are none. Parent and cluster compute the
+ * same digest, because parsing preserves the order of the fields.
+ */
 export function digestOfEntries({ hash }: OrchestratorState, entries: Entries): string | undefined {
   if (entries.length === 0) return undefined;
   const digest =

@@ -20,7 +20,7 @@ export function bindingsIn(state: OrchestratorState): BindingRecord[] {
   return state.resourcesOf('RoleBinding') as BindingRecord[];
 }
 
-/** Null if there is no such role. */
+/** Returns the permissions of a role, or null if there is no such role. */
 export function permissionsOfRole(
   state: OrchestratorState,
   role: string,
@@ -48,7 +48,10 @@ export function bindingEntryOf(
   };
 }
 
-/** Excludes tokens without a user, so they never reach a cluster. */
+/**
+ * Builds the access entries for the users and role bindings declared here. Tokens without a user
+ * are left out, so they never reach a cluster.
+ */
 function ownEntriesOf(state: OrchestratorState): AccessEntry[] {
   const users = new Map<string | undefined, UserEntry>();
   for (const { name } of state.resourcesOf('User'))

@@ -20,7 +20,9 @@ interface Removal {
   readonly replacement?: RoleBindingSpec;
 }
 
-/** Returns null if the request may proceed. */
+/**
+ * Returns a refusal if the removal would leave a root without an administrator, and null otherwise.
+ */
 export function refuseLastAdministrator(state: OrchestratorState, removal: Removal, nowMs: number) {
   if (state.upstream !== null || hasAdministrator(state, removal, nowMs)) return null;
   return hasAdministrator(state, {}, nowMs) ? refuseRequest('last_administrator', '') : null;

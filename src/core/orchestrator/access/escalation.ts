@@ -35,7 +35,10 @@ const PERMISSIONS_FOR_TOKEN: Readonly<Record<TokenRole, readonly Permission[]>> 
   user: ['users.write'],
 };
 
-/** Returns null if the request may proceed. */
+/**
+ * Returns a refusal if the request would grant, change or revoke a permission that its sender
+ * lacks, and null otherwise.
+ */
 export function refuseEscalation(
   state: OrchestratorState,
   principal: Principal,
@@ -89,7 +92,7 @@ function rightsForResource(
 ): readonly Rights[] {
   const { kind, name } = request;
   const next = request.type === 'applyResource' ? request.spec : undefined;
-  // Both specs were parsed with the schema of their kind.
+  // The casts below are safe, because both specs were parsed with the schema of their kind.
   const specs = [state.resource(kind, name)?.spec, next].filter((spec) => spec !== undefined);
   if (kind === 'Role') return (specs as RoleSpec[]).map((spec) => ({ ...spec, namespaces: null }));
   if (kind === 'RoleBinding')
@@ -97,7 +100,7 @@ function rightsForResource(
   return kind === 'User' ? rightsOfUser(state, name) : [];
 }
 
-/** Includes the rights that apply only in clusters. */
+/** Returns all rights of a user, including those that apply only in clusters. */
 function rightsOfUser(state: OrchestratorState, name: string): readonly Rights[] {
   return accessIndexOf(state).bindingsOf({ name, level: 0 }).map(grantOf);
 }

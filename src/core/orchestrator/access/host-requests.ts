@@ -34,7 +34,10 @@ import { definitionOf } from '../requests/requests.ts';
 import type { ServiceRecord } from '../state/records.ts';
 import type { OrchestratorState } from '../state/state.ts';
 
-/** Returns null if the request may proceed. */
+/**
+ * Returns a refusal if the request involves host access that neither the namespace's allowance nor
+ * the sender's permissions cover, and null otherwise.
+ */
 export function refuseHostAccess(
   state: OrchestratorState,
   principal: Principal,
@@ -54,8 +57,9 @@ export function refuseEntry(
 }
 
 /**
- * The host access that `refuseEntry` checks. During an update, a cluster's copies of the instance
- * may still run a version with more. Undefined: the user may use any.
+ * Lists the host access that `refuseEntry` checks for the instance, or returns undefined if the
+ * user may use any host access. During an update, a cluster may still run an older version of the
+ * instance that has more access than this.
  */
 export function listCheckedAccess(
   state: OrchestratorState,
@@ -90,7 +94,10 @@ function refuseUsers(
   return null;
 }
 
-/** Only the parent knows the allowance of its namespaces. */
+/**
+ * Returns the host access that a namespace allows. For a namespace of the parent the result is
+ * empty, because only the parent knows its allowance.
+ */
 function allowanceOf(state: OrchestratorState, { level, namespace }: Scope): HostAllowance {
   const spec = state.resource('Namespace', namespace)?.spec as NamespaceSpec | undefined;
   return (level === 0 && spec?.allow) || {};
@@ -128,14 +135,18 @@ function ofRelease(
   service: ServiceRecord,
   request: RequestOf<'scaleService' | 'restartService' | 'promoteService' | 'rollbackService'>,
 ): HostUser[] {
-  // host-access/stopping-is-allowed
+  // Scaling down starts nothing, so it needs no permission for host access
+  // (host-access/stopping-is-allowed).
   if (request.type === 'scaleService' && request.replicas <= service.replicas) return [];
   if (request.type !== 'rollbackService') return [ofService(service)];
   const version = rollbackTarget(service, request.to);
   return version ? [ofSpec(service.key, specOf(service, version))] : [];
 }
 
-/** Uses the instance's own spec, because it may still run an earlier version of its service. */
+/**
+ * Returns the host access of an instance. It uses the instance's own spec, because the instance may
+ * still run an earlier version of its service.
+ */
 function ofInstance(state: OrchestratorState, id: string): HostUser[] {
   const instance = state.instances.get(id);
   if (!instance) return [];
@@ -143,7 +154,10 @@ function ofInstance(state: OrchestratorState, id: string): HostUser[] {
   return [{ subject: `instance ${id}`, scope: scopeOfInstance(id), access }];
 }
 
-/** The spec was parsed with the schema of its kind. */
+/**
+ * Returns the host access that applying a resource involves. The casts are safe, because the spec
+ * was parsed with the schema of its kind.
+ */
 function ofResource(
   state: OrchestratorState,
   request: RequestOf<'applyResource'>,
@@ -168,8 +182,8 @@ function ofResource(
 }
 
 /**
- * The programs that read the resource count too, because a variable or a file can make a program do
- * anything.
+ * Returns the host access of the services and other programs that read the resource. Changing the
+ * resource needs the same rights, because a variable or a file can make a program do anything.
  */
 function ofReaders(state: OrchestratorState, resource: string): HostUser[] {
   const programs = programsThatUse(state, resource).map(({ access, name, singular }) => ({

@@ -12,7 +12,7 @@ import { storedObjects } from '../state/queries.ts';
 import type { ServiceRecord } from '../state/records.ts';
 import type { OrchestratorState } from '../state/state.ts';
 
-/** `user` is a namespace. */
+/** Whether the service's current spec allows the namespace `user` to use it. */
 export function isSharedWith({ generation, service, specs }: ServiceRecord, user: string): boolean {
   return mayUse(user, namespaceOf(service), specs.get(generation));
 }

@@ -58,9 +58,9 @@ function noteChange(
 }
 
 /**
- * Drops a dead token to free capacity for a new one. Dead tokens are kept until then: an expired
- * one becomes valid again if the clock was ahead, and a child that has lost the response retries
- * with a used-up one (admission/idempotent-retry).
+ * Drops an expired or used-up token to make room for a new one. Such tokens are not dropped
+ * earlier, because an expired one becomes valid again if the clock was ahead, and a child that
+ * missed the join response retries with a used-up one (admission/idempotent-retry).
  */
 function dropDeadToken(state: OrchestratorState, user: string | undefined, atMs: number): void {
   const endOf = ({ createdAtMs, expiresAtMs, usesLeft }: TokenRecord) =>

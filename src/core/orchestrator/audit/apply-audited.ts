@@ -11,17 +11,26 @@ import { differenceOf, shortened } from './difference.ts';
 /** The data in a log entry that is meant for the audit trail. */
 export interface AuditFacts {
   readonly sender: Sender;
-  /** The end of the trail, as the leader knew it (decisions/entry-names-tip). */
+  /**
+   * The newest audit record that the leader knew when it proposed the entry
+   * (decisions/entry-names-tip).
+   */
   readonly tip?: AuditTip | undefined;
 }
 
-/** A machine that joins has no user. All machines with one token share a chain. */
+/**
+ * Returns the audit sender for a join request, or undefined for other requests. A joining machine
+ * has no user, so its token is the sender, and all machines that use it share one chain.
+ */
 export function senderOfJoin(request: ClientRequest): Sender | undefined {
   if (request.type !== 'registerChild' && request.type !== 'registerReplica') return undefined;
   return { name: `token ${request.tokenId}`, token: request.tokenId };
 }
 
-/** `run` applies the request. A request that changes nothing leaves no record. */
+/**
+ * Applies a request by calling `run`, and records it in the audit trail. A request that changes
+ * nothing leaves no record.
+ */
 export function applyAudited(
   state: OrchestratorState,
   request: ClientRequest,

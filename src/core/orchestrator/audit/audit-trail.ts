@@ -83,7 +83,7 @@ export class AuditTrail {
   }
 
   /**
-   * Compares the tip that a log entry has witnessed with the stored trail
+   * Checks the stored trail against the tip that the leader recorded in a log entry
    * (decisions/entry-names-tip).
    */
   witness(tip: AuditTip, epoch: string): void {
@@ -185,7 +185,10 @@ function matches(record: AuditRecord, filter: AuditFilter): boolean {
   );
 }
 
-/** An array, so that the hash does not depend on the order of keys. */
+/**
+ * The form of an audit record that is hashed. It is an array, so that the hash does not depend on
+ * the order of keys.
+ */
 type CanonicalAuditRecord = readonly [
   link: number,
   before: string,

@@ -59,7 +59,10 @@ function placeOf(key: string, { isHidden, path }: Place): Place {
   };
 }
 
-/** Returns null for a single value, such as a number or a list of words. */
+/**
+ * Returns the fields of a value, or null if it is compared as a whole, as a number or a list of
+ * strings is.
+ */
 function fieldsOf(value: unknown): ReadonlyMap<string, unknown> | null {
   if (value === undefined || value === null) return new Map();
   if (typeof value !== 'object') return null;

@@ -51,8 +51,8 @@ const ROLES_OF_KIND: Readonly<Record<ChildKind, readonly TokenRole[]>> = {
 };
 
 /**
- * A wrong secret gets the same response as an unknown id. Otherwise an unauthenticated client could
- * find out which ids exist.
+ * Verifies a token's secret and expiry. A wrong secret gets the same error as an unknown id, so
+ * that an unauthenticated client cannot find out which ids exist.
  */
 export function checkToken<T extends Pick<TokenRecord, 'secretHash' | 'expiresAtMs'>>(
   token: T | undefined,
@@ -105,7 +105,10 @@ function mayUse(token: TokenRecord, publicKeyFingerprint: string): boolean {
   return (token.publicKeyFingerprint ?? publicKeyFingerprint) === publicKeyFingerprint;
 }
 
-/** `child` is the existing record with the requested name, if any. */
+/**
+ * Decides whether a node or cluster may join, and returns the records to store if so. `child` is
+ * the existing record with the requested name, if any.
+ */
 export function admit(
   request: AdmissionRequest,
   token: TokenRecord | undefined,
@@ -154,8 +157,8 @@ export interface ReplicaAdmission {
 }
 
 /**
- * `replica` and `child` are the existing records with the requested id or name, if any. A token for
- * voters also admits learners.
+ * Decides whether a replica may join. `replica` and `child` are the existing records with the
+ * requested id or name, if any. A token for voters also admits learners.
  */
 export function admitReplica(
   request: ReplicaAdmissionRequest,
@@ -186,7 +189,8 @@ export function admitReplica(
     return ok({ token, replica, child });
   if (token.usesLeft === 0) return refused('token_used_up');
   if (token.role !== 'voter' && token.role !== role) return refused('wrong_role');
-  // A member that has been back at its home in the meantime has a new disk.
+  // A member of a formed cluster that left for the pool and has come back has a new data directory,
+  // so recognise it by its name and key.
   const hasReturned =
     token.id === NO_TOKEN &&
     replica?.name === name &&

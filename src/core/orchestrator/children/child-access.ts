@@ -26,10 +26,14 @@ export function mayReadObject(
   );
 }
 
-/** Artifacts, images and task inputs. For a folder, the blob is the list of its files. */
+/**
+ * Returns the blobs that the child's work needs: artifacts, images and task inputs. For a folder,
+ * the blob is the list of its files.
+ */
 export function assignedBlobs(state: OrchestratorState, child: string): readonly BlobReference[] {
   const services = new Set(state.instancesOn(child).map(({ service }) => service));
-  // All stored versions, because a site may still start the previous one or roll back to it.
+  // Include all stored versions, because a site may still start the previous one or roll back to
+  // it.
   const specs = [...services].flatMap((key) => [
     ...(state.services.get(key)?.specs.values() ?? []),
   ]);

@@ -1,4 +1,4 @@
-/** Which children of an orchestrator may have nodes that a selector selects. */
+/** Determines which children of an orchestrator may have nodes that match a label selector. */
 
 import { isTrustedLabel } from '../../model/labels.ts';
 import { type Summary, type SummaryGroup, UNCLEAR } from '../../model/messages/summary.ts';
@@ -22,7 +22,7 @@ export interface LabelledChild {
 /** Cached, because parsing labels takes longer than comparing them. */
 const parsedLabels = new WeakMap<Summary, ParsedLabels>();
 
-/** Whether the node matches, or nodes of the cluster may match. */
+/** Whether the child is a node that matches the selector, or a cluster that may contain one. */
 export function maySelect(select: Selector, child: LabelledChild): boolean {
   const { kind, summary } = child;
   if (kind === 'cluster') return summary.groups.some((group) => mayMatch(select, group, child));

@@ -104,7 +104,10 @@ export const removeChild: RequestHandler<'removeChild'> = (state, { child }, cha
   return ok({ effect: 'deleted', name: child });
 };
 
-/** Frees the name of a node for its new key. Its services keep waiting for their volumes there. */
+/**
+ * Removes the member with this name, so that the node can rejoin with a new key. Services with
+ * volumes on the node keep waiting for it.
+ */
 export function removeFormerKey(state: OrchestratorState, child: string, changes: Changes): void {
   const member = state.children.get(child);
   const replica = removeReplica(state, child, changes);

@@ -46,7 +46,7 @@ export class ChildSessions {
   readonly #hellos: HelloParts;
   /** Children whose heartbeat is overdue. */
   readonly #late = new Set<string>();
-  /** Whether the last tick has found an outage. Each outage gets one event. */
+  /** Whether the last tick detected an outage, so that each outage produces only one event. */
   #isOutageSpreading = false;
   /** The heartbeat interval, except for children whose services need a shorter one. */
   #heartbeatMs = HEARTBEAT_MS;
@@ -68,8 +68,8 @@ export class ChildSessions {
   messageReceived(child: string, message: UpMessage): void {
     const { nowMs, observations, observingSinceMs, state } = this.#context;
     const member = state.children.get(child);
-    // orchestrator/sessions-need-serving: the message was in flight when this replica stopped
-    // serving.
+    // Refuse messages from non-members, and those that were still in flight when this replica
+    // stopped serving (orchestrator/sessions-need-serving).
     if (!this.#role.isServing || !member) {
       this.#disconnect(child);
       return;
@@ -99,7 +99,8 @@ export class ChildSessions {
   }
 
   /**
-   * Enforces orchestrator/never-send-older. A single replica has no newer peer, so its state is
+   * Whether this replica may accept the hello, which it may not if its state is older than the
+   * child's (orchestrator/never-send-older). A single replica has no newer peer, so its state is
    * authoritative even if it is an old copy.
    */
   #accepts(member: ChildState, hello: Hello): boolean {
@@ -200,8 +201,9 @@ export class ChildSessions {
   }
 
   /**
-   * A child never reports the exit of an instance that it never started, so the acknowledged
-   * version is the only sign that the child has dealt with it.
+   * Rechecks the instances that were assigned or removed in the versions that the child has just
+   * acknowledged. A child never reports the exit of an instance that it never started, so the
+   * acknowledgement is the only sign that such an instance is gone.
    */
   #versionAcknowledged(child: string, before: number, now: number): void {
     const { feed, state } = this.#context;
@@ -212,7 +214,10 @@ export class ChildSessions {
         this.#instanceHeardOf(child, instance.id);
   }
 
-  /** Whether the child has this instance. Reports about instances of other children are ignored. */
+  /**
+   * Marks the instance and its service as changed. Returns false and does nothing if the instance
+   * is not assigned to this child.
+   */
   #instanceHeardOf(child: string, id: string): boolean {
     const instance = this.#context.state.instances.get(id);
     if (instance?.child !== child) return false;
@@ -250,8 +255,9 @@ export class ChildSessions {
   }
 
   /**
-   * A removed child has to stop its instances, because they now run elsewhere. The connection is
-   * closed only on the child's next message, because closing it immediately would lose this one.
+   * Sends a removed child an empty desired state, so that it stops its instances, which now run
+   * elsewhere. The connection stays open until the child's next message, because closing it
+   * immediately would lose this one.
    */
   #sendEmptyDesired(child: string, session: string, link: ObservedChild): void {
     const message: DesiredMessage = {
@@ -273,7 +279,8 @@ export class ChildSessions {
       if (link.session !== null && this.#role.isServing)
         this.#sendDesired(child, link.session, link.sentVersion, { hasNewGroup: true });
       else {
-        // orchestrator/sessions-need-serving: the driver closes the connections
+        // Only forget the session here, because the driver closes the connections
+        // (orchestrator/sessions-need-serving).
         link.session = null;
         feed.childChanged(child);
       }
@@ -291,7 +298,8 @@ export class ChildSessions {
     const link = observations.getOrCreate(child, observingSinceMs);
     const heartbeatMs = this.#heartbeatMsOf(child);
     const isResponse = isGreeting || heartbeatMs !== link.sentHeartbeatMs;
-    // The response to the hello sets the interval before the child sends any heartbeat.
+    // The response to a hello arrives before the first heartbeat, so its interval applies
+    // immediately. Otherwise, use the longer interval until the child confirms the new one.
     link.heartbeatMs = isGreeting ? heartbeatMs : Math.max(link.heartbeatMs, heartbeatMs);
     link.sentHeartbeatMs = heartbeatMs;
     const cluster = this.#context.placeValues;
@@ -320,7 +328,10 @@ export class ChildSessions {
     return all;
   }
 
-  /** Called after each input. */
+  /**
+   * Sends the children any pending changes to configs, secrets, access entries and published ports.
+   * Called after each input.
+   */
   sendDue(): void {
     this.contents.sendDue();
     this.#access.sendDue();
@@ -343,8 +354,8 @@ export class ChildSessions {
     for (const [child, link] of observations.children) {
       if (withChanges.has(child) && link.session !== null && link.via === null)
         this.#sendDesired(child, link.session, link.sentVersion);
-      // A service may tolerate less than the time after which a child is silent. So its instances
-      // are checked from the first missed heartbeat on.
+      // Check a child's instances from its first missed heartbeat on, because a service's timeout
+      // may expire before the child counts as silent.
       const late = isLate(link, nowMs);
       if (!late && link.session !== null) link.isInOutage = false;
       if (!late && !this.#late.delete(child)) continue;
@@ -407,7 +418,10 @@ function settingsUpdateFor(
   };
 }
 
-/** Undefined if the child already has the current retention. */
+/**
+ * Returns the image retention to send to the child, or undefined if it already has the current
+ * value.
+ */
 function newImageRetention(
   context: OrchestratorContext,
   link: ObservedChild,
@@ -417,7 +431,10 @@ function newImageRetention(
   return isKnown ? undefined : retentionMs;
 }
 
-/** Null if the child knows its labels, or is a cluster. */
+/**
+ * Returns the label changes to send to a node, and marks them as sent. Returns null if the node
+ * already has them, or if the child is a cluster.
+ */
 function newLabels(
   context: OrchestratorContext,
   { labels, record }: ChildState,
@@ -425,12 +442,16 @@ function newLabels(
 ): LabelChanges | null {
   if (link.sentLabels === labels || record.kind !== 'node') return null;
   link.sentLabels = labels;
-  // The node may have refused a service because of a missing label.
+  // Offer the node the instances that it has refused again, because a missing label may have been
+  // the reason.
   context.observations.capacityChanged(record.name, context.nowMs);
   return labels ?? {};
 }
 
-/** `before` and `now` are what the child reported previously and what it reports now. */
+/**
+ * Adds an event when a child's disk becomes full or has free space again. `before` and `now` are
+ * the child's previous and current summaries.
+ */
 function noticeFullDisk(
   context: Pick<OrchestratorContext, 'addEvent'>,
   { record }: ChildState,

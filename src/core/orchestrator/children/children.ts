@@ -38,7 +38,7 @@ export function mayHaveWork({ draining, record }: ChildState): boolean {
   return !draining && record.isFree !== true;
 }
 
-/** The child as the subject of an event. */
+/** Returns the subject under which the child's events are recorded, such as `node/n2`. */
 export function subjectOf(member: ChildState): string {
   return `${member.record.kind}/${member.record.name}`;
 }

@@ -15,7 +15,7 @@ export class CleanupDecider implements Decider {
   readonly #parent: ParentSession;
   readonly #features: readonly FeatureController[];
   readonly #probation = new ClockProbation(CHECK_MS);
-  /** Whether the last check has found anything. */
+  /** Whether the last check found anything to clean up. */
   #isDue = false;
   #checkedMs = 0;
 
@@ -30,8 +30,8 @@ export class CleanupDecider implements Decider {
   }
 
   /**
-   * Checks again, because with leadership on demand another replica may have cleaned up in the
-   * meantime.
+   * Whether there is anything to clean up. This repeats the check, because with leadership on
+   * demand another replica may have cleaned up in the meantime.
    */
   get isAnyDue(): boolean {
     return this.#isDue && this.#steps().length > 0;

@@ -9,7 +9,10 @@ import type { ServiceSpec } from '../../model/spec/service.ts';
 import { HOST_FOLDERS } from '../../model/spec/volume.ts';
 import type { OrchestratorState } from '../state/state.ts';
 
-/** Null: the child has no volumes or host folders. Each detail names one, as `volume/db/data`. */
+/**
+ * Returns a refusal if the child has volumes or host folders whose data would be lost, and null
+ * otherwise. Each detail names one of them, such as `volume/db/data`.
+ */
 export function refuseDataLoss(state: OrchestratorState, child: string): RequestRefusal | null {
   const details = new Map<string, ErrorDetail>();
   for (const { folders = [], names, owner } of state.volumes
@@ -30,8 +33,9 @@ export function refuseDataLoss(state: OrchestratorState, child: string): Request
 }
 
 /**
- * Null: draining the child leaves no site without one of its per-site or per-node services. Each
- * detail names an instance. `placesOf`: the places of a spec without the child `without`.
+ * Returns a refusal if draining the child would leave a site without one of its per-site or
+ * per-node services, and null otherwise. Each detail names an affected instance. `placesOf` returns
+ * where a spec could run if the child `without` were gone.
  */
 export function refuseOutage(
   state: OrchestratorState,

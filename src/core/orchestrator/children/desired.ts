@@ -48,7 +48,8 @@ export function assignmentFor(
     ...(instance.migration && { migration: instance.migration }),
   };
   const { restartedAt: restart = Number.POSITIVE_INFINITY } = service;
-  // The cluster restarts its instances when it is their turn.
+  // Pass the restart on to a cluster only once the rollout has reached it. The cluster then
+  // restarts its own instances.
   const isRestarted = isCluster && instance.generation >= restart;
   return isRestarted && (isForEachPlace(spec) || spec.selfOrganising)
     ? { ...assignment, restart }
@@ -82,7 +83,7 @@ export function withoutChanges(
   return { type: 'desired', session, epoch, heartbeatMs, ...versions, set: [], unset: [] };
 }
 
-/** The settings that a child needs besides its assignments. */
+/** The settings that are sent to a child in addition to its assignments. */
 export type ChildSettingsUpdate = Pick<
   DesiredMessage,
   'orchestrators' | 'labels' | 'imageRetentionMs'
@@ -109,7 +110,8 @@ export function desiredSince(
 ): DesiredMessage[] {
   const from = known >= member.forgottenVersion && known <= member.version ? known : 0;
   const { session } = context;
-  // Written out, because Node 20 takes microseconds to spread an object with new fields.
+  // List the fields explicitly, because Node 20 takes microseconds to spread an object and add new
+  // fields.
   const message = ({
     from,
     to,
@@ -140,8 +142,8 @@ export function desiredSince(
     let end = start;
     for (const step of steps.slice(start, start + limits.desiredBatch)) {
       const assignment = step.set ? assignmentFor(state, step.set, context.cluster) : null;
-      // The first assignment is always sent. Most messages contain one, whose length does not
-      // matter.
+      // Skip measuring if there is only one change, the common case, because the first assignment
+      // is always sent whatever its length.
       length += assignment && steps.length > 1 ? JSON.stringify(assignment).length : 0;
       if (length > limits.desiredBatchLength && end > start) break;
       if (assignment) set.push(assignment);

@@ -25,7 +25,7 @@ export class DiskQuotaSender {
     this.#context = context;
   }
 
-  /** Finds changed quotas. */
+  /** Checks whether any disk quota has changed, and sends the changes to the children. */
   timePassed(): void {
     const { observations, state } = this.#context;
     const own = state.resourcesOf('Namespace').flatMap(({ name, spec }) => {
@@ -41,12 +41,17 @@ export class DiskQuotaSender {
     for (const child of observations.children.keys()) this.#send(child, this.#scopesOn(child));
   }
 
-  /** Called when the child has opened a session and received the first response. */
+  /**
+   * Sends the child the quotas of all namespaces that have work on it. Called after the response to
+   * its hello.
+   */
   sendAll(child: string): void {
     if (!this.#current.isEmpty) this.#send(child, this.#scopesOn(child));
   }
 
-  /** Called when the child has just been sent these instances or task attempts. */
+  /**
+   * Sends the child the quotas for the instances or task attempts that it has just been assigned.
+   */
   sendFor(child: string, works: readonly { id: string }[], scopeOf: (id: string) => Scope): void {
     if (this.#current.isEmpty || works.length === 0) return;
     this.#send(
@@ -55,7 +60,10 @@ export class DiskQuotaSender {
     );
   }
 
-  /** Includes the quotas that the child has, because they may have changed. */
+  /**
+   * Returns the namespaces that have work on the child, plus those whose quotas it was sent
+   * earlier, because these may have changed.
+   */
   #scopesOn(child: string): readonly Scope[] {
     const { observations, state } = this.#context;
     const link = observations.children.get(child);

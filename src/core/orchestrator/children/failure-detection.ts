@@ -18,9 +18,15 @@ const CHILDREN_TO_LEAVE = 50;
  * to 1,000 children, a silent one is noticed within five seconds.
  */
 const LATENESS_MS = 2_500;
-/** With few children there is time for more than one heartbeat. */
+/**
+ * The minimum time before a child counts as silent. With few children, the interval is short enough
+ * to allow for several missed heartbeats.
+ */
 const SILENT_AFTER_MS_MIN = 4 * HEARTBEAT_MS;
-/** A cluster can operate on its own for a while. */
+/**
+ * How long a silent cluster has before its instances count as lost. This is generous, because a
+ * cluster can operate on its own for a while.
+ */
 const CLUSTER_LOST_AFTER_MS = 60_000;
 /**
  * The time after an unacknowledged heartbeat at which a child notices that its parent has stopped

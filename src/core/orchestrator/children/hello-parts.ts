@@ -13,13 +13,16 @@ import type { Hello, InstanceReport, UpMessage } from '../../model/messages/mess
 interface UnfinishedHello {
   readonly first: Hello;
   readonly instances: Map<string, InstanceReport>;
-  /** Includes the reports that were dropped. */
+  /** The number of instance reports received so far, including those that were dropped. */
   count: number;
   sequence: number;
   heardMs: number;
 }
 
-/** `sequence` is the sequence number of the last report that belongs to the hello. */
+/**
+ * The state of a hello that may arrive in parts. `sequence` is the sequence number of the last
+ * report that belongs to it.
+ */
 export type HelloProgress =
   | { readonly kind: 'complete'; readonly hello: Hello; readonly sequence: number }
   | { readonly kind: 'unfinished' }
@@ -33,7 +36,10 @@ export class HelloParts {
     this.#isInstance = isInstance;
   }
 
-  /** Returns null if the message is not part of a hello. */
+  /**
+   * Collects one part of a hello and returns the progress, or null if the message is not part of a
+   * hello.
+   */
   received(child: string, message: UpMessage, nowMs: number): HelloProgress | null {
     if (message.type === 'hello') {
       this.forget(child);

@@ -72,7 +72,10 @@ function updateCause(service: ServiceRecord): string {
   return `update to version ${service.generation}`;
 }
 
-/** A flapping warning gets only one event in this period. */
+/**
+ * The minimum time between two events for the same warning, so that a flapping warning does not
+ * flood the events.
+ */
 const SAME_WARNING_MS = 3_600_000;
 
 /** Adds the events for the differences between two reports. */

@@ -51,7 +51,7 @@ export class NodeContentsSender {
     this.#context.feed.nodeContentsChanged();
   }
 
-  /** Called after each input. */
+  /** Sends pending changes to the children that may need them. Called after each input. */
   sendDue(): void {
     this.#refresh();
     for (const name of this.#due) this.send(name);
@@ -65,7 +65,8 @@ export class NodeContentsSender {
     const member = state.children.get(name);
     const link = observations.children.get(name);
     if (!member || !link || (this.#all.size === 0 && link.sentContents.size === 0)) return;
-    // The home has not responded yet.
+    // In a formed cluster, wait for the parent's first response, so that nodes do not delete files
+    // that they still need.
     if (managedClusterOf(state) !== null && state.upstream === null) return;
     const wanted = this.#wantedFor(member, link);
     const unset = [...link.sentContents.keys()].filter((id) => !wanted.has(id));
@@ -76,7 +77,7 @@ export class NodeContentsSender {
     this.#sendAll(name, link, { set: sent, unset });
   }
 
-  /** Called when the child has been removed. */
+  /** Tells a removed child to delete all the configs and secrets that it was sent. */
   withdraw(name: string, link: ObservedChild): void {
     this.#sendAll(name, link, { set: [], unset: [...link.sentContents.keys()] });
   }
@@ -91,7 +92,10 @@ export class NodeContentsSender {
       this.#context.emit({ type: 'sendToChild', child, message: { ...message, contents } });
   }
 
-  /** A child has reported what its nodes have now. */
+  /**
+   * Handles a child's report of which configs and secrets its nodes have, by marking their views as
+   * changed.
+   */
   reported(reports: readonly ContentsReport[]): void {
     this.#context.feed.nodeContentsChanged();
     const { parentContents } = this.#context.state;
@@ -113,8 +117,8 @@ export class NodeContentsSender {
   #wantedFor(member: ChildState, link: ObservedChild): ReadonlyMap<string, NodeContents> {
     const child = labelledChild(this.#context.state, member, link);
     if (child === null) return new Map();
-    // The nodes of a cluster may be offline for a while, during which its summary does not show
-    // them.
+    // Keep what a cluster has already been sent, because its summary stops showing matching nodes
+    // while they are offline.
     const isKept = (id: string) => child.kind === 'cluster' && link.sentContents.has(id);
     return new Map(
       [...this.#all].filter(([id, one]) => isKept(id) || maySelect(selectorOf(one), child)),
@@ -139,7 +143,10 @@ function* inBatches({ set, unset }: ContentsOrders): Iterable<ContentsOrders> {
 /** A cache keyed by the spec of the config or secret, which is a new object after each change. */
 const knownContents = new WeakMap<object, NodeContents>();
 
-/** Returns null if nodes do not get this config or secret as files. */
+/**
+ * Converts a config or secret to the form in which it is sent to nodes. Returns null if nodes do
+ * not get it as files.
+ */
 function contentsForNodes(
   { hash }: OrchestratorState,
   { kind, name, spec }: ResourceRecord,
@@ -177,8 +184,8 @@ function selectorOf(contents: NodeContents): Selector {
 const NOTHING: Selector = [{ text: '', key: '', isMetBy: () => false, isMetWithout: false }];
 
 /**
- * Returns null if the child's labels are unknown, because it has not connected since this
- * orchestrator started.
+ * Returns the child in the form that selectors are matched against. Returns null if its labels are
+ * unknown, because it has not connected since this orchestrator started.
  */
 function labelledChild(
   state: OrchestratorState,
@@ -190,7 +197,10 @@ function labelledChild(
   return summary && { name, kind, cluster: kind === 'cluster' ? name : state.name, summary };
 }
 
-/** Returns undefined if nodes do not get this config or secret as files. */
+/**
+ * Returns how far a config or secret has been distributed, or undefined if nodes do not get it as
+ * files.
+ */
 export function progressForNodes(
   record: ResourceRecord,
   context: Pick<ViewContext, 'observations' | 'state'>,
@@ -210,7 +220,7 @@ export function progressOf(
   for (const [name, link] of observations.children) {
     const member = state.children.get(name);
     const child = member && labelledChild(state, member, link);
-    // A free node that works in a formed cluster counts there.
+    // Skip a free node that has joined a formed cluster, because that cluster's report counts it.
     const claim = member?.record.isFree ? claimOn(state, name) : null;
     if (!child || claim?.isMember || claim?.isFormerMember) continue;
     const report = link.contents.get(contents.id);

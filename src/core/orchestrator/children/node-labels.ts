@@ -17,7 +17,7 @@ import type { ChildState } from '../state/records.ts';
 import { subjectOf } from './children.ts';
 import type { ObservedChild } from './observed-child.ts';
 
-/** `labels` replaces all earlier changes. */
+/** Stores an operator's label changes for a child. `labels` replaces all earlier changes. */
 export function changeLabels(member: ChildState, labels: LabelChanges, changes: Changes): void {
   member.labels = labels;
   const { name } = member.record;
@@ -72,7 +72,10 @@ function withoutTrusted(labels: Labels): Labels {
   return Object.fromEntries(Object.entries(labels).filter(([key]) => !isTrustedLabel(key)));
 }
 
-/** labels/trusted-via-cluster: the labels of a cluster that nodes of the group have or may have. */
+/**
+ * Returns those of a cluster's labels that the group's nodes also have, or may have
+ * (labels/trusted-via-cluster).
+ */
 function confirmedIn({ labels, unclearLabels }: SummaryGroup, set: LabelChanges): LabelChanges {
   const isUnclear = (key: string) => unclearLabels.includes(key) || unclearLabels.includes(UNCLEAR);
   return Object.fromEntries(

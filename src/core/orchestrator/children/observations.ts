@@ -40,7 +40,10 @@ const UNCHANGED_PAUSE_MAX_MS = 5 * 60_000;
 
 interface AssignmentRefusal {
   readonly reason: string;
-  /** The version that assigned the refused instance. Each assignment counts once. */
+  /**
+   * The version of the desired state that assigned the refused instance, so that repeated reports
+   * of one refusal are counted once.
+   */
   readonly since: number;
   readonly count: number;
   untilMs: number;
@@ -57,8 +60,8 @@ export class Observations {
   /** The load that each replica has reported. */
   readonly #loads = new Map<string, number>();
   /**
-   * The instances that are not proven yet, by id, with the time at which this replica first
-   * noticed.
+   * The instances that have not yet stayed ready for `provenAfter`, by id, with the time at which
+   * this replica first noticed that.
    */
   readonly #unproven = new Map<string, { readonly generation: number; readonly sinceMs: number }>();
   #refusalsCheckedMs = 0;
@@ -109,7 +112,10 @@ export class Observations {
       this.#unproven.set(id, { generation, sinceMs: sinceMs + ms });
   }
 
-  /** `isKnown` tells whether this log issued the version in the hello. */
+  /**
+   * Starts a new session from the child's hello. `isKnown` tells whether the version in the hello
+   * was issued by this log; if not, the child is treated as having version 0.
+   */
   helloReceived(link: ObservedChild, hello: Hello, isKnown: boolean, nowMs: number): void {
     link.via = null;
     link.isMissed = false;
@@ -135,18 +141,25 @@ export class Observations {
     for (const id of link.runs.keys()) if (!link.instances.has(id)) link.runs.delete(id);
   }
 
-  /** Uses the time of this machine, because the child's clock may differ. */
+  /**
+   * Stores an instance's report and tracks since when it has been ready. That uses the local clock,
+   * because the child's may differ.
+   */
   #storeReport(link: ObservedChild, report: InstanceReport, nowMs: number): void {
     if (!this.#isInstance(report.id)) return;
     if (report.isUnheard && link.instances.has(report.id)) return;
     link.instances.set(report.id, report);
-    // The proving period of a new version starts only when all copies in the cluster have it.
+    // Count the instance as ready only once a cluster has finished updating all of its instances,
+    // so that `provenAfter` starts from then.
     if (!isReadyIn(report) || report.updateFailures !== undefined) link.runs.delete(report.id);
     else if (link.runs.get(report.id)?.restarts !== report.restarts)
       link.runs.set(report.id, { restarts: report.restarts, sinceMs: nowMs });
   }
 
-  /** Returns false if there is a gap in the sequence of reports (reports/gap-ends-session). */
+  /**
+   * Records a child's report. Returns false if there is a gap in the sequence of reports
+   * (reports/gap-ends-session).
+   */
   reportReceived(link: ObservedChild, report: Report, nowMs: number): boolean {
     if (report.sequence !== link.sequence + 1) return false;
     link.sequence = report.sequence;
@@ -177,7 +190,10 @@ export class Observations {
     return typeof this.children.get(child)?.session === 'string';
   }
 
-  /** The child's report about the instance, if it counts (reports/ignore-stale). */
+  /**
+   * Returns the child's report about the instance, or null if there is none or it is stale
+   * (reports/ignore-stale).
+   */
   reportOf(instance: InstanceRecord): InstanceReport | null {
     if (instance.child === null) return null;
     const link = this.children.get(instance.child);
@@ -254,7 +270,10 @@ export class Observations {
       .map(([child, { reason, untilMs }]) => ({ child, reason, untilMs }));
   }
 
-  /** The free resources of the child have changed, so it may accept what it has refused. */
+  /**
+   * Shortens the back-off of the child's refusals, because its free resources have changed and it
+   * may now accept those instances.
+   */
   capacityChanged(child: string, nowMs: number): void {
     for (const byChild of this.#refusals.values()) {
       const refusal = byChild.get(child);
@@ -376,9 +395,9 @@ export class Observations {
   }
 
   /**
-   * Corrects the silence of children that no connected replica reports (reports/via-other-replica).
-   * `isComplete` means that all replicas have voted, so a child that is missing now has no session
-   * with any of them.
+   * Called when this replica becomes the leader. Corrects the time since which children count as
+   * silent if no connected replica reports them (reports/via-other-replica). `isComplete` means
+   * that all replicas have voted, so a child that is missing now has no session with any of them.
    */
   takenOver(connected: ReadonlySet<string>, lastGoneAtMs: number, isComplete: boolean): void {
     for (const link of this.children.values()) {

@@ -15,7 +15,10 @@ import type { ChildState } from '../state/records.ts';
 import { HEARTBEAT_MS } from './failure-detection.ts';
 
 export interface ObservedChild {
-  /** Null before the child has sent its hello, and after its connection has closed. */
+  /**
+   * The id of the current session. Null before the child has sent its hello, and after its
+   * connection has closed.
+   */
   session: string | null;
   sequence: number;
   /** The version of the desired state that the child has acknowledged. */
@@ -62,8 +65,8 @@ export interface ObservedChild {
    */
   restartEndsMs: number;
   /**
-   * Whether the child became late together with most other nodes (outages.ts), and has not
-   * returned.
+   * Whether the child missed its heartbeat at the same time as most other nodes (outages.ts), and
+   * has not been heard from since.
    */
   isInOutage: boolean;
   /** Whether the child has connected since this replica began to observe. */

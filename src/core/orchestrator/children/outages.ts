@@ -8,13 +8,20 @@ import type { OrchestratorState } from '../state/state.ts';
 import { HEARTBEAT_MS, isLate, isSilent } from './failure-detection.ts';
 import type { ObservedChild } from './observed-child.ts';
 
-/** Longer than the longest back-off of a node (22 s), so each node can try to connect again. */
+/**
+ * The extra time that nodes get to return after an outage. It exceeds a node's longest back-off (22
+ * s), so that every node can try to reconnect.
+ */
 export const OUTAGE_GRACE_MS = 30_000;
-/** A few nodes can fail together for other reasons, and their replacements are little work. */
+/**
+ * The minimum number of late nodes that counts as an outage. A few nodes can fail together for
+ * other reasons, and replacing their instances is cheap.
+ */
 export const OUTAGE_NODES_MIN = 5;
 /**
- * A late node counts as silent 2.5 s after its heartbeat was due. Until then, healthy nodes with
- * the same due time must still count as recently heard.
+ * How long after a heartbeat a node counts as recently heard. A late node becomes silent 2.5 s
+ * after its heartbeat was due, and healthy nodes with the same due time must count as recent until
+ * then.
  */
 const RECENT_MS = 3 * HEARTBEAT_MS;
 /**
@@ -37,7 +44,8 @@ export function findOutage(
   for (const [name, link] of links) {
     const record = state.children.get(name)?.record;
     if (!link.hasConnected || record?.kind !== 'node' || record.isFree) continue;
-    // With a long interval, few heartbeats were due recently. Each one stands for several nodes.
+    // With a long heartbeat interval, only some nodes were due recently, so weight each of them to
+    // represent several.
     const weight = Math.max(1, link.heartbeatMs / RECENT_MS);
     if (isNewlyLate(link, nowMs)) {
       lateLinks.push(link);
@@ -49,13 +57,19 @@ export function findOutage(
   return isMost && lateLinks.length >= OUTAGE_NODES_MIN ? lateLinks : [];
 }
 
-/** Late, but not yet silent. False if an upgrade or another replica can be the cause. */
+/**
+ * Whether the child has missed a heartbeat but is not yet silent. False if it is restarting for an
+ * upgrade, or is connected to another replica.
+ */
 function isNewlyLate(link: ObservedChild, nowMs: number): boolean {
   const isExplained = link.via !== null || nowMs < link.restartEndsMs;
   return !isExplained && isLate(link, nowMs) && !isSilent(link, nowMs);
 }
 
-/** After `stopOnNodeAfter` the instance no longer runs, so a longer wait would not save it. */
+/**
+ * Returns the extra time before a service's instances on this child count as lost during an outage.
+ * It is capped at `stopOnNodeAfter`, because by then the node has stopped them anyway.
+ */
 export function outageGraceMs(link: ObservedChild, { disconnect }: ServiceSpec): number {
   return link.isInOutage ? Math.min(OUTAGE_GRACE_MS, disconnect.stopOnNodeAfter ?? Infinity) : 0;
 }

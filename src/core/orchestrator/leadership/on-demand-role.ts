@@ -37,7 +37,7 @@ export class OnDemandRole implements LeadershipRole {
     this.#context = components.context;
   }
 
-  /** A learner does not serve children. */
+  /** Whether this replica accepts sessions from children. A learner does not. */
   get isServing(): boolean {
     const { init, leadership, state } = this.#context;
     return leadership.leads || state.replicas.get(init.replica?.id ?? '')?.role !== 'learner';
@@ -72,8 +72,8 @@ export class OnDemandRole implements LeadershipRole {
   }
 
   /**
-   * A new child may connect to another replica, but its silence is counted here too, so that the
-   * loss is noticed even if that replica and the child both fail before the first report.
+   * Starts counting a new child's silence here, although it may connect to another replica, so that
+   * its loss is noticed even if that replica and the child both fail before the first report.
    */
   childChanged(child: string): void {
     const { nowMs, observations, observingSinceMs, state } = this.#context;
@@ -81,8 +81,8 @@ export class OnDemandRole implements LeadershipRole {
   }
 
   /**
-   * What this replica actually decides as the leader depends on the observations that come with the
-   * votes.
+   * Requests leadership if there appears to be something to decide. The actual decisions are made
+   * later, using the observations that arrive with the votes.
    */
   requestLeadIfNeeded(): void {
     if (this.#isRequesting) return;
@@ -137,7 +137,8 @@ export class OnDemandRole implements LeadershipRole {
   }
 
   /**
-   * reports/via-other-replica. Corrects the silence of children that no connected replica reports.
+   * On becoming the leader, corrects the time since which children count as silent if no connected
+   * replica reports them (reports/via-other-replica).
    */
   #takeOver(votes: readonly string[]): void {
     const { feed, nowMs, observations, state } = this.#context;

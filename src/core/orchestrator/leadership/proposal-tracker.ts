@@ -101,7 +101,8 @@ export class ProposalTracker {
   }
 
   dropped(proposal: number, reason: string): void {
-    // The parent sends its desired state again in a new session.
+    // If the dropped entry came from the parent, restart the uplink, so that the parent resends its
+    // desired state.
     if (this.#fromParent.delete(proposal)) this.#context.emit({ type: 'restartUplink', reason });
     const ticket = this.#takeTicket(proposal);
     if (ticket !== undefined) this.#refuse(ticket, reason);
@@ -112,7 +113,8 @@ export class ProposalTracker {
   }
 
   /**
-   * A partitioned replica may never learn the outcome, so its clients should try another replica.
+   * Fails the pending requests with an unknown outcome some time after leadership was lost. A
+   * partitioned replica may never learn the outcome, so its clients should try another replica.
    */
   timePassed(): void {
     const { leadership, nowMs } = this.#context;

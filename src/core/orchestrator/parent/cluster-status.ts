@@ -56,7 +56,7 @@ export class ClusterStatus {
   readonly #featureStatus: FeatureStatus = {};
   readonly #summary = new ClusterSummary();
   /**
-   * The services with one instance per place whose progress a large cluster is holding back for a
+   * The `per-node` and `per-cluster` services whose progress a large cluster is holding back for a
    * later report.
    */
   readonly #collected = new Set<string>();
@@ -80,13 +80,15 @@ export class ClusterStatus {
         this.#touched.add(key);
         this.#summary.capacityChanged();
       },
-      // The service's siblings, to which users were moved, may have changed.
+      // Rebuild the report, because the instances in sibling clusters to which the service's users
+      // were moved may have changed.
       serviceDue: (key) => this.#touched.add(key),
       refusalsChanged: (service) => this.#touched.add(service),
       serviceRemoved: (key) => this.#touched.add(key),
       childChanged: (name) => {
         this.#summary.capacityChanged();
-        // A cordon or a lost link can defer an update.
+        // Rebuild the reports of the child's `per-node` and `per-cluster` services, because a
+        // cordon or a lost link can defer their update.
         for (const instance of state.instancesOn(name))
           if (isForEachPlace(state.specOf(instance))) this.#touched.add(instance.service);
       },
@@ -111,8 +113,9 @@ export class ClusterStatus {
   }
 
   /**
-   * `settled` tells whether enough nodes have connected for the cluster to refuse an instance.
-   * `candidates` is called only when the summary may have changed.
+   * Builds the status that the cluster reports to its parent. `settled` tells whether enough nodes
+   * have connected for the cluster to refuse an instance. `candidates` is called only when the
+   * summary may have changed.
    */
   status(
     context: ViewContext,
@@ -147,8 +150,8 @@ export class ClusterStatus {
 
   #refreshReports(context: ViewContext, settled: boolean, hasNewVersion: boolean): void {
     const { nowMs, state } = context;
-    // After a new version, an old report would be mistaken for a report about the new program
-    // (reports/ignore-stale).
+    // Never hold reports back after a new version of the desired state, because the parent would
+    // mistake an old report for one about the new program (reports/ignore-stale).
     const isCollecting = !hasNewVersion && this.#summary.hasToWait(this.#progressAtMs, nowMs);
     if (!isCollecting && this.#collected.size > 0) {
       for (const key of this.#collected) this.#touched.add(key);
@@ -220,7 +223,10 @@ function sameReport(a: InstanceReport, b: Omit<InstanceReport, 'sinceMs'>): bool
   return JSON.stringify({ ...a, sinceMs: 0 }) === JSON.stringify({ ...b, sinceMs: 0 });
 }
 
-/** Whether a copy may run at a child that has not connected since this orchestrator started. */
+/**
+ * Whether an instance of the service may be running on a child that has not connected since this
+ * orchestrator started.
+ */
 function isUnheard({ key }: ServiceRecord, { observations, state }: ViewContext): boolean {
   const kept = state.instancesOf(key).filter(({ leaving, lost }) => leaving === null && !lost);
   const hasConnected = (child: string) => observations.children.get(child)?.hasConnected ?? false;
@@ -231,7 +237,8 @@ function isUnheard({ key }: ServiceRecord, { observations, state }: ViewContext)
 }
 
 /**
- * If no copy of an instance is ready, this order decides which copy's state is reported for all.
+ * When the cluster runs several instances for one assignment and none is ready, this ranking
+ * decides whose state is reported to the parent.
  */
 const UPWARD_RANK: readonly InstanceState[] = [
   'RUNNING',
@@ -251,8 +258,8 @@ type PlacesReport = Pick<
 >;
 
 /**
- * The report about an assignment with one instance per place. Instances on offline or cordoned
- * children do not count, because a rollout must not wait for them.
+ * Builds the report for a `per-node` or `per-cluster` assignment. Instances on offline or cordoned
+ * children are ignored, because a rollout must not wait for them.
  */
 function stateOfPlaces(
   { generation, key, specs }: ServiceRecord,
@@ -289,7 +296,8 @@ function stateOfPlaces(
     state: report?.state === 'FAILED' ? 'FAILED' : 'STARTING',
     reason: reportedReason(count > 1 ? ofSeveral : problem),
     endpoints,
-    // The parent rolls back a version whose instances keep failing.
+    // Pass on the restart count, so that the parent can roll back a version whose instances keep
+    // failing.
     restarts: report?.restarts ?? 0,
   };
 }
@@ -317,7 +325,10 @@ function stateWithoutInstances(spec: ServiceSpec, context: ViewContext): PlacesR
   return { ...blank, endpoints: [], reason, isDeferred: true };
 }
 
-/** Nothing can change until the child of `waiting` is available again. */
+/**
+ * Builds the report for a deferred assignment, which cannot make progress until the child of the
+ * instance `waiting` is available again.
+ */
 function stateOfDeferred(
   waiting: InstanceRecord,
   kept: readonly InstanceRecord[],
@@ -339,7 +350,10 @@ function stateOfDeferred(
   };
 }
 
-/** The newest failure among the copies in all places. The reason names the copy and its node. */
+/**
+ * Returns the most recent failure among the instances that the cluster runs for an assignment. The
+ * reason names the instance and its node.
+ */
 function newestFailure(
   { key }: ServiceRecord,
   context: ViewContext,
@@ -354,8 +368,9 @@ function newestFailure(
 }
 
 /**
- * The report about one instance of the parent, taken from its best copy in this cluster. `settled`
- * tells whether enough nodes have connected for the cluster to refuse the instance.
+ * Builds the report for one of the parent's instances from the best instance that runs it in this
+ * cluster. `settled` tells whether enough nodes have connected for the cluster to refuse the
+ * instance.
  */
 function upwardReport(
   service: ServiceRecord,
@@ -391,14 +406,16 @@ function upwardReport(
     const refusals = context.refusals.get(best.instance.id);
     const lacksCapacity = refusals?.some(isLackOfCapacity) ?? false;
     const reason = reportedReason(lacksCapacity ? `${NO_CAPACITY}: ${best.reason}` : best.reason);
-    // If the instance's volumes are here, no other child of the parent can run it.
+    // Never refuse an instance whose volumes are here, because no other child of the parent could
+    // run it.
     const mayRefuse = settled && refusals?.[0]?.kind !== WAITS_FOR_VOLUMES;
     return { ...blank, state: refusals && mayRefuse ? 'REFUSED' : 'SCHEDULED_CLUSTER', reason };
   }
   const report = context.observations.reportOf(best.instance);
   return {
     ...blank,
-    // MIGRATING is for moves that the parent itself has requested.
+    // Report a move within this cluster as RUNNING, because the parent expects MIGRATING only for
+    // moves that it requested itself.
     state: best.state === 'MIGRATING' ? 'RUNNING' : best.state,
     reason: reportedReason(best.reason),
     node: nodePath(best.instance, report, context).slice(0, limits.nodePathLength),

@@ -29,7 +29,10 @@ export interface ClusterChildren {
 
 export class ClusterSummary {
   readonly #tree = new SummaryTree();
-  /** The tree recognises an unchanged child by the identity of its summary. */
+  /**
+   * Caches the unavailable form of each summary, because the tree recognises an unchanged child by
+   * the object identity of its summary.
+   */
   readonly #unavailable = new WeakMap<Summary, Summary>();
   #merged = mergeSummaries([]);
   #marked: Summary | null = null;
@@ -52,7 +55,10 @@ export class ClusterSummary {
     this.#hasChanged = true;
   }
 
-  /** The parent no longer subtracts what it has assigned, so it needs the next change at once. */
+  /**
+   * Lets the next summary be built without delay. Once a new version is acknowledged, the parent
+   * stops subtracting its assignments from the old summary, so it needs an up-to-date one.
+   */
   versionChanged(): void {
     this.#begunAtMs = Number.NEGATIVE_INFINITY;
   }
@@ -63,8 +69,8 @@ export class ClusterSummary {
   }
 
   /**
-   * Returns the same object as long as the summary is unchanged. `settled` tells whether the
-   * children are known.
+   * Returns the cluster's current summary, which stays the same object until it changes. `settled`
+   * tells whether all children have connected or have had the time to.
    */
   current(nowMs: number, settled: boolean, children: () => ClusterChildren): Summary {
     const isDue =

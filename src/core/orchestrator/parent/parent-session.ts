@@ -80,7 +80,10 @@ export class ParentSession {
     } else if (leadership.leader !== null || !this.#isOnDemand) this.#end();
   }
 
-  /** The first message of the session. Null if another replica has taken over. */
+  /**
+   * Starts a new session and returns its hello, or null if another replica has taken over the link
+   * to the parent.
+   */
   opened(session: string, status: () => ChildStatus, nowMs: number): Hello | null {
     if (!this.#isOurs) return null;
     this.#updates = [];
@@ -93,7 +96,8 @@ export class ParentSession {
   }
 
   /**
-   * Only a leader opens the session again. In a quiesced group, another replica may have it by now.
+   * Handles a closed connection to the parent. Only a leader reconnects, because in a quiesced
+   * group another replica may have the session by now.
    */
   closed(): void {
     if (this.#leadership.leads) this.#session.linkClosed();
@@ -101,8 +105,8 @@ export class ParentSession {
   }
 
   /**
-   * Returns the reason if the session has to be restarted, and null otherwise. Collect the updates
-   * with `takeDesiredUpdates`.
+   * Handles a `desired` message and queues its updates for `takeDesiredUpdates`. Returns the reason
+   * if the session has to be restarted, and null otherwise.
    */
   received(message: DesiredMessage): string | null {
     if (!this.#isOurs) return null;
@@ -146,7 +150,10 @@ export class ParentSession {
     return this.#session.open && !this.#session.isCurrent({ session });
   }
 
-  /** Returns null if the parent has sent no new published ports. */
+  /**
+   * Returns and clears the published ports that the parent last sent, or returns null if there are
+   * no new ones.
+   */
   takePublished(): readonly PublishedPort[] | null {
     const published = this.#published;
     this.#published = null;

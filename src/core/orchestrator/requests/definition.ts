@@ -28,8 +28,8 @@ export interface RequestDefinition<Request> {
   /** What the audit trail records (ADR 0043). */
   audit(request: Request): AuditedAction | readonly AuditedAction[];
   /**
-   * Programs send thousands of these requests. Their records get a separate chain, so that they
-   * cannot displace the user's other records.
+   * Set for requests that programs send by the thousand. Their audit records get a separate chain,
+   * so that they cannot displace the user's other records.
    */
   readonly isFrequent?: true;
   /** Returns a refusal if a quota would be exceeded. Null if the request never raises usage. */
@@ -50,16 +50,21 @@ export type RequestDefinitions<Request extends { readonly type: string }> = {
   readonly [Type in Request['type']]: RequestDefinition<Extract<Request, { type: Type }>>;
 };
 
-/** Without a scope, the permission is required for all namespaces. */
+/**
+ * A permission that a request needs, and where. Without a scope, it is required for all namespaces.
+ */
 export type RequiredPermission = readonly [permission: Permission, scope?: Scope | undefined];
 
 export interface AuditedAction {
-  /** If undefined, the action is `create` or `change`, depending on the outcome. */
+  /** The action to record. Defaults to `create` or `change`, depending on the outcome. */
   readonly action?: string;
   readonly subject: string;
-  /** Called before and after the request is applied. The record contains the difference. */
+  /**
+   * Reads the affected part of the state. It is called before and after the request is applied, and
+   * the audit record lists the difference.
+   */
   readonly read?: (state: OrchestratorState) => unknown;
-  /** Recorded instead of a difference. */
+  /** Fixed details to record instead of a before-and-after difference. */
   readonly details?: object;
 }
 
@@ -71,8 +76,11 @@ export function auditAs(kind: string, action: string) {
   });
 }
 
-/** For requests that machines send automatically. */
+/** Leaves no audit record. Used for requests that machines send automatically. */
 export const notAudited = (): readonly AuditedAction[] => [];
 
-/** For requests about the orchestrator itself, including those that no route lets users send. */
+/**
+ * Requires `system.write`. Used for requests about the orchestrator itself, including those that
+ * users cannot send through any route.
+ */
 export const needsSystemWrite = (): readonly RequiredPermission[] => [['system.write']];

@@ -16,7 +16,8 @@ import { needsSystemWrite, notAudited } from './definition.ts';
 
 const needsNodesWrite = (): RequiredPermission[] => [['nodes.write']];
 /**
- * `Backend.refuseEscalation` decides instead, because the permissions depend on the token's role.
+ * Requires no fixed permission. `Backend.refuseEscalation` checks these requests instead, because
+ * the permissions depend on the token's role.
  */
 const dependsOnToken = (): RequiredPermission[] => [];
 
@@ -111,7 +112,10 @@ export const MEMBERSHIP_REQUESTS = {
   },
 } satisfies Partial<RequestDefinitions<ClientRequest>>;
 
-/** A cluster is a `node` here too, because the kind of a removed child is unknown. */
+/**
+ * Builds the audit action for a request about a child. The subject is `node/NAME` even for a
+ * cluster, because the kind of a removed child is unknown.
+ */
 function ofChild(name: string, action: string): AuditedAction {
   return { action, subject: `node/${name}` };
 }

@@ -32,7 +32,10 @@ export function definitionOf({ type }: ClientRequest): RequestDefinition<ClientR
   return must(DEFINITIONS[type], `request ${type}`) as RequestDefinition<ClientRequest>;
 }
 
-/** Throws for a kind that is not registered. */
+/**
+ * Returns the protocol version that the request requires. Throws if it refers to an unregistered
+ * resource kind.
+ */
 export function sinceOfRequest(request: ClientRequest): number {
   const { since } = definitionOf(request);
   return typeof since === 'number' ? since : since(request);
@@ -49,8 +52,8 @@ export function findRefusal(
 }
 
 /**
- * Enforces namespaces/must-exist. A namespace of the parent, such as `shop.1`, is declared at the
- * parent.
+ * Checks that the namespaces in which the request creates something exist (namespaces/must-exist).
+ * A namespace of the parent, such as `shop.1`, is exempt, because it is declared there.
  */
 function findMissingNamespace(
   state: OrchestratorState,

@@ -44,7 +44,10 @@ function needs(request: { readonly kind: string; readonly name: string }): Requi
   return [[permissions.write, isNamespaced ? scopeOfName(request.name) : undefined]];
 }
 
-/** Throws for a kind that is not registered. */
+/**
+ * Returns the protocol version that a resource with this kind and spec requires. Throws if the kind
+ * is not registered.
+ */
 export function sinceOfResource(name: string, spec: unknown): number {
   const kind = kindOf(name);
   return Math.max(kind.since, kind.sinceOfSpec?.(spec) ?? kind.since);

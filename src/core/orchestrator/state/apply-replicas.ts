@@ -20,8 +20,9 @@ import type { Command } from './commands.ts';
 import type { OrchestratorState } from './state.ts';
 
 /**
- * The lost part of the log may have used this many instance numbers, run numbers and object
- * versions. They are skipped (state/unique-instance-numbers, artifacts/unique-object-versions).
+ * How many instance numbers, run numbers and object versions a recovery skips, because the lost
+ * part of the log may have used them (state/unique-instance-numbers,
+ * artifacts/unique-object-versions).
  */
 const NUMBERS_LEFT_OUT = 100_000;
 
@@ -119,7 +120,10 @@ export const moveReplica: RequestHandler<'moveReplica'> = (
   return ok({ effect: 'changed', name: replica.name });
 };
 
-/** Returns null if there is no replica of this name. */
+/**
+ * Removes a replica, unless it is the last voter. Returns null if there is no replica with this
+ * name.
+ */
 export function removeReplica(
   state: OrchestratorState,
   name: string,
@@ -148,9 +152,11 @@ export function applyRecovery(
   atMs: number,
   changes: Changes,
 ): void {
-  // The other replicas may have used the next versions and numbers for something else.
+  // Start a new epoch, because the other replicas may have used the next versions and numbers for
+  // something else.
   state.epoch = epoch;
-  // The gap grows with time, so a backup that is restored twice continues with different numbers.
+  // Skip more numbers as time passes, so that a backup that is restored twice continues with
+  // different numbers each time.
   const skipped = NUMBERS_LEFT_OUT + Math.max(0, Math.floor((atMs - state.createdAtMs) / 1000));
   state.nextNumber += skipped;
   for (const part of state.parts) part.skipNumbers?.(skipped);

@@ -127,12 +127,15 @@ function applyFeatureCommand(
   atMs: number,
   changes: Changes,
 ): void {
-  // The table has the handler for exactly this type of command.
+  // The cast is safe, because the table maps each type of command to its own handler.
   const handle = FEATURE_HANDLERS[command.type] as CommandHandler<FeatureCommand>;
   handle(state, command, atMs, changes);
 }
 
-/** Notes the request, so that decision records can name the request that led to them. */
+/**
+ * Stores the request's idempotency key on the service or the move, so that decision records can
+ * name the request that led to them.
+ */
 function noteRequest(
   state: OrchestratorState,
   request: ClientRequest,
@@ -167,8 +170,9 @@ function answerOnce(
 }
 
 /**
- * A parent that has lost its state restarts its instance numbers, so the same id may now stand for
- * a different program. Otherwise only the settings or the placement have changed.
+ * Updates a service to the spec in the parent's new assignment. Usually only the settings or the
+ * placement have changed, but a parent that has lost its state reuses instance ids, so the same id
+ * may now stand for a different program.
  */
 function changeParentSpec(
   state: OrchestratorState,
@@ -179,9 +183,10 @@ function changeParentSpec(
   const spec = specOfAssignment(assignment.spec);
   const present = must(service.specs.get(service.generation), 'present spec');
   const isRestart = restart !== undefined && restart !== service.parentRestart;
-  // A restored parent has forgotten its restarts, and will use their numbers again.
+  // Forget the last restart number if the parent sends none, because a parent that was restored
+  // from a backup will reuse its numbers.
   if (restart === undefined) service.parentRestart = undefined;
-  // A self-organising service keeps the number of its copies.
+  // A self-organising service keeps its current number of instances, within the new bounds.
   service.replicas = spec.selfOrganising
     ? clampReplicas(spec.selfOrganising, service.replicas)
     : replicasOf(spec);

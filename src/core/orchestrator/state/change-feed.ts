@@ -23,7 +23,7 @@ export interface ChangeListener {
   sessionsChanged(): void;
   /** Any child may have changed. */
   childrenChanged(nowMs: number): void;
-  /** A child may have capacity for an instance that had no place. */
+  /** A child may now have capacity for an instance that could not be placed. */
   capacityFreed(): void;
   /** All observations have been dropped, and the state may have been replaced. */
   observationsReset(): void;

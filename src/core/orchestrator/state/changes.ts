@@ -16,7 +16,7 @@ export interface AppliedChanges {
   readonly changedInstances: ReadonlySet<string>;
   /** Children whose desired state has changed. */
   readonly reassignedChildren: ReadonlySet<string>;
-  /** Children that have changed in another way. */
+  /** Children of which something other than the desired state has changed. */
   readonly changedChildren: ReadonlySet<string>;
   /**
    * Whether an outdated decision was skipped, which frees the resources planned for it on its

@@ -61,32 +61,44 @@ export type Decision =
       /** The instance fits only once the one that it replaces has stopped. */
       readonly isStaging?: true | undefined;
     }
-  /** A staging instance may start. */
+  /** Lets a staged instance start. */
   | { readonly do: 'activate'; readonly instance: string }
-  /** The instance's child has refused it. */
+  /** Takes the instance back from the child that has refused it. */
   | { readonly do: 'unplace'; readonly instance: string }
   | {
       readonly do: 'stop';
       readonly instance: string;
       readonly leaving: StopReason;
-      /** The instance serves clients, so its node stops it after a short delay. */
+      /**
+       * Set if the instance may still have clients, so that its node stops it only after a short
+       * delay.
+       */
       readonly isWithdrawn?: true | undefined;
     }
-  /** The child has confirmed that the instance is gone. */
+  /** Deletes the instance's record, once its child has confirmed that it is gone. */
   | { readonly do: 'forget'; readonly instance: string }
   | { readonly do: 'lose'; readonly instance: string }
   | { readonly do: 'regain'; readonly instance: string }
-  /** The instance stays where it is, because its successor cannot be placed or fails. */
+  /**
+   * Abandons a move and leaves the instance where it is, because its successor cannot be placed or
+   * has failed.
+   */
   | { readonly do: 'giveUpMove'; readonly instance: string; readonly problem?: string }
-  /** The instance has arrived at a node of a cluster. From now on, the cluster chooses its node. */
+  /**
+   * Clears the target of a move once the instance has arrived at that node of a cluster. From then
+   * on, the cluster chooses its node.
+   */
   | { readonly do: 'forgetTarget'; readonly instance: string }
-  /** The instance's successor is waiting to receive the virtual machine. */
+  /**
+   * Starts the transfer of a live migration, once the successor is ready to receive the virtual
+   * machine.
+   */
   | { readonly do: 'beginTransfer'; readonly instance: string }
-  /** The instance's successor has received the virtual machine. */
+  /** Completes a live migration, once the successor has received the virtual machine. */
   | { readonly do: 'switchOver'; readonly instance: string; readonly pauseMs?: number | undefined }
   /**
-   * The instance continues under this later version, because it already runs the same program, or
-   * because it stands for all instances of a cluster, which updates them itself.
+   * Moves the instance to a later version without replacing it, because it already runs the same
+   * program, or because it stands for all instances of a cluster, which updates them itself.
    */
   | { readonly do: 'adopt'; readonly instance: string; readonly generation: number }
   /** Sends the users of these networks to another instance. `why` is a human-readable reason. */
@@ -98,22 +110,25 @@ export type Decision =
       readonly to: string;
       readonly why: string;
     }
-  /** The instance is running, so its volumes hold data that later instances need. */
+  /**
+   * Marks the volumes of a running instance as used, because they now hold data that later
+   * instances need.
+   */
   | { readonly do: 'keepVolumes'; readonly instance: string }
   /**
-   * Sets the number of copies that a cluster may run, or undefined if no quota limits them any
-   * more.
+   * Sets how many instances a cluster may run for an assignment, or removes the limit if no quota
+   * applies any more.
    */
   | {
       readonly do: 'setShare';
       readonly instance: string;
       readonly share: number | undefined;
-      /** The cluster already has that many copies. */
+      /** Set if the cluster has reported that it already runs that many instances. */
       readonly isReported?: true | undefined;
     }
-  /** The cluster has confirmed its share, and runs no more copies than that. */
+  /** Records that the cluster has confirmed its share of instances, and runs no more than that. */
   | { readonly do: 'confirmShare'; readonly instance: string }
-  /** All instances have this version and are ready. */
+  /** Marks the version as successful, because all instances run it and are ready. */
   | { readonly do: 'completeVersion'; readonly service: string; readonly generation: number }
   /** Rolls the service back to the last version that worked. */
   | {
@@ -135,7 +150,9 @@ export type Command =
         'id' | 'name' | 'url' | 'publicKeyFingerprint' | 'software' | 'protocol'
       >;
     }
-  /** One replica continues alone without its lost majority, or from a backup. */
+  /**
+   * Lets one replica continue alone, after it has lost its majority or was restored from a backup.
+   */
   | {
       readonly type: 'recovered';
       readonly epoch: string;
@@ -155,7 +172,7 @@ export type Command =
   | {
       readonly type: 'decide';
       readonly decisions: readonly Decision[];
-      /** Missing: a single replica in term 1. */
+      /** The leader that made the decisions. If absent, it was a single replica in term 1. */
       readonly by?: DecidedBy | undefined;
       /**
        * The end of the chain of decision records, as the leader knew it
@@ -228,7 +245,8 @@ export function encodeCommand(logged: LoggedCommand): string {
       ...logged,
       command: withSpecs(logged.command, writeSpec),
     });
-  // While a candidate is unchanged, a ranking returns the same object for it (`seenOf`).
+  // Deduplicate candidates by object identity, which works because a ranking returns the same
+  // object for an unchanged candidate (`seenOf`).
   const places = new Map<CandidateFacts, number>();
   const placeOf = (candidate: CandidateFacts): number => {
     const place = places.get(candidate) ?? places.size;

@@ -24,12 +24,12 @@ export interface SealedRecord {
 }
 
 export interface ChainEnds {
-  /** The link that the oldest stored record follows. */
+  /** The number and hash of the record that precedes the oldest stored one. */
   readonly anchor: ChainLink;
   readonly tip: ChainLink;
   /**
-   * The number of a record for which a later log entry has witnessed a different hash
-   * (decisions/entry-names-tip).
+   * The number of a record whose hash differs from the one that a later log entry states for it, or
+   * null if there is none (decisions/entry-names-tip).
    */
   readonly disputed: number | null;
 }

@@ -17,7 +17,7 @@ export interface StateQueries {
   programsOn?(state: OrchestratorState, child: string): readonly AssignedProgram[];
   /** The blobs that children or the parent may still fetch, and that must not be evicted. */
   blobsInUse?(state: OrchestratorState): Iterable<BlobReference>;
-  /** The objects of all namespaces. */
+  /** Returns the stored objects of all namespaces. */
   objects?(state: OrchestratorState): Iterable<ObjectView>;
   /** What the feature counts against the namespace's quota. */
   useIn?(state: OrchestratorState, namespace: string): QuotaUse;
@@ -25,9 +25,12 @@ export interface StateQueries {
   workIn?(state: OrchestratorState, namespace: string): readonly string[];
   /** Whether the feature is creating a cluster of this name, which may not have joined yet. */
   createsCluster?(state: OrchestratorState, name: string): boolean;
-  /** Null if the feature has no claim on the free node. */
+  /** Returns the feature's claim on a free node, or null if it has none. */
   claimOn?(state: OrchestratorState, node: string): NodeClaim | null;
-  /** Null unless the feature has created this orchestrator's own cluster. */
+  /**
+   * Describes this orchestrator's own cluster if the feature has created it, and returns null
+   * otherwise.
+   */
   managedCluster?(state: OrchestratorState): ManagedCluster | null;
 }
 

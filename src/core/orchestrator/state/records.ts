@@ -20,16 +20,24 @@ export interface VersionRecord {
   cause: VersionCause;
   /** For a rollback or a failure: the earlier version whose spec this version has. */
   readonly sameAs?: number | undefined;
-  /** See `ServiceRecord.declared`. */
+  /**
+   * The spec as the user declared it, before the contents of configs were filled in (see
+   * `ServiceRecord.declared`).
+   */
   declared?: ServiceSpec | undefined;
-  /** `worked` means that all instances had this version and were ready. */
+  /**
+   * How the rollout of this version ended. `worked` means that all instances ran it and were ready.
+   */
   outcome: 'open' | 'worked' | 'failed';
   /** Why the version failed. */
   reason?: string | undefined;
 }
 
 export interface ServiceRecord {
-  /** Unique in this orchestrator: the full name, or the `parentKey` of an assignment. */
+  /**
+   * The service's unique key in this orchestrator: its full name, or the `parentKey` of an
+   * assignment.
+   */
   readonly key: string;
   /** The name that the user gave the service, at whatever level. */
   readonly service: string;
@@ -49,13 +57,16 @@ export interface ServiceRecord {
   readonly createdAtMs: number;
   updatedAtMs: number;
   deleting: boolean;
-  /** The service is deleted, and its instances may have clients until their node stops them. */
+  /** Set if the service is being deleted while its instances may still have clients. */
   isWithdrawn?: boolean | undefined;
-  /** The service is deleted because it has no users. */
+  /** Set if the service is being deleted because it has no users. */
   isUnused?: boolean | undefined;
   /** The idempotency key of the request that last changed the service. */
   request?: string | undefined;
-  /** The senders of the last requests that stop instances, for the events of these instances. */
+  /**
+   * Who last scaled, updated or deleted the service, so that the events of stopped instances can
+   * name them.
+   */
   scaledBy?: string | undefined;
   updatedBy?: string | undefined;
   deletedBy?: string | undefined;
@@ -64,34 +75,50 @@ export interface ServiceRecord {
    * its versions.
    */
   versions?: VersionRecord[] | undefined;
-  /** Instances of earlier generations are replaced even if they run the same program. */
+  /**
+   * The generation of the last restart. Instances of earlier generations are replaced even if they
+   * run the same program.
+   */
   restartedAt?: number | undefined;
   /** For a service of the parent: the key of the service that it replaces here. */
   replaces?: string | undefined;
   /** For a service of the parent: its instances are staged until the parent activates it. */
   isStaging?: true | undefined;
-  /** For a service of the parent: see `SentAssignment.allowedCopies`. */
+  /**
+   * For a service of the parent: how many instances the quota allows in this cluster (see
+   * `SentAssignment.allowedCopies`).
+   */
   allowedCopies?: number | undefined;
   /**
-   * The places whose instance a stop-first update has stopped. They keep their share of the quota.
+   * The nodes or clusters whose instance a stop-first update has stopped. They keep their share of
+   * the quota for the replacement.
    */
   reservedPlaces?: readonly string[] | undefined;
-  /** For a service of the parent: the last restart in its assignment. */
+  /** For a service of the parent: the restart number from its latest assignment. */
   parentRestart?: number | undefined;
   /** For a service of the parent: its role in a live migration that the parent has ordered. */
   migration?: MigrationOrder | undefined;
-  /** For a service of the parent: see `SentAssignment.knownVolumes`. */
+  /**
+   * For a service of the parent: the volumes that the parent has recorded for this cluster (see
+   * `SentAssignment.knownVolumes`).
+   */
   knownVolumes?: readonly KnownVolume[] | undefined;
   /**
-   * The service was placed in the restored backup, so the log knows where it kept its data at that
-   * time.
+   * Set if the service had already been placed in the backup that was restored, so the log knows
+   * where its data was at that time.
    */
   isRestored?: true | undefined;
-  /** With the strategy `canary`: the generation that may replace all instances. */
+  /**
+   * With the strategy `canary`: the generation that has been promoted, and may therefore replace
+   * all instances.
+   */
   promoted?: number | undefined;
   /** Users of a self-organising service that were moved to another instance, oldest first. */
   moves?: UserMove[] | undefined;
-  /** Where instances were added for users, and how often in a row. */
+  /**
+   * The positions at which instances were added for users, each with the number of consecutive
+   * additions.
+   */
   additions?: PlaceOfAdditions[] | undefined;
   /** Set if a user has requested the service while it had no instance. */
   awaited?: Addition | undefined;
@@ -161,7 +188,10 @@ export function describeTarget(target: MigrationTarget): string {
   return target.node ?? target.cluster ?? 'another place';
 }
 
-/** How long a requested move may wait for a new place. `update.deadline` limits the rest. */
+/**
+ * How long a requested move may wait for its successor to be placed. `update.deadline` limits the
+ * rest of the move.
+ */
 export const MOVE_TIMEOUT_MS = 120_000;
 
 export interface RequestedMove {
@@ -194,16 +224,25 @@ export interface InstanceRecord {
   target: MigrationTarget | null;
   /** The child that the instance moves away from, and must not be placed on. */
   avoid: string | null;
-  /** The only place where the instance may run (places.ts). Undefined if any child may run it. */
+  /**
+   * For a `per-node` or `per-cluster` service: the only node or cluster where the instance may run
+   * (places.ts). Undefined if any child may run it.
+   */
   readonly place?: string | undefined;
-  /** Undefined if the operator requested this instance. */
+  /**
+   * Why the instance was added to a self-organising service. Undefined if the operator requested
+   * it.
+   */
   readonly addition?: Addition | undefined;
   /**
-   * For an instance on a cluster: how many copies the cluster may run, if `max` or a quota limits
-   * them.
+   * For an instance that is assigned to a cluster: how many instances the cluster may run for it,
+   * if `max` or a quota sets a limit.
    */
   share?: number | undefined;
-  /** The earlier share, which counts until the cluster has confirmed a smaller one. */
+  /**
+   * The previous, larger `share`, which stays reserved until the cluster has confirmed the smaller
+   * one.
+   */
   unconfirmedShare?: number | undefined;
   /** When `share` was last reduced, and when it was last raised. */
   reducedAtMs?: number | undefined;
@@ -214,11 +253,15 @@ export interface InstanceRecord {
   /** The version that last changed the instance's settings, if any. */
   revised?: number | undefined;
   /**
-   * The version with which the instance's cluster began to replace the copies (copy-updates.ts).
+   * The version of the desired state with which the instance's cluster began to update its own
+   * instances (copy-updates.ts).
    */
   updatedSince?: number | undefined;
   leaving: StopReason | null;
-  /** The instance's child has been silent for too long. A successor may be running. */
+  /**
+   * Whether the instance counts as lost, because its child has been silent for too long. A
+   * successor may already be running.
+   */
   lost: boolean;
   /** A move that a user has requested and that is not complete. */
   move: RequestedMove | null;
@@ -243,11 +286,11 @@ export interface ChildState {
   draining: boolean;
   /** The sender of the last request to drain the child. */
   drainedBy?: string | undefined;
-  /** See node-labels.ts. */
+  /** The label changes that operators have made for this child (see node-labels.ts). */
   labels?: LabelChanges | undefined;
   /** Set by a restore: the child may have volumes that this log has not recorded. */
   awaitsVolumeReport?: true | undefined;
-  /** Grows with each change of the child's desired state. */
+  /** The version of the child's desired state, which increases with each change. */
   version: number;
   /**
    * The instances that were most recently removed from the child's desired state, oldest first. A
@@ -256,7 +299,10 @@ export interface ChildState {
   unset: {
     readonly id: string;
     readonly version: number;
-    /** See `Decision`. */
+    /**
+     * Set if the instance may still have clients, so that its node stops it only after a short
+     * delay (see `Decision`).
+     */
     readonly isWithdrawn?: true | undefined;
     /**
      * The instance stops because it has no users, so it waits for any that have connected in the
@@ -271,7 +317,7 @@ export interface ChildState {
 
 /** The volumes of one instance. They remain on their child after the instance is gone. */
 export interface VolumeSet {
-  /** See `volumeOwner`. */
+  /** The service that owns the volumes, such as `db` or `db.1` (see `volumeOwner`). */
   readonly owner: string;
   readonly child: string;
   names: readonly string[];
@@ -292,7 +338,7 @@ export interface VolumeSet {
    */
   isUnknown?: boolean | undefined;
   /**
-   * With `isUnknown`: the report is implausible, so placement ignores them
+   * With `isUnknown`: the child is unlikely to really hold these volumes, so placement ignores them
    * (volumes/adopt-only-on-join).
    */
   isUnconfirmed?: boolean | undefined;
@@ -311,7 +357,10 @@ export interface RememberedRequest {
     | { readonly ok: false; readonly error: RequestRefusal };
 }
 
-/** In a cluster, its own service `web` and the parent's `web` are different services. */
+/**
+ * Returns the service's name prefixed with its owner, because a cluster's own `web` and its
+ * parent's `web` are different services.
+ */
 export function nameWithOwner(service: ServiceRecord): string {
   return `${service.owner}/${service.service}`;
 }

@@ -34,9 +34,9 @@ export class Snapshots {
   }
 
   /**
-   * Replicas keep the entries since the last snapshot in memory. A snapshot is taken when there are
-   * many of them, or when they are larger than the last snapshot. More frequent snapshots would
-   * account for most of the data written.
+   * Accounts for an applied entry, and starts a snapshot once the entries since the last one, which
+   * replicas keep in memory, are too many or are larger than that snapshot. More frequent snapshots
+   * would account for most of the data written.
    */
   entryApplied(index: number, data: string): void {
     this.#index = index;
@@ -53,7 +53,10 @@ export class Snapshots {
     if (this.#unfinished) this.#context.emit({ type: 'continueSnapshot' });
   }
 
-  /** Must be called before the state changes (snapshot/state-at-index). */
+  /**
+   * Completes any unfinished snapshot in one go. Must be called before the state changes
+   * (snapshot/state-at-index).
+   */
   finish(): void {
     while (this.#unfinished) this.#addPart();
   }

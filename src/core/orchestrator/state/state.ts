@@ -54,7 +54,10 @@ export interface StatePart {
   toJSON(): unknown;
   /** Replaces the contents with a result of `toJSON`. Undefined empties the part. */
   restore(stored: unknown): void;
-  /** After a recovery: skips this many ids or versions, which the lost log may have used. */
+  /**
+   * Skips `count` ids or versions after a recovery, because the lost log may already have used
+   * them.
+   */
   skipNumbers?(count: number): void;
   /** Checks the part's invariants, in simulations and tests. */
   assert?(): void;
@@ -97,8 +100,8 @@ interface StoredState {
 
 export class OrchestratorState {
   /**
-   * Changes when the state starts from scratch. A child with a different epoch gets its whole
-   * desired state. Empty until the state is initialised.
+   * Identifies this history of the state, and changes when the state starts from scratch. A child
+   * with a different epoch is sent its whole desired state. Empty until the state is initialised.
    */
   epoch = '';
   /** The first epoch. The chain of decision records begins with it. */
@@ -107,13 +110,13 @@ export class OrchestratorState {
   createdAtMs = 0;
   /** The number of the next instance. */
   nextNumber = 1;
-  /** The last desired state from the parent. */
+  /** The version of the last desired state received from the parent. */
   upstream: ParentVersion | null = null;
   /** How long the parent wants nodes to keep unused images. Null means indefinitely. */
   parentImageRetentionMs: number | null = null;
   readonly services = new Map<string, ServiceRecord>();
   readonly instances = new Map<string, InstanceRecord>();
-  /** Keyed by kind and name. */
+  /** The declared resources, keyed by kind and name. */
   readonly #resources = new Map<string, ResourceRecord>();
   /** Configs and secrets of the parent that nodes here get as files, by id. */
   readonly parentContents = new Map<string, NodeContents>();
@@ -139,7 +142,10 @@ export class OrchestratorState {
   // Indexes, which `restore` rebuilds.
   readonly #moving = new Set<InstanceRecord>();
   readonly #byService = new Map<string, Set<InstanceRecord>>();
-  /** Keys of services. In a cluster, each instance of the parent is a service. */
+  /**
+   * Service keys, indexed by `nameWithOwner`. A name can have several keys, because a cluster
+   * stores each instance of its parent as a separate service.
+   */
   readonly #byNameWithOwner = new Map<string, Set<string>>();
   readonly #successors = new Map<string, Set<string>>();
   readonly #byChild = new Map<string, Set<InstanceRecord>>();
@@ -181,7 +187,10 @@ export class OrchestratorState {
     return [...(this.#byService.get(serviceKey) ?? [])];
   }
 
-  /** How many instances the service lacks. Instances that are stopping still count. */
+  /**
+   * Returns how many instances the service is short of its replica count. Stopping instances are
+   * counted as present.
+   */
   missingOf(serviceKey: string): number {
     return (this.services.get(serviceKey)?.replicas ?? 0) - this.countOf(serviceKey);
   }
@@ -195,19 +204,25 @@ export class OrchestratorState {
     return [...(this.#successors.get(id) ?? [])].flatMap((one) => this.instances.get(one) ?? []);
   }
 
-  /** All instances of what the user knows as one service. The policy `spread` spreads these. */
+  /**
+   * Returns the instances of all services with the same name and owner as this one, which users see
+   * as a single service. The `spread` policy distributes this set.
+   */
   instancesAlike(serviceKey: string): InstanceRecord[] {
     const service = this.services.get(serviceKey);
     const keys = service ? this.#byNameWithOwner.get(nameWithOwner(service)) : undefined;
     return [...(keys ?? [])].flatMap((key) => this.instancesOf(key));
   }
 
-  /** In a cluster: the services for instances of the parent, by the name that users know. */
+  /**
+   * Returns the services that represent, in this cluster, the instances of the parent's service
+   * `name`.
+   */
   servicesOfParent(name: string): ServiceRecord[] {
     return this.servicesAlike(`parent/${name}`);
   }
 
-  /** `name` is a result of `nameWithOwner`. */
+  /** Returns the services for which `nameWithOwner` returns `name`. */
   servicesAlike(name: string): ServiceRecord[] {
     const keys = this.#byNameWithOwner.get(name);
     return [...(keys ?? [])].flatMap((key) => this.services.get(key) ?? []);
@@ -226,8 +241,8 @@ export class OrchestratorState {
   }
 
   /**
-   * Instances that replace one that still runs. Each has to run for a while before the old one
-   * stops.
+   * Yields the successors whose predecessors are still running. A successor has to run for a while
+   * before its predecessor is stopped.
    */
   *instancesAwaitingProof(): Iterable<InstanceRecord> {
     for (const [old, successors] of this.#successors) {

@@ -27,8 +27,8 @@ export function stampedEpoch(
 }
 
 /**
- * Whether the child has a desired state that this log has issued. If not, or if its stamp is too
- * old to be remembered, the child needs the whole desired state.
+ * Whether the child's desired state is a version that this log issued. If it is not, or its stamp
+ * is too old to verify, the child must be sent the whole desired state.
  */
 export function isKnownVersion(
   state: OrchestratorState,

@@ -1,4 +1,7 @@
-/** The names in the lists that can be long. A reader builds their views one by one. */
+/**
+ * Lists the names in potentially long collections (services, instances and children), so that
+ * callers can build the views one at a time.
+ */
 import type { LongList } from '../../model/views/long-list.ts';
 import type { OrchestratorState } from '../state/state.ts';
 

@@ -56,7 +56,7 @@ export class ReadingSums {
   #roundMs = 0;
   #hasNews = false;
   #round: Generator<void, LatestReadings> | null = null;
-  /** Remains the same object until the next round. */
+  /** The readings to report to the parent. The object's identity is stable until the next round. */
   forParent: ChildReadings | undefined;
 
   constructor(components: ReadingSumsComponents, maxHistories: number = limits.readingHistories) {
@@ -92,7 +92,7 @@ export class ReadingSums {
     if (use || readings) this.#hasNews = true;
   }
 
-  /** Undefined if the last report is too old. */
+  /** Returns the readings from the child's last report, or undefined if that report is too old. */
   reportOf(child: string, nowMs: number): ChildReadings | undefined {
     const report = this.#reports.get(child);
     return report && nowMs - report.atMs <= 2 * READING_MS ? report.readings : undefined;
@@ -127,7 +127,7 @@ export class ReadingSums {
     this.forParent = { total: all, instances: instances.slice(0, limits.instanceReadings) };
   }
 
-  /** Only connected children count. */
+  /** Sums up the latest readings of all connected children. */
   latest(nowMs: number): LatestReadings {
     const round = this.#addUp(nowMs);
     let next = round.next();
@@ -135,7 +135,10 @@ export class ReadingSums {
     return next.value;
   }
 
-  /** Yields whenever it has done the work of one step. */
+  /**
+   * Sums up the children's readings incrementally, yielding each time it has used up the budget of
+   * one step.
+   */
   *#addUp(nowMs: number): Generator<void, LatestReadings> {
     const { budget, observations, state, uses } = this.#components;
     let records = 0;
@@ -176,7 +179,7 @@ export class ReadingSums {
       const history = this.#histories[subject.kind].get(name) ?? new ReadingHistory();
       return history.view(nowMs, uses.retentionMs);
     }
-    // The history of a node holds percentages, which refer to its current capacity.
+    // A node's history is stored as percentages, so convert them using its current capacity.
     const total = observations.children.get(name)?.summary?.total;
     const history = uses.of(name);
     const readings = total && history?.all().map((use) => use && readingOfNode(use, total));

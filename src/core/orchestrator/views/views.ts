@@ -32,7 +32,7 @@ export interface ViewContext {
   readonly nowMs: number;
   /** For each unplaced instance, the reason why each candidate was rejected. */
   readonly refusals: ReadonlyMap<string, readonly RefusalView[]>;
-  /** By the name of the kind. */
+  /** The rules of each resource kind, keyed by the kind's name. */
   readonly rules: ReadonlyMap<string, ResourceRules>;
   readonly local: OrchestratorContext['local'];
 }
@@ -58,8 +58,8 @@ export function stateOf(
   if (instance.leaving !== null) {
     const reason = LEAVING_REASON[instance.leaving];
     if (instance.child === null) return { state: 'TERMINATED', reason };
-    // The acknowledged version shows whether the child knows of the instance. A report would not:
-    // there may be none yet after a restart, and none after the instance is gone.
+    // Use the acknowledged version to tell whether the child has received the instance. Reports are
+    // unreliable for this, because there is none just after a restart or once the instance is gone.
     const untold = (observations.children.get(instance.child)?.version ?? 0) < instance.since;
     return { state: untold && instance.leaving === 'scaling' ? 'SCALING' : 'STOPPING', reason };
   }
@@ -151,8 +151,8 @@ export function instanceView(instance: InstanceRecord, context: ViewContext): In
 }
 
 /**
- * Where clients reach the instance. A cluster with one instance per place lists the ready ones,
- * even while it updates others.
+ * Returns the endpoints at which clients can reach the instance, if it is ready. A cluster that
+ * runs one copy per place reports the endpoints of its ready copies even while it updates others.
  */
 export function endpointsOf(
   instance: InstanceRecord,
@@ -168,15 +168,18 @@ export function endpointsOf(
 }
 
 /**
- * A failure is shown only once the orchestrator has ended the move, with the reasons from both
- * nodes.
+ * Returns the reported progress of the instance's current migration. A failure is hidden until the
+ * orchestrator has ended the move and can show the reasons from both nodes.
  */
 function progressOf({ migration: order }: InstanceRecord, report: InstanceReport | null) {
   const { migration } = report ?? {};
   return migration?.id === order?.id && migration?.phase !== 'failed' ? migration : undefined;
 }
 
-/** An instance is MIGRATING from the creation of its successor. */
+/**
+ * Returns when the instance became MIGRATING, which is when its successor was created, or 0 in any
+ * other state.
+ */
 function successorSinceMs(
   instance: InstanceRecord,
   state: InstanceState,
@@ -186,7 +189,7 @@ function successorSinceMs(
 }
 
 /**
- * The instance whose output is requested. The parent uses its own id, which may stand for several
+ * Returns the instance whose output to read for `id`. An id from the parent may match several
  * instances here, in which case the newest running one is chosen.
  */
 export function instanceToRead(
@@ -246,10 +249,13 @@ export function childState(
   return isFree ? 'free' : 'ready';
 }
 
-/** Each service has its own `lostAfter`. For the list of nodes, one value is enough. */
+/**
+ * How long a node must be silent before the node list shows it as lost. The list uses one fixed
+ * value, although each service has its own `lostAfter`.
+ */
 const SHOWN_LOST_AFTER_MS = 60_000;
 
-/** Includes the tokens of users declared above this orchestrator. */
+/** Returns the views of all tokens, including those of users declared above this orchestrator. */
 export function tokenViews(state: OrchestratorState): TokenView[] {
   const withoutUser = [...state.tokens.values()]
     .filter(({ user }) => user === undefined)

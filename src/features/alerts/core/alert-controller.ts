@@ -66,7 +66,10 @@ export class AlertController implements FeatureController {
     if (input.type === 'webhookAnswered') this.#webhooks.answered(input);
   }
 
-  /** An alert may have changed, which outdates all results. Peers that disagree report again. */
+  /**
+   * Discards the pending results when a resource changes, because it may have been an alert. Peers
+   * that disagree will report again.
+   */
   entryApplied({ changedResources }: AppliedChanges): void {
     if (changedResources.size === 0) return;
     this.#changes = [];

@@ -13,8 +13,8 @@ import type { StoredAlertSpec } from './schema.ts';
 const PAUSE_MS = 5_000;
 const PAUSE_MAX_MS = 600_000;
 /**
- * With leadership on demand: after this time, a replica other than the one that led at the time of
- * the change makes the call.
+ * With leadership on demand: how long the other replicas wait before they call the webhook, which
+ * gives the replica that led at the time of the change the first chance.
  */
 const OTHERS_WAIT_MS = 60_000;
 
@@ -30,7 +30,7 @@ export interface WebhookCall {
 
 export interface WebhookResult extends Pick<WebhookCall, 'alert' | 'upTo'> {
   readonly type: 'webhookAnswered';
-  /** Null if the receiver has accepted the changes. */
+  /** Why the call failed, or null if the receiver accepted the changes. */
   readonly problem: string | null;
 }
 
@@ -52,7 +52,7 @@ export class AlertWebhooks {
     this.#context = context;
   }
 
-  /** Whether a leader would have something to do. */
+  /** Whether a webhook call is due, or an accepted delivery still has to be recorded in the log. */
   get isAnyDue(): boolean {
     return this.deliveries().length > 0 || this.#dueAlerts().length > 0;
   }

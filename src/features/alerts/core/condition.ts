@@ -1,4 +1,4 @@
-/** Alerts as users write and read them. */
+/** Formats alerts for display, in the same notation that users write. */
 import { formatDuration } from '../../../core/base/duration.ts';
 import type { AlertView, StoredAlertSpec } from './schema.ts';
 
@@ -20,7 +20,7 @@ export function writtenAlert({
   };
 }
 
-/** `cpu above 90% for 5m` or `silent for 1m`. */
+/** Describes an alert's condition, such as `cpu above 90% for 5m` or `silent for 1m`. */
 export function describeCondition({ above, for: window, metric }: AlertView['spec']): string {
   return `${metric}${above === undefined ? '' : ` above ${above}`} for ${window}`;
 }

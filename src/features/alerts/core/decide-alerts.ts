@@ -26,8 +26,7 @@ import type { StoredAlertSpec } from './schema.ts';
  */
 const RECOVERY = 0.95;
 /**
- * A node that has not connected to this leader yet counts as silent after this time at the
- * earliest.
+ * The grace period that a node has to connect to a new leader before it can be considered silent.
  */
 const CONNECT_MS = 60_000;
 
@@ -42,7 +41,10 @@ export interface AlertContext {
   readonly nowMs: number;
 }
 
-/** `value` is in percent, or null if there is no measured value. */
+/**
+ * Whether an alert should fire for a node. `value` is the measured percentage, or null if there is
+ * none.
+ */
 interface Verdict {
   readonly isFiring: boolean;
   readonly value: number | null;
@@ -132,18 +134,19 @@ class AlertJudge {
     // Return early, because comparing labels takes much longer and is unnecessary for most nodes.
     if (!verdict.isFiring) return verdict;
     if (!this.#isSelected(child)) return QUIET;
-    // The node works in a formed cluster, whose alerts watch it.
+    // A free node without a session is working in a formed cluster, so that cluster's alerts watch
+    // it instead.
     const isAway = isFree && !observations.hasSession(name);
     return isAway && claimOn(state, name)?.isReserved ? QUIET : verdict;
   }
 
-  /** A cluster is selected if any of its nodes is. */
+  /** Whether the alert's selector matches the child. A cluster matches if any of its nodes does. */
   #isSelected(child: ChildState): boolean {
     const { kind, name } = child.record;
     const link = this.#context.observations.children.get(name);
     const summary = this.#selector.length > 0 && link ? summaryOf(child, link) : null;
-    // The labels of a node that was lost together with the last leader are not known. A false alert
-    // is better than a missed one.
+    // The labels of a node that was lost together with the last leader are unknown. Assume that it
+    // matches, because a false alert is better than a missed one.
     if (summary === null) return true;
     return kind === 'node'
       ? matches(this.#selector, labelsOfNode(summary))

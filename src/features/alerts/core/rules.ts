@@ -1,4 +1,7 @@
-/** What applying and deleting an Alert does to the state. The leader then checks its condition. */
+/**
+ * Applies and deletes Alerts in the replicated state. The leader evaluates their conditions
+ * afterwards.
+ */
 
 import { isEqual } from '../../../core/base/equal.ts';
 import { ok, refused } from '../../../core/base/result.ts';
@@ -45,7 +48,10 @@ export const alertRules: ResourceRules<StoredAlertSpec> = {
   },
 };
 
-/** Sealing the same address yields a different ciphertext each time. */
+/**
+ * Whether two alert specs are equivalent. Webhooks are compared by digest, because sealing the same
+ * address yields a different ciphertext each time.
+ */
 function hasSameContents(before: StoredAlertSpec, after: StoredAlertSpec): boolean {
   return (
     before.webhook?.digest === after.webhook?.digest &&

@@ -12,7 +12,7 @@ export function isWebhookAddress(address: string): boolean {
   return protocol === 'http:' || protocol === 'https:';
 }
 
-/** Replaces the path and the credentials in views. */
+/** The placeholder that views show instead of a webhook's path and credentials. */
 export const HIDDEN_PATH = '/...';
 
 export function sealWebhook(address: string, cipher: SecretCipher): SealedWebhook {

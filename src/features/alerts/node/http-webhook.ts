@@ -41,7 +41,10 @@ export const webhook: Webhook = {
   },
 };
 
-/** Node's error messages may contain the address. */
+/**
+ * Describes a failed call by its error code. Node's own error message is not used, because it may
+ * contain the secret address.
+ */
 function problemOf(error: unknown): string {
   if (error instanceof NoResponse) return 'no response';
   const code = systemCode(error);

@@ -11,9 +11,12 @@ import type { Webhook } from './webhook.ts';
 
 export interface WebhookCallerComponents {
   readonly clock: Clock;
-  /** Called for the first message, because few orchestrators have a webhook. */
+  /**
+   * Creates the webhook client. It is called lazily for the first message, because few
+   * orchestrators have a webhook.
+   */
   readonly openWebhook: () => Promise<Webhook>;
-  /** Null while this replica does not hold the key of the voters. */
+  /** Returns the cipher for secrets, or null while this replica does not hold the voters' key. */
   readonly cipher: () => SecretCipher | null;
 }
 

@@ -65,8 +65,8 @@ export class BlobAccess {
   }
 
   /**
-   * Called once the orchestrator has accepted the request, whose blobs then no longer count as
-   * unnamed.
+   * Stops counting the request's blobs as unnamed uploads. Called once the orchestrator has
+   * accepted the request.
    */
   async noteNamed(principal: Principal, request: ClientRequest): Promise<void> {
     if (request.type === 'setObjects') this.#unnamed.remove(principal.name, request.objects);
@@ -76,7 +76,10 @@ export class BlobAccess {
     this.#unnamed.remove(principal.name, [blob, ...files]);
   }
 
-  /** Returns null if the user may refer to all blobs in this request. */
+  /**
+   * Returns a refusal if the request names a blob that the user may not refer to, and null
+   * otherwise.
+   */
   async refuseNamed(reader: UserBackend, request: ClientRequest): Promise<RequestRefusal | null> {
     if (request.type === 'setObjects') return this.refuse(reader, request.objects.map(blobOf));
     if (request.type !== 'applyResource' || request.kind !== artifactKind.kind) return null;
@@ -86,7 +89,10 @@ export class BlobAccess {
     return this.refuse(reader, (await this.#blobs.filesOf(blob)).map(blobOf));
   }
 
-  /** The refusal is the same whether the store has the blob or not (access/readable-blobs-only). */
+  /**
+   * Returns a refusal if the user may not read one of the blobs. The refusal is the same whether or
+   * not the store has the blob (access/readable-blobs-only).
+   */
   async refuse(
     reader: UserBackend,
     blobs: readonly BlobReference[],
@@ -103,7 +109,7 @@ export class BlobAccess {
     const hashes = new Set(objects.map(({ sha256 }) => sha256));
     for (const { spec } of reader.resources(artifactKind)) {
       const blob = spec as BlobReference; // the spec of an artifact
-      // This replica may not have the list of files yet.
+      // Ignore errors, because this replica may not have the folder's file list yet.
       const files = blob.folder ? await this.#blobs.filesOf(blob).catch(() => []) : [];
       for (const { sha256 } of [blob, ...files]) hashes.add(sha256);
     }
@@ -128,7 +134,10 @@ function seesAll(principal: Principal): boolean {
   return isAllowed(principal, 'objects.read');
 }
 
-/** The sum over the namespaces to which the user may write. Infinite if one has no disk quota. */
+/**
+ * Returns the total disk quota of the namespaces to which the user may write, or Infinity if any of
+ * them has none.
+ */
 function diskQuotaOf(reader: UserBackend): number {
   if (isAllowed(reader.principal, 'objects.write')) return Number.POSITIVE_INFINITY;
   let bytes = 0;

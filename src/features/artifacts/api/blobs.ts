@@ -113,7 +113,7 @@ function childRoute(api: Api, context: RouteContext, blobs: BlobService): void {
       const { signal } = callSignal(reply, context.clock);
       const { blob, from } = wanted(request);
       const { name } = authenticatedPeer(request, admission);
-      // The same error as for a missing blob, so that a child cannot probe for files.
+      // Throw the same error as for a missing blob, so that a child cannot probe for files.
       if (!(await blobs.childReads.mayRead(name, blob.sha256)))
         throw new CodedError('artifact_missing', `blob ${blob.sha256}`);
       await send(reply, await blobs.read(blob, from), signal);

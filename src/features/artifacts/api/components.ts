@@ -30,7 +30,7 @@ export interface BlobService {
   ): Promise<number>;
   /** The blob's bytes from position `from` on. Fetches the blob if it is missing here. */
   read(blob: BlobReference, from: number): Promise<AsyncIterable<Uint8Array>>;
-  /** The files of a folder whose file list is stored here. */
+  /** Lists the files of a folder. The folder's file list must be stored here. */
   filesOf(folder: BlobReference): Promise<readonly FolderFile[]>;
   /** Like `read`, but only if the whole blob is stored here. */
   readOwn(blob: BlobReference, from: number): Promise<AsyncIterable<Uint8Array>>;
@@ -42,7 +42,10 @@ export interface BlobService {
   obtain(blob: BlobReference): Promise<void>;
   /** Like `obtain`, but the child must have the contents or be allowed to read them. */
   obtainFrom(child: string, blob: BlobReference): Promise<void>;
-  /** What an instance or a task of this child may do. Throws `not_found`. */
+  /**
+   * Returns the objects that an instance or a task of this child may access. Throws `not_found` if
+   * the child does not run it.
+   */
   objectUsesOf(child: string, id: string): ProgramObjects;
   readonly childReads: ChildReadRules;
 }

@@ -69,7 +69,10 @@ class ObjectAccess {
     return objects.storedKey(key);
   }
 
-  /** Rejects with `not_found`, even if the object exists but is not shared. */
+  /**
+   * Looks up the requested object. Rejects with `not_found` if it does not exist, and also if it
+   * exists but is not shared.
+   */
   async read(request: FastifyRequest): Promise<ObjectView> {
     const { backend } = request;
     const key = this.check(request, 'read');

@@ -83,7 +83,7 @@ function writeRoutes(api: Api): void {
       },
     },
     (request): Promise<RequestOutcome> => {
-      // `default:a` and `a` are the same object.
+      // Normalise the keys, because `default:a` and `a` name the same object.
       const objects = request.body.objects.map((one) => ({
         ...one,
         key: fullKey(one.key, DEFAULT_NAMESPACE),
@@ -150,8 +150,9 @@ function childRoute(
 }
 
 /**
- * A cluster also knows the objects of its parent. The parent does not say which level has declared
- * one, so the user needs the permission for all namespaces. Rejects with `not_found`.
+ * Looks up an object here, and then at the parent. The parent does not say at which level an object
+ * was declared, so it is asked only for users who may read all namespaces. Rejects with
+ * `not_found`.
  */
 async function objectOf(
   { access, blobs, objectsOf }: ArtifactRouteComponents,

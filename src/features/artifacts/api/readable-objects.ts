@@ -9,7 +9,10 @@ export interface ObjectReader {
   matching(pattern: string, after?: string): ObjectView[];
 }
 
-/** `get` throws `forbidden` if the user lacks the permission. */
+/**
+ * Restricts `all` to the objects that the user may read. `get` throws `forbidden` if the user lacks
+ * the permission.
+ */
 export function readableObjects(user: UserBackend, all: ObjectReader): ObjectReader {
   return {
     get(key) {

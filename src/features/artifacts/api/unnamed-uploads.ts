@@ -10,7 +10,7 @@ import { diskBytesOf, type FileBlob } from '../../../core/model/spec/artifact.ts
 import { artifactLimits } from '../core/limits.ts';
 
 interface UserUploads {
-  /** By `keyOf`, least recently written first. */
+  /** The user's unnamed uploads, keyed by `keyOf`, least recently written first. */
   readonly blobs: Map<string, { readonly diskBytes: number; readonly atMs: number }>;
   diskBytes: number;
 }
@@ -49,7 +49,10 @@ export class UnnamedUploads {
     this.#users.set(user, uploads);
   }
 
-  /** These blobs count towards the quota of a namespace from now on. */
+  /**
+   * Stops counting these blobs as unnamed uploads, because they now count towards the quota of a
+   * namespace.
+   */
   remove(user: string, blobs: readonly FileBlob[]): void {
     const uploads = this.#users.get(user);
     if (!uploads) return;

@@ -53,7 +53,10 @@ function registerPut(group: Command, shell: Shell): void {
   );
 }
 
-/** New contents do not change who may use the artifact. */
+/**
+ * Returns the namespaces with which an existing artifact is shared, so that uploading new contents
+ * does not change who may use it.
+ */
 async function sharedWithOf(client: ApiClient, name: string): Promise<string[] | undefined> {
   try {
     return ((await client.resource(artifactKind, name)) as ArtifactView).spec.sharedWith;

@@ -12,7 +12,10 @@ import {
 } from '../../../core/model/spec/artifact.ts';
 import type { BlobClient } from './blob-client.ts';
 
-/** `path` must not exist. A later call with the same path resumes an interrupted download. */
+/**
+ * Downloads the contents to `path`, which must not exist. A later call with the same path resumes
+ * an interrupted download.
+ */
 export async function fetchContents(
   client: BlobClient,
   blob: BlobReference,

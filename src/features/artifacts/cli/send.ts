@@ -17,7 +17,10 @@ const PATIENCE_MS: Partial<Record<ErrorCode, number>> = {
 };
 const PAUSE_MS = 500;
 
-/** `name` is called to name the contents once they are uploaded, and its result is returned. */
+/**
+ * Uploads the contents, then calls `name` to register them as an artifact or object, and returns
+ * its result.
+ */
 export async function sendContents<T>(
   client: BlobClient,
   { stderr }: Pick<Shell, 'stderr'>,
@@ -53,7 +56,10 @@ export async function sendContents<T>(
   }
 }
 
-/** The response to each piece says where to continue, even after an interruption. */
+/**
+ * Uploads a blob in pieces. The response to each piece gives the offset at which to continue, so an
+ * interrupted upload resumes.
+ */
 async function send(
   client: BlobClient,
   { blob, bytes }: BlobOrigin,

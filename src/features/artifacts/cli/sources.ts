@@ -21,7 +21,10 @@ export interface BlobOrigin {
   readonly bytes: string | Uint8Array;
 }
 
-/** For a folder: the blobs of its files, then the blob with their list. */
+/**
+ * Returns the blobs to upload for a path. For a folder, these are the blobs of its files, followed
+ * by the blob with its file list.
+ */
 export async function originsOf(
   guard: UploadGuard,
   written: string,
@@ -53,7 +56,7 @@ export function folderOrigin(files: readonly FolderFile[]): BlobOrigin {
 }
 
 async function fileOrigin(guard: UploadGuard, path: string): Promise<BlobOrigin> {
-  // Reading such a file would take many minutes.
+  // Check the size before hashing, because reading an oversized file would take many minutes.
   if ((await stat(path)).size > limits.blobBytes)
     throw new CodedError('too_large', `${path} is larger than ${readableBytes(limits.blobBytes)}`);
   const { bytes, sha256 } = await hashOf(path, guard);

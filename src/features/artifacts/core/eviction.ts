@@ -27,7 +27,10 @@ export interface SpaceLimits {
   readonly blobKeptMs: number;
 }
 
-/** Returns null if there is not enough space even after removing everything unused. */
+/**
+ * Chooses the blobs to evict. Returns null if there would not be enough space even after removing
+ * all unused blobs.
+ */
 export function freeUpSpace(
   neededBytes: number,
   { freeBytes, isUsed, nowMs, stored }: DiskSpace,

@@ -4,7 +4,7 @@ import type { ByteStream, NodeCall } from '../../../core/model/messages/node-cal
 
 const count = z.coerce.number().check(z.minimum(0), z.multipleOf(1));
 
-/** `bytes`: the size of the whole blob. `from`: the offset of the first byte to send. */
+/** `bytes` is the size of the whole blob, and `from` is the offset of the first byte to send. */
 const input = z.object({
   sha256: z.string().check(z.regex(/^[0-9a-f]{64}$/)),
   bytes: count,

@@ -43,7 +43,10 @@ export class ObjectTable implements StatePart {
     return this.#bytes.get(namespace) ?? 0;
   }
 
-  /** How many bytes these values would add. Of two values for one key, the larger counts. */
+  /**
+   * Returns how many bytes these values would add to the namespace. If a key appears twice, the
+   * larger value is used.
+   */
   growthIn(namespace: string, values: readonly ObjectValue[]): number {
     const sizes = new Map<string, number>();
     for (const { bytes, key } of values)
@@ -70,7 +73,10 @@ export class ObjectTable implements StatePart {
     this.#objects.delete(key);
   }
 
-  /** Must be called before the object's size changes to `bytes`. */
+  /**
+   * Updates the namespace's total for an object whose size is about to become `bytes`. Must be
+   * called before the object changes.
+   */
   #count(key: string, bytes: number): void {
     const namespace = namespaceOfKey(key);
     const all = this.bytesIn(namespace) + bytes - (this.get(key)?.bytes ?? 0);

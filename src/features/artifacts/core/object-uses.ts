@@ -10,7 +10,8 @@ import { featureProgramsOn } from '../../../core/orchestrator/state/queries.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 
 /**
- * `id` is the id of an instance or a task attempt. Throws `not_found` if the child does not run it.
+ * Returns the objects that the instance or task attempt `id` may access. Throws `not_found` if the
+ * child does not run it.
  */
 export function objectUsesOf(state: OrchestratorState, child: string, id: string): ProgramObjects {
   const instance = state.instances.get(id);

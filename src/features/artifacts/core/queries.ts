@@ -15,7 +15,10 @@ export const artifactQueries: StateQueries = {
   },
 };
 
-/** The `bytes` of a folder are only the size of its file list. */
+/**
+ * Returns the size of an artifact. Folders use `folderBytes`, because their `bytes` is only the
+ * size of the file list.
+ */
 export function bytesOf({ folderBytes, spec }: Pick<ResourceRecord, 'folderBytes' | 'spec'>) {
   return folderBytes ?? (spec as BlobReference).bytes;
 }

@@ -52,8 +52,8 @@ export class ArtifactFiles implements ArtifactPlacer {
   }
 
   /**
-   * Never fetches a missing blob, because the parent, which is requesting it, would only ask this
-   * machine again.
+   * Reads a stored blob for the parent. A missing blob is not fetched, because the parent would
+   * only ask this machine for it again.
    */
   async read(blob: BlobReference, from: number): Promise<AsyncIterable<Uint8Array>> {
     if (await this.cache.has(blob)) return this.cache.read(blob, from);
@@ -65,8 +65,8 @@ export class ArtifactFiles implements ArtifactPlacer {
   }
 
   /**
-   * Shares concurrent placements of the same blob, because tasks arrive in batches with the same
-   * artifacts.
+   * Places a blob, sharing the work between concurrent calls for the same blob, because tasks
+   * arrive in batches with the same artifacts.
    */
   #placeOnce(blob: InstanceBlob): Promise<string> {
     const key = `${blob.name}/${blob.sha256}/${blob.folder}`;

@@ -6,7 +6,7 @@ import type { PlacedArtifact } from '../../../ports/runtime.ts';
 export interface ArtifactPlacer {
   /** Fetches what is missing on this machine. Rejects with a `CodedError`. */
   place(blobs: readonly InstanceBlob[]): Promise<readonly PlacedArtifact[]>;
-  /** Stores a file, which is read twice. Rejects with a `CodedError`. */
+  /** Stores a file as a blob, calling `read` twice. Rejects with a `CodedError`. */
   keep(read: () => AsyncIterable<Uint8Array>): Promise<FileBlob>;
   /** The bytes of a stored file from this position on. */
   read(blob: BlobReference, from: number): Promise<AsyncIterable<Uint8Array>>;
@@ -17,7 +17,7 @@ export interface ArtifactPlacer {
 /** `used` returns the blobs that must not be removed. */
 export type OpenArtifacts = (used: () => Iterable<BlobReference>) => Promise<ArtifactPlacer>;
 
-/** An assignment, or what is left of it. */
+/** The part of an assignment that says which blobs it uses. */
 export interface ArtifactUser {
   readonly spec: Pick<ServiceSpec, 'blobs'>;
 }

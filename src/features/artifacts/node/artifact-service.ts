@@ -86,7 +86,7 @@ export class ArtifactService implements Subsystem, BlobService {
       clock,
       dial: (child) => dialChild(components, child),
       obtain: (blob) => this.obtain(blob),
-      // The node of a replica has all blobs anyway.
+      // A node that is also a replica may read every blob, because it holds all of them anyway.
       mayRead: async (child, sha256) =>
         components.group.membership.some(({ name }) => name === child) ||
         (await this.childReads.mayRead(child, sha256)),
@@ -181,7 +181,7 @@ export class ArtifactService implements Subsystem, BlobService {
   }
 
   /**
-   * Has other voters copy these contents. Returns null once a majority has them on disk, and
+   * Asks the other voters to copy these blobs. Returns null once a majority has them on disk, and
    * otherwise the reason why they cannot be acknowledged yet (artifacts/stored-on-majority).
    */
   async copyToMajority(
@@ -190,7 +190,8 @@ export class ArtifactService implements Subsystem, BlobService {
   ): Promise<RequestRefusal | null> {
     const { clock, group, identity } = this.#components;
     const { cache } = this.#files;
-    // Quotas count the size in the reference, and nodes fetch that many bytes.
+    // Check that each blob is stored with the size that its reference claims, because quotas and
+    // downloads rely on that size.
     for (const blob of blobs)
       if (!(await cache.has(blob)) || (await cache.hasWrongSize(blob)))
         return { code: 'artifact_missing', what: name, details: [] };
@@ -214,7 +215,10 @@ export class ArtifactService implements Subsystem, BlobService {
     return { code: isFull ? 'disk_full' : 'unavailable', what, details: [] };
   }
 
-  /** Tries the other replicas before the parent, so that a site downloads only one copy. */
+  /**
+   * Returns the sources for a missing blob. The other replicas come before the parent, so that a
+   * site downloads only one copy.
+   */
   #sourcesOf(wanted: BlobReference): readonly BlobSource[] {
     const { group, identity, parent } = this.#components;
     const trust = identity.replica;
@@ -240,7 +244,8 @@ export class ArtifactService implements Subsystem, BlobService {
   }
 
   /**
-   * Every replica holds the blobs that the log names, even one that was offline or does not vote.
+   * Fetches the blobs that the log names and this replica lacks. Every replica must hold them, even
+   * one that was offline or does not vote.
    */
   async #check(): Promise<void> {
     const { core, logger } = this.#components;

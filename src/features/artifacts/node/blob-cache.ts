@@ -51,7 +51,10 @@ export interface BlobCacheComponents {
  */
 const CHECKED_SHARE = 1 / 8;
 
-/** The sender of what this machine fetches or stores itself. No user has this name. */
+/**
+ * The sender used for blobs that this machine fetches or stores itself. No user can have its empty
+ * name.
+ */
 const MACHINE: BlobSender = { name: '', maySkip: true };
 
 type CacheLimits = SpaceLimits & { readonly blockBytes: number };
@@ -122,7 +125,8 @@ export class BlobCache {
     await this.#withDraft(blob, MACHINE, async (draft) => {
       let position = 0;
       for await (const chunk of read()) {
-        // An earlier copy may have been interrupted by a restart.
+        // Skip the bytes that the draft already has from an earlier copy that was interrupted by a
+        // restart.
         const rest = chunk.subarray(Math.max(0, draft.bytes - position));
         position += chunk.length;
         if (rest.length > 0) await write(draft, rest, blob);
@@ -149,7 +153,7 @@ export class BlobCache {
     return this.#follow(blob, from, fetch);
   }
 
-  /** The files of a folder whose list is here. */
+  /** Lists the files of a folder. The folder's file list must be stored here. */
   async filesOf({ bytes, sha256 }: BlobReference): Promise<readonly FolderFile[]> {
     if (bytes > artifactLimits.artifactListBytes)
       throw new CodedError('too_large', `the artifact's list of files has ${bytes} bytes`);
@@ -173,7 +177,10 @@ export class BlobCache {
     await (await this.#fetch(blob))?.ended;
   }
 
-  /** Returns null if the blob is already here. */
+  /**
+   * Returns the fetch for the blob, starting one if necessary, or null if the blob is already
+   * stored.
+   */
   async #fetch(blob: BlobReference): Promise<BlobFetch | null> {
     const { clock, store } = this.#components;
     const { sha256 } = blob;
@@ -213,7 +220,8 @@ export class BlobCache {
           }
         } catch (error) {
           if (!(error instanceof CodedError) || error.code === 'disk_full') throw error;
-          // A machine that did not respond may have the blob, whatever the others say.
+          // Let other errors take precedence over `artifact_missing`, because a machine that did
+          // not respond may still have the blob.
           if (failure.code === 'artifact_missing') failure = error;
         }
         if (draft.bytes === blob.bytes) break;
@@ -240,7 +248,10 @@ export class BlobCache {
     }
   }
 
-  /** Returns null if the blob is complete and the sender is allowed to know that. */
+  /**
+   * Runs `action` on the sender's draft of the blob. Returns null instead if the blob is already
+   * complete and the sender is allowed to know that.
+   */
   #withDraft<T>(
     blob: BlobReference,
     sender: BlobSender,
@@ -267,7 +278,7 @@ export class BlobCache {
     });
   }
 
-  /** `storedBytes` is how much of the blob is already stored. */
+  /** Frees disk space for a blob of `blobBytes`, of which `storedBytes` are already stored. */
   async #freeUpSpace(blobBytes: number, storedBytes: number): Promise<void> {
     const { clock, store } = this.#components;
     const { blobCacheBytes, diskReserveBytes } = this.#limits;
@@ -298,7 +309,8 @@ export class BlobCache {
 
   async #usedHashes(): Promise<ReadonlySet<string>> {
     const hashes = new Set<string>();
-    // One team may use a blob as a file while another uses it as a folder.
+    // Track folders separately from hashes, because one team may use a blob as a file while another
+    // uses it as a folder.
     const folders = new Map<string, BlobReference>();
     for (const blob of this.#components.used()) {
       hashes.add(blob.sha256);
@@ -318,7 +330,10 @@ function draftName({ bytes, sha256 }: BlobReference, sender: BlobSender): string
   return hashOf(`${sha256} ${bytes} ${sender.name}`).slice(0, 32);
 }
 
-/** An invalid list fails the instances that use it, and must not fail other transfers. */
+/**
+ * Treats an invalid file list as empty, so that it fails only the instances that use it and not
+ * other transfers.
+ */
 function noFilesIfInvalid(error: unknown): readonly FolderFile[] {
   if (error instanceof CodedError && ['artifact_damaged', 'too_large'].includes(error.code))
     return [];

@@ -12,19 +12,19 @@ import { READ_BLOB } from '../core/node-calls.ts';
 import type { BlobSource } from './blob-cache.ts';
 
 export interface BlobOffersComponents extends NodeDialer {
-  /** Stores the blob. It has to use `sourcesOf`. */
+  /** Fetches and stores the blob. It must include the sources that `sourcesOf` returns. */
   readonly obtain: (blob: BlobReference) => Promise<void>;
   readonly mayRead: (child: string, sha256: string) => Promise<boolean>;
 }
 
-/** The errors of a child that does not have a blob. */
+/** The error codes with which a child reports that it does not have a blob. */
 const MISSING: readonly ErrorCode[] = ['artifact_missing', 'not_found'];
 
 /** A child's claim to have a blob. Keep it across retries, so that its transfer resumes. */
 export class BlobOffer {
   readonly child: string;
   readonly blob: BlobReference;
-  /** The child has said that it does not have the blob. */
+  /** Whether the child has reported that it does not have the blob. */
   isWithdrawn = false;
   #hash = createHash('sha256');
   #hashedBytes = 0;
@@ -44,7 +44,9 @@ export class BlobOffer {
     return this.#hashedBytes === bytes && this.#hash.copy().digest('hex') === sha256;
   }
 
-  /** Passes on the chunks that the child sends from this position. */
+  /**
+   * Passes through the chunks that the child sends from offset `from`, and hashes them on the way.
+   */
   async *record(chunks: AsyncIterable<Uint8Array>, from: number): AsyncGenerator<Uint8Array> {
     let position = from;
     for await (const chunk of chunks) {
@@ -92,14 +94,20 @@ export class BlobOffers {
     }
   }
 
-  /** The children that offer this blob. Several tasks can have the same file. */
+  /**
+   * Returns the children that offer this blob. There can be several, because different tasks can
+   * produce the same file.
+   */
   sourcesOf({ sha256 }: BlobReference): readonly BlobSource[] {
     return [...this.#open]
       .filter(({ blob }) => blob.sha256 === sha256)
       .map((offer) => ({ read: (_, from) => this.#read(offer, from) }));
   }
 
-  /** The blob was already stored, or has come from another source. */
+  /**
+   * Makes the child send the rest of the blob to prove that it has it. This is needed if the blob
+   * was already stored or came from another source.
+   */
   async #demandRest(offer: BlobOffer): Promise<void> {
     const { bytes, sha256 } = offer.blob;
     for await (const _ of await this.#read(offer, offer.hashedBytes))

@@ -11,18 +11,26 @@ import type { Orchestrator } from '../../../core/orchestrator/orchestrator.ts';
 import { artifactLimits } from '../core/limits.ts';
 import { ObjectTable } from '../core/object-table.ts';
 
-/** A child requests the files of a folder one by one, and a list can have thousands of them. */
+/**
+ * How many folders' file lists are cached. A child requests the files of a folder one by one, and
+ * there can be thousands of them.
+ */
 const CACHED_FOLDERS = 8;
 
 export interface ChildReadsComponents {
   readonly core: Pick<Orchestrator, 'state'>;
   /** The last copies of the parent's objects, by key. */
   readonly parentObjects: ReadonlyMap<string, ObjectView>;
-  /** Rejects with a `CodedError` if the list cannot be fetched. */
+  /**
+   * Returns the files of a folder. Rejects with a `CodedError` if the file list cannot be fetched.
+   */
   readonly filesOf: (folder: BlobReference) => Promise<readonly FolderFile[]>;
 }
 
-/** Grants are kept in memory at one replica. A child that is refused tries the other replicas. */
+/**
+ * Tracks which blobs each child may download. Grants live in the memory of a single replica, so a
+ * child that is refused tries the other replicas.
+ */
 export class ChildReads {
   readonly #components: ChildReadsComponents;
   /**
@@ -69,7 +77,10 @@ export class ChildReads {
     return false;
   }
 
-  /** `key` is the key of an object that had these contents when the child read it. */
+  /**
+   * Whether the child may read an object that has these contents, or the object `key`, which had
+   * them when the child last read it.
+   */
   #isOfReadableObject(child: string, sha256: string, key: string | undefined): boolean {
     const { core, parentObjects } = this.#components;
     return [...core.state.part(ObjectTable).all(), ...parentObjects.values()].some(
@@ -77,7 +88,9 @@ export class ChildReads {
     );
   }
 
-  /** Returns null if the folder's file list is not available now. */
+  /**
+   * Returns the hashes of the folder's files, or null if its file list is currently unavailable.
+   */
   async #hashesIn(folder: BlobReference): Promise<ReadonlySet<string> | null> {
     const cached = this.#folders.get(folder.sha256);
     if (cached) return cached;
@@ -91,7 +104,10 @@ export class ChildReads {
     }
   }
 
-  /** Includes the child's key, because another machine may join under the same name. */
+  /**
+   * Builds the map key for a grant. It includes the child's public key, because another machine may
+   * later join under the same name.
+   */
   #grantOf(child: string, sha256: string): string {
     const { record } = this.#components.core.state.children.get(child) ?? {};
     return `${sha256} ${child} ${record?.publicKeyFingerprint}`;

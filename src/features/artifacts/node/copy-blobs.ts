@@ -3,12 +3,15 @@ import type { ChildIdentity } from '../../../adapters/tls/dial.ts';
 import type { BlobReference } from '../../../core/model/spec/artifact.ts';
 import { artifactLimits } from '../core/limits.ts';
 
-/** The other replica continues to copy after this timeout, so the caller can retry. */
+/**
+ * The timeout for a copy request. The other replica keeps copying after it expires, so the caller
+ * can retry.
+ */
 export const COPIES_TIMEOUT_MS = 5_000;
 
 /**
- * Has the replica at `url` copy these blobs from the others. Resolves when it has all of them on
- * disk. Rejects with a `CodedError`.
+ * Asks the replica at `url` to copy these blobs from the others, and resolves when it has all of
+ * them on disk. Rejects with a `CodedError`.
  */
 export async function copyBlobs(
   url: string,

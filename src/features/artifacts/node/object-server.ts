@@ -36,7 +36,8 @@ export interface ObjectServerComponents {
 /** The timeout is long, because the orchestrator fetches the contents before it responds. */
 const SET_TIMEOUT_MS = 600_000;
 /**
- * These errors are passed on. After any other failure, a program gets the last copy that it read.
+ * The errors that are passed on to the program. After any other failure, it gets the last copy that
+ * it read.
  */
 const FINAL: readonly ErrorCode[] = ['not_found', 'object_not_allowed'];
 const BYTES_TYPE = 'application/octet-stream';
@@ -50,8 +51,8 @@ export class ObjectServer {
   /** The copies that each program last read. */
   readonly #copies = new Map<string, ObjectView>();
   /**
-   * Each request causes a request to the orchestrator, and thousands of them would cut the node
-   * off.
+   * Limits pipelined requests. Each one causes a request to the orchestrator, and thousands of them
+   * would cut the node off from it.
    */
   readonly #pipelines = new PipelineLimit();
   readonly #server = createServer({ requestTimeout: 0 }, (request, response) => {
@@ -125,7 +126,10 @@ export class ObjectServer {
     else await sendBytes(response, BYTES_TYPE, await contents.fetch(blobOf(object)));
   }
 
-  /** While the orchestrator cannot be reached, the program gets the last copy. */
+  /**
+   * Looks up an object at the orchestrator, and falls back to the last copy if the orchestrator is
+   * unreachable.
+   */
   async #find(path: string): Promise<ObjectView> {
     const { clock, request } = this.#components;
     try {
@@ -155,7 +159,10 @@ export class ObjectServer {
   }
 }
 
-/** `key` is null for the list of objects. */
+/**
+ * Splits a request target into the object key and the query. `key` is null for a request that lists
+ * objects.
+ */
 function parseTarget(target: string): { readonly key: string | null; readonly query: string } {
   const [, path = '', query = ''] = /^([^?]*)(\?.*)?$/.exec(target) ?? [];
   if (path === '/objects') return { key: null, query };
@@ -169,14 +176,17 @@ function parseTarget(target: string): { readonly key: string | null; readonly qu
 }
 
 /**
- * The tag includes the contents too, because a cluster and its parent can have the same version
- * numbers.
+ * Builds an object's ETag. It includes the content hash as well as the version, because a cluster
+ * and its parent can use the same version numbers.
  */
 function tagOf({ sha256, version }: ObjectView): string {
   return `"${version}-${sha256.slice(0, 8)}"`;
 }
 
-/** Undefined means any version, and 0 that the object must not exist. */
+/**
+ * Returns the version that the request's conditional headers require. Undefined means any version,
+ * and 0 means that the object must not exist.
+ */
 function expectedVersion({ headers }: IncomingMessage): number | undefined {
   if (headers['if-none-match'] === '*') return 0;
   const tag = headers['if-match'];

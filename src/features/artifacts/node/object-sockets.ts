@@ -23,7 +23,7 @@ export interface ObjectSocketSupport {
     remove(instance: string): void;
     close(): void;
   };
-  /** Called for the first connection. */
+  /** Creates the object server when the first connection arrives. */
   readonly openServer: (contents: ObjectContents) => Promise<{
     /** Answers the requests of an instance or a task. */
     serve(id: string, connection: Duplex): void;
@@ -40,7 +40,10 @@ export class ObjectSockets implements InstanceHook {
     this.#contents = contents;
   }
 
-  /** Programs that keep running across a restart of tendril use the same sockets. */
+  /**
+   * Reopens the sockets of programs that kept running while tendril restarted, and removes all
+   * other sockets.
+   */
   async restore({ assigned, running }: ExistingInstances): Promise<void> {
     const { sockets } = this.#support;
     const restored = assigned.filter(

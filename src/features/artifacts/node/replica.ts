@@ -38,7 +38,7 @@ export const artifactsOnReplica: ReplicaFeature<ArtifactHooks> = {
 };
 
 /**
- * The names of artifacts and objects go to the log only when their contents are safe
+ * Copies the request's blobs to a majority of the voters before the request goes to the log
  * (artifacts/stored-on-majority).
  */
 async function storeContents(
@@ -58,7 +58,10 @@ async function storeContents(
   return ok(blob.folder ? { ...request, folderBytes: await service.sizeOf(blob) } : request);
 }
 
-/** A replica may vote only when it has all artifacts on disk (artifacts/stored-on-majority). */
+/**
+ * Makes a replica copy all artifacts, which it must have on disk before it may vote
+ * (artifacts/stored-on-majority).
+ */
 async function copyAllBlobs(
   { core, group, identity, logger }: ReplicaFeatureComponents,
   replica: Replica,

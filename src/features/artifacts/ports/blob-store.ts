@@ -28,7 +28,7 @@ export interface BlobDraft {
 
 /** All methods reject with a `CodedError`. */
 export interface BlobStore {
-  /** Includes incomplete blobs. */
+  /** Lists all stored blobs, including incomplete ones. */
   list(): Promise<readonly StoredBlob[]>;
   freeBytes(): Promise<number>;
   /** Whether the complete blob exists. If it does, the call counts as a use. */

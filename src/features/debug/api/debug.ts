@@ -36,7 +36,7 @@ const execQuerySchema = z.strictObject({
     debugCommandSchema,
   ),
   stdin: z.optional(flag),
-  /** The value of `TERM`. With it, the command gets a terminal. */
+  /** The value of `TERM`. If it is set, the command runs in a terminal. */
   terminal: z.optional(terminalTypeSchema),
   rows: z.optional(integerText(65_535)),
   columns: z.optional(integerText(65_535)),

@@ -33,7 +33,8 @@ export function topRoute(api: Api, context: RouteContext): void {
     },
     async ({ backend, query: { withinMs = READ_TOP.timeoutMs } }, reply) => {
       const { signal } = callSignal(reply, context.clock);
-      // Nodes in a formed cluster are included in that cluster's response.
+      // Skip nodes that are working in a formed cluster, because that cluster's response includes
+      // them.
       const waiting = backend.children().filter(({ state }) => state !== 'used');
       const instances = new Map(backend.instances().map((instance) => [instance.id, instance]));
       const parts: TopView[] = [];
@@ -86,8 +87,8 @@ async function topOf(
 }
 
 /**
- * Instances of this orchestrator get their own names, and everything else is prefixed with the
- * cluster's name.
+ * Translates the names in a cluster's response. Instances that this orchestrator placed get the
+ * names that they have here, and everything else is prefixed with the cluster's name.
  */
 function inCluster(visible: VisibleInstances, cluster: string, top: TopView): TopView {
   const below = (name: string) => `${cluster}/${name}`;

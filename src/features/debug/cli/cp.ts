@@ -54,7 +54,10 @@ export function register(program: Command, shell: Shell): void {
   });
 }
 
-/** Returns null for a local path. A local name can contain a colon if it starts with `./`. */
+/**
+ * Parses `INSTANCE:PATH`, or returns null for a local path. A local path can contain a colon if it
+ * starts with `./`.
+ */
 function remoteOf(written: string): RemotePath | null {
   const [, name, path] = /^((?:[a-z]+\/)?[a-z0-9][a-z0-9._-]*):(.*)$/s.exec(written) ?? [];
   return name === undefined ? null : { name, path: path || '.' };

@@ -22,7 +22,7 @@ export interface DebugListener {
 export class DebugClient {
   /** The chosen instance, once the orchestrator has named it. */
   instance = '';
-  /** Set once `output` has ended. */
+  /** The command's exit code, which is valid once `output` has ended. */
   exitCode = 0;
   readonly #socket: DebugSocket;
   readonly #ended: AbortSignal;
@@ -33,8 +33,8 @@ export class DebugClient {
   }
 
   /**
-   * `target` is an instance or a service. The session ends when the transport closes, at the
-   * latest.
+   * Opens a debug session to `target`, which is an instance or a service. Closing the transport
+   * also ends the session.
    */
   static async open(
     transport: ApiTransport,
@@ -47,7 +47,10 @@ export class DebugClient {
     return new DebugClient(socket, transport.ended);
   }
 
-  /** Rejects with a `CodedError` if the session fails or breaks. */
+  /**
+   * Yields the session's output. Rejects with a `CodedError` if the session fails or the connection
+   * breaks.
+   */
   async *output({ errors, opened }: DebugListener = {}): AsyncGenerator<Buffer> {
     try {
       for await (const bytes of this.#socket.frames) {
@@ -69,7 +72,10 @@ export class DebugClient {
     throw new CodedError('unreachable', `the connection to ${this.instance} was lost`);
   }
 
-  /** Resolves at the end of the input, or of the session. Rejects if `input` does. */
+  /**
+   * Sends `input` to the session, and resolves when the input or the session ends. Rejects if
+   * reading `input` fails.
+   */
   async sendInput(input: AsyncIterable<Uint8Array>): Promise<void> {
     for await (const bytes of input) {
       for (const frame of dataFrames('input', bytes)) await this.#socket.send(frame);
@@ -87,8 +93,8 @@ export class DebugClient {
   }
 
   /**
-   * Builds the error for a failed session. The generic hints of some codes are about manifests or
-   * data directories.
+   * Builds the error for a failed session. Some codes get a specific hint, because their default
+   * hints are about manifests or data directories.
    */
   #failure({ code, problem }: Extract<DebugControl, { type: 'failed' }>): CodedError {
     const { instance } = this;
@@ -104,7 +110,7 @@ export class DebugClient {
   }
 }
 
-/** `svc/web` is `service/web` in the API. */
+/** Expands an abbreviated kind for the API, for example `svc/web` to `service/web`. */
 async function withFullKind(target: string): Promise<string> {
   if (!target.includes('/')) return target;
   const { checkPrefix, nameOf } = await import('../../../cli/kinds.ts'); // it loads all schemas
@@ -113,10 +119,14 @@ async function withFullKind(target: string): Promise<string> {
   return kind ? `${kind}/${nameOf(kind, target)}` : target;
 }
 
-/** Without a kind, a name that ends with a number is taken for an instance. */
+/**
+ * Qualifies the target with the namespace. If no kind is given, a name that ends in a number is
+ * assumed to be an instance.
+ */
 function inNamespace(target: string, namespace: string): string {
   const [, kind = '', name = ''] = /^(instance\/|service\/)?(.*)$/s.exec(target) ?? [];
-  // A name of another form, such as the key of an assigned service, is complete as it is.
+  // Leave names of any other form unchanged, such as the key of an assigned service, because they
+  // are already complete.
   if (!ID_PATTERN.test(name) && !FULL_NAME_PATTERN.test(name)) return target;
   const isInstance = kind === '' ? /-\d+(\.\d+)*$/.test(name) : kind === 'instance/';
   return kind + (isInstance ? fullId(name, namespace) : fullName(name, namespace));

@@ -57,7 +57,7 @@ function queryOf({ env, stdout }: Shell, words: readonly string[], flags: ExecFl
   return query;
 }
 
-/** Resolves to the exit code of the command. */
+/** Connects the local standard streams to the session, and resolves to the command's exit code. */
 async function attach(shell: Shell, session: DebugClient, flags: ExecFlags): Promise<number> {
   const { stderr, stdin, stdout } = shell;
   // In raw mode, every key reaches the remote terminal, including Ctrl-C.

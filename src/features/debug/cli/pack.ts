@@ -8,7 +8,10 @@ import { CodedError } from '../../../core/model/errors.ts';
 import type { TarEntry } from '../../../formats/tar.ts';
 import { copyFailure } from './copy-failure.ts';
 
-/** `path` is the name of `source` in the archive. Links are stored as links. */
+/**
+ * Yields the archive entries for `source`, under the name `path`. Symbolic links are stored as
+ * links.
+ */
 export async function* pack(
   guard: UploadGuard,
   source: string,
@@ -37,7 +40,7 @@ export async function* pack(
     else if (found.isSymbolicLink())
       yield { ...entry, kind: 'symlink', target: await readlink(source) };
     else if (found.isDirectory()) {
-      // The destination itself keeps its permissions.
+      // Emit no entry for `.`, so that the destination folder keeps its permissions.
       if (path !== '.') yield { ...entry, kind: 'folder' };
       for (const name of await readdir(source))
         yield* pack(guard, join(source, name), `${path}/${name}`, skipped);

@@ -65,7 +65,10 @@ function parsePair(written: string): PortPair {
   return { local: Number(local), remote };
 }
 
-/** A failure closes only this connection. */
+/**
+ * Forwards one local connection through its own debug session. A failure closes only this
+ * connection.
+ */
 async function forward(shell: Shell, user: Socket, open: () => Promise<DebugClient>) {
   user.on('error', () => user.destroy());
   try {

@@ -117,7 +117,10 @@ function namesOf(
   return [id, shortId(id), node, service, short];
 }
 
-/** All parts of the name except the last are clusters, as in `garching/n1`. */
+/**
+ * Builds the API path for `tendril top --history`. In a name such as `garching/n1`, all segments
+ * except the last are clusters.
+ */
 function historyPathOf(
   first: string | undefined,
   second: string | undefined,

@@ -28,7 +28,10 @@ export async function targetOf(cwd: string, destination: string, name: string): 
   return path;
 }
 
-/** The first entry becomes `target`, whatever its name is. All others have to be below it. */
+/**
+ * Extracts an archive. The first entry is written to `target` regardless of its name, and all other
+ * entries must be below it.
+ */
 export async function unpack(
   entries: AsyncIterable<TarEntry>,
   target: string,
@@ -54,8 +57,8 @@ export async function unpack(
 }
 
 /**
- * Rejects unless the path leads only through real folders of the target
- * (unpack/stay-inside-target).
+ * Maps a path in the archive to a local path. Rejects unless it passes only through real folders
+ * inside the target (unpack/stay-inside-target).
  */
 async function localPath(target: string, top: readonly string[], given: string): Promise<string> {
   const segments = segmentsOf(given);
@@ -96,7 +99,10 @@ async function copyEarlierFile(source: string, path: string, mode: number): Prom
   await unpackFile(path, createReadStream(source), mode);
 }
 
-/** The file never gets the setuid bit. */
+/**
+ * Writes one file from the archive. Only the permission bits of `mode` are kept, so the file is
+ * never setuid.
+ */
 async function unpackFile(path: string, content: TarEntry['content'], mode: number) {
   if (await exists(path)) await checkKind(path, 'file');
   await replaceFile(path, content, { mode: mode & 0o777, isDurable: false, isSharedFolder: true });

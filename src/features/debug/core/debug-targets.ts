@@ -19,9 +19,9 @@ export interface DebugTarget {
 }
 
 /**
- * `written` names an instance or, failing that, a service. `instance/NAME` and `service/NAME`
- * select only that kind. Anything that the user may not reach is treated as nonexistent. Throws a
- * `CodedError`.
+ * Resolves `written` to an instance, trying instance names before service names. `instance/NAME`
+ * and `service/NAME` select only that kind. Anything that the user may not reach is treated as
+ * nonexistent. Throws a `CodedError`.
  */
 export function targetOfUser(
   context: ViewContext,

@@ -8,6 +8,6 @@ export const READ_TOP: NodeCall<object, NodeTop> = {
   path: TOP_PATH,
   input: z.object({}),
   output: nodeTopSchema,
-  // Below the time after which clients try another replica.
+  // Shorter than the timeout after which clients try another replica.
   timeoutMs: 4_000,
 };

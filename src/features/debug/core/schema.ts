@@ -46,19 +46,20 @@ export const debugOrderSchema = z.object({
   actor: z.string().check(z.regex(/^[ -~]{1,400}$/)),
   action: debugActionSchema,
   /**
-   * The host access for which the user was checked, as `describeHostAccess` names it. A cluster
-   * enters no copy that has more. Missing: the user may use any.
+   * The host access that the user was authorised for, as `describeHostAccess` names it. A cluster
+   * refuses to enter a copy with more access. If absent, the user may use any host access.
    */
   hostAccess: z.optional(z.array(z.string())),
 });
 export type DebugOrder = z.output<typeof debugOrderSchema>;
 
 export const debugControlSchema = z.discriminatedUnion('type', [
-  // Towards the node.
+  // Sent from the client to the node.
   z.object({ type: z.literal('resize'), ...terminalSize }),
-  // In both directions.
+  // Sent in both directions.
   z.object({ type: z.literal('heartbeat') }),
-  // Towards the client, in this order. A session ends with `exited` or `failed`.
+  // The following messages are sent to the client, in this order. A session ends with `exited` or
+  // `failed`.
   z.object({ type: z.literal('chosen'), instance: z.string() }),
   /** For an upload, `name` is the first segment of each path in the archive. */
   z.object({ type: z.literal('opened'), name: z.optional(z.string()) }),
@@ -68,8 +69,8 @@ export const debugControlSchema = z.discriminatedUnion('type', [
 export type DebugControl = z.output<typeof debugControlSchema>;
 
 /**
- * Describes the action for an event. Viewers can read events, and the arguments of a command may
- * contain a secret.
+ * Describes the action for an event. A command's arguments are left out, because they may contain a
+ * secret and viewers can read events.
  */
 export function describeAction(action: DebugAction): string {
   const shown = (given: string) => given.replace(/\p{C}/gu, '?').slice(0, limits.reasonLength);

@@ -6,7 +6,7 @@ export const TOP_PATH = '/v1/top';
 export const TOP_INTERVAL_MS = 500;
 
 const amount = z.number().check(z.minimum(0));
-/** `cpuMilli`: thousandths of a core. */
+/** `cpuMilli` is in thousandths of a core. */
 const use = { cpuMilli: amount, memoryBytes: amount };
 const machine = { ...use, totalCpuMilli: amount, totalMemoryBytes: amount };
 
@@ -30,7 +30,7 @@ export const topViewSchema = z.strictObject({
       ...use,
     }),
   ),
-  /** Nodes and clusters that are missing, and why. */
+  /** The nodes and clusters that did not respond, with the reasons. */
   unanswered: z.array(z.strictObject({ name: z.string(), reason: z.string() })),
 });
 export type TopView = z.output<typeof topViewSchema>;

@@ -40,7 +40,10 @@ export function failureFrame({ code, message }: CodedError): Buffer {
   return controlFrame({ type: 'failed', code, problem: withoutTitle(code, message) });
 }
 
-/** Null for a frame that this release does not know. Receivers ignore it (ADR 0019). */
+/**
+ * Parses a frame. Returns null for a frame that this release does not recognise, which receivers
+ * ignore (ADR 0019).
+ */
 export function parseFrame(frame: Buffer): DebugFrame | null {
   const channel = CHANNELS[frame[0] ?? CHANNELS.length];
   if (channel === undefined) return null;
@@ -49,7 +52,7 @@ export function parseFrame(frame: Buffer): DebugFrame | null {
   return debugControlSchema.safeParse(parseJson(bytes.toString())).data ?? null;
 }
 
-/** The value of `DEBUG_HEADER`. */
+/** Encodes an order as the value of `DEBUG_HEADER`. */
 export function formatOrder(order: DebugOrder): string {
   return Buffer.from(JSON.stringify(order)).toString('base64url');
 }
@@ -64,7 +67,10 @@ export function parseOrder(header: unknown): DebugOrder {
   );
 }
 
-/** Rejects if the stream fails, or if a frame is too large or incomplete. */
+/**
+ * Splits a stream into frames. Rejects if the stream fails, or if a frame is too large or
+ * incomplete.
+ */
 export async function* readFrames(stream: AsyncIterable<Uint8Array>): AsyncGenerator<Buffer> {
   const incomplete = () => new CodedError('unreachable', 'the connection to the node was lost');
   const reader = new ChunkReader(stream, incomplete);
@@ -82,12 +88,15 @@ export function writeFrame(stream: Writable, frame: Buffer): Promise<void> {
   return writeBytes(stream, Buffer.concat([length, frame]));
 }
 
-/** Skips the heartbeat if the stream's buffer is full. */
+/** Sends a heartbeat frame, unless the stream's buffer is full. */
 export function sendHeartbeat(stream: Writable): void {
   if (!stream.writableNeedDrain) void writeFrame(stream, controlFrame({ type: 'heartbeat' }));
 }
 
-/** Resolves when the stream can accept more data. A closed stream discards the bytes. */
+/**
+ * Writes the bytes, and resolves when the stream can accept more. If the stream is closed, the
+ * bytes are discarded.
+ */
 export async function writeBytes(stream: Writable, bytes: Uint8Array): Promise<void> {
   if (!stream.writable || stream.write(bytes)) return;
   await new Promise<void>((resolve) => {

@@ -62,7 +62,8 @@ export class DebugRelay {
     const context = this.#context();
     const isReachable = (scope: Scope) => isAllowed(principal, 'instances.exec', scope);
     const target = targetOfUser(context, order.instance, isReachable);
-    // A forwarded port grants no more access than a connection to the program does.
+    // Port forwarding skips the host access check, because it grants no more than a normal
+    // connection to the program.
     const isEntry = order.action.type !== 'forward';
     const refusal = isEntry && refuseEntry(context.state, principal, target.instance);
     if (refusal) throw new CodedError(refusal.code, refusal.what, refusal.details);
@@ -86,7 +87,10 @@ export class DebugRelay {
     });
   }
 
-  /** Accepts the stream immediately, because only a frame can carry every kind of error. */
+  /**
+   * Relays a debug session that the parent has opened. The stream is accepted before any checks,
+   * because only a frame can carry every kind of error.
+   */
   async serveParent(request: StreamRequest): Promise<void> {
     const parent = request.accept();
     try {
@@ -120,7 +124,8 @@ export class DebugRelay {
       this.#forwards.set(subject + message, nowMs);
     }
     driver.recordEvent({ level: 'info', subject, message });
-    // The session does not wait for the log: operators need it most while the log has no quorum.
+    // Do not wait for the audit record to commit, because operators need debug sessions most when
+    // the log has no quorum.
     void driver.submit({ type: 'recordAction', subject, ...auditedAs(action) }, undefined, sender);
   }
 

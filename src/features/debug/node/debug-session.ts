@@ -70,7 +70,10 @@ export class DebugSession {
     this.input.destroy();
   }
 
-  /** A broken link is not noticeable by itself, so the first orchestrator sends heartbeats. */
+  /**
+   * Reads and handles the incoming frames. The first orchestrator sends heartbeats, so a long
+   * silence means a broken link and closes the stream.
+   */
   async #receive(): Promise<void> {
     const startTimer = () =>
       this.#clock.startTimer(limits.debugSilenceMs, () => this.#stream.destroy());
@@ -88,8 +91,8 @@ export class DebugSession {
   }
 
   /**
-   * While the command reads no input, no heartbeat gets through, so only sending can reveal a
-   * broken link.
+   * Passes input to the command, and sends heartbeats while that blocks. Incoming heartbeats are
+   * not read during that time, so only sending can reveal a broken link.
    */
   async #passInput(bytes: Buffer): Promise<void> {
     const startTimer = (): (() => void) =>

@@ -10,7 +10,10 @@ import type { InstanceArchives, Runtime } from '../../../ports/runtime.ts';
 
 const HAS_TAR = 'command -v tar > /dev/null';
 const IS_FOLDER = 'test -d "$1"';
-/** Follows a link at the end of the path, because the files of secrets, for example, are links. */
+/**
+ * The script that archives a path. It follows a symbolic link at the end of the path, because some
+ * files, such as those of secrets, are links.
+ */
 const READ = [
   'ls -dL -- "$1" > /dev/null || exit',
   `path=$(readlink -f -- "$1") && cd "\${path%/*}/" && exec tar -cf - "./\${path##*/}"`,
@@ -18,7 +21,9 @@ const READ = [
 /** With `-o`, the files belong to the user of the instance, even if that is root. */
 const WRITE = 'ls -dL -- "$1" > /dev/null && exec tar -xof - -C "$1"';
 
-/** Only the first lines of errors are shown. Later ones mostly follow from them. */
+/**
+ * How much of the error output is shown. Later errors are mostly consequences of the first ones.
+ */
 const ERRORS_SHOWN_LENGTH = 1_000;
 
 export async function archivesOf(
@@ -26,7 +31,7 @@ export async function archivesOf(
   { assignment, secrets }: CompletedAssignment,
   signal: AbortSignal,
 ): Promise<InstanceArchives> {
-  /** Returns the output. Rejects if the script fails. */
+  /** Runs a script in the instance and yields its output. Rejects if the script fails. */
   async function* run(
     script: string,
     path: string,
@@ -67,7 +72,10 @@ async function discard(output: AsyncIterable<Uint8Array>): Promise<void> {
   for await (const _bytes of output);
 }
 
-/** On a full disk, GNU tar may only say that it has written less than it wanted to. */
+/**
+ * Extracts the problem from tar's error output. On a full disk, GNU tar may report only a short
+ * write.
+ */
 function problemIn(errors: string): string {
   if (/Wrote only \d+ of/.test(errors)) return 'No space left on device';
   return errors.split('\n', 1)[0]?.replace(/^(tar|ls): /, '') ?? '';

@@ -62,7 +62,7 @@ export class NodeDebugger {
     return { machine: machineUse(), instances: instances.flat() };
   }
 
-  /** Empty if the instance does not run. */
+  /** Measures an instance's resource usage. Returns an empty list if it is not running. */
   async #useOf({ id, spec }: Assignment): Promise<NodeTop['instances']> {
     const { clock, driver } = this.#components;
     const runtime = driver.runtime(spec.runtime);
@@ -76,7 +76,7 @@ export class NodeDebugger {
     return [{ id, cpuMilli: Math.round(1000 * cores), memoryBytes: after.memoryBytes }];
   }
 
-  /** Resolves to the exit code. */
+  /** Carries out the debug action, and resolves to its exit code. */
   #perform(session: DebugSession, assignment: Assignment, action: DebugAction): Promise<number> {
     switch (action.type) {
       case 'exec':
@@ -100,7 +100,7 @@ export class NodeDebugger {
     const { assignment, secrets } = driver.complete(declared);
     const runtime = driver.runtime(assignment.spec.runtime);
     const { input, signal } = session;
-    // A terminal would show the end of the input as Ctrl-D.
+    // Keep a terminal's input open, because closing it would show up as Ctrl-D.
     if (!hasInput && !terminal) input.end();
     const writeErrors = (bytes: Uint8Array) => session.write('errors', bytes);
     const streams = { input, terminal, writeErrors };
@@ -109,7 +109,8 @@ export class NodeDebugger {
     await session.send({ type: 'opened' });
     await session.writeOutput(running.output);
     const { exitCode, reason } = await running.exit;
-    // A terminal may report success when it is told to terminate.
+    // Check whether the instance was stopped. With a terminal, do so even for exit code 0, because
+    // a terminated session may report success.
     if (exitCode !== 0 || terminal) await this.#checkRunning(assignment);
     if (exitCode === null) throw new CodedError('runtime_failed', reason);
     return exitCode;
@@ -160,8 +161,8 @@ export class NodeDebugger {
   }
 
   /**
-   * Allows only declared ports, because the other ports of this machine do not belong to the
-   * instance.
+   * Returns the host port to forward to. Only declared ports are allowed, because the machine's
+   * other ports do not belong to the instance.
    */
   #hostPortOf({ id, spec }: Assignment, wanted: string | undefined): number {
     const endpoints = this.#components.driver.core.reports.get(id)?.endpoints ?? [];

@@ -7,7 +7,7 @@ import type { DebugRelay } from './debug-relay.ts';
 export const debugOnReplica: ReplicaFeature = {
   create(components) {
     let relay: Promise<DebugRelay> | undefined;
-    // Loaded on demand, because most orchestrators never have a debug session.
+    // Loads the relay on demand, because most orchestrators never have a debug session.
     const openRelay = () => {
       relay ??= import('./debug-relay.ts').then(({ DebugRelay }) => new DebugRelay(components));
       return relay;

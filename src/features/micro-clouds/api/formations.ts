@@ -26,7 +26,7 @@ const errors = ['certificate_refused', 'not_a_member'] as const;
  * Serves the free nodes of this orchestrator (src/features/micro-clouds/node/formation-handler.ts).
  */
 export interface FormationService {
-  /** Returns null if the node is free. Throws `not_a_member`. */
+  /** Returns the node's formation, or null if the node is free. Throws `not_a_member`. */
   formationOf(peer: ChildPeer): Formation | null;
   /** Rejects with a CodedError. */
   found(peer: ChildPeer, request: FoundRequest): Promise<JoinResponse>;

@@ -1,4 +1,4 @@
-/** The requested changes of topologies, with their steps. */
+/** The routes for operations, which are requested changes to topologies, and for their steps. */
 
 import type { UserBackend } from '../../../api/access/user-backend.ts';
 import { type Api, submit } from '../../../api/context.ts';

@@ -65,7 +65,7 @@ export function poolRoutes(
   );
 }
 
-/** Throws `invalid_request`. */
+/** Parses a pool query. Throws `invalid_request` if it is malformed. */
 function readQuery(text: string, place: string | undefined, isExact = false): PoolQuery {
   const selector = parseSelector(text);
   if (!selector.ok) throw invalid('selector', selector.error);

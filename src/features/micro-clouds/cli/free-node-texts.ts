@@ -13,7 +13,10 @@ export function otherLabelsOf({ labels }: FreeNodeView): string {
   return formatLabels(Object.fromEntries(others));
 }
 
-/** An operator may have overridden the amount with an arbitrary string. */
+/**
+ * Formats the amount in a label. The label need not be a number, because an operator can override
+ * it with any string.
+ */
 export function readableAmount(label = ''): string {
   const bytes = parseBytes(label);
   return bytes === null ? label : readableBytes(bytes);

@@ -12,7 +12,7 @@ import { type OperationView, operationViewSchema } from '../core/operation.ts';
 
 export interface PoolRequest {
   readonly selector?: string;
-  /** LATITUDE,LONGITUDE */
+  /** The position to search near, as `LATITUDE,LONGITUDE`. */
   readonly near?: string;
   /** Include the pools of all clusters below. */
   readonly all?: boolean;

@@ -43,7 +43,7 @@ function describeOperation(operation: OperationView, { nowMs, paint }: CellConte
   ].join('');
 }
 
-/** The time of each step counts from the beginning of the operation. */
+/** Formats an operation's steps, with times relative to the start of the operation. */
 export function formatSteps({ createdAtMs, steps }: OperationView): string {
   const rows = steps.map(({ atMs, message, subject }) => [
     `+${((atMs - createdAtMs) / 1000).toFixed(2)} s`,

@@ -22,7 +22,10 @@ export async function formedMessage(client: ApiClient, name: string): Promise<st
     : `topology/${name} is ready`;
 }
 
-/** Throws `topology_failed` or `timed_out` with the reasons. */
+/**
+ * Waits for the topologies while showing their progress. Throws `topology_failed` or `timed_out`
+ * with the reasons.
+ */
 export async function waitForTopologies(
   client: ApiClient,
   shell: Shell,
@@ -52,7 +55,10 @@ export async function waitForTopologies(
   }
 }
 
-/** Canaries wait for the user, so the command does not wait for them. */
+/**
+ * Whether the command can stop waiting. This includes the `CANARY` phase, which lasts until the
+ * user promotes or reverts the canaries.
+ */
 function isFormed({ phase }: TopologyView): boolean {
   return phase === 'READY' || phase === 'CANARY';
 }

@@ -31,7 +31,8 @@ export const constellationsFileSchema = z.strictObject({
       z.strictObject({
         taskName: z.optional(z.string()),
         queue: z.optional(text),
-        // The authors' example files have these two fields, although namespaces do not exist here.
+        // Accept these two fields because the authors' example files have them, although the
+        // format's namespaces do not exist here.
         namespace: z.optional(z.string()),
         forceNamespaceQueue: z.optional(z.boolean()),
       }),
@@ -49,7 +50,7 @@ export function isConstellationsFile(value: unknown): boolean {
   return typeof value === 'object' && value !== null && 'constellations' in value;
 }
 
-/** Returns a manifest, which still has to be checked. */
+/** Converts the file to a Topology manifest, which the caller still has to validate. */
 export function topologyFromConstellations({ constellations }: ConstellationsFile): unknown {
   const { metadata, payload } = constellations;
   const labels = payload.selector?.labels ?? {};

@@ -24,7 +24,7 @@ const memberSchema = z.strictObject({
   name: nameSchema,
   /** The node's labels in the cluster. */
   labels: labelsSchema,
-  /** The cluster admits the node with this key. */
+  /** The fingerprint of the public key with which the cluster admits the node. */
   publicKeyFingerprint: sha256,
   /** Whether the node is a voting replica of the cluster's orchestrator. */
   isVoter: z.boolean(),
@@ -52,15 +52,17 @@ export const formationSchema = z.strictObject({
   firstNumber: number,
   /**
    * The node that starts the cluster's orchestrator, by its name at home. Omitted once the cluster
-   * has been complete.
+   * has fully formed.
    */
   founder: z.optional(nameSchema),
-  /** Missing until the founder has reported it. */
+  /** Where members join the cluster. Absent until the founder has reported it. */
   meetingPoint: z.optional(meetingPointSchema),
   leadership: z.enum(LEADERSHIP_MODES),
   /** How long the cluster keeps the resource usage history of its nodes. */
   retention: z.optional(z.int().check(z.minimum(0), z.maximum(limits.retentionMs))),
-  /** Empty if the cluster is being dissolved and its nodes return home. */
+  /**
+   * The cluster's nodes. Empty if the cluster is being dissolved and its nodes are returning home.
+   */
   members: z.array(memberSchema).check(maxItems(formationLimits.formationMembers)),
 });
 export type Formation = z.output<typeof formationSchema>;
@@ -76,7 +78,7 @@ export const formationReportSchema = z.strictObject({
   holders: z.optional(z.array(nameSchema).check(maxItems(formationLimits.formationMembers))),
   /** Where further members can join now. Missing if the cluster does not know. */
   url: z.optional(urlSchema),
-  /** Services that the cluster's own users have declared there. */
+  /** The number of services that the cluster's own users have declared in it. */
   ownServices: z.int().check(z.minimum(0)),
 });
 export type FormationReport = z.output<typeof formationReportSchema>;

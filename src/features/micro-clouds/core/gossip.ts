@@ -6,15 +6,18 @@ import { limits } from '../../../core/base/limits/limits.ts';
 import { nameSchema } from '../../../core/model/spec/service.ts';
 import { formationLimits } from './limits.ts';
 
-/** For example `192.0.2.7:7443` or `[2001:db8::7]:7443`. */
+/** A member's UDP address, such as `192.0.2.7:7443` or `[2001:db8::7]:7443`. */
 export const gossipAddressSchema = boundedString(limits.addressLength).check(
   z.regex(/^[^\s/?#@]+:\d{1,5}$/),
 );
 
 export const gossipSettingsSchema = z.strictObject({
-  /** Of two keys, the one with the higher number is newer. */
+  /** The key's sequence number. A higher number means a newer key. */
   keyNumber: z.int().check(z.minimum(1), z.maximum(2 ** 32 - 1)),
-  /** Sealed to the key of the receiver. The orchestrator adds it when it sends the message. */
+  /**
+   * The gossip key, sealed to the receiver's public key. The orchestrator adds it when it sends the
+   * message.
+   */
   sealedKey: z.optional(boundedString(limits.pemBytes)),
   /** An empty list tells the members to stop gossiping. */
   members: z

@@ -27,7 +27,7 @@ export const microCloudFields = {
 };
 
 export interface ReportedFormation {
-  /** The report of a formed cluster. Remains the same object while nothing has changed. */
+  /** The report of a formed cluster. The object keeps its identity until the report changes. */
   readonly formation?: FormationReport | undefined;
 }
 

@@ -24,13 +24,19 @@ export type NodeLifeInput =
   | { readonly type: 'restored'; readonly formation: Formation | null }
   /** Sent by the home while the node is free, and by its cluster otherwise. */
   | { readonly type: 'formationReceived'; readonly formation: Formation }
-  /** Refers to the link to the orchestrator that the node currently works for. */
+  /** The link to the orchestrator that the node currently works for has gone up or down. */
   | { readonly type: 'connectionChanged'; readonly isConnected: boolean }
-  /** Refers to the cluster's link to its home. Only occurs on the node that leads the cluster. */
+  /**
+   * The cluster's link to its home was lost or restored. Only the node that leads the cluster gets
+   * this input.
+   */
   | { readonly type: 'homeLinkChanged'; readonly isLost: boolean }
   /** The result of `enter`. */
   | { readonly type: 'entered'; readonly part: ClusterPart }
-  /** `isTemporary`: the founder may still be starting. */
+  /**
+   * The `enter` effect has failed. `isTemporary` means that a retry may succeed, for example
+   * because the founder is still starting.
+   */
   | {
       readonly type: 'enterFailed';
       readonly part: ClusterPart;
@@ -47,7 +53,7 @@ export type NodeLifeInput =
 export type NodeLifeEffect =
   /** Founds or joins the cluster. Idempotent. */
   | { readonly type: 'enter'; readonly part: ClusterPart }
-  /** Stops the part that runs, saves the formation, and runs this part instead. */
+  /** Stops the node's current role, saves the formation, and starts the role `part` instead. */
   | { readonly type: 'run'; readonly part: NodePart; readonly formation: Formation | null }
   /** Deletes the files left by an attempt to enter a cluster. */
   | { readonly type: 'cleanUp' }
@@ -71,7 +77,7 @@ type Activity =
   | { readonly kind: 'entering'; readonly part: ClusterPart; readonly sinceMs: number }
   | { readonly kind: 'changing'; readonly part: NodePart }
   /**
-   * The node's part in the cluster failed to restart. The node keeps its folder and retries later.
+   * The node failed to restart in its cluster role. It keeps its cluster folder and retries later.
    */
   | { readonly kind: 'stopped' };
 
@@ -80,7 +86,7 @@ const NEVER = Number.POSITIVE_INFINITY;
 export class NodeLife {
   /** The node's name at its home. */
   readonly #node: string;
-  /** The part that is running, or that ran before the current change. */
+  /** The role that the node is running, or that it ran before the current change. */
   #present: NodePart = { kind: 'free' };
   #activity: Activity = { kind: 'running' };
   /** The last formation received, or null if the node belongs to no cluster. */
@@ -152,7 +158,8 @@ export class NodeLife {
 
   #formationReceived(formation: Formation, nowMs: number): void {
     if (formation.number === this.#failedNumber) return;
-    // formation/highest-number-wins
+    // Ignore an outdated formation unless it must have come from the home
+    // (formation/highest-number-wins).
     if (!this.#hearsOnlyHome && !isNewer(formation, this.#wanted)) return;
     this.#wanted = formation;
     this.#follow(nowMs);
@@ -169,7 +176,7 @@ export class NodeLife {
   }
 
   /**
-   * Starts switching to the desired part if it differs from the current one. A switch in progress
+   * Starts switching to the desired role if it differs from the current one. A switch in progress
    * finishes first.
    */
   #follow(nowMs: number): void {
@@ -202,7 +209,10 @@ export class NodeLife {
     this.#effects.push({ type: 'run', part, formation });
   }
 
-  /** The other members may have changed since. */
+  /**
+   * Whether the node is already entering this cluster in this role. Changes to the other members
+   * are ignored.
+   */
   #isEntering(part: ClusterPart): boolean {
     if (this.#activity.kind !== 'entering') return false;
     const present = this.#activity.part;
@@ -233,7 +243,10 @@ export class NodeLife {
     this.#follow(nowMs);
   }
 
-  /** A member keeps what it has stored of its cluster. Others go back home. */
+  /**
+   * Handles a failure to start the new role. A node that is already a member keeps its cluster data
+   * and retries later, and any other node returns home.
+   */
   #startFailed(reason: string, nowMs: number): void {
     if (this.#activity.kind !== 'changing' || this.#activity.part.kind === 'free') return;
     const { part } = this.#activity;
@@ -247,7 +260,10 @@ export class NodeLife {
     } else this.#run({ kind: 'free' });
   }
 
-  /** The node continues in its previous role until it receives another formation. */
+  /**
+   * Reports to the home, once per formation, that the node cannot take its role. The node continues
+   * in its previous role until it receives another formation.
+   */
   #reportProblem(reason: string): void {
     const { number = this.#failedNumber } = this.#wanted ?? {};
     if (number === this.#failedNumber) return;
@@ -269,8 +285,8 @@ export class NodeLife {
   }
 
   /**
-   * The cluster may have been dissolved while the node was cut off from it, or while the cluster
-   * was cut off from its home.
+   * Handles the home's response to a query. The cluster may have been dissolved while the node was
+   * cut off from it, or while the cluster was cut off from its home.
    */
   #homeAnswered(formation: Formation | null | undefined, nowMs: number): void {
     const present = this.#present;
@@ -301,7 +317,7 @@ export class NodeLife {
   }
 }
 
-/** Whether a worker has to look for the orchestrator of its cluster elsewhere. */
+/** Whether the address at which a worker reaches its cluster's orchestrator has changed. */
 function hasOtherAddress(present: NodePart, next: NodePart): boolean {
   return (
     present.kind === 'worker' &&

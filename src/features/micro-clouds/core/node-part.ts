@@ -23,8 +23,8 @@ export type NodePart =
 export type ClusterPart = Exclude<NodePart, { kind: 'free' }>;
 
 /**
- * `node` is the node's name at home. The other members stay free until the founder has reported an
- * address.
+ * Returns the role that the formation gives to `node`, which is the node's name at home. Members
+ * other than the founder stay free until the founder has reported an address.
  */
 export function partOf(formation: Formation | null, node: string): NodePart {
   const member = formation && memberNamed(formation, node);
@@ -35,7 +35,7 @@ export function partOf(formation: Formation | null, node: string): NodePart {
   return { kind: member.isVoter ? 'voter' : 'worker', formation, member, meetingPoint };
 }
 
-/** Whether the node keeps its name and its identity in a cluster, or stays free. */
+/** Whether both roles are the same member of the same cluster, or both are free. */
 export function isSameMember(one: NodePart, other: NodePart): boolean {
   if (one.kind === 'free' || other.kind === 'free') return one.kind === other.kind;
   return (

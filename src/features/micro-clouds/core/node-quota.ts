@@ -55,7 +55,8 @@ export function countNodes(
     }, 0);
   let nodes = 0;
   for (const [name, spec] of specsOf<TopologySpec>('Topology')) {
-    // A change that fails or is reverted returns to the previous topology.
+    // Count the previous spec if it needs more nodes, because a failed or reverted change returns
+    // to it.
     const operation = formations.operationOf(name);
     const before =
       operation && isOpen(operation) ? operation.before : formations.goals.get(name)?.beforeCanary;

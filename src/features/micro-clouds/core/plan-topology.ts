@@ -21,7 +21,7 @@ import type { PlannedMember } from './voters.ts';
 
 /** What a cluster of a topology should be. */
 export interface PlannedCluster {
-  /** Its name as a child of the home. */
+  /** The cluster's name as a child of the home orchestrator. */
   readonly name: string;
   readonly region: string;
   readonly cluster: string;
@@ -57,11 +57,11 @@ export interface TopologyToPlan {
   readonly present: readonly ExistingCluster[];
   /** The names of the clusters of other topologies. */
   readonly takenNames?: readonly string[];
-  /** Replaces the `count` of clusters. */
+  /** Returns a selection that overrides the `count` declared for a cluster. */
   readonly selectionOf?: (cluster: PlacedCluster) => Selection | null;
   /** Nodes that selectors skip because they have been unreachable for too long. */
   readonly lost?: ReadonlySet<string>;
-  /** Nodes that hold a volume. A cluster that shrinks keeps them before all others. */
+  /** Nodes that hold a volume. A shrinking cluster releases them last. */
   readonly holders?: ReadonlySet<string>;
   /**
    * Whether the clusters are formed alongside the current ones, which keep their nodes, instead of
@@ -80,8 +80,8 @@ type ClusterToPlan = PlacedCluster & {
 const NAME_LENGTH = 63;
 
 /**
- * `milan-north-m1`, or `shop-milan-north-m1` in the namespace `shop`. A name that is too long is
- * cut, and ends with a hash.
+ * Builds a cluster's name, such as `milan-north-m1`, or `shop-milan-north-m1` in the namespace
+ * `shop`. A name that is too long is truncated and gets a hash suffix.
  */
 function clusterName(topology: string, region: string, cluster: string): string {
   const name = `${idPrefixOf(topology).replace('_', '-')}-${region}-${cluster}`;
@@ -122,7 +122,8 @@ function clustersToPlan(
   const names = new Set([...takenNames, ...present.map((one) => one.name)]);
   return placed.map((one, at) => {
     const { cluster, region } = one;
-    // A cluster that moves to another region keeps running.
+    // Fall back to matching by cluster name alone, so that a cluster that moves to another region
+    // keeps running.
     const before = staying[at] ?? takeFirst(unmatched, (other) => other.cluster === cluster);
     const selector = parseSelector(one.spec.select ?? '');
     if (!selector.ok) problems.push(`${region}/${cluster}: ${selector.error}`);
@@ -155,8 +156,8 @@ function takeFirst(
 }
 
 /**
- * The default name may already be in use by a canary, a moved cluster or another topology:
- * `eu-milan.shop` and `milan.shop-eu` both begin with `shop-eu-milan`.
+ * Chooses an unused name for a new cluster. The default name may be taken by a canary, a moved
+ * cluster or another topology: `eu-milan.shop` and `milan.shop-eu` both begin with `shop-eu-milan`.
  */
 function newName(
   taken: ReadonlySet<string>,
@@ -203,7 +204,10 @@ class TopologyPlanner {
     return kept;
   }
 
-  /** `selected`: how many of the members count as selected already. */
+  /**
+   * Selects the nodes that the cluster still needs to reach its `count`. `selected` is how many of
+   * `members` already count towards it.
+   */
   select(
     { cluster, preferred, region, selector, spec }: ClusterToPlan,
     members: readonly PoolMember[],
@@ -226,7 +230,7 @@ class TopologyPlanner {
     return nodes;
   }
 
-  /** Returns null if the node is available. */
+  /** Returns why the node is unavailable, or null if it is available. */
   #problemOf({ cluster, isConnected, topology }: PoolMember): string | null {
     const isOwn = topology === this.#topology.name && !this.#topology.areCanaries;
     if (cluster !== null) return isOwn ? null : `belongs to ${cluster}`;
@@ -238,7 +242,8 @@ class TopologyPlanner {
       !this.#taken.has(node.name) &&
       !this.#topology.lost?.has(node.name) &&
       this.#problemOf(node) === null &&
-      // A node that works in a cluster was selected by its labels before.
+      // Assume that a node with unknown labels matches. It is working in a cluster, so its labels
+      // matched when it was selected.
       (node.labels === null || matches(selector, node.labels))
     );
   }
@@ -286,7 +291,10 @@ function planCluster(
   };
 }
 
-/** A selected node can have the name that the spec gives to another one. */
+/**
+ * Returns an error for each duplicate member name. A selected node may have the same name that the
+ * spec assigns to another node.
+ */
 function findRepeatedNames({ cluster, members, region }: PlannedCluster): readonly string[] {
   const nodes = new Map<string, string>();
   return members.flatMap(({ name, node }) => {

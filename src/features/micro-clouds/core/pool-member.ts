@@ -7,8 +7,8 @@ import type { Position } from '../../../core/model/spec/service.ts';
 export interface PoolMember {
   readonly name: string;
   /**
-   * Includes built-in labels such as `memory`. Null if the orchestrator has restarted since the
-   * node left for its cluster.
+   * The node's labels, including built-in ones such as `memory`. Null if the orchestrator has
+   * restarted since the node left for its cluster.
    */
   readonly labels: Readonly<Record<string, string>> | null;
   readonly position: Position | undefined;

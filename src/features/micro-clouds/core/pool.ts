@@ -1,4 +1,4 @@
-/** Searches the pool: the free nodes of an orchestrator, of which clusters are formed. */
+/** Searches the pool, which is the set of free nodes from which an orchestrator forms clusters. */
 
 import { distanceKm } from '../../../core/capacity/geo.ts';
 import type { Labels } from '../../../core/model/labels.ts';
@@ -23,7 +23,7 @@ export interface PoolNode {
 
 export interface PoolQuery {
   readonly selector: Selector;
-  /** The nearest nodes come first. */
+  /** If set, results are sorted by their distance from this position. */
   readonly near?: Position | undefined;
   /**
    * The rule of c12s: a node matches only if it has as many labels as the selector has conditions
@@ -38,7 +38,7 @@ export interface MissedNode {
   readonly lacks: readonly string[];
 }
 
-/** `summary` must be the summary of a single node. */
+/** Builds a pool entry from `summary`, which must describe a single node. */
 export function poolNode(name: string, summary: Summary): PoolNode {
   const labels = labelsOfNode(summary);
   const position = summary.groups[0]?.position;
@@ -74,12 +74,15 @@ export function nearestMiss(nodes: Iterable<PoolNode>, query: PoolQuery): Missed
   return best && { node: best, lacks: lacksOfNode(best, query) };
 }
 
-/** In km. Null if the node has no position. */
+/** Returns the node's distance from `from` in kilometres, or null if the node has no position. */
 export function distanceTo({ position }: PoolNode, from: Position): number | null {
   return position ? distanceKm(from, position) : null;
 }
 
-/** Nodes without a position come last. For two of them the result is NaN: neither is nearer. */
+/**
+ * Compares two distances for sorting, with nodes that have no position last. Two such nodes compare
+ * as NaN, which means that neither is nearer.
+ */
 export function compareDistances(a: number | null, b: number | null): number {
   return (a ?? FARTHEST) - (b ?? FARTHEST);
 }

@@ -9,7 +9,10 @@ import type { PoolMember } from './pool-member.ts';
 /** The label with the network of a node, such as `192.168.7.0/24`. */
 export const NETWORK_LABEL = 'network';
 
-/** Private networks of different sites can have the same addresses. */
+/**
+ * The maximum distance at which nodes with the same network label are treated as being in one
+ * network. Different sites can use the same private addresses.
+ */
 const SAME_SITE_KM = 25;
 
 /**
@@ -19,8 +22,8 @@ const SAME_SITE_KM = 25;
 const CENTRES_MAX = 64;
 
 /**
- * Returns `count` of the candidates, or fewer if there are not enough. `members`: nodes that the
- * cluster has already. The same input gives the same result, in any order.
+ * Selects `count` candidates that are near each other and near the cluster's existing `members`, or
+ * fewer if there are not enough. The result does not depend on the order of the input.
  */
 export function selectNear(
   candidates: readonly PoolMember[],
@@ -53,7 +56,10 @@ function spreadOver(nodes: readonly PoolMember[], most: number): readonly PoolMe
   return picked;
 }
 
-/** Returns 0 for nodes in the same network. Nodes without a position count as far apart. */
+/**
+ * Returns the distance between two nodes, or 0 if they are in the same network. Nodes without a
+ * position are treated as far apart.
+ */
 function separationKm(one: PoolMember, other: PoolMember): number {
   if (one.name === other.name) return 0;
   const network = one.labels?.[NETWORK_LABEL];

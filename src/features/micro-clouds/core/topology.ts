@@ -32,7 +32,7 @@ const retentionSchema = quantity(
 
 const clusterSchema = z
   .strictObject({
-    /** Keyed by the node's name in the pool. */
+    /** The explicitly named nodes, keyed by their names in the pool. */
     nodes: z._default(z.record(nameSchema, namedNodeSchema), {}),
     /**
      * A label selector for additional nodes, such as `arch=arm64,memory>=1GB`. The selected nodes
@@ -108,7 +108,7 @@ export const topologySpecSchema = z
   });
 export type TopologySpec = z.output<typeof topologySpecSchema>;
 
-/** A cluster of a topology, with its place in it. */
+/** A cluster's spec, together with its region and its name in the topology. */
 export interface PlacedCluster {
   readonly region: string;
   readonly cluster: string;

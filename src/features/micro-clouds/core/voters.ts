@@ -4,8 +4,9 @@ import type { FormationMember } from './formation.ts';
 export type PlannedMember = Omit<FormationMember, 'isVoter'>;
 
 /**
- * `isPreferred` selects, for example, nodes that already vote. While members are missing, the
- * number of voters stays odd, because a second voter would only add a point of failure.
+ * Marks `wanted` members as voters, starting with those for which `isPreferred` is true, such as
+ * current voters. If there are too few members, the number of voters is kept odd, because an even
+ * number only adds a point of failure.
  */
 export function withVoters(
   members: readonly PlannedMember[],

@@ -26,7 +26,9 @@ import type { ClusterFiles, JoiningPart } from './cluster-folder.ts';
 
 export interface ClusterDirectoryComponents {
   readonly clock: Clock;
-  /** The membership at home, whose key the cluster knows. */
+  /**
+   * The node's membership at its home. The cluster recognises the node by this membership's key.
+   */
   readonly home: Pick<ParentMembership, 'keyPem' | 'parentUrl' | 'request'>;
 }
 
@@ -36,7 +38,7 @@ export class ClusterDirectory implements ClusterFiles<Profile> {
   readonly #components: ClusterDirectoryComponents;
   readonly #homeProfile: Profile;
 
-  /** `directory`: the data directory of the node. */
+  /** `directory` is the node's data directory. */
   constructor(components: ClusterDirectoryComponents, directory: string, homeProfile: Profile) {
     this.directory = join(directory, 'cluster');
     this.store = new FileStore(join(this.directory, 'documents'));

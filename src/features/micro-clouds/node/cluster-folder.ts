@@ -5,7 +5,7 @@
 import { isEqual } from '../../../core/base/equal.ts';
 import type { ClusterPart } from '../core/node-part.ts';
 
-/** The settings that decide what a node is in its cluster. A node's profile has more. */
+/** The subset of a node's profile that determines its role in its cluster. */
 export interface MemberProfile {
   readonly name: string;
   /** The cluster's first formation number. */
@@ -25,7 +25,7 @@ export type JoiningPart = Exclude<ClusterPart, { kind: 'founder' }>;
  * certificates, and return the profile with its `parent` or `group`.
  */
 export interface ClusterFiles<Profile extends MemberProfile> {
-  /** The node's settings at home, with a new uid. */
+  /** Creates a profile for the cluster from the node's settings at home, with a new uid. */
   newProfile(): Profile;
   readProfile(): Promise<Profile | null>;
   writeProfile(profile: Profile): Promise<void>;
@@ -77,7 +77,7 @@ export class ClusterFolder<Profile extends MemberProfile> {
     return { ...this.#homeLabels, ...member.labels };
   }
 
-  /** Deletes all that belongs to the cluster. */
+  /** Deletes all of the node's files for the cluster. */
   async leave(): Promise<void> {
     await this.#files.remove();
   }
@@ -103,8 +103,8 @@ export class ClusterFolder<Profile extends MemberProfile> {
       return this.#files.found(profile, part);
     }
     if (part.kind === 'worker') return this.#files.joinAsWorker(profile, part);
-    // A worker that becomes a voter had the cluster as its parent. The other voters tell it where
-    // the home of the cluster is.
+    // Clear the parent, because a worker that becomes a voter still has the cluster as its parent.
+    // The other voters will tell it the address of the cluster's home.
     const ofVoter = { ...profile, parent: null };
     // A retry after a lost response must use the same id. A worker's profile already has the id,
     // and stays as it is until the node has joined, so that the worker can restart offline.
@@ -114,8 +114,9 @@ export class ClusterFolder<Profile extends MemberProfile> {
 }
 
 /**
- * A node may have stopped before the cluster knew it, and a founder before its home knew the
- * cluster. A worker may become a voter.
+ * Whether the node has finished founding or joining the cluster in this role. A stored profile is
+ * not proof of that, because the node may have stopped halfway, or may be a worker that is becoming
+ * a voter.
  */
 function hasEntered(
   { group, orchestrates, parent }: MemberProfile,

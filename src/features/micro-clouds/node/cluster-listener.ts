@@ -30,7 +30,10 @@ export function observeCluster(uplink: Uplink, cluster: ClusterListener | undefi
   });
 }
 
-/** The uplink of a cluster to the home of its nodes. */
+/**
+ * Wraps a cluster's uplink to its nodes' home, to tell the listener when that link is lost or
+ * restored.
+ */
 export function observeHomeLink(uplink: Uplink, cluster: ClusterListener | undefined): Uplink {
   if (!cluster) return uplink;
   const observed = observeUplink(uplink, {
@@ -50,7 +53,11 @@ export function observeHomeLink(uplink: Uplink, cluster: ClusterListener | undef
   };
 }
 
-/** A parent that does not know the child accepts its connection but never responds. */
+/**
+ * Wraps an uplink to observe desired-state messages and the loss of the link. An open connection is
+ * not reported, because a parent that does not know the child accepts the connection but never
+ * responds.
+ */
 export function observeUplink(
   uplink: Uplink,
   observer: {

@@ -36,7 +36,7 @@ export class FormationHandler {
     this.#init = init;
   }
 
-  /** Returns null if the node belongs to no cluster. Throws `not_a_member`. */
+  /** Returns the node's formation, or null if it belongs to no cluster. Throws `not_a_member`. */
   formationOf(peer: ChildPeer): Formation | null {
     this.#checkNode(peer);
     const { clock, core } = this.#components;
@@ -67,7 +67,9 @@ export class FormationHandler {
     };
   }
 
-  /** Throws `not_a_member`, `conflict`. */
+  /**
+   * Records that the node cannot take its role in a formation. Throws `not_a_member` or `conflict`.
+   */
   reportProblem(peer: ChildPeer, { number, reason }: FormationProblem): Promise<RequestOutcome> {
     this.#checkNode(peer);
     return this.#submit({ type: 'reportFormationProblem', node: peer.name, number, reason });

@@ -22,7 +22,10 @@ export interface MemberGossipComponents {
   readonly logger: Logger;
   /** The private key of this node. */
   readonly keyPem: string;
-  /** Set on orchestrator replicas, which use the verdicts in their decisions. */
+  /**
+   * Receives the gossip verdicts. Set only on orchestrator replicas, which use them in their
+   * decisions.
+   */
   readonly onVerdict?: (verdict: Verdict) => void;
 }
 
@@ -68,7 +71,7 @@ export class MemberGossip {
     await this.#changes.run(() => this.#end());
   }
 
-  /** Null if the port is not known before it opens. */
+  /** This member's gossip address, or null if the port is only assigned when it opens. */
   get #address(): string | null {
     const { port } = parseListen(this.#profile.listen);
     return port === 0 ? null : `${new URL(portUrl(this.#profile, port)).hostname}:${port}`;
@@ -79,7 +82,7 @@ export class MemberGossip {
       .run(() => this.#follow(settings))
       .catch((error: unknown) => {
         if (!(error instanceof CodedError)) throw error;
-        // The orchestrator vouches for this member instead.
+        // The node can continue without gossip, because the orchestrator then vouches for it.
         this.#components.logger.warn({ problem: error.message }, 'not taking part in gossip');
       });
   }

@@ -49,7 +49,7 @@ export interface PoolNodeDriverComponents<Profile, Running extends RunningPart> 
 export class PoolNodeDriver<Profile, Running extends RunningPart> {
   readonly #components: PoolNodeDriverComponents<Profile, Running>;
   readonly #life: NodeLife;
-  /** Serialises changes of the node's part. */
+  /** Serialises changes of the node's role. */
   readonly #changes = new SerialQueue();
   /**
    * Serialises changes to the cluster folder. Joining can take a long time, and stopping does not
@@ -60,7 +60,7 @@ export class PoolNodeDriver<Profile, Running extends RunningPart> {
   #running: Running | null = null;
   #isStopped = false;
 
-  /** `name`: the node's name at its home. */
+  /** `name` is the node's name at its home. */
   constructor(components: PoolNodeDriverComponents<Profile, Running>, name: string) {
     this.#components = components;
     this.#life = new NodeLife(name);
@@ -71,12 +71,12 @@ export class PoolNodeDriver<Profile, Running extends RunningPart> {
     );
   }
 
-  /** Null while the node changes its part. */
+  /** The role that is currently running, or null while the node is switching roles. */
   get running(): Running | null {
     return this.#running;
   }
 
-  /** Runs the part that the node had last. */
+  /** Starts the node in the role that it last had. */
   async start(): Promise<Running> {
     const formation = await this.#components.formationFile.read();
     const [first] = this.#life.step(this.#components.clock.elapsedMs(), {
@@ -175,7 +175,10 @@ export class PoolNodeDriver<Profile, Running extends RunningPart> {
     return this.#running;
   }
 
-  /** Without the report, the home notices the problem later. */
+  /**
+   * Reports to the home that the node cannot join. A failed report is ignored, because the home
+   * notices the problem later anyway.
+   */
   async #reportProblem(problem: {
     readonly number: number;
     readonly reason: string;
@@ -201,8 +204,8 @@ export class PoolNodeDriver<Profile, Running extends RunningPart> {
 }
 
 /**
- * Nodes on one machine have the same default port, so the first node receives the requests for all
- * of them.
+ * Explains why the node could not enter its cluster. `wrong_ca` gets a hint, because nodes on one
+ * machine share the default port, so the first node receives the requests for all of them.
  */
 function whyNotEntered(part: ClusterPart, { code, message }: CodedError): string {
   return code === 'wrong_ca' && part.kind !== 'founder'
@@ -210,7 +213,10 @@ function whyNotEntered(part: ClusterPart, { code, message }: CodedError): string
     : message;
 }
 
-/** The founder may still be starting, and its cluster may not have the newest formation yet. */
+/**
+ * The errors after which joining is retried, because the founder may still be starting or its
+ * cluster may not have the newest formation yet.
+ */
 const TEMPORARY: readonly ErrorCode[] = [
   ...(['unreachable', 'unavailable', 'not_leading', 'no_quorum'] as const),
   ...(['token_unknown', 'wrong_role'] as const),

@@ -45,8 +45,8 @@ function voterNames({ membership }: ReplicatedGroup): readonly string[] {
 }
 
 /**
- * Without `--force`, a topology is not dissolved while one of its clusters runs services of its own
- * users, because only they know what those are for.
+ * Refuses to dissolve a topology without `--force` while one of its clusters runs services that the
+ * cluster's own users have declared, because only they know whether those are still needed.
  */
 function refuseOwnServices(
   request: ClientRequest,

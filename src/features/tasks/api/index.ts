@@ -2,7 +2,7 @@ import type { ApiFeature } from '../../../api/feature.ts';
 import { hasRunOn, type RunReader, readableRuns } from './readable-runs.ts';
 import { runRoutes } from './routes.ts';
 
-/** `runs` reads the runs of all namespaces. */
+/** Creates the API of the tasks feature. `runs` must read the runs of all namespaces. */
 export function createTaskApi(runs: RunReader): ApiFeature {
   return {
     addRoutes: (routes, context) => runRoutes(routes, context, (user) => readableRuns(user, runs)),

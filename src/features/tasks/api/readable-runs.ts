@@ -12,7 +12,10 @@ export interface RunReader {
   runEnds(id: string, signal: AbortSignal): Promise<void>;
 }
 
-/** `run` and `runEnds` throw `forbidden` if the user lacks the permission. */
+/**
+ * Restricts `all` to the runs that the user may read. `run` and `runEnds` throw `forbidden` if the
+ * user lacks the permission.
+ */
 export function readableRuns(user: UserBackend, all: RunReader): RunReader {
   return {
     runs: (selection) =>
@@ -28,7 +31,7 @@ export function readableRuns(user: UserBackend, all: RunReader): RunReader {
   };
 }
 
-/** Whether this attempt of a run, whose output the user may read, has run on this node. */
+/** Whether the attempt ran on this node and belongs to a run whose output the user may read. */
 export function hasRunOn(
   user: UserBackend,
   all: RunReader,

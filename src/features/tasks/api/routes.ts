@@ -1,4 +1,4 @@
-/** Runs of tasks. */
+/** The API routes for task runs. */
 import type * as z from 'zod/mini';
 import type { UserBackend } from '../../../api/access/user-backend.ts';
 import { type Api, callSignal, type RouteContext, submit } from '../../../api/context.ts';
@@ -112,7 +112,10 @@ function writeRoutes(api: Api): void {
   );
 }
 
-/** Thousands of runs can have the same work, which is sent and stored once. */
+/**
+ * Builds the request that submits the runs. Identical specs are sent and stored only once, because
+ * thousands of runs can share one.
+ */
 function submissionOf(
   runs: z.output<typeof submitRunsBodySchema>['runs'],
 ): Extract<ClientRequest, { type: 'submitRuns' }> {
@@ -133,7 +136,7 @@ function submissionOf(
 
 type WrittenRun = z.output<typeof submitRunsBodySchema>['runs'][number];
 
-/** The names in a run are relative to the namespace of its id. */
+/** Resolves the names in a run relative to the namespace of the run's id. */
 function resolveRun(run: WrittenRun, at: number): WrittenRun {
   const namespace = namespaceOfId(run.id);
   const name = fullName(run.name, namespace);

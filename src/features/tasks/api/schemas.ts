@@ -10,7 +10,7 @@ import { checkSelect } from '../../../core/model/selector-schema.ts';
 import { taskLimits } from '../core/limits.ts';
 import { checkProgram, taskSpecSchema } from '../core/task.ts';
 
-/** `backup-7`, or `shop_backup-7` in the namespace `shop`. */
+/** A run id, such as `backup-7`, or `shop_backup-7` in the namespace `shop`. */
 const runIdSchema = z
   .string()
   .check(

@@ -14,8 +14,8 @@ import { artifactKind } from '../../artifacts/core/kind/kind.ts';
 import { newRunId } from './run-options.ts';
 
 /**
- * The relative paths in the command that exist here, and the ones that the user names. As in a
- * shell, the first word is a file only if it has a slash.
+ * Returns the files to send: the relative paths in the command that exist locally, plus those that
+ * the user names explicitly. As in a shell, the first word is a file only if it contains a slash.
  */
 export function filesToSend(
   { cwd }: Pick<Shell, 'cwd'>,

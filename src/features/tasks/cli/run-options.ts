@@ -4,7 +4,10 @@ import { randomInt } from 'node:crypto';
 import { InvalidArgumentError } from 'commander';
 import { trimHyphens } from '../../../core/base/ids.ts';
 
-/** The same task can run many times, so its name is not enough. */
+/**
+ * Generates a run id by adding a random suffix to the task's name, because the same task can run
+ * many times.
+ */
 export function newRunId(name: string): string {
   const suffix = randomInt(36 ** 6)
     .toString(36)
@@ -12,7 +15,7 @@ export function newRunId(name: string): string {
   return `${trimHyphens(name.slice(0, 56))}-${suffix}`;
 }
 
-/** Reads `-e A=1 -e B=2`. */
+/** Parses a repeatable `NAME=VALUE` option, as in `-e A=1 -e B=2`. */
 export function setOption(
   text: string,
   before: Readonly<Record<string, string>> | undefined,

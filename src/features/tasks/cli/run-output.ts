@@ -20,7 +20,7 @@ import { RunClient } from './run-client.ts';
 const SHORT_MS = 500;
 const WAIT_MS = 20_000;
 
-/** Resolves when the run has ended. */
+/** Shows the run's output, and resolves when the run has finished. */
 export async function showRun(client: ApiClient, shell: Shell, id: string): Promise<RunView> {
   const runs = new RunClient(client.transport);
   let run = await runs.get(id, SHORT_MS);
@@ -47,8 +47,8 @@ export async function showRun(client: ApiClient, shell: Shell, id: string): Prom
 }
 
 /**
- * A node only keeps the output of its most recent tasks, but the result contains the tail. Returns
- * whether there was any output.
+ * Streams the output of an attempt, and returns whether there was any. If the node no longer has
+ * the output, it falls back to the tail in the run's result.
  */
 async function showAttempt(
   client: ApiClient,
@@ -59,7 +59,8 @@ async function showAttempt(
   try {
     return await streamPart(client, shell, shown);
   } catch (error) {
-    // A cluster may already have started another attempt.
+    // These errors mean that the attempt is over, for example because a cluster has already started
+    // another one.
     const isOver = error instanceof CodedError && ['not_found', 'unavailable'].includes(error.code);
     if (!isOver) throw error;
     const [part] = (await new RunClient(client.transport).get(id, WAIT_MS)).parts;
@@ -77,7 +78,7 @@ export async function streamPart(
 ): Promise<boolean> {
   const warn = (text: string) => void shell.stderr.write(`warning: ${text}\n`);
   const output = followLogs(client, id, {
-    // While the attempt is running, its cluster knows the node.
+    // Name the node only for a finished attempt, because the cluster knows where a running one is.
     node: state === 'RUNNING' ? undefined : node,
     lost: () => warn('connection lost; retrying'),
     missing: () => warn('some output is missing here because the node deleted it'),
@@ -90,7 +91,7 @@ export async function streamPart(
   return hasOutput;
 }
 
-/** The last lines of each part, with the name of its node. */
+/** Prints the last lines of each part's output, labelled with its node. */
 function showParts(shell: Shell, { parts }: RunView): void {
   const width = Math.max(...parts.map(({ node }) => node.length));
   for (const { node, output, reason, state } of parts) {
@@ -105,7 +106,7 @@ const TIMED_OUT = 124;
 const NOT_STARTED = 127;
 const CANCELLED = 130;
 
-/** Throws unless the run has succeeded. */
+/** Throws an error with a suitable exit code unless the run has succeeded. */
 export function endAs(shell: Shell, { parts }: RunView): void {
   const failed = parts.filter(({ state }) => state !== 'SUCCEEDED');
   const [first] = failed;
@@ -123,7 +124,8 @@ function textOf({ reason }: PartView): string {
 
 function codeOf({ exitCode, state }: PartView): number {
   if (state === 'TIMED_OUT') return TIMED_OUT;
-  // The program succeeded, but the run failed because its output files are missing.
+  // The program succeeded but the run failed, because its output files are missing, so do not exit
+  // with 0.
   if (exitCode === 0) return 1;
   return exitCode ?? (state === 'CANCELLED' ? CANCELLED : NOT_STARTED);
 }

@@ -12,7 +12,10 @@ export type RunProgram =
   | { readonly runtime: 'javascript'; readonly script: string; readonly args: string[] }
   | { readonly runtime: 'wasm'; readonly module: string; readonly args: string[] };
 
-/** A local `.mjs` or `.wasm` file is a module. Anything else is a command on the node. */
+/**
+ * Builds the program for a command line. A local `.mjs` or `.wasm` file runs as a module, and
+ * anything else as a command on the node.
+ */
 export async function programOf(
   { cwd }: Pick<Shell, 'cwd'>,
   guard: UploadGuard,

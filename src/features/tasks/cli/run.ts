@@ -81,8 +81,8 @@ export function register(program: Command, shell: Shell): void {
 }
 
 /**
- * A script is embedded in the spec. A module can be uploaded from any path, and is stored under its
- * base name.
+ * Returns the files to upload with the program. A script needs no upload because it is embedded in
+ * the spec. A module may come from any path, and is stored under its base name.
  */
 function filesOf(
   shell: Shell,
@@ -98,7 +98,10 @@ function filesOf(
   return [{ source: first, path: module }, ...files.filter(({ path }) => path !== module)];
 }
 
-/** `node=shop/n1`, as in `get nodes`, is the node n1 of the cluster shop. */
+/**
+ * Validates a label selector, expanding a node path such as `node=shop/n1` (as `get nodes` shows
+ * it) to `cluster=shop,node=n1`.
+ */
 function labels(written: string): string {
   const text = written.replace(/\bnode=([^,/=]+)\/([^,/]+)/g, 'cluster=$1,node=$2');
   selectorOption(text);
@@ -113,7 +116,9 @@ function parallel(text: string): RunFlags['parallel'] {
   return Number(text);
 }
 
-/** Opens a new connection, because Ctrl-C has aborted the command's own. */
+/**
+ * Cancels the run over a new connection, because Ctrl-C has aborted the command's own connection.
+ */
 async function cancel(shell: Shell, called: Command, id: string): Promise<void> {
   const interrupted = new AbortController().signal;
   await withClient({ ...shell, interrupted }, called, (client) =>

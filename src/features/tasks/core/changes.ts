@@ -12,7 +12,7 @@ export interface OrdersForChild {
 }
 
 export class TaskChanges {
-  /** By child. */
+  /** The orders to send, keyed by child. */
   readonly orders = new Map<string, OrdersForChild>();
   /** Runs whose views have changed. */
   readonly runs = new Set<string>();

@@ -10,7 +10,7 @@ import type { Leases } from './leases.ts';
 import { quotaNamespaceOf } from './task-quotas.ts';
 import { comesBefore, type WaitingPart } from './waiting-parts.ts';
 
-/** Waiting parts of one namespace. */
+/** A line of waiting parts, which all belong to one namespace. */
 export interface PartLine extends HeapItem {
   first: WaitingPart;
 }
@@ -25,7 +25,7 @@ interface NamespaceShare<Line extends PartLine> extends HeapItem {
 export class FairShareQueue<Line extends PartLine> {
   readonly #leases: Leases;
   readonly #byNamespace = new Map<string, NamespaceShare<Line>>();
-  /** The shares that have lines. */
+  /** The namespaces that have waiting lines, in the order in which they are served. */
   readonly #turns = new Heap<NamespaceShare<Line>>([], (a, b) =>
     a.leased === b.leased ? a.nextRun < b.nextRun : a.leased < b.leased,
   );
@@ -64,7 +64,10 @@ export class FairShareQueue<Line extends PartLine> {
     this.#turns.push(share);
   }
 
-  /** The parent's runs count towards `default`, whose queues they share. */
+  /**
+   * Returns the share of the line's namespace, creating it if necessary. The parent's runs count
+   * towards `default`, whose queues they share.
+   */
   #shareOf({ first }: Line): NamespaceShare<Line> {
     const namespace = quotaNamespaceOf(first.run) ?? DEFAULT_NAMESPACE;
     const known = this.#byNamespace.get(namespace);

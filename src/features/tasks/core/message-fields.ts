@@ -1,4 +1,7 @@
-/** The fields that tasks add to messages, and which results a child sends when (ADR 0029). */
+/**
+ * The fields that tasks add to messages, and the logic that decides when a child sends each result
+ * (ADR 0029).
+ */
 import * as z from 'zod/mini';
 import type { FieldReporter, MessageFeature } from '../../../core/model/messages/feature-fields.ts';
 import { nameSchema } from '../../../core/model/spec/service.ts';
@@ -32,7 +35,10 @@ export const taskFields = {
 };
 
 export interface ReportedTasks {
-  /** Attempts that the parent has leased to the child. An unchanged report is the same object. */
+  /**
+   * The reports on the attempts that the parent has leased to the child. A report keeps its object
+   * identity until it changes.
+   */
   readonly tasks?: ReadonlyMap<string, TaskReport> | undefined;
 }
 

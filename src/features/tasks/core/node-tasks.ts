@@ -38,7 +38,7 @@ export interface FoundTask extends TaskExit {
   readonly note: TaskNote;
 }
 
-/** `exitCode` is null if it is unknown because the node was off. */
+/** How a task exited. `exitCode` is null if it is unknown because the node was off. */
 export interface TaskExit {
   readonly exitCode: number | null;
   readonly reason: string;
@@ -81,7 +81,10 @@ export type NodeTaskEffect =
   /** Removes the task's files and output. */
   | { readonly type: 'removeTask'; readonly id: string; readonly runtime: RuntimeName };
 
-/** A task that cannot start within this time is returned, because it may start sooner elsewhere. */
+/**
+ * A task that cannot start within this time is handed back to the parent, because it may start
+ * sooner elsewhere.
+ */
 const RETURN_AFTER_MS = 2_000;
 /** Capacity that tasks have not used for this long is released to services. */
 const RESERVATION_MS = 1_000;
@@ -111,7 +114,7 @@ export interface NodeTasksInit {
   readonly free: () => ResourceVector;
   /** The node's instances, or null if the node isolates processes. */
   readonly instanceTenants: () => readonly Tenant[] | null;
-  /** How many outputs of ended tasks the node keeps. */
+  /** The number of finished tasks whose output the node keeps. */
   readonly outputsKept: number;
 }
 
@@ -168,8 +171,8 @@ export class NodeTasks {
   }
 
   /**
-   * `id` is an attempt id, or the attempt id of an ancestor, which is a prefix of the local attempt
-   * ids.
+   * Finds the task that has the output for `id`. This may be a local attempt id, or the attempt id
+   * at a higher orchestrator, which is a prefix of the local ids.
    */
   outputOf(id: string): { readonly id: string; readonly runtime: RuntimeName } | undefined {
     const runtime = this.#active.get(id)?.runtime ?? this.#outputs.get(id);
@@ -368,7 +371,10 @@ export class NodeTasks {
     return task;
   }
 
-  /** The parent may have stopped the task in the meantime, in which case it expects no result. */
+  /**
+   * Records a task's result for the parent. Does nothing if the parent has stopped the task in the
+   * meantime and expects no result.
+   */
   #report(id: string, report: Omit<TaskReport, 'id'>): void {
     if (!this.#reports.has(id)) return;
     const { reason } = report;

@@ -1,7 +1,7 @@
 /**
- * The orders in which tasks leave a queue. Each part gets a rank when it is queued, expressed in
- * milliseconds like a timestamp, and lower ranks come first. A waiting part therefore moves up over
- * time and never starves.
+ * The policies that order the tasks in a queue. Each part gets a rank when it is queued, expressed
+ * in milliseconds like a timestamp, and lower ranks come first. A waiting part therefore moves up
+ * over time and never starves.
  */
 export const QUEUE_ORDERS = ['fifo', 'shortest', 'priority'] as const;
 export type QueueOrder = (typeof QUEUE_ORDERS)[number];

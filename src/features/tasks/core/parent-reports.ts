@@ -12,7 +12,7 @@ type Result = NonNullable<TaskReport['places']>[number];
 
 export class ParentReports {
   readonly #queue: TaskQueue;
-  /** By run. The report of an unchanged run is the same object. */
+  /** The reports, keyed by run. A report keeps its object identity until its run changes. */
   readonly reports = new Map<string, TaskReport>();
 
   constructor(queue: TaskQueue) {
@@ -40,7 +40,7 @@ export class ParentReports {
       return first?.end
         ? { ...resultOf(first.end), id, failures: first.failures }
         : { id, outcome: 'returned' };
-    // The nodes have already used up the task's retries.
+    // Report all retries as used up, because the nodes have already retried the task.
     return { ...summaryOfPlaces(parts), id, failures: retries + 1 };
   }
 }
@@ -50,7 +50,7 @@ export function resultsOfPlaces(parts: readonly PartRecord[]): Result[] {
   return parts.flatMap(({ end }) => {
     if (!end) return [];
     const { node = '', places } = end;
-    // The path of a node begins with the names of its clusters.
+    // The first segment of the node's path is the cluster's name.
     const cluster = node.split('/', 1)[0];
     return places
       ? places.map((place) => ({ ...place, node: `${cluster}/${place.node ?? ''}` }))

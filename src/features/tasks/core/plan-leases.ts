@@ -15,7 +15,7 @@ import { PlannedUse, type QuotaLookup } from './task-quotas.ts';
 import type { TaskDemand, WaitingPart } from './waiting-parts.ts';
 
 export interface TaskChild extends LabelledChild {
-  /** Only parts that are bound to this child may run there. */
+  /** Whether the child is cordoned, in which case only parts that are bound to it may run there. */
   readonly isCordoned: boolean;
   readonly protocol: number;
   /**
@@ -27,7 +27,7 @@ export interface TaskChild extends LabelledChild {
 
 /** Once a part has waited this long, smaller parts may no longer overtake it. */
 const RESERVE_AFTER_MS = 60_000;
-/** Bounds the time of one round, in comparisons of a demand with a child. */
+/** The maximum number of demand-to-child comparisons in one round, which bounds its duration. */
 const COMPARISONS_MAX = 100_000;
 
 /** A child's free capacity, minus what this round leases to it. */
@@ -52,8 +52,8 @@ interface Line extends PartLine {
 }
 
 /**
- * `before` holds the earlier steps of the same round, which release the leases of finished
- * attempts.
+ * Plans which waiting parts to lease to which children. `before` holds the earlier steps of the
+ * same round, which release the leases of finished attempts.
  */
 export function planLeases(
   queue: TaskQueue,
@@ -181,7 +181,10 @@ function leaseTo({ attempts }: FreeCapacity, part: WaitingPart): void {
   attempts.push(attemptId(part, part.part.attempt + 1));
 }
 
-/** This part has waited too long: reserve a child for it. */
+/**
+ * Reserves a child for a part that has waited too long, so that smaller parts cannot keep
+ * overtaking it.
+ */
 function reserveChild({ demand }: WaitingPart, rooms: ReadonlyMap<string, FreeCapacity>): void {
   const able = [...rooms.values()].find(
     ({ all, child }) =>

@@ -7,7 +7,7 @@ import { DEFAULT_NAMESPACE, namespaceOf } from '../../../core/base/namespaces.ts
 import type { EndState } from './task.ts';
 import type { TaskReport, TaskWork } from './task-messages.ts';
 
-/** The one result of a part (tasks/one-result). */
+/** The final result of a part, which is recorded only once (tasks/one-result). */
 export interface PartEnd extends Omit<TaskReport, 'id' | 'failures'> {
   readonly state: EndState;
   readonly atMs: number;
@@ -22,7 +22,7 @@ export interface PartRecord {
   isCluster?: true | undefined;
   /** How many nodes of that cluster run the part at the same time. Used for quotas. */
   nodes?: number | undefined;
-  /** The child that leases the newest attempt. */
+  /** The child to which the latest attempt is leased. */
   child?: string | undefined;
   /**
    * Earlier attempts that may still be running, because their children stopped responding. They are
@@ -42,7 +42,10 @@ export interface PartRecord {
   end?: PartEnd | undefined;
 }
 
-/** The place of a part that any node of this orchestrator may run, but no cluster below. */
+/**
+ * The `place` value for a part that may run on any of this orchestrator's own nodes, but not in a
+ * child cluster.
+ */
 export const OWN_NODES = '';
 
 /** The places of a run that has one part per place. */
@@ -50,12 +53,17 @@ export interface RunPlaces {
   readonly places: readonly string[];
   /** The entries of `places` that run their part on several nodes. */
   readonly clusters?: readonly string[];
-  /** See `PartRecord.nodes`. By cluster, and only in a namespace with a quota. */
+  /**
+   * How many nodes of each cluster run the part (see `PartRecord.nodes`). Set only in a namespace
+   * with a quota.
+   */
   readonly nodes?: Readonly<Record<string, number>> | undefined;
 }
 
 export interface TaskRun {
-  /** Chosen by the client. In a cluster, it can also be the id of a parent's attempt. */
+  /**
+   * The run's id, chosen by the client. In a cluster, it can also be the id of a parent's attempt.
+   */
   readonly id: string;
   /** A sequence number, so that earlier runs come first. */
   readonly number: number;
@@ -70,28 +78,30 @@ export interface TaskRun {
   /** The number of the run's work record. */
   readonly work: number;
   readonly createdAtMs: number;
-  /** For a run with one part per place, empty until the places are known. */
+  /**
+   * The run's parts. For a run with one part per place, this is empty until the places are known.
+   */
   readonly parts: PartRecord[];
   /** How many parts have not ended. */
   open: number;
   endedAtMs?: number | undefined;
 }
 
-/** One part, by its run and its position there. */
+/** Identifies a part by its run and its index in that run. */
 export interface PartOfRun {
   readonly run: TaskRun;
   readonly index: number;
   readonly part: PartRecord;
 }
 
-/** `ID.PART.ATTEMPT` */
+/** Returns the id of an attempt, in the form `ID.PART.ATTEMPT`. */
 export function attemptId({ index, part, run }: PartOfRun, attempt = part.attempt): string {
   return `${run.id}.${index}.${attempt}`;
 }
 
 const ATTEMPT = /^(.+)\.(\d+)\.(\d+)$/;
 
-/** Returns null if the string is not a valid attempt id. */
+/** Parses an attempt id, or returns null if it is invalid. */
 export function parseAttemptId(
   id: string,
 ): { readonly runId: string; readonly index: number; readonly attempt: number } | null {
@@ -100,7 +110,8 @@ export function parseAttemptId(
 }
 
 /**
- * A run leased by the parent does not wait in a queue of this cluster's namespace of the same name.
+ * Returns the queue in which the run waits. Outside the default namespace, the parent's runs get a
+ * separate queue, so that they do not share one with a local namespace of the same name.
  */
 export function queueOf({ isOfParent }: TaskRun, { rules: { queue } }: TaskWork): string {
   return isOfParent && namespaceOf(queue) !== DEFAULT_NAMESPACE ? `${queue}.1` : queue;

@@ -1,4 +1,4 @@
-/** Keeps the results of tasks within the limits of messages and of entries of the log. */
+/** Keeps task results within the size limits of messages and log entries. */
 import { taskLimits } from './limits.ts';
 import type { TaskReport } from './task-messages.ts';
 
@@ -11,7 +11,7 @@ function lengthOf({ output = '', reason = '' }: Result): number {
   return FIELDS_LENGTH + output.length + reason.length;
 }
 
-/** The first results that fit into one message, at least one. */
+/** Returns as many of the leading results as fit into one message, and always at least one. */
 export function firstThatFit<T>(results: Iterable<T>, reportOf: (result: T) => TaskReport): T[] {
   const first: T[] = [];
   let length = 0;

@@ -1,4 +1,4 @@
-/** What the API shows of runs. Nothing here changes anything. */
+/** Builds the read-only views of task runs that the API returns. */
 
 import { resultsOfPlaces } from './parent-reports.ts';
 import { attemptId, type PartRecord, type TaskRun } from './records.ts';
@@ -7,7 +7,7 @@ import type { TaskState } from './task.ts';
 import type { TaskReport } from './task-messages.ts';
 import type { TaskQueue } from './task-queue.ts';
 
-/** The state of a run is the first of these that one of its parts has. */
+/** A run takes the first state in this list that any of its parts is in. */
 const WORST_FIRST: readonly TaskState[] = [
   'RUNNING',
   'QUEUED',
@@ -56,7 +56,7 @@ function stateOfPart({ child, end }: PartRecord): TaskState {
   return end?.state ?? (child === undefined ? 'QUEUED' : 'RUNNING');
 }
 
-/** The views of a part that a cluster has run on several nodes. */
+/** Returns one view per node for a part that a cluster has run on several nodes. */
 function placeViews(part: PartRecord, id: string): PartView[] {
   return resultsOfPlaces([part]).map(
     ({ exitCode = null, node = '', outcome, output = '', ranMs = null, reason = '' }) => ({
@@ -101,8 +101,8 @@ export interface TaskOutput {
 }
 
 /**
- * `id` identifies a run or an attempt. In a cluster, an attempt of the parent is a run. Returns
- * null if there is no such run.
+ * Locates the output of a run or an attempt, or returns null if there is no such run. `id` can be
+ * either, because a cluster stores each attempt from its parent as a run.
  */
 export function taskToRead(queue: TaskQueue, id: string): TaskOutput | null {
   const run = queue.runs.get(id);
@@ -113,7 +113,10 @@ export function taskToRead(queue: TaskQueue, id: string): TaskOutput | null {
   return outputOn(child ?? end?.node ?? '', attemptId(found, found.attempt));
 }
 
-/** `node` is the path from this orchestrator to the node, or the name of a child. */
+/**
+ * Locates the output of an attempt that ran on `node`, which is a child's name or the path from
+ * this orchestrator to the node.
+ */
 export function outputOn(node: string, attempt: string): TaskOutput {
   const [child = '', ...rest] = node.split('/');
   return { child: child || null, attempt, node: rest.join('/') || undefined };

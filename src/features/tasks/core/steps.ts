@@ -1,6 +1,6 @@
 /**
- * The decisions of a leader about tasks, and how they change the queue. `applyTaskStep` checks
- * again whether each still holds, and skips what does not.
+ * The leader's decisions about tasks, and how they change the queue. `applyTaskStep` rechecks each
+ * decision and skips those that are no longer valid.
  */
 
 import { unreachable } from '../../../core/base/assert.ts';
@@ -14,12 +14,12 @@ import { attemptsOf, type TaskQueue } from './task-queue.ts';
 import { explainQuotaWait, type QuotaLookup } from './task-quotas.ts';
 
 export type TaskStep =
-  /** `attempts`: the ids that the new attempts get. */
+  /** Leases parts to a child. `attempts` lists the ids of the new attempts. */
   | { readonly do: 'lease'; readonly child: string; readonly attempts: readonly string[] }
   | { readonly do: 'record'; readonly child: string; readonly reports: readonly TaskReport[] }
   /** Starts a run that has one part per place. The run fails if there are no places. */
   | ({ readonly do: 'place'; readonly run: string } & RunPlaces)
-  /** The back-off after the failed `attempts` is over. */
+  /** Requeues the parts of these failed `attempts`, because their back-off has expired. */
   | { readonly do: 'resume'; readonly attempts: readonly string[] }
   /** The child has been silent for too long, so its parts are queued again. */
   | { readonly do: 'reclaim'; readonly child: string }
@@ -118,7 +118,10 @@ function place(context: TaskStepContext, run: TaskRun, where: RunPlaces): void {
   if (one) giveUp(context, one, { outcome: 'refused', reason });
 }
 
-/** An attempt of the parent is a run here. */
+/**
+ * Applies the parent's task orders to this cluster's queue. Each attempt that the parent leases
+ * becomes a local run.
+ */
 function applyOrders(
   { atMs, changes, queue }: TaskStepContext,
   { recorded, start, stop, works }: TaskOrders,
@@ -197,7 +200,10 @@ function recordReport(context: TaskStepContext, child: string, report: TaskRepor
   }
 }
 
-/** The output files of a parent's task become objects at the parent. */
+/**
+ * Stores a result's output files as objects, and returns the reason if that fails. Skips runs
+ * leased by the parent, because the parent stores their files.
+ */
 function store(context: TaskStepContext, run: TaskRun, child: string, report: TaskReport) {
   const { atMs, queue, quotas, store: objects } = context;
   return run.isOfParent

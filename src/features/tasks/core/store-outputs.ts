@@ -1,4 +1,7 @@
-/** The output files of tasks become objects of the orchestrator that got the request (ADR 0030). */
+/**
+ * Stores the output files of tasks as objects at the orchestrator that received the request (ADR
+ * 0030).
+ */
 
 import { namespaceOfKey } from '../../../core/base/namespaces.ts';
 import { explainScarcity, NO_USE } from '../../../core/capacity/quota-use.ts';
@@ -9,7 +12,7 @@ import type { ObjectTable } from '../../artifacts/core/object-table.ts';
 import type { TaskReport, TaskRules } from './task-messages.ts';
 import type { QuotaLookup } from './task-quotas.ts';
 
-/** All files that a result names. */
+/** Lists all output files in a report, including those of its per-node results. */
 export function filesOf({ outputs = [], places = [] }: TaskReport): FileBlob[] {
   return [...outputs, ...places.flatMap((place) => place.outputs ?? [])];
 }
@@ -21,8 +24,8 @@ export interface OutputsStore {
 }
 
 /**
- * Returns why the files cannot be stored, or null on success. `child` is the child that reported
- * the result.
+ * Stores the output files that `child` reported as objects. Returns null on success, or the reason
+ * why they cannot be stored.
  */
 export function storeOutputs(
   { name, objects }: OutputsStore,

@@ -30,7 +30,9 @@ export const taskRulesSchema = z.strictObject({
     ),
     1,
   ),
-  /** How many parts run at the same time. After a failure, no further part starts. */
+  /**
+   * The maximum number of parts that run concurrently. After a failure, no more parts are started.
+   */
   rolling: z.optional(z.int().check(z.minimum(1), z.maximum(taskLimits.taskParts))),
   /** The name of a `kind: Queue`. If no such queue exists, the order is first in, first out. */
   queue: z._default(fullNameSchema, 'default'),
@@ -87,7 +89,10 @@ export interface TaskWork {
   readonly rules: TaskRules;
 }
 
-/** `ID.PART.ATTEMPT`. In a cluster, the attempt of the parent is a run. */
+/**
+ * An attempt id has the form `ID.PART.ATTEMPT`. A cluster uses the id of its parent's attempt as
+ * the id of the local run.
+ */
 export const attemptIdSchema = z.string().check(z.regex(ID_PATTERN));
 
 const workNumber = z.int().check(z.minimum(1));
@@ -97,11 +102,11 @@ const startSchema = z.strictObject({
   /** The task's display name. */
   name: z.string(),
   work: workNumber,
-  /** Further environment variables. */
+  /** Additional environment variables. */
   env: z.optional(z.record(z.string(), z.string())),
 });
 
-/** From a parent to its child, in `desired`. */
+/** The task orders that a parent sends to its child in the `desired` message. */
 export const taskOrdersSchema = z.strictObject({
   works: z._default(
     z
@@ -137,7 +142,7 @@ export const ATTEMPT_OUTCOMES = [
   'returned',
 ] as const;
 
-/** From a child to its parent, in `hello` and `report`. */
+/** The result of an attempt, which a child sends to its parent in `hello` and `report` messages. */
 const resultSchema = z.strictObject({
   /** Missing while the attempt is waiting or running. */
   outcome: z.optional(z.enum(ATTEMPT_OUTCOMES)),

@@ -49,7 +49,7 @@ interface StoredTasks {
   readonly works: StoredWorks;
   readonly runs: readonly TaskRun[];
   readonly triggers: readonly StoredTrigger[];
-  /** The orders of the queues that are not first in, first out. */
+  /** The ordering policy of each queue that does not use first in, first out. */
   readonly orders: readonly (readonly [string, QueueOrder])[];
 }
 
@@ -75,10 +75,10 @@ export class TaskQueue implements StatePart {
   readonly #ended = new Set<TaskRun>();
   /** Reused, because a new iterator would scan the slots of all previously deleted entries. */
   #oldestEnded = this.#ended.values();
-  /** By declared task. */
+  /** The most recent run of each declared task. */
   readonly #lastRuns = new Map<string, TaskRun>();
 
-  /** How many runs have not ended. */
+  /** The number of unfinished runs. */
   get open(): number {
     return this.runs.size - this.#ended.size;
   }
@@ -95,7 +95,10 @@ export class TaskQueue implements StatePart {
     return demandOf(this.workOf(one.run), one.part).need;
   }
 
-  /** The part of this attempt, which may be an old one. Null if its run does not exist any more. */
+  /**
+   * Looks up the part that an attempt belongs to, even if the attempt is not the latest. Returns
+   * null if the run no longer exists.
+   */
   find(id: string): (PartOfRun & { readonly attempt: number }) | null {
     const parsed = parseAttemptId(id);
     if (!parsed) return null;
@@ -105,7 +108,7 @@ export class TaskQueue implements StatePart {
     return run && part ? { run, part, index, attempt } : null;
   }
 
-  /** Returns null if the last run's result is no longer kept. */
+  /** Returns the task's most recent run, or null if its result is no longer kept. */
   lastRunOf(task: string): TaskRun | null {
     const last = this.#lastRuns.get(task);
     return last && this.runs.get(last.id) === last ? last : null;
@@ -117,7 +120,7 @@ export class TaskQueue implements StatePart {
     );
   }
 
-  /** For a run that no client has requested. */
+  /** Generates an id for a run that starts without a client request. */
   newRunId(task: string): string {
     let number = this.nextRun;
     while (this.runs.has(`${idPrefixOf(task)}-${number}`)) number += 1;
@@ -144,7 +147,7 @@ export class TaskQueue implements StatePart {
     this.runs.set(id, run);
     if (isDeclared) this.#lastRuns.set(name, run);
     changes.runs.add(id);
-    // A run leased by the parent has already been split into parts there.
+    // A run leased by the parent gets a single part, because the parent has already split the work.
     if (typeof parallel === 'number')
       this.#addParts(run, isOfParent ? 1 : parallel, { places: [] });
     else this.unplaced.add(run);
@@ -189,7 +192,7 @@ export class TaskQueue implements StatePart {
     return this.#waitingIn(queue).length;
   }
 
-  /** Parts that are already waiting get new ranks. */
+  /** Sets a queue's ordering policy, and re-ranks the parts that are already waiting. */
   setOrder(queue: string, order: QueueOrder): void {
     if (order === 'fifo') this.#orders.delete(queue);
     else this.#orders.set(queue, order);
@@ -215,7 +218,7 @@ export class TaskQueue implements StatePart {
     changes.runs.add(run.id);
   }
 
-  /** The part waits for another attempt. */
+  /** Puts the part back in the queue for another attempt. */
   queueAgain(one: PartOfRun, changes: TaskChanges): void {
     this.#unqueue(one);
     this.#unlease(one);
@@ -284,7 +287,8 @@ export class TaskQueue implements StatePart {
     this.unplaced.delete(run);
     const hasSucceeded = run.parts.every(({ end }) => end?.state === 'SUCCEEDED');
     if (run.isDeclared && hasSucceeded) changes.succeeded.push(run.name);
-    // Keeps finished runs in the order in which they finished, even across a restart.
+    // Reinsert the run so that the map keeps finished runs in completion order, even across a
+    // restart.
     this.runs.delete(run.id);
     this.runs.set(run.id, run);
     if (run.isOfParent) return;

@@ -1,4 +1,4 @@
-/** Whether the quota of its namespace lets a part of a run begin (ADR 0043). */
+/** Checks whether the namespace's quota allows a part of a run to start (ADR 0043). */
 import { namespaceOfId } from '../../../core/base/namespaces.ts';
 import { addUse, explainScarcity, NO_USE, useOfOne } from '../../../core/capacity/quota-use.ts';
 import type { ResourceVector } from '../../../core/model/messages/summary.ts';
@@ -8,7 +8,10 @@ import type { PartOfRun, TaskRun } from './records.ts';
 /** Returns a namespace's quota and current usage, or null if it has no quota. */
 export type QuotaLookup = (namespace: string) => { quota: Quota; use: QuotaUse } | null;
 
-/** Returns null for a run leased by the parent, which counts against the quota there. */
+/**
+ * Returns the namespace whose quota the run counts against. Returns null for a run leased by the
+ * parent, because the parent enforces its quota.
+ */
 export function quotaNamespaceOf({ id, isOfParent }: TaskRun): string | null {
   return isOfParent ? null : namespaceOfId(id);
 }
@@ -19,8 +22,8 @@ export function useOfPart({ part }: PartOfRun, need: ResourceVector): QuotaUse {
 }
 
 /**
- * Returns null if the part may start. `planned` covers the namespace's parts that start in the same
- * round.
+ * Returns why the part must wait for quota, or null if it may start. `planned` accounts for the
+ * namespace's other parts that start in the same round.
  */
 export function explainQuotaWait(
   quotas: QuotaLookup,
@@ -35,7 +38,7 @@ export function explainQuotaWait(
   return scarcity && `waiting for the quota of ${namespace}, ${scarcity}`;
 }
 
-/** The parts that one round leases. */
+/** Tracks the quota used by the parts that are leased in the current round. */
 export class PlannedUse {
   readonly #quotas: QuotaLookup;
   readonly #byNamespace = new Map<string | null, QuotaUse>();

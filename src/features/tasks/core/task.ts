@@ -25,7 +25,7 @@ export const TASK_STATES = [
   'CANCELLED',
 ] as const;
 export type TaskState = (typeof TASK_STATES)[number];
-/** A run in one of the other states has ended. */
+/** The terminal states of a run. */
 export type EndState = Exclude<TaskState, 'QUEUED' | 'RUNNING'>;
 
 /** These fields only apply to long-running services. */
@@ -60,7 +60,7 @@ export type TaskSpec = z.output<typeof taskSpecSchema>;
 const scheduleSchema = z.strictObject({
   /** When the task starts, as in crontab(5): `0 3 * * *` is every night at three. */
   cron: boundedString(128).check(z.minLength(1)),
-  /** Such as `Europe/Rome`. */
+  /** The schedule's time zone, such as `Europe/Rome`. */
   timeZone: z._default(boundedString(64).check(z.minLength(1)), 'UTC'),
   /** What to do if the previous run has not finished. */
   overlap: z._default(z.enum(['skip', 'queue', 'replace']), 'skip'),
@@ -102,7 +102,7 @@ export type DeclaredTask = z.output<typeof declaredTaskSchema>;
 
 export function workOf(spec: TaskSpec | DeclaredTask): TaskWork {
   const { program, rules } = partsOf(spec);
-  // A stored task may predate a rule for manifests.
+  // Parse leniently, because a stored task may be older than the current validation rules.
   return {
     program: tolerant(serviceSpecSchema).parse(program),
     rules: tolerant(taskRulesSchema).parse(rules),

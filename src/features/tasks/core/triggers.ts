@@ -21,7 +21,10 @@ interface Trigger {
 export class TaskTriggers {
   readonly #byTask = new Map<string, Trigger>();
 
-  /** Events from before the task was declared do not count. */
+  /**
+   * Starts tracking the triggers of a newly declared task. Schedule times and successes from before
+   * `atMs` are ignored.
+   */
   declared(task: string, atMs: number): void {
     this.#byTask.set(task, { handledMs: atMs, succeeded: new Set() });
   }
@@ -48,7 +51,9 @@ export class TaskTriggers {
     if (trigger) trigger.lastRanMs = ranMs;
   }
 
-  /** Returns whether all tasks in `after` have succeeded now. */
+  /**
+   * Records that the task `other` has succeeded, and returns whether all tasks in `after` now have.
+   */
   succeeded(task: string, after: readonly string[], other: string): boolean {
     const trigger = this.#byTask.get(task);
     if (!trigger || !after.includes(other)) return false;

@@ -1,6 +1,7 @@
 /**
- * The parts that wait for a child, best first. Parts with the same namespace and demand are in one
- * heap: if the first of them fits nowhere, or exceeds the quota, so do the others.
+ * The parts that are waiting for a child, in rank order. Parts with the same namespace and demand
+ * share a heap, because if the first one fits nowhere or exceeds the quota, the same is true of the
+ * rest.
  */
 
 import { Heap, type HeapItem } from '../../../core/base/collections/heap.ts';
@@ -13,7 +14,7 @@ import type { PartOfRun, PartRecord } from './records.ts';
 import type { TaskWork } from './task-messages.ts';
 import { quotaNamespaceOf } from './task-quotas.ts';
 
-/** What a part needs from a child. Parts with the same `key` need the same. */
+/** What a part requires of a child. Parts with the same `key` have identical requirements. */
 export interface TaskDemand {
   readonly key: string;
   readonly need: ResourceVector;

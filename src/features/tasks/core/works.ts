@@ -1,4 +1,7 @@
-/** What runs execute. Runs with the same work share one record, also in snapshots and messages. */
+/**
+ * Stores the work (program and rules) that runs execute. Runs with identical work share one record,
+ * including in snapshots and messages.
+ */
 import { must } from '../../../core/base/assert.ts';
 import { readPlainSpec, writeSpec } from '../../../core/model/spec/stored-spec.ts';
 import type { TaskWork } from './task-messages.ts';

@@ -22,7 +22,7 @@ export interface OutputFetcherComponents {
   readonly offers: Pick<BlobOffers, 'accept'>;
   readonly logger: Logger;
   readonly core: { readonly state: Pick<OrchestratorState, 'part'> };
-  /** Where the files go. */
+  /** The store that receives the fetched files. */
   readonly artifacts: {
     copyToMajority(name: string, blobs: readonly BlobReference[]): Promise<RequestRefusal | null>;
   };
@@ -39,8 +39,8 @@ interface OutputFetch {
 
 const RETRY_MS = 2_000;
 /**
- * These errors may clear up, but a task does not wait for that forever. A lost connection is
- * expected to come back.
+ * Errors that may persist, so the fetch is only retried for a limited time. A lost connection is
+ * not listed, because it is expected to recover.
  */
 const LASTING: readonly ErrorCode[] = ['artifact_damaged', 'disk_full', 'internal'];
 const LASTING_MAX_MS = 5 * 60_000;
@@ -57,8 +57,8 @@ export class OutputFetcher {
   }
 
   /**
-   * `record` gets the result once its files are stored or lost. Ignores a report that is being
-   * fetched already.
+   * Fetches a report's output files, and calls `record` with the result once they are all stored or
+   * lost. Does nothing if the report is already being fetched.
    */
   async fetch(
     child: string,
@@ -111,7 +111,10 @@ export class OutputFetcher {
     return null;
   }
 
-  /** Returns null once a majority of the voters has all files that are not lost. */
+  /**
+   * Makes one attempt to store the files. Returns null if a majority of the voters now has every
+   * file that is not lost, and the error otherwise.
+   */
   async #tryToStore({ lost, offers, report }: OutputFetch): Promise<CodedError | null> {
     const { artifacts, logger } = this.#components;
     const stored: BlobReference[] = [];
@@ -132,7 +135,8 @@ export class OutputFetcher {
 }
 
 /**
- * The result without the lost files. Among per-node results, only those that had such a file fail.
+ * Marks the result as failed and removes the lost files from it. Of the per-node results, only
+ * those that lost a file are marked as failed.
  */
 function failedWithout(lost: ReadonlySet<string>, report: TaskReport, why: string): TaskReport {
   const failed = { outcome: 'failed', reason: reportedReason(why), outputs: undefined } as const;

@@ -54,9 +54,11 @@ function refuseSchedule(request: ClientRequest, nowMs: number): RequestRefusal |
 }
 
 function findAttempt(queue: TaskQueue, id: string, node: string | undefined): OutputSource | null {
-  // The id of an attempt contains a dot. So does the id of a copy, for which no task is found.
+  // Attempt ids always contain a dot. Ids of instances in a cluster do too, but the lookup below
+  // finds no task for them.
   if (!id.includes('.')) return null;
-  // A cluster forgets a run when its parent has recorded the result, which contains the node.
+  // A cluster deletes a run once its parent has recorded the result, so use the node from that
+  // result if the caller passes it.
   const task = node === undefined ? taskToRead(queue, id) : outputOn(node, id);
   if (task === null) return null;
   const scope = scopeOfRun(task.attempt.replace(/\.\d+\.\d+$/, ''));

@@ -20,7 +20,7 @@ export class RunEnds {
     });
   }
 
-  /** Resolves at once if there is no such run. */
+  /** Waits until the run has finished. Resolves immediately if there is no such run. */
   wait(id: string, signal: AbortSignal): Promise<void> {
     if (this.#hasEnded(id) || signal.aborted) return Promise.resolve();
     return new Promise((resolve) => {

@@ -46,7 +46,7 @@ import { TaskReporter } from './task-reporter.ts';
 export interface TaskDriverComponents {
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Runtimes whose instances are tasks. This driver opens and closes them. */
+  /** The runtimes dedicated to tasks. This driver opens and closes them. */
   readonly runtimes: readonly Runtime[];
   readonly secrets: SecretOpenerComponents;
   readonly featureHooks: readonly InstanceHook[];
@@ -61,7 +61,10 @@ interface KnownTask {
   readonly spec: Pick<ServiceSpec, 'blobs' | 'sealed'> & Partial<Pick<ServiceSpec, 'objects'>>;
 }
 
-/** The note that a runtime keeps with a task, from which the node restores it after a restart. */
+/**
+ * Encodes the metadata (the "note") that a runtime stores with each task, so that the node can
+ * restore the task after a restart.
+ */
 type StoredNote = TaskNote & KnownTask;
 
 /** A task that succeeded while the node was off, and whose output files are not stored yet. */
@@ -88,7 +91,7 @@ export class TaskDriver {
   readonly #hooks: InstanceHooks;
   readonly #output: OutputReader;
   readonly #retries: Retries;
-  /** Aborts when the task has ended. */
+  /** One controller per active task, which is aborted when the task ends. */
   readonly #active = new Map<string, AbortController>();
   /** Starts in progress, by task. A start can be slow, because it fetches artifacts. */
   readonly #starts = new Map<string, Promise<NodeTaskInput>>();
@@ -116,7 +119,8 @@ export class TaskDriver {
         secrets: createSecretHook(this.#secrets, complete),
         features: components.featureHooks,
       },
-      // A finished task stays in its runtime for its output, but others need its devices now.
+      // Release a task's devices as soon as it stops, so that others can use them. The task itself
+      // stays in its runtime to keep its output.
       { releasedWhenStopped: ['features', 'devices'] },
     );
     components.artifacts.retain(() => this.#outputs());
@@ -145,7 +149,8 @@ export class TaskDriver {
       restored = resolve;
     });
     for (const runtime of this.#runtimes.values()) {
-      // A task may exit before the core knows about it.
+      // Defer exit handling until the restore is complete, because a task may exit before the core
+      // knows about it.
       const exited = (id: string, exit: RuntimeExit): void =>
         this.#handleOutcome(isRestored.then(() => this.#ended(runtime, id, exit)));
       await runtime.open({ exited });
@@ -216,7 +221,7 @@ export class TaskDriver {
     yield* runtime.logs(id, { ...query, ended });
   }
 
-  /** Running tasks are not stopped. */
+  /** Shuts down the driver, and leaves running tasks running. */
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#timer.cancel();
@@ -236,7 +241,10 @@ export class TaskDriver {
     this.#reporter.changed(this.#active.size > 0);
   }
 
-  /** A runtime that does not respond is treated as having no tasks. */
+  /**
+   * Lists the tasks that exist in a runtime. A runtime that does not respond is treated as having
+   * none.
+   */
   async #find(runtime: Runtime, unread: UnreadTask[]): Promise<FoundTask[]> {
     const found: FoundTask[] = [];
     const listed = await runtime.list().catch(() => []);
@@ -263,8 +271,8 @@ export class TaskDriver {
   }
 
   /**
-   * The parent stops tasks whose results it has already recorded, so their files are not read
-   * again.
+   * Stores the output files of tasks that finished while the node was down. Skips tasks that the
+   * parent has stopped in the meantime, which it does if it has already recorded their results.
    */
   async #readFiles(unread: readonly UnreadTask[]): Promise<void> {
     for (const { exit, id, runtime } of unread) {
@@ -393,7 +401,10 @@ export class TaskDriver {
   }
 }
 
-/** Notes store wall-clock time, because the monotonic clock restarts with the process. */
+/**
+ * Serialises a task's note. It stores wall-clock time, because the monotonic clock resets when the
+ * process restarts.
+ */
 function writeNote(clock: Clock, note: TaskNote, { spec }: Assignment): string {
   const { blobs, objects, sealed } = spec;
   const stored: StoredNote = {

@@ -21,8 +21,9 @@ export function createUpgradeApi(router: UpgradeRouter): ApiFeature {
 }
 
 /**
- * Returns the body as a string. The cluster will fetch the package from here, so it gets access to
- * that blob (child-access/read-assigned-only), unless the user may only upgrade inside the cluster.
+ * Reads an upgrade order that is being forwarded to a cluster, and returns the body as a string.
+ * Also lets the cluster download the package from here (child-access/read-assigned-only), unless
+ * the user's permission to upgrade only applies inside the cluster.
  */
 async function readUpgradeOrder(
   router: UpgradeRouter,

@@ -17,7 +17,10 @@ import {
 
 const tags = ['upgrades'];
 
-/** Upgrades (src/features/upgrades/node/upgrade-service.ts). All methods fail with a CodedError. */
+/**
+ * The interface to the upgrade service (src/features/upgrades/node/upgrade-service.ts). All methods
+ * fail with a CodedError.
+ */
 export interface UpgradeRouter {
   /** Sends an order to a node or a replica of this orchestrator. */
   send(node: string, order: UpgradeOrder, sender: Sender | undefined): Promise<UpgradeReport>;
@@ -85,8 +88,8 @@ export function upgradeRoutes(api: Api, context: RouteContext, router: UpgradeRo
 }
 
 /**
- * A learner does not hold the orchestrator's keys, and must not obtain them by supplying its own
- * program.
+ * Throws unless the peer is a voter. A learner does not hold the orchestrator's keys, and must not
+ * be able to obtain them by upgrading a voter to a program of its choice.
  */
 function checkVoter(group: ReplicaGroup, peer: ReplicaPeer): void {
   group.checkMember(peer);

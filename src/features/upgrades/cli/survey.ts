@@ -16,8 +16,9 @@ export async function survey(
   onSkipped: OnSkipped,
 ): Promise<OrchestratorTree> {
   const { clusters, nodes, replicas } = await client.members(path);
-  // The names become parts of routes. With `../`, a cluster could send the requests of an admin to
-  // any route of its parent. The limit for paths ends an endless chain of clusters.
+  // Validate the names, because they become URL path segments: with `../`, a cluster could redirect
+  // an admin's requests to any route of its parent. The path length limit stops an endless chain of
+  // clusters.
   const isValid = [...nodes, ...clusters, ...replicas].every(({ name }) => isName(name));
   if (!isValid || !clusters.every(({ name }) => isClusterPath([...path, name].join('/'))))
     throw new CodedError('unreachable', 'the cluster lists a name that is too long or not valid');
@@ -27,7 +28,8 @@ export async function survey(
   };
   const replicaNames = new Set(replicas.map(({ name }) => name));
   const workers = nodes
-    // A free node that is in use belongs to its formed cluster.
+    // Skip pool nodes that are in use, because they are upgraded as members of their formed
+    // cluster.
     .filter(({ name, state }) => !replicaNames.has(name) && state !== 'used')
     .filter((node) => isOnline(node.name, isConnected(node)));
   const online = replicas.filter(({ connected, name }) => isOnline(name, connected !== false));

@@ -1,4 +1,7 @@
-/** The routes for upgrades (ADR 0035). Paths of clusters begin at the root, not at `--cluster`. */
+/**
+ * A client for the upgrade API (ADR 0035). Cluster paths are relative to the root, not to
+ * `--cluster`.
+ */
 import type * as z from 'zod/mini';
 import { clusterListSchema, nodeListSchema } from '../../../api/schemas.ts';
 import { accept } from '../../../cli/api/accept.ts';

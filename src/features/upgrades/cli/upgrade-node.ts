@@ -1,4 +1,7 @@
-/** Takes one node through its upgrade. `features/upgrades/core/node-upgrade.ts` decides. */
+/**
+ * Drives the upgrade of one node, following the decisions of
+ * `features/upgrades/core/node-upgrade.ts`.
+ */
 import { setTimeout as delay } from 'node:timers/promises';
 import type { ClusterPath } from '../../../cli/context/cluster-path.ts';
 import type { PackageFacts } from '../../../core/base/versions.ts';
@@ -16,7 +19,10 @@ export interface SentPackage extends PackageFacts {
 /** Each poll costs a connection at every level, so the interval grows while nothing changes. */
 const FIRST_PAUSE_MS = 100;
 const LONGEST_PAUSE_MS = 2_000;
-/** A new leader knows nothing of the restart, and replaces instances after ten seconds. */
+/**
+ * How often the restart notice is repeated. A newly elected leader has not seen the notice, and
+ * would replace the node's instances after ten seconds.
+ */
 const RENEWAL_MS = 2_000;
 
 const UNANSWERED: readonly ErrorCode[] = ['unreachable', 'unavailable', 'not_leading', 'no_quorum'];
@@ -65,8 +71,9 @@ function moveAfter(error: unknown, upgrade: NodeUpgrade): UpgradeMove {
 }
 
 /**
- * Resolves after the first restart notice, and repeats the notice until `ended` aborts. A replica's
- * restart is also announced to the parent, because its cluster may go silent there.
+ * Tells the orchestrator to expect the node's restart, and repeats the notice in the background
+ * until `ended` aborts. A replica's restart is also announced to the parent, because the whole
+ * cluster may appear offline to it.
  */
 export async function announceRestart(
   client: Pick<UpgradeClient, 'expectRestart'>,

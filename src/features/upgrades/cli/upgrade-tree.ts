@@ -31,7 +31,7 @@ export class TreeUpgrade {
     this.#package = sent;
   }
 
-  /** Throws `Exit` unless all nodes end up with the new version. */
+  /** Runs the upgrade. Throws `Exit` unless all nodes end up on the new version. */
   async run(maxParallel: number): Promise<void> {
     const tree = await survey(this.#client, this.#top, (path, reason) =>
       this.#ended(path, { type: 'passedOver', reason }),

@@ -1,9 +1,12 @@
-/** What an orchestrator records of an upgrade. */
+/** The events that an orchestrator records during an upgrade. */
 
 import type { EventView } from '../../../core/model/views/views.ts';
 import type { UpgradeOrder, UpgradeReport } from './schema.ts';
 
-/** Null if the order has changed nothing that operators look for later. */
+/**
+ * Returns the event to record for an upgrade order and its report, or null if nothing noteworthy
+ * happened.
+ */
 export function upgradeEventOf(
   node: string,
   { package: { sha256 }, step, version }: UpgradeOrder,

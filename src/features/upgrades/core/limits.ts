@@ -1,7 +1,13 @@
 /** Limits of upgrades (ADR 0035). */
 export const upgradeLimits = {
-  /** Nodes that one upgrade works on at the same time. Protects the streams of orchestrators. */
+  /**
+   * The maximum number of nodes that are upgraded concurrently. Protects orchestrators from too
+   * many open streams.
+   */
   parallelUpgrades: 20,
-  /** Time for the upgrade of one node, with its download. Protects it from a node that stalls. */
+  /**
+   * The time limit for upgrading one node, including the download. Protects the upgrade from a node
+   * that stalls.
+   */
   nodeUpgradeMs: 30 * 60_000,
 } as const;

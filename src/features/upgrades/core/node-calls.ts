@@ -6,7 +6,10 @@ import {
   upgradeReportSchema,
 } from './schema.ts';
 
-/** Gives a worker the next step of its upgrade. The worker responds before it carries it out. */
+/**
+ * Sends a worker the next step of its upgrade. The worker responds first, and then performs the
+ * step.
+ */
 export const ORDER_UPGRADE: NodeCall<UpgradeOrder, UpgradeReport> = {
   method: 'POST',
   path: '/v1/upgrade',

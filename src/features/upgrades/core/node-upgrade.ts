@@ -13,7 +13,7 @@ export type UpgradeOutcome =
   | { readonly type: 'upgraded'; readonly from: string }
   /** The node already had this version. */
   | { readonly type: 'unchanged' }
-  /** Nothing was changed on the node. */
+  /** The node was skipped and left unchanged. */
   | { readonly type: 'passedOver'; readonly reason: string }
   | { readonly type: 'failed'; readonly reason: string };
 
@@ -21,11 +21,15 @@ export type UpgradeMove =
   | { readonly type: 'order'; readonly step: UpgradeOrder['step'] }
   | UpgradeOutcome;
 
-/** The launcher waits for the whole trial, and then the old version has to connect again. */
+/**
+ * How long a node may be unreachable before its upgrade fails. This covers the launcher's full
+ * trial period, plus time for the old version to reconnect.
+ */
 const SILENCE_MS = limits.upgradeTrialMs + 60_000;
 /**
- * Applies before the first order. The previous restart may have caused an election on the route to
- * the node.
+ * A node that has not received an order yet is skipped after being unreachable for this long. The
+ * wait allows for an election that the previous restart may have triggered on the route to the
+ * node.
  */
 const FIRST_SILENCE_MS = 30_000;
 
@@ -33,7 +37,7 @@ const ASK_AGAIN = { type: 'order', step: 'report' } as const;
 
 export class NodeUpgrade {
   readonly #package: PackageFacts;
-  /** The furthest order so far. */
+  /** The most advanced upgrade step that has been ordered so far. */
   #stage: 'none' | 'prepare' | 'restart' = 'none';
   #from = '';
   readonly #startedMs: number;
@@ -66,7 +70,7 @@ export class NodeUpgrade {
     return this.#hasOldVersion(report);
   }
 
-  /** The node, or an orchestrator on the way, cannot be reached. */
+  /** Decides the next move when the node, or an orchestrator on the route to it, is unreachable. */
   unanswered(problem: string, nowMs: number): UpgradeMove {
     if (this.#stage !== 'none') return this.#wait(problem, nowMs);
     const isOffline = nowMs - this.#heardMs >= FIRST_SILENCE_MS;

@@ -37,11 +37,11 @@ export function sequenceNodes(tree: OrchestratorTree): NodeToUpgrade[] {
 export class UpgradeSchedule {
   readonly #waiting: NodeToUpgrade[];
   readonly #running = new Set<NodeToUpgrade>();
-  /** Clusters that have the package, by their paths. */
+  /** The paths of the clusters that already have the package. */
   readonly #supplied = new Set<string>();
   readonly #maxParallel: number;
 
-  /** `nodes`: from `sequenceNodes`. */
+  /** `nodes` must be in the order that `sequenceNodes` returns. */
   constructor(nodes: readonly NodeToUpgrade[], maxParallel: number) {
     this.#waiting = [...nodes];
     this.#maxParallel = maxParallel;
@@ -63,7 +63,10 @@ export class UpgradeSchedule {
     return node ?? null;
   }
 
-  /** `hasFetched`: the node has fetched the package, so the clusters above it have it. */
+  /**
+   * Marks the node's upgrade as finished. If `hasFetched` is set, the node downloaded the package,
+   * so the clusters above it now have it too.
+   */
   ended(node: NodeToUpgrade, hasFetched: boolean): void {
     this.#running.delete(node);
     if (hasFetched) for (const cluster of clustersAbove(node)) this.#supplied.add(cluster);
@@ -73,16 +76,20 @@ export class UpgradeSchedule {
     const running = [...this.#running];
     if (node.isReplica) {
       const unfinished = [...running, ...this.#waiting.slice(0, index)];
-      // upgrade/replicas-restart-last
+      // A replica waits for all nodes below its orchestrator (upgrade/replicas-restart-last).
       if (unfinished.some((other) => isBelow(other, node.cluster))) return false;
     }
     const unsupplied = clustersAbove(node).filter((cluster) => !this.#supplied.has(cluster));
-    // upgrade/first-node-alone
+    // Until a cluster has the package, only one of its nodes is upgraded at a time
+    // (upgrade/first-node-alone).
     return !running.some((other) => clustersAbove(other).some((one) => unsupplied.includes(one)));
   }
 }
 
-/** `eu` and `eu/munich` for a node of `eu/munich`. */
+/**
+ * Lists the paths of the clusters that contain the node. For a node in `eu/munich`, these are `eu`
+ * and `eu/munich`.
+ */
 function clustersAbove({ cluster }: NodeToUpgrade): string[] {
   return cluster.map((_, index) => cluster.slice(0, index + 1).join('/'));
 }

@@ -27,11 +27,11 @@ export const upgradeOrderSchema = z.strictObject({
 export type UpgradeOrder = z.output<typeof upgradeOrderSchema>;
 
 export const upgradeReportSchema = z.strictObject({
-  /** The version that runs. */
+  /** The version that the node is currently running. */
   version: releaseSchema,
-  /** `linux-x64` */
+  /** The node's platform, such as `linux-x64`. */
   platform: boundedString(limits.softwareLength),
-  /** starting: a replica has not yet announced this version to its group. */
+  /** `starting` means that a replica has not yet announced this version to its group. */
   phase: z.enum(['idle', 'preparing', 'prepared', 'restarting', 'starting', 'trial', 'failed']),
   /** How much of the package has arrived, during the `preparing` phase. */
   receivedBytes: z.int(),

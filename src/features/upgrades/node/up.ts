@@ -12,7 +12,8 @@ export const upgradesInProcess: UpFeature<Promise<Upgrader>> = {
     },
   ],
   async createService({ clock, directory, launch, logger, restart, software, untilStarted }) {
-    // A version must not pass its trial before all of its parts have started.
+    // Wait for start-up to finish, because a new version must not pass its trial before all of its
+    // subsystems have started.
     const [{ Upgrader }] = await Promise.all([import('./upgrader.ts'), untilStarted()]);
     return new Upgrader({ clock, logger, restart }, { directory, launch, version: software });
   },

@@ -45,7 +45,8 @@ export class UpgradeService implements UpgradeRouter {
   ): Promise<UpgradeReport> {
     const { driver } = this.#components;
     const { package: file, step, version } = order;
-    // This must happen before the order is sent, because the node may be this process.
+    // Write the audit record before sending the order, because the node that restarts may be this
+    // process.
     if (step === 'restart') {
       const record = { action: 'upgrade', subject: `node/${node}` };
       const details = { version, sha256: file.sha256 };
@@ -58,7 +59,10 @@ export class UpgradeService implements UpgradeRouter {
     return report;
   }
 
-  /** A version has reported back when its announcement has gone through the log of the group. */
+  /**
+   * Carries out an order on this replica. Until the running version's announcement is in the
+   * replicated log, this only reports the phase `starting`.
+   */
   async carryOut(order: UpgradeOrder): Promise<UpgradeReport> {
     const { artifacts, core } = this.#components;
     const { profile, services, software } = this.#init;

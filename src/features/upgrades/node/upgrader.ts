@@ -115,7 +115,7 @@ export class Upgrader {
     );
   }
 
-  /** Resolves with a function that starts the version. */
+  /** Installs the new version, and resolves to a function that starts it. */
   async #install(
     order: UpgradeOrder,
     fetch: FetchBlob,
@@ -132,7 +132,7 @@ export class Upgrader {
         'conflict',
         `the newer version ${launch.installed} is installed on the node`,
       );
-    // A native module: if it cannot be loaded, the upgrade has to fail before the node stops.
+    // Load this native module now, so that a load failure aborts the upgrade before the node stops.
     const { checkReplaceable, replaceProcess } = await import(
       '../../../adapters/versions/replace-process.ts'
     );
@@ -175,7 +175,10 @@ export class Upgrader {
   }
 }
 
-/** The blob store forwards bytes before it has verified them, so they are verified again here. */
+/**
+ * Downloads the package and verifies it. The check is needed because the blob store forwards bytes
+ * before it has verified them.
+ */
 async function download(
   { package: file }: UpgradeOrder,
   fetch: FetchBlob,

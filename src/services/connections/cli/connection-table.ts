@@ -9,7 +9,10 @@ import type { OpenPort } from '../../../core/model/spec/publish.ts';
 import type { InstanceView } from '../../../core/model/views/views.ts';
 
 const WAYS = { node: 'same node', direct: 'direct', relayed: 'orchestrators' } as const;
-/** Each node costs one request over its site's uplink. */
+/**
+ * Limits how many of a site's nodes are queried, because each one costs a request over the site's
+ * uplink.
+ */
 const MAX_SITE_NODES = 100;
 
 export async function connectionTable(
@@ -21,7 +24,8 @@ export async function connectionTable(
   const connections = instances.flatMap((view) => {
     const { id } = view;
     const ofNode = listed.flatMap((list) => (mayRunOn(view, list.node) ? list.connections : []));
-    // A cluster runs its own instance on behalf of the parent's instance.
+    // Also match by prefix, because a cluster runs the parent's instance under an id derived from
+    // it.
     const own = ofNode.filter(({ instance }) => instance === id || instance.startsWith(`${id}.`));
     return own.map((connection) => ({ ...connection, id }));
   });
@@ -54,7 +58,10 @@ export function openPortTable(ports: readonly OpenPort[]): string {
   return formatTable({ head: ['AT', 'ADDRESS', 'HOST'], rows });
 }
 
-/** An instance that stands for a whole site has no node, so any node of that site may run it. */
+/**
+ * Whether the instance may be running on the named node. An instance that represents a whole site
+ * has no node, so any node of that site matches.
+ */
 function mayRunOn({ child, node }: InstanceView, name: string): boolean {
   return node ? name === node : child !== null && name.startsWith(`${child}/`);
 }

@@ -3,7 +3,7 @@
  * and 5.1; RFC 6066, section 3).
  */
 
-/** `name`: null if the client has sent none. */
+/** The result of parsing a ClientHello. `name` is null if the client sent no server name. */
 export type ClientHello =
   | { readonly kind: 'read'; readonly name: string | null }
   | { readonly kind: 'incomplete' }
@@ -16,7 +16,7 @@ const HOST_NAME = 0;
 const RECORD_HEADER = 5;
 const MESSAGE_HEADER = 4;
 const RECORD_MAX = 2 ** 14;
-/** The version and the random value. */
+/** The combined length of the ClientHello's version and random fields. */
 const FIXED_FIELDS = 2 + 32;
 
 class InvalidMessage extends Error {}
@@ -46,13 +46,13 @@ class FieldReader {
     return this.take(bytes).reduce((sum, byte) => sum * 256 + byte, 0);
   }
 
-  /** A field that begins with its length. */
+  /** Reads a length-prefixed field. */
   vector(lengthBytes: number): Uint8Array {
     return this.take(this.number(lengthBytes));
   }
 }
 
-/** `received`: all bytes so far. */
+/** Parses the ClientHello from `received`, which must contain all bytes received so far. */
 export function readClientHello(received: Uint8Array): ClientHello {
   try {
     const message = messageIn(received);

@@ -4,7 +4,10 @@ import { CLOCK_SKEW_MAX_MS } from '../../../core/orchestrator/children/admission
 import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
 import type { ChildState } from '../../../core/orchestrator/state/records.ts';
 
-/** `before` and `now` are the child's previous and current reports. */
+/**
+ * Records an event if the child's summary shows a firewall change since its previous summary,
+ * `before`.
+ */
 export function noticeRestoredFirewall(
   context: Pick<OrchestratorContext, 'addEvent' | 'hasEvent' | 'nowMs'>,
   { record }: ChildState,
@@ -18,14 +21,18 @@ export function noticeRestoredFirewall(
     subject: `${record.kind}/${record.name}`,
     message: `${rules} were missing or changed, and have been restored`,
   };
-  // The time is reported again after a restart of this orchestrator, and when nodes come and go.
+  // The same restore time can be reported again after this orchestrator restarts, or when nodes
+  // join or leave, so check for a duplicate event.
   const mayBeOld = knownMs === undefined || atMs < knownMs;
   if (mayBeOld && context.hasEvent(event, Math.min(atMs, context.nowMs) - CLOCK_SKEW_MAX_MS))
     return;
   context.addEvent({ level: 'warning', ...event });
 }
 
-/** `before` and `now` are the child's previous and current reports. */
+/**
+ * Records an event if the child's summary shows a firewall change since its previous summary,
+ * `before`.
+ */
 export function noticeDockerRules(
   context: Pick<OrchestratorContext, 'addEvent'>,
   { record }: ChildState,

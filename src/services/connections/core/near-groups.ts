@@ -1,4 +1,4 @@
-/** Finds places for services that start together because `near` links them. */
+/** Places groups of services that must start together because they are linked by `near`. */
 import { must } from '../../../core/base/assert.ts';
 import { ok, type Result, refused } from '../../../core/base/result.ts';
 import type { RefusalView } from '../../../core/model/views/views.ts';
@@ -17,11 +17,11 @@ import { type NearUse, type NearUses, nameOf } from './near-uses.ts';
 export interface StartingService extends GroupMember {
   /** The number of the service's instances. */
   readonly count: number;
-  /** The used services that start together with this one. */
+  /** The services that this one uses and that start together with it. */
   readonly uses: readonly NearUse[];
 }
 
-/** By service: the child of each of its instances, or why they have to wait. */
+/** The child chosen for each instance, keyed by service, or the reasons why the group must wait. */
 export type GroupPlaces = Result<
   ReadonlyMap<string, string[]>,
   ReadonlyMap<string, readonly RefusalView[]>
@@ -52,7 +52,10 @@ export function findGroupPlaces(
   return ok(children);
 }
 
-/** The whole group has to wait, because one of its services has no place. */
+/**
+ * Builds the refusal for a whole group, which must wait because the service `lacking` cannot be
+ * placed.
+ */
 export function refuseGroup(
   group: Iterable<string>,
   lacking: string,
@@ -100,8 +103,8 @@ function bundlesOf(group: ReadonlyMap<string, StartingService>): readonly Bundle
 }
 
 /**
- * Each node gets one instance of each service. Additional instances of the used services may be
- * placed alone.
+ * Splits the instances into bundles that each go on one node, with one instance of every service.
+ * Extra instances of a used service may get a bundle of their own.
  */
 function bundlesOnNodes(services: readonly StartingService[]): readonly Bundle[] {
   const nodes = Math.min(...services.map(({ count }) => count));
@@ -115,7 +118,7 @@ function bundlesOnNodes(services: readonly StartingService[]): readonly Bundle[]
   return bundles;
 }
 
-/** Puts both names into the same group. */
+/** Merges the groups that contain `one` and `other`. */
 export function joinGroups(groups: Map<string, Set<string>>, one: string, other: string): void {
   const group = groups.get(one) ?? new Set([one]);
   for (const name of groups.get(other) ?? [other]) group.add(name);

@@ -41,7 +41,8 @@ export interface NearPlace {
   /** The children on which the instance would be too far from the services that use it. */
   readonly distantFromUsers?: DistantChildren | undefined;
   /**
-   * Whether the instance waits for capacity near its users, because its predecessor can free some.
+   * Whether the instance should wait for capacity near the services that use it, because its
+   * predecessor may free some.
    */
   readonly waitsForCapacity?: boolean | undefined;
 }
@@ -61,7 +62,10 @@ export interface NearRequest {
  */
 const CAPACITY_WAIT_MS = 30_000;
 
-/** The refusal for those instances of a large group that exceed its limit. */
+/**
+ * The refusal given to instances that are deferred to the next round because their group is too
+ * large.
+ */
 const IN_NEXT_ROUND: RefusalView = {
   child: 'it',
   kind: 'near',
@@ -77,11 +81,14 @@ export class NearPlaces {
   readonly #uses: NearUses;
   /** The keys of services that declare `near`. If there are none, placement has no extra cost. */
   readonly #users = new Set<string>();
-  /** The services that are used with `near`. Like the groups, null until this round needs them. */
+  /** The services that others use with `near`. Computed lazily in each round, like `#groups`. */
   #used: ReadonlySet<string> | null = null;
-  /** Services that start together, by each of their names. */
+  /** Maps each service to the group of services that start together with it. */
   #groups: ReadonlyMap<string, ReadonlySet<string>> | null = null;
-  /** This round's places that have not been given to an instance yet. */
+  /**
+   * The placements computed for each group in this round that have not been handed to an instance
+   * yet.
+   */
   readonly #places = new Map<ReadonlySet<string>, GroupPlaces>();
   #nowMs = 0;
 
@@ -110,7 +117,7 @@ export class NearPlaces {
     this.#places.clear();
   }
 
-  /** Adds the services that start together with one of these. */
+  /** Extends `keys` with every service that must start together with one already in the set. */
   addPartners(keys: Set<string>): void {
     if (this.#users.size === 0) return;
     for (const group of new Set(this.#startingGroups().values())) {
@@ -141,7 +148,7 @@ export class NearPlaces {
     return child === undefined ? refused([IN_NEXT_ROUND]) : ok({ ...ANYWHERE, child });
   }
 
-  /** Whether an instance of the service may run there. */
+  /** Whether the candidate satisfies the service's `near` constraints. */
   isNear(key: string, candidate: Candidate): boolean {
     const service = this.#users.has(key) && this.#state.services.get(key);
     if (!service) return true;
@@ -154,7 +161,7 @@ export class NearPlaces {
     return this.#users.has(service.key) || this.#usedServices().has(nameWithOwner(service));
   }
 
-  /** An instance that takes the place of another one stays near its users. */
+  /** Computes the constraints that keep a replacement instance near the services that use it. */
   #nearUsers(
     spec: ServiceSpec,
     service: ServiceRecord,

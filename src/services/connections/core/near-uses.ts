@@ -10,13 +10,13 @@ import { nameWithOwner } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import type { Candidate } from '../../../core/placement/requirement.ts';
 
-/** A service that another one uses with `near`. `service`: see `nameWithOwner`. */
+/** A `near` dependency on another service. `service` has the format of `nameWithOwner`. */
 export interface NearUse {
   readonly service: string;
   readonly near: Nearness;
 }
 
-/** Without the owner, for messages. `service`: see `nameWithOwner`. */
+/** Strips the owner prefix from a `nameWithOwner` name, for use in messages. */
 export function nameOf(service: string): string {
   return service.slice(service.indexOf('/') + 1);
 }
@@ -33,7 +33,10 @@ export class NearUses {
     this.#observed = observed;
   }
 
-  /** What the current version of the service uses with `near`. An instance is near itself. */
+  /**
+   * Lists the `near` dependencies of the service's current version. A dependency on itself is
+   * omitted, because it is always satisfied.
+   */
   of({ generation, owner, service: name, specs }: ServiceRecord): readonly NearUse[] {
     return (specs.get(generation)?.uses ?? []).flatMap(({ near, service }) => {
       if (near === undefined || service === name) return [];
@@ -64,14 +67,17 @@ export class NearUses {
     return ok(distant);
   }
 
-  /** A cluster decides for itself what is near enough within it. */
+  /**
+   * Whether two children are close enough to satisfy `near`. A child is always near itself, because
+   * a cluster enforces `near` among its own nodes.
+   */
   isNear(child: string, other: string, near: Nearness): boolean {
     if (child === other) return true;
     if (near === 'node' || !this.#isNode(child) || !this.#isNode(other)) return false;
     return near === 'cluster' || this.#roundTripMs(child) + this.#roundTripMs(other) <= near;
   }
 
-  /** Where instances of the service run and may stay. */
+  /** Returns the children that run an instance of the service that is allowed to stay there. */
   childrenWith(
     service: string,
     doesCount: (instance: InstanceRecord) => boolean = () => true,

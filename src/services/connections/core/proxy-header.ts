@@ -20,10 +20,10 @@ export const [PROXY_HEADER_START = 0] = SIGNATURE;
 /** The size of the header's fixed part, whose last two bytes give the length of the rest. */
 export const PROXY_HEADER_FIXED = SIGNATURE.length + 4;
 
-/** `to` is the address to which the user has connected. */
+/** Builds the PROXY protocol header for a connection from `user` to the address `to`. */
 export function proxyHeader(user: SocketAddress, to: SocketAddress): Uint8Array {
   const [source, target] = [user, to].map(({ address }) => addressBytes(address));
-  // With LOCAL, the program uses the address of the connection itself.
+  // Fall back to the LOCAL command, which tells the program to use the connection's own addresses.
   if (!source || source.length !== target?.length)
     return Uint8Array.of(...SIGNATURE, LOCAL, 0, 0, 0);
   const ports = [user, to].flatMap(({ port }) => [port >> 8, port & 0xff]);

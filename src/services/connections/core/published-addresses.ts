@@ -26,8 +26,9 @@ export class PublishedAddresses {
   }
 
   /**
-   * `place` has the format of `at` in `PublishedPort`. The first address belongs to a working
-   * replica. A cluster without a session has no addresses.
+   * Lists the addresses at which ports published at `place` are open. `place` has the format of
+   * `at` in `PublishedPort`. The first address belongs to a working replica. A disconnected cluster
+   * has no addresses.
    */
   at(place: string): readonly string[] {
     const { init, observations, state } = this.#context;
@@ -40,7 +41,10 @@ export class PublishedAddresses {
     return (reported ?? []).flatMap(({ address, at }) => (at === rest.join('/') ? address : []));
   }
 
-  /** Undefined if there are none. Returns the same object until something changes. */
+  /**
+   * The addresses to report to the parent, or undefined if there are none. Returns the same object
+   * until something changes.
+   */
   get forParent(): readonly PublishedAddress[] | undefined {
     const places = new Set(this.#context.state.parentPublished.map(({ at }) => at));
     const fresh = [...places]
@@ -51,7 +55,7 @@ export class PublishedAddresses {
   }
 }
 
-/** `url`: `https://host:7443` or `https://[::1]:7443`. */
+/** Extracts the host from a URL such as `https://host:7443` or `https://[::1]:7443`. */
 function hostOf(url: string): string {
   return (parseUrl(url)?.hostname ?? url).replace(/^\[|\]$/g, '');
 }

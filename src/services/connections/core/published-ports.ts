@@ -26,7 +26,9 @@ export class PublishedPorts {
   readonly #context: OrchestratorContext;
   /** The specs of this orchestrator's own services that publish ports, by key. */
   readonly #declared = new Map<string, ServiceSpec>();
-  /** Includes the parent's ports. Stays the same object until something changes. */
+  /**
+   * All published ports, including the parent's. The array is only replaced when something changes.
+   */
   #all: readonly PublishedPort[] = [];
   #here: readonly PublishedPort[] = [];
   #ofParent: readonly PublishedPort[] = [];
@@ -87,14 +89,14 @@ export class PublishedPorts {
   }
 
   /**
-   * Whether users of the service have to stay within their site (connections/stay-in-site).
-   * `service`: as `findFor` or `findHere` returns it. `child`: the cluster that opens the port, or
-   * null for this orchestrator.
+   * Whether users of the service must be served within their own site (connections/stay-in-site).
+   * `service` is a name returned by `findFor` or `findHere`. `child` is the cluster that opens the
+   * port, or null for this orchestrator.
    */
   staysInSite(service: string, child: string | null): boolean {
     if (child === null) return this.here.some((one) => one.service === service && one.staysInSite);
-    // If only some of a region's ports may leave their site, the region itself distinguishes
-    // between them.
+    // Only restrict the cluster if all of its ports for the service must stay in their site. If
+    // just some must, the cluster enforces that itself.
     return this.portsOf(child).every((one) => one.service !== ABOVE + service || one.staysInSite);
   }
 
@@ -159,7 +161,10 @@ export class PublishedPorts {
     return this.#closedForParent;
   }
 
-  /** Why users cannot reach a local service everywhere. Empty if they can. */
+  /**
+   * Explains why some of a local service's published ports are unreachable. Empty if there is no
+   * problem.
+   */
   problemOf(service: string): string {
     const { children, name } = this.#context.state;
     for (const place of this.#declared.get(service)?.publish.flatMap(({ at }) => at) ?? []) {
@@ -171,7 +176,7 @@ export class PublishedPorts {
     return closed ? this.#describe(closed) : this.#findPortWithoutInstance(service);
   }
 
-  /** Called after each input. */
+  /** Sends the current port list to each child that may need an update. Called after each input. */
   sendDue(): void {
     this.#refresh();
     for (const name of this.#due) {
@@ -181,7 +186,7 @@ export class PublishedPorts {
     this.#due.clear();
   }
 
-  /** Called when the child has been removed. */
+  /** Tells a removed child to close its published ports, and discards the state kept for it. */
   withdraw(name: string, link: ObservedChild): void {
     if (link.session !== null && this.#sent.get(name)?.ports.length)
       this.#sendPorts(name, link, link.session, []);
@@ -241,7 +246,10 @@ export class PublishedPorts {
     this.#context.emit({ type: 'sendToChild', child, message });
   }
 
-  /** `place` is the cluster that reported the ports, or empty for this replica. */
+  /**
+   * Records the ports that could not be opened at `place`, which is the reporting cluster, or empty
+   * for this replica.
+   */
   #noteClosed(place: string, ports: readonly PortFailure[]): void {
     const before = this.#closed.get(place) ?? [];
     if (isEqual(before, ports)) return;
@@ -295,8 +303,8 @@ export class PublishedPorts {
 }
 
 /**
- * Returns undefined if the service publishes nothing. The ports of a parent's instance are handled
- * by the parent.
+ * Returns the service's spec if it publishes ports, and otherwise undefined. Services assigned by
+ * the parent are excluded, because the parent handles their ports.
  */
 function publishingSpec({ services }: OrchestratorState, key: string): ServiceSpec | undefined {
   const service = services.get(key);
@@ -305,7 +313,10 @@ function publishingSpec({ services }: OrchestratorState, key: string): ServiceSp
   return spec?.publish.length ? spec : undefined;
 }
 
-/** The same ports from the view of a cluster. */
+/**
+ * Selects the ports published at or below `child`, and rewrites them from that cluster's point of
+ * view.
+ */
 function portsBelow(ports: readonly PublishedPort[], child: string): readonly PublishedPort[] {
   return ports.flatMap(({ at, service, ...port }) => {
     const [first, ...rest] = at.split('/');

@@ -30,7 +30,10 @@ export interface WindowSample {
 /** The initial size in HTTP/2 (RFC 9113, section 6.9.2). */
 const SMALLEST_BYTES = 65_535;
 const IDLE_BYTES = 1_024;
-/** Below this, the programs at both ends cause the delay, not the link. */
+/**
+ * The lower bound for round trips. Shorter delays are dominated by the programs at each end rather
+ * than by the link.
+ */
 const SHORTEST_ROUND_TRIP_MS = 20;
 /**
  * The window holds this many round trips' worth of data. The receiver renews it when half is used,
@@ -45,8 +48,8 @@ export const FIRST_WINDOWS: ReceiveWindows = {
 };
 
 export function resizeWindows(windows: ReceiveWindows, sample: WindowSample): ReceiveWindows {
-  // A ping with no concurrent data has found empty queues, so it shows whether the path has become
-  // longer.
+  // A ping sent while no data is flowing meets empty queues, so it can reset the base round trip in
+  // case the route has become slower.
   const isIdle = sample.receivedBytes < IDLE_BYTES;
   const baseRoundTripMs = Math.min(
     isIdle ? Number.POSITIVE_INFINITY : windows.baseRoundTripMs,
@@ -64,7 +67,10 @@ export function resizeWindows(windows: ReceiveWindows, sample: WindowSample): Re
   };
 }
 
-/** Streams get small windows while many readers have stopped. The gap prevents flapping. */
+/**
+ * Shrinks the per-stream window while too much data is unread, and restores it once that drops
+ * below half the limit. The hysteresis prevents flapping.
+ */
 function sizeStreamWindow(presentBytes: number, unreadBytes: number): number {
   if (unreadBytes > limits.tunnelUnreadBytes) return SMALLEST_BYTES;
   return unreadBytes < limits.tunnelUnreadBytes / 2 ? limits.tunnelWindowBytes : presentBytes;

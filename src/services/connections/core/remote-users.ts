@@ -30,7 +30,10 @@ export class RemoteUsers {
     if (connections?.has(connection)) connections.set(connection, 'closed');
   }
 
-  /** Keyed by instance. A closed connection appears in one reading. */
+  /**
+   * Returns the user connections of each instance. A closed connection is reported once more, and
+   * then dropped.
+   */
   read(): ReadonlyMap<string, UserConnections> {
     const readings = new Map<string, UserConnections>();
     for (const [instance, connections] of this.#connections) {
@@ -49,7 +52,7 @@ export class RemoteUsers {
 }
 
 /**
- * Replaces the connections from this node, as measured by the kernel, with the users behind them.
+ * Merges in the remote users, replacing the loopback connections that the kernel measured for them.
  */
 export function withRemoteUsers(
   measured: UserConnections,

@@ -1,8 +1,8 @@
 import type { PortFailure, PublishedPort } from '../../../core/model/spec/publish.ts';
 
 /**
- * Which of these services get the port that all of them publish. Those with different hosts can
- * share it, because the user's TLS connection names the host.
+ * Decides which services get a port that they all publish. Services with different hosts can share
+ * it, because the TLS server name identifies the host.
  */
 export function sharePort(published: readonly PublishedPort[]): {
   readonly open: readonly PublishedPort[];

@@ -43,7 +43,10 @@ export function instancesOfOwnSite(
   return isSite(state) ? instances.filter(({ child }) => isNode(state, child)) : instances;
 }
 
-/** Based on membership, so a node that is offline, cordoned or draining still counts. */
+/**
+ * Whether this orchestrator is a site, meaning that it has nodes of its own. Nodes count even if
+ * they are offline, cordoned or draining.
+ */
 export function isSite({ children }: OrchestratorState): boolean {
   for (const { record } of children.values())
     if (record.kind === 'node' && !record.isFree) return true;

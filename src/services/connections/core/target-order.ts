@@ -11,7 +11,10 @@ export interface TargetRecord {
 
 export const NEW_TARGET: TargetRecord = { delayMs: 0, avoidedUntilMs: 0 };
 
-/** `turn` counts the connections, so that equally good instances are used in rotation. */
+/**
+ * Sorts the targets into the order in which they should be tried. `turn` is a connection counter
+ * that rotates between equally good instances.
+ */
 export function orderTargets(
   targets: readonly ServiceTarget[],
   choose: TargetChoice,

@@ -28,12 +28,12 @@ import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
 import { assignmentOf } from '../../reconcile/core/services.ts';
 import { instancesOfOwnSite, isAtSiteOf, isNode, staysInSite } from './site-scope.ts';
 
-/** Who uses which service. */
+/** A request by an instance or a cluster to use a service. */
 export interface ServiceUse {
   readonly child: string;
   /**
-   * Missing if the instance was declared in the cluster `child`, which has therefore checked the
-   * use.
+   * The connecting instance. Omitted if it was declared in the cluster `child`, which has then
+   * already authorised the use.
    */
   readonly instance?: string | undefined;
   readonly service: string;
@@ -55,8 +55,8 @@ export interface UsedService {
 }
 
 /**
- * Throws `not_found` if the use is not declared (connections/declared-use-only), or the service is
- * not shared (namespaces/owner-shares).
+ * Resolves the service that an instance wants to use. Throws `not_found` if the use is not declared
+ * (connections/declared-use-only) or the service is not shared (namespaces/owner-shares).
  */
 export function findUsedService(context: ViewContext, use: ServiceUse): UsedService {
   const { state } = context;
@@ -70,7 +70,8 @@ export function findUsedService(context: ViewContext, use: ServiceUse): UsedServ
       `the request from ${child} does not name one of its instances`,
     );
   const user = owner ? namespaceOf(owner.service) : DEFAULT_NAMESPACE;
-  // Only `default` reaches across levels. Other namespaces of the same name are unrelated.
+  // Only the `default` namespace spans levels of the tree. Any other namespace is unrelated to one
+  // with the same name at another level.
   const crossesLevels = user === DEFAULT_NAMESPACE && namespaceOf(service) === DEFAULT_NAMESPACE;
   const used = state.services.get(service);
   // The same error as for a service that does not exist, so that a site learns nothing about other
@@ -87,14 +88,18 @@ export function findUsedService(context: ViewContext, use: ServiceUse): UsedServ
   return findAbove(context, { ...use, scope }, undefined);
 }
 
-/** A site resolves the per-site services that it runs by itself, so they never need the uplink. */
+/**
+ * Resolves a service that was declared above this orchestrator. Per-site services that run here are
+ * resolved locally, so they never depend on the uplink.
+ */
 function findAbove(
   context: ViewContext,
   use: ServiceUse,
   assignment: string | undefined,
 ): UsedService {
   const { scope } = use;
-  // An empty id has the level of the parent, which is next in the lookup of a name.
+  // Without an assignment, use an empty id. It selects services declared by the direct parent,
+  // which is the next level in name resolution.
   const assigned = assignedServices(context.state, assignment ?? '', use.service);
   const perSite = assigned.filter((one) => !one.deleting && staysInSite(one, scope));
   if (perSite.length === 0) return { instances: null, assignment, scope };
@@ -110,7 +115,10 @@ function isWithheld({ instance }: ServiceUse, { generation, specs }: ServiceReco
   return instance === undefined && !isSharedWithSites(specs.get(generation));
 }
 
-/** The entry of `sharedWith` that lets this use reach the instance. Undefined: it needs none. */
+/**
+ * Returns the `sharedWith` entry that this use needs to reach the instance, or undefined if none is
+ * needed.
+ */
 export function sharingNeeded(use: ServiceUse, target: InstanceRecord): string | undefined {
   if (use.instance === undefined) return target.child === use.child ? undefined : SITES;
   const user = namespaceOfId(use.instance);
@@ -126,7 +134,8 @@ function reachableInstances(
   const { child, scope } = use;
   if (!staysInSite(service, scope) && !isWithheld(use, service))
     return readyInstances(context, service.key);
-  // A cluster knows which of its copies are ready. Its report only says whether all of them are.
+  // Do not filter by readiness for a cluster: its report only says whether all of its copies are
+  // ready, and it knows itself which ones are.
   const instances = isNode(state, child)
     ? readyInstances(context, service.key)
     : state.instancesOf(service.key).filter(({ leaving }) => leaving === null);
@@ -154,7 +163,7 @@ export function targetsFor(
 }
 
 /**
- * For an empty list of targets: throws `no_local_instance` if the reason is
+ * Called when there are no targets. Throws `no_local_instance` if the cause is
  * connections/stay-in-site.
  */
 export function checkLocalInstance(
@@ -171,7 +180,10 @@ export function checkLocalInstance(
   );
 }
 
-/** `asking` is the child that wants to connect, or null if this orchestrator connects a user. */
+/**
+ * Lists the connection targets for an instance. `asking` is the child that wants to connect, or
+ * null if this orchestrator is connecting a user.
+ */
 export function targetsOf(
   context: ViewContext,
   instance: InstanceRecord,
@@ -187,8 +199,8 @@ export function targetsOf(
 }
 
 /**
- * `service`: as in `PublishedPort`. `child`: the cluster that opens the port, or null for this
- * orchestrator.
+ * Lists the ready instances that can serve users of a published port. `service` has the format used
+ * in `PublishedPort`. `child` is the cluster that opens the port, or null for this orchestrator.
  */
 export function readyForUsers(
   context: ViewContext,
@@ -207,14 +219,20 @@ export function standsFor(instance: string, target: string): boolean {
   return target === instance || target.startsWith(`${instance}.`);
 }
 
-/** The instance that stands for the target. */
+/**
+ * Finds the instance record for a target, which is either the instance itself or one of its copies
+ * in a cluster.
+ */
 export function findInstance(state: OrchestratorState, target: string): InstanceRecord | undefined {
   const found = state.instances.get(target);
   if (found || levelOf(target) === 0) return found;
   return findInstance(state, target.slice(0, target.lastIndexOf('.')));
 }
 
-/** See `readyCopies` in `InstanceReport`. `service`: an instance of the parent. */
+/**
+ * Lists the ready copies to report to the parent (`readyCopies` in `InstanceReport`). `service` is
+ * the local service that runs the parent's instance.
+ */
 export function copiesForParent(
   context: ViewContext,
   service: ServiceRecord,
@@ -231,8 +249,9 @@ function copiesOf({ observations }: ViewContext, instance: InstanceRecord): read
 }
 
 /**
- * The instances of the service that the parent has assigned to this cluster. They replace the
- * parent's list if the cluster restarts while it is cut off. `assignment`: as in `UsedService`.
+ * Lists the targets among the service's instances that the parent has assigned to this cluster.
+ * They stand in for the parent's list if the cluster restarts while disconnected. See `UsedService`
+ * for `assignment`.
  */
 export function assignedTargets(
   state: OrchestratorState,
@@ -259,7 +278,7 @@ function assignedServices(
     .filter((one) => isSharedWith(one, user) && isMeant(assignmentOf(one)));
 }
 
-/** Whether the service has no instance while it has no users. */
+/** Whether the service scales to zero when it has no users. */
 export function runsOnDemand({ services }: OrchestratorState, name: string): boolean {
   const service = services.get(name);
   return service?.specs.get(service.generation)?.selfOrganising?.min === 0;

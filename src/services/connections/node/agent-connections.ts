@@ -26,7 +26,7 @@ import type {
 } from './node-connections.ts';
 import type { ServiceProxySupport } from './service-proxy.ts';
 
-/** Called for the first connection. */
+/** Loads the connection handling. Called when the first connection is needed. */
 export type OpenConnections = (
   components: Pick<NodeConnectionsComponents, 'address' | 'clock' | 'instances' | 'peerUrl'>,
 ) => Promise<NodeConnections>;
@@ -34,7 +34,7 @@ export type OpenConnections = (
 export interface AgentConnectionsInit {
   readonly agent: () => Agent;
   readonly certificates: HostCertificates;
-  /** 0 if other nodes cannot dial this one. */
+  /** The port for direct connections from other nodes, or 0 if this node accepts none. */
   readonly peerPort: number;
   /** The address at which other nodes reach this machine. */
   readonly address: () => string;
@@ -102,7 +102,7 @@ export class AgentConnections {
   }
 }
 
-/** For TCP and UDP. */
+/** Listens on the same port for both TCP and UDP. */
 const listenForBoth: ServiceProxySupport['listen'] = async (place, accept) => {
   const streams = await listenLocally(place, (connection) => accept(connection, 'tcp'));
   const datagrams = await listenToDatagrams(place, (stream) => accept(stream, 'udp')).catch(

@@ -19,7 +19,7 @@ export function certificateProblems(
   });
 }
 
-/** Returns null if the certificate is acceptable. */
+/** Returns why the certificate is unusable for `host`, or null if it is acceptable. */
 function problemOf(
   name: string,
   { text }: SealedSecretSpec,

@@ -3,7 +3,10 @@ import { Tunnel } from '../../../adapters/streams/tunnel.ts';
 import { type ChildIdentity, dialOptions } from '../../../adapters/tls/dial.ts';
 import { TUNNEL_PATH } from '../../../core/model/messages/connections.ts';
 
-/** `parentUrl`: `https://host:7443`. Rejects with a `CodedError`. */
+/**
+ * Opens a tunnel to the parent at `parentUrl`, such as `https://host:7443`. Rejects with a
+ * `CodedError`.
+ */
 export async function dialTunnel(parentUrl: string, identity: ChildIdentity): Promise<Tunnel> {
   return new Tunnel(await dialPath(parentUrl, TUNNEL_PATH, dialOptions(identity)));
 }

@@ -10,7 +10,7 @@ const INTERVAL_MS = 60_000;
 export interface DockerRulesCheckComponents {
   readonly clock: Clock;
   readonly rules: Pick<NetworkRules, 'lacksDockerRules'>;
-  /** Null: the node has no containers. */
+  /** Returns the bridge that the node's containers use, or null if it has no containers. */
   readonly bridgeInUse: () => Promise<ContainerBridge | null>;
   readonly onDockerRules: (areMissing: boolean) => void;
 }
@@ -28,7 +28,7 @@ export class DockerRulesCheck {
   /** Checks now, and then once a minute for as long as the node has containers. */
   checkNow(): void {
     if (this.#isClosed || !this.#components.rules.lacksDockerRules) return;
-    // The last result stays while the engine or the firewall does not respond.
+    // If the engine or the firewall does not respond, keep the last result and try again later.
     this.#check().catch(() => this.checkLater());
   }
 

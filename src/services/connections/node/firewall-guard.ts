@@ -9,7 +9,7 @@ import type { NetworkRules } from '../../../ports/network-rules.ts';
 const AFTER_CHANGE_MS = 1_000;
 /** The polling interval while the watch may not be working, and after a failure. */
 const POLL_MS = 5_000;
-/** In case the watch has missed a change. */
+/** The polling interval while the watch is working, in case it misses a change. */
 const IDLE_MS = 60_000;
 
 export interface FirewallGuardComponents {
@@ -29,7 +29,7 @@ export class FirewallGuard {
     this.#components = components;
   }
 
-  /** While the guard is not needed, it has no timer and no watch. */
+  /** Turns the guard on or off. While it is off, it runs no timer and no watch. */
   setNeeded(isNeeded: boolean): void {
     this.#isNeeded = isNeeded;
     if (isNeeded) {

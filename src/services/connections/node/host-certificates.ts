@@ -17,7 +17,7 @@ export class HostCertificates {
     this.#open = open;
   }
 
-  /** Returns null if the program terminates TLS itself. */
+  /** Returns the certificate for `host`, or null if the program terminates TLS itself. */
   find({ spec: { sealed } }: Assignment, host: string): HostCertificate | null {
     if (!sealed?.used.some(({ hosts }) => hosts?.includes(host))) return null;
     const known = this.#known.get(sealed) ?? this.#openAll(sealed);

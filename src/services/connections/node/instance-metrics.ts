@@ -13,7 +13,7 @@ export interface InstanceMetricsComponents {
   readonly identity: Pick<ReplicaIdentity, 'publicKeyFingerprint' | 'replica'>;
 }
 
-/** Rejects with a `CodedError`. */
+/** Fetches the metrics of one instance. Rejects with a `CodedError`. */
 export async function readInstanceMetrics(
   { identity, relay }: InstanceMetricsComponents,
   instance: string,

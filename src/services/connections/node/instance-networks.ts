@@ -51,7 +51,7 @@ const rulesSchema = z.object({
     }),
   ),
 });
-/** By instance. */
+/** The stored firewall rules, keyed by instance. */
 const storedSchema = z.record(z.string(), rulesSchema);
 
 export interface InstanceNetworksComponents
@@ -72,7 +72,7 @@ export interface InstanceNetworksComponents
 
 export interface OpenedNetwork {
   readonly network?: InstanceNetwork | undefined;
-  /** What this node cannot do for the instance. */
+  /** Describes any part of the instance's network setup that this node cannot provide. */
   readonly warning?: string | undefined;
 }
 
@@ -102,11 +102,14 @@ export class InstanceNetworks {
     const stored = storedSchema.safeParse(content && parseJson(new TextDecoder().decode(content)));
     for (const [id, rules] of Object.entries(stored.data ?? {})) this.#instances.set(id, rules);
     await this.#renewRules(); // after a reboot there are none
-    // The engine may be slow or missing, and the node does not wait for it.
+    // Look up the containers in the background, because the engine may be slow or unavailable.
     for (const id of this.#instances.keys()) this.#findContainer(id).catch(() => undefined);
   }
 
-  /** The container may have exited, or this program may have exited before it set the rules. */
+  /**
+   * Brings a container's rules up to date with its actual state. It may have exited, or this
+   * program may have exited before setting its rules.
+   */
   async #findContainer(id: string): Promise<void> {
     const rules = this.#instances.get(id);
     if (!rules || 'uid' in rules.client) return;
@@ -119,8 +122,8 @@ export class InstanceNetworks {
   }
 
   /**
-   * The engine may give the address of the container to another one, which must get neither its
-   * closed ports nor its way to the services that it uses.
+   * Removes an exited container's address from the rules. The engine may reuse the address for
+   * another container, which must not inherit the closed ports or the access to services.
    */
   exited(id: string): void {
     const rules = this.#instances.get(id);
@@ -129,7 +132,10 @@ export class InstanceNetworks {
     void this.#renewRules();
   }
 
-  /** Returns a warning if the container's own address stays open. */
+  /**
+   * Sets the instance's firewall rules. Returns a warning if its ports remain reachable at the
+   * container's own address.
+   */
   async #admit(
     id: string,
     client: Client,
@@ -140,7 +146,8 @@ export class InstanceNetworks {
       'address' in client && client.address !== null && client.address !== NO_ADDRESS;
     let problem: string | null = null;
     if (isRunningContainer && inside.length > 0) {
-      // The rules for its start have to stay until it has rules of its own.
+      // Keep the start-up rules in place until the container has rules in its own network
+      // namespace.
       const before = this.#instances.get(id)?.client;
       const startsIn = before && 'address' in before ? before.startsIn : undefined;
       const meanwhile = { client: { ...client, startsIn }, closed };
@@ -205,7 +212,10 @@ export class InstanceNetworks {
     return { network };
   }
 
-  /** `DB_HOST`, `DB_PORT` and `DB_ADDRESS` for the service `db`; `DB_SHOP_HOST` for `db.shop`. */
+  /**
+   * Returns the environment variables that locate the used services: `DB_HOST`, `DB_PORT` and
+   * `DB_ADDRESS` for the service `db`, or `DB_SHOP_HOST` and so on for `db.shop`.
+   */
   variablesOf(id: string): Readonly<Record<string, string>> {
     const places = [...this.#services.placesOf(id)];
     return Object.fromEntries(
@@ -220,7 +230,7 @@ export class InstanceNetworks {
     );
   }
 
-  /** The caller must retry if this fails. */
+  /** Removes the instance's network setup. The caller must retry if this fails. */
   async remove(id: string): Promise<void> {
     const rules = this.#instances.get(id);
     if (rules) {
@@ -309,7 +319,10 @@ function closedPortsOf(spec: PlainSpec, hostPorts: Readonly<Record<string, numbe
   });
 }
 
-/** Within `shop`, the service `db.shop` is also `db`. */
+/**
+ * Lists the host names that resolve to the service. For example, within the namespace `shop`,
+ * `db.shop` is also reachable as `db`.
+ */
 function hostNamesOf(service: string, namespace: string): string[] {
   const relative = relativeName(service, namespace);
   return namespaceOf(service) === namespace ? [...new Set([relative, service])] : [relative];

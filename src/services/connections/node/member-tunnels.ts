@@ -3,12 +3,12 @@ import type { Duplex } from 'node:stream';
 import { limits } from '../../../core/base/limits/limits.ts';
 
 export class MemberTunnels {
-  /** By member, the oldest first. */
+  /** The open tunnels of each member, oldest first. */
   readonly #open = new Map<string, Set<Duplex>>();
 
   /**
-   * Keeps the newest tunnel, because after a broken link the older ones may be dead without having
-   * closed.
+   * Registers a tunnel, closing the member's oldest if it has too many. The newest is kept because,
+   * after a link failure, older tunnels may be dead without having closed.
    */
   add(member: string, connection: Duplex): void {
     const open = this.#open.get(member) ?? new Set<Duplex>();

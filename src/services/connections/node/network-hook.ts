@@ -1,9 +1,12 @@
-/** Gives an instance its way to the services that it uses, and closes its private ports. */
+/** Gives an instance access to the services that it uses, and closes its private ports. */
 import type { InstanceHook } from '../../../drivers/agent/instance-hooks.ts';
 import type { Retries } from '../../../drivers/retries.ts';
 import type { InstanceNetworks } from './instance-networks.ts';
 
-/** Has no `restore`, because the firewall rules are restored before the runtimes open. */
+/**
+ * Creates the network hook. It needs no `restore`, because the firewall rules are restored before
+ * the runtimes open.
+ */
 export function createNetworkHook(networks: InstanceNetworks, retries: Retries): InstanceHook {
   return {
     prepare: async (request) => {

@@ -85,7 +85,7 @@ export class NodeConnections {
   readonly #components: NodeConnectionsComponents;
   readonly #tunnel: KeptTunnel;
   readonly #used = new Map<string, Map<string, ServiceConnections>>();
-  /** What another node may reach directly with a ticket. */
+  /** Maps each ticket to the access that it grants another node on a direct connection. */
   readonly #tickets = new Map<string, SessionGrant>();
   /** Connections that other nodes have dialled. */
   readonly #peers = new Set<Duplex>();
@@ -156,7 +156,8 @@ export class NodeConnections {
   async servePeer(socket: Duplex): Promise<void> {
     const { clock, identity } = this.#components;
     const secure = await secureAsServer(socket, identity(), null);
-    // An unauthenticated client without a ticket would otherwise occupy a node's connection slot.
+    // Time out the handshake, so that an unauthenticated client without a ticket cannot hold on to
+    // one of the node's connection slots.
     const cancelTimer = clock.startTimer(limits.handshakeTimeoutMs, () => secure.destroy());
     secure.once('close', cancelTimer);
     this.#peers.add(secure);
@@ -175,7 +176,7 @@ export class NodeConnections {
     });
   }
 
-  /** Open connections would keep this program running. */
+  /** Closes all connections, which would otherwise keep the process running. */
   close(): void {
     for (const used of this.#used.values()) for (const service of used.values()) service.close();
     for (const peer of this.#peers) peer.destroy();

@@ -22,7 +22,7 @@ interface CachedTargets {
 export class ParentTargets {
   readonly #clock: Clock;
   readonly #tunnel: KeptTunnel;
-  /** By the instance that connects, the service and the scope. */
+  /** Keyed by the connecting instance, the service and the scope. */
   readonly #cache = new Map<string, CachedTargets>();
 
   constructor(clock: Clock, tunnel: KeptTunnel) {
@@ -31,8 +31,8 @@ export class ParentTargets {
   }
 
   /**
-   * While the parent does not respond, its last list is used, so that an offline site keeps
-   * working.
+   * Returns the parent's list of targets. If the parent does not respond, falls back to the last
+   * known list, so that an offline site keeps working.
    */
   async list(
     state: OrchestratorState,
@@ -63,7 +63,8 @@ export class ParentTargets {
       this.#cache.set(key, { targets, readMs: this.#clock.elapsedMs() });
       return targets;
     } catch (error) {
-      // Here and not in `list`, because on a slow link the refusal arrives after `list` returns.
+      // Evict the entry here rather than in `list`, because on a slow link the refusal arrives
+      // after `list` has returned.
       if (isRefusal(error)) this.#cache.delete(key);
       throw error;
     }

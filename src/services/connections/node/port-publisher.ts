@@ -13,7 +13,10 @@ import { sharePort } from '../core/share-port.ts';
 /** The delay before retrying a port that could not be opened. */
 const RETRY_MS = 5_000;
 
-/** The alert `unrecognized_name` (RFC 8446, section 6), so that the user's program can say why. */
+/**
+ * The TLS alert `unrecognized_name` (RFC 8446, section 6), which lets the client report why the
+ * connection failed.
+ */
 const UNKNOWN_NAME = Uint8Array.of(21, 3, 3, 0, 2, 2, 112);
 
 /** The connection of a user. */
@@ -104,7 +107,7 @@ class PortListener {
   /** Closes the port, or cancels the next attempt to open it. */
   #end = (): void => undefined;
 
-  /** `published`: the services at this port. */
+  /** `published` lists the services that share this port. */
   constructor(
     components: PortPublisherComponents,
     published: readonly PublishedPort[],
@@ -184,7 +187,7 @@ class PortListener {
     join(user, stream);
   }
 
-  /** The service that the user asks for, or null if none has this host. */
+  /** Selects the service by the host that the user requests. Returns null if no service matches. */
   async #choose(user: Duplex): Promise<PublishedPort | null> {
     const { open } = sharePort(this.published);
     const [first] = open;
@@ -194,7 +197,10 @@ class PortListener {
   }
 }
 
-/** Rejects if the user sends anything other than TLS, or takes too long. */
+/**
+ * Reads the server name from the TLS ClientHello. Rejects if the user sends anything other than
+ * TLS, or takes too long.
+ */
 function readServerName(clock: Clock, user: Duplex): Promise<string | null> {
   return new Promise((resolve, reject) => {
     let received = Buffer.alloc(0);

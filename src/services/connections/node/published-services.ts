@@ -1,6 +1,6 @@
 /**
- * Opens the published ports of services at this replica (ADR 0031). It connects users as a node
- * connects its instances, through the replica that knows the instances.
+ * Opens the published ports of services on this replica (ADR 0031). Users are connected the same
+ * way a node connects its instances to services: through the replica that tracks the instances.
  */
 import { join } from '../../../adapters/streams/join.ts';
 import type { PublishedPort } from '../../../core/model/spec/publish.ts';
@@ -38,7 +38,7 @@ export class PublishedServices implements Subsystem {
   /** Null until a port is published. */
   #publisher: Promise<PortPublisher> | null = null;
   #open: PortPublisher | null = null;
-  /** By the URL of the replica that knows the instances. */
+  /** Keyed by the URL of the replica that tracks the instances. */
   readonly #connections = new Map<string, NodeConnections>();
 
   constructor(components: PublishedServicesComponents, { listen }: Profile) {
@@ -46,7 +46,7 @@ export class PublishedServices implements Subsystem {
     this.#host = parseListen(listen).host;
   }
 
-  /** For metrics. */
+  /** The connection counts of each port, for metrics. */
   get uses(): readonly PortUse[] {
     return this.#open?.uses ?? [];
   }
@@ -62,7 +62,7 @@ export class PublishedServices implements Subsystem {
     for (const connections of this.#connections.values()) connections.close();
   }
 
-  /** Called after each entry of the log. */
+  /** Brings the open ports in line with the state. Called after each log entry. */
   async #update(): Promise<void> {
     const { clock, core } = this.#components;
     const { published } = core.viewContext(clock.nowMs());
@@ -117,7 +117,8 @@ export class PublishedServices implements Subsystem {
     if (known) return known;
     const { NodeConnections } = await import('./node-connections.ts');
     const { dialTunnel } = await import('./dial-tunnel.ts');
-    // Another user may have come first. A second object would keep its tunnel after `stop`.
+    // Check again, because another user's connection may have created the entry in the meantime. A
+    // duplicate would leak its tunnel after `stop`.
     const meanwhile = this.#connections.get(url);
     if (meanwhile) return meanwhile;
     const connections = new NodeConnections({

@@ -70,7 +70,7 @@ export interface RelayComponents extends ChildDialer {
   readonly wakeService: (name: string) => Promise<void>;
 }
 
-/** For metrics. */
+/** The relay's counters, which are exported as metrics. */
 export interface RelayCounters {
   openStreams: number;
   streams: number;
@@ -95,8 +95,8 @@ export class Relay implements Subsystem {
   }
 
   /**
-   * A replica that stops leading forgets which instances are ready, so children have to open new
-   * tunnels to the new leader.
+   * Arranges for tunnels to close when this replica loses the leadership. It then no longer knows
+   * which instances are ready, so children must reconnect to the new leader.
    */
   start(): void {
     this.#components.events.on('groupChanged', () => {
@@ -123,7 +123,9 @@ export class Relay implements Subsystem {
     this.#noteServed(connection, end);
   }
 
-  /** Serves a replica with this key, which connects the users of published ports. */
+  /**
+   * Serves a tunnel over which the replica with this key connects the users of its published ports.
+   */
   serveReplica(key: string, connection: Duplex): void {
     this.#memberTunnels.add(`replica ${key}`, connection);
     serveTunnel(connection, (request) =>
@@ -133,19 +135,25 @@ export class Relay implements Subsystem {
     );
   }
 
-  /** For this replica itself, whose key has this fingerprint. */
+  /**
+   * Opens a stream from this replica to an instance. `key` is the fingerprint of this replica's
+   * key.
+   */
   async openInstance(id: string, key: string): Promise<OpenedStream> {
     const instance = this.#components.core.state.instances.get(id);
     if (!instance?.child) throw new CodedError('not_found', `instance ${id}`);
     return this.#connectTo(instance, key);
   }
 
-  /** For a debug session. Rejects with a `CodedError`. */
+  /** Opens a stream to a child for a debug session. Rejects with a `CodedError`. */
   async openStream(child: string, headers: Record<string, string>): Promise<OpenedStream> {
     return (await this.#tunnelTo(child).get()).open(headers);
   }
 
-  /** `intercept` sees each stream first, and returns true if it serves the stream itself. */
+  /**
+   * Serves a tunnel from the parent. `intercept` sees each stream first, and returns true if it
+   * handles the stream itself.
+   */
   serveParent(socket: Duplex, head: Buffer, intercept: (request: StreamRequest) => boolean): void {
     const end = acceptTunnel(socket, head, (request) => {
       if (!intercept(request)) this.#answer(request, () => this.#fromParent(request));
@@ -188,8 +196,9 @@ export class Relay implements Subsystem {
   }
 
   /**
-   * `child` is the cluster that opens the port, or null for a replica. `find` returns the service
-   * as in `PublishedPort`, and throws if the request is not allowed (connections/published-only).
+   * Handles a request for a published service, by listing its targets or connecting to one. `child`
+   * is the cluster that opens the port, or null for a replica. `find` returns the service as named
+   * in `PublishedPort`, and throws if the request is not allowed (connections/published-only).
    */
   #serveUser(
     request: StreamRequest,
@@ -282,8 +291,8 @@ export class Relay implements Subsystem {
     const key = this.#keyOf(use.child, request);
     if (target.startsWith(ABOVE)) {
       const { assignment, instances, scope } = findUsedService(this.#context(), use);
-      // The name means the service of this site, not one of the parent with the same name
-      // (connections/declared-use-only).
+      // If the name resolves to a local service, do not forward the request, because it could reach
+      // the parent's service of the same name (connections/declared-use-only).
       if (instances !== null)
         throw new CodedError('not_found', `service ${use.service} has no instance ${target}`);
       return (await this.#toParent.get()).open({
@@ -299,7 +308,7 @@ export class Relay implements Subsystem {
     return this.#connectTo(instance, key, target, sharingNeeded(use, instance));
   }
 
-  /** From the source of a live migration, towards its target (ADR 0038). */
+  /** Forwards the stream of a live migration from its source towards its target (ADR 0038). */
   async #migrate(child: string, request: StreamRequest): Promise<OpenedStream> {
     const source = textOf(request.headers[INSTANCE]) ?? '';
     const next = routeFromSource(this.#components.core.state, child, source);
@@ -340,7 +349,10 @@ export class Relay implements Subsystem {
     throw failure;
   }
 
-  /** `target`: as in `standsFor`. */
+  /**
+   * Opens a stream to `target`, which is the instance itself or one of its copies (see
+   * `standsFor`).
+   */
   #connectTo(
     instance: InstanceRecord,
     key: string | undefined,
@@ -366,8 +378,8 @@ export class Relay implements Subsystem {
     const known = this.#toChildren.get(child);
     if (known) return known;
     const tunnel = new KeptTunnel(async () => {
-      // The child would not receive the request, and later connections would wait for its response
-      // too.
+      // Fail fast if the child is disconnected. It would never receive the request, and later
+      // connections would queue up behind it.
       if (!this.#components.core.hasSession(child))
         throw new CodedError('unavailable', `${child} is not connected`);
       return Tunnel.request(await dialChild(this.#components, child), child);

@@ -1,4 +1,6 @@
-/** The connections of one instance of this node with one service that it uses (ADR 0031). */
+/**
+ * Manages the connections from one local instance to one of the services that it uses (ADR 0031).
+ */
 import type { Duplex } from 'node:stream';
 import { LimitedQueue } from '../../../async/limited-queue.ts';
 import { sleep } from '../../../async/sleep.ts';
@@ -50,11 +52,12 @@ export class ServiceConnections {
   #listing: Promise<void> | null = null;
   #turn = 0;
   #isEnded = false;
-  /** Why the last connection has failed. */
+  /** The reason why the last connection failed. */
   #problem: string | null = null;
 
   constructor(components: ServiceConnectionsComponents, instance: string, service: string) {
-    // Lets a node that starts without its orchestrator still connect its own instances.
+    // Start with the local instances as targets, so that a node that boots without its orchestrator
+    // can still connect them.
     this.#targets = components.instancesHere(instance, service).map((id) => ({ id, isHere: true }));
     this.#components = components;
     this.#instance = instance;
@@ -63,7 +66,7 @@ export class ServiceConnections {
     this.#isShared = instance !== service && namespaceOfId(instance) !== namespaceOf(service);
   }
 
-  /** Rejects with a `CodedError`. */
+  /** Opens a connection to an instance of the service. Rejects with a `CodedError`. */
   async connect(choose: TargetChoice, port: TargetPort): Promise<Duplex> {
     try {
       const stream = await this.#connectOrWait(choose, port);
@@ -76,9 +79,9 @@ export class ServiceConnections {
   }
 
   /**
-   * Keeps waiting while orchestrators or links fail, because another leader or route may follow.
-   * Rejects immediately if the orchestrator reports that there is no instance, or the node that
-   * there is no such port.
+   * Connects, retrying while orchestrators or links are failing, because a new leader or route may
+   * become available. Rejects immediately if the orchestrator reports that there is no instance, or
+   * the node reports that there is no such port.
    */
   async #connectOrWait(choose: TargetChoice, port: TargetPort): Promise<Duplex> {
     const { clock } = this.#components;
@@ -116,7 +119,7 @@ export class ServiceConnections {
       if (this.#isShared) await Promise.race([listing, sleep(clock, SHARING_CHECK_MS)]);
     }
     for (;;) {
-      // Nothing would close a session that is opened now.
+      // Do not open a session after the end, because nothing would ever close it.
       if (this.#isEnded)
         throw new CodedError('unavailable', `the instance no longer uses ${this.#service}`);
       const untried = this.#targets.filter(({ id }) => !tried.has(id));
@@ -139,13 +142,13 @@ export class ServiceConnections {
     }
   }
 
-  /** Existing connections stay open. */
+  /** Ends the sessions gracefully, leaving existing connections open. */
   end(): void {
     this.#isEnded = true;
     for (const session of this.#sessions.values()) session.end();
   }
 
-  /** Also closes existing connections. */
+  /** Like `end`, but also closes existing connections. */
   close(): void {
     this.#isEnded = true;
     for (const session of this.#sessions.values()) session.close();
@@ -173,7 +176,8 @@ export class ServiceConnections {
     const startedMs = clock.elapsedMs();
     const session = isHere ? undefined : this.#sessionWith(id);
     const opening = session ? session.open(port) : connectLocally(id, port);
-    // A timeout keeps the session, so that on a slow route it is ready for the next attempt.
+    // End the session only if the open itself fails. After a timeout it is kept, so that on a slow
+    // route it is ready for the next attempt.
     opening.catch(() => this.#endSession(id, session));
     try {
       const stream = await this.#inTime(opening);
@@ -220,20 +224,23 @@ export class ServiceConnections {
     return this.#records.get(id) ?? NEW_TARGET;
   }
 
-  /** Perhaps only the session is broken. Another connection may have replaced it already. */
+  /**
+   * Ends a session that may be broken. It is only removed from the map if another connection has
+   * not already replaced it.
+   */
   #endSession(target: string, session: TargetSession | undefined): void {
     if (this.#sessions.get(target) === session) this.#sessions.delete(target);
     session?.end();
   }
 
-  /** Existing connections to the target stay open. */
+  /** Discards the target's session and history. Existing connections to it stay open. */
   #forget(target: string): void {
     this.#sessions.get(target)?.end();
     this.#sessions.delete(target);
     this.#records.delete(target);
   }
 
-  /** Several connections can wait for the same response. */
+  /** Refreshes the list of targets. Concurrent callers share one request. */
   #list(): Promise<void> {
     this.#listing ??= this.#readList().finally(() => {
       this.#listing = null;
@@ -247,7 +254,8 @@ export class ServiceConnections {
       this.#keep(await listTargets(await tunnel.get(), this.#instance, this.#service));
     } catch (error) {
       if (isRefusal(error)) {
-        // An owner above may have stopped sharing the service with sites
+        // Drop the targets that are no longer allowed. That includes those above this orchestrator,
+        // whose owner may have stopped sharing the service with sites
         // (connections/shared-with-sites).
         const isEnded = this.#isShared || error.code === 'no_local_instance';
         this.#keep(isEnded ? [] : this.#targets.filter(({ id }) => !id.startsWith(ABOVE)));

@@ -24,7 +24,7 @@ const placeSchema = z.object({
   host: z.string(),
   port: z.int(),
 });
-/** By instance and service. */
+/** Keyed by instance, then by service. */
 const storedSchema = z.record(z.string(), z.record(z.string(), placeSchema));
 
 export type ServicePlace = z.output<typeof placeSchema>;
@@ -48,20 +48,23 @@ export interface ServiceProxyComponents extends ServiceProxySupport {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly store: Store;
-  /** A port that was taken is open again, so `placesOf` has changed. */
+  /**
+   * Called when a port that another program had taken is listening again, which changes the result
+   * of `placesOf`.
+   */
   readonly onReopened: () => void;
 }
 
 interface ServiceListener {
   readonly place: ServicePlace;
-  /** False while another program has the port. */
+  /** False while another program occupies the port. */
   readonly isOpen: boolean;
   close(): void;
 }
 
 export class ServiceProxy {
   readonly #components: ServiceProxyComponents;
-  /** By instance and service. */
+  /** Keyed by instance, then by service. */
   readonly #listeners = new Map<string, Map<string, ServiceListener>>();
   /** The connections of all instances. */
   readonly #connections = new Set<Duplex>();
@@ -94,13 +97,19 @@ export class ServiceProxy {
     if (missing.length > 0) await this.#save();
   }
 
-  /** Keyed by service. Omits taken ports, so that no rule leads the instance to another program. */
+  /**
+   * Returns the instance's local address for each service. Ports that another program has taken are
+   * omitted, so that no firewall rule sends the instance to that program.
+   */
   placesOf(instance: string): ReadonlyMap<string, ServicePlace> {
     const open = [...(this.#listeners.get(instance) ?? [])].filter(([, { isOpen }]) => isOpen);
     return new Map(open.map(([service, { place }]) => [service, place]));
   }
 
-  /** The caller must retry if this fails. */
+  /**
+   * Closes the instance's listeners and deletes its stored addresses. The caller must retry if this
+   * fails.
+   */
   async forget(instance: string): Promise<void> {
     const listeners = this.#listeners.get(instance);
     if (!listeners) return;
@@ -111,7 +120,7 @@ export class ServiceProxy {
     this.#listeners.delete(instance);
   }
 
-  /** Open connections would keep this program running. */
+  /** Closes all listeners and connections, which would otherwise keep the process running. */
   close(): void {
     for (const listeners of this.#listeners.values())
       for (const listener of listeners.values()) listener.close();
@@ -122,7 +131,10 @@ export class ServiceProxy {
     this.#keep(instance, service, await this.#openPort(instance, service, place));
   }
 
-  /** A running instance only knows this port, so listening is retried until the port is free. */
+  /**
+   * Retries listening until the port is free. A different port would not do, because the running
+   * instance only knows this one.
+   */
   #listenLater(instance: string, service: string, place: ServicePlace): void {
     let isWanted = true;
     const retry = async () => {

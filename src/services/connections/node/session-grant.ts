@@ -20,16 +20,22 @@ export class SessionGrant {
   readonly instance: string;
   readonly #components: SessionGrantComponents;
   readonly #entry: string | undefined;
-  /** The orchestrator can allow a session before this node has the spec that shares the service. */
+  /**
+   * Whether this node has seen the service as shared. It may not have yet, because the orchestrator
+   * can allow a session before the new spec arrives.
+   */
   #wasShared: boolean;
   #isRevoked = false;
 
-  /** `entry`: of `sharedWith`. Undefined: the session does not depend on sharing. */
+  /**
+   * `entry` is the `sharedWith` entry that the session depends on, or undefined if it needs none.
+   */
   constructor(components: SessionGrantComponents, instance: string, entry: string | undefined) {
     this.#components = components;
     this.instance = instance;
     this.#entry = entry;
-    // Now, because the other node could delay its handshake until the sharing has ended.
+    // Record this now, because the other node could delay its handshake until the sharing has
+    // ended.
     this.#wasShared = entry !== undefined && components.instances.isSharedWith(instance, entry);
   }
 

@@ -61,11 +61,11 @@ export class TargetSession {
     return this.#direct && !this.#direct.isClosed ? 'direct' : 'relayed';
   }
 
-  /** Rejects with a `CodedError`. */
+  /** Opens a connection to a port of the target instance. Rejects with a `CodedError`. */
   async open(port: TargetPort): Promise<Duplex> {
     const direct = await this.#openDirectly(port);
     if (direct) return direct;
-    // `#relayed` would open a new tunnel, which nothing would close.
+    // Stop here, because `#relayed` would otherwise open a new tunnel that nothing closes.
     if (this.#isEnded) throw new CodedError('unreachable', 'the session has ended');
     const relayed = await this.#relayed.get();
     const { stream } = await relayed.open(headersOf(port));
@@ -73,21 +73,24 @@ export class TargetSession {
     return stream;
   }
 
-  /** Existing connections stay open. */
+  /** Ends the session gracefully, leaving existing connections open. */
   end(): void {
     this.#isEnded = true;
     this.#relayed.end();
     this.#direct?.end();
   }
 
-  /** Also closes existing connections. */
+  /** Like `end`, but also closes existing connections. */
   close(): void {
     this.#isEnded = true;
     this.#relayed.close();
     this.#direct?.close();
   }
 
-  /** Returns null if there is currently no direct route. */
+  /**
+   * Opens a connection over the direct session, or returns null if there is currently no direct
+   * route.
+   */
   async #openDirectly(port: TargetPort): Promise<Duplex | null> {
     if (!this.#direct || this.#direct.isClosed) return null;
     try {
@@ -108,7 +111,8 @@ export class TargetSession {
   }
 
   /**
-   * The other end may never respond, for example if another program listens at the node's address.
+   * Performs the TLS handshake with a timeout. The other end may never respond, for example if a
+   * different program is listening at the node's address.
    */
   async #secure(connection: Duplex): Promise<Tunnel> {
     const { clock, identity } = this.#components;

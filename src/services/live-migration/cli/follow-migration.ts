@@ -8,14 +8,15 @@ import { roundBytes } from '../../../core/base/quantity.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { InstanceView } from '../../../core/model/views/views.ts';
 
-/** Resolves to the successor when it runs the guest. Throws `migration_failed`. */
+/** Resolves to the successor instance once it is running the guest. Throws `migration_failed`. */
 export async function followMigration(
   client: ApiClient,
   shell: Shell,
   id: string,
 ): Promise<InstanceView> {
   const instances = new Map<string, InstanceView>();
-  // The successor of an earlier attempt may still be stopping.
+  // Ignore stopping instances, because the successor from an earlier attempt may still be shutting
+  // down.
   const successor = () =>
     [...instances.values()].find(({ replaces, state }) => replaces === id && state !== 'STOPPING');
   const progress = showProgress(shell.stderr, () => {
@@ -36,7 +37,8 @@ export async function followMigration(
       if (!old) break;
       if (old.migration?.phase === 'failed')
         throw new CodedError('migration_failed', old.migration.problem);
-      // Without a successor, the reason of a failure follows at once.
+      // Only update the progress while there is a successor. If there is none, the failure reason
+      // is about to arrive.
       if (next) progress.changed();
     }
     throw new CodedError('instance_ended', `${id} was stopped during its migration`);

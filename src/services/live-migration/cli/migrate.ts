@@ -72,7 +72,10 @@ async function migrateLive(client: ApiClient, shell: Shell, id: string, place: M
   shell.stdout.write(`instance/${id} is now running as ${successor} on ${node}${pause}\n`);
 }
 
-/** `path` is the node's path, such as `garching/n2`. */
+/**
+ * Whether the instance is already at the requested destination. `path` is the path of its node,
+ * such as `garching/n2`.
+ */
 function isThere(child: string | null, path: string, { cluster, node }: MigrationPlace): boolean {
   return [child, path].includes([cluster, node].filter((name) => name !== undefined).join('/'));
 }
@@ -85,7 +88,10 @@ function checkPlace(text: string): string {
   return text;
 }
 
-/** A name without a slash is a cluster, if there is a cluster of this name, else a node. */
+/**
+ * Resolves the migration's destination. A name without a slash refers to a cluster if one has that
+ * name, and to a node otherwise.
+ */
 async function resolvePlace(client: ApiClient, text: string): Promise<MigrationPlace> {
   const [first = '', ...rest] = text.split('/');
   if (rest.length > 0) {

@@ -11,7 +11,10 @@ import {
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { reviseAssignment } from '../../reconcile/core/services.ts';
 
-/** Why the instance cannot be migrated live, as far as the log knows. Null if it can. */
+/**
+ * Returns why the instance cannot be live-migrated, judging only by the replicated state, or null
+ * if it can.
+ */
 export function liveMoveObstacle(
   state: OrchestratorState,
   instance: InstanceRecord,
@@ -28,7 +31,10 @@ export function liveMoveObstacle(
   return isOutdated ? 'is waiting for an update' : null;
 }
 
-/** A new instance becomes the target of the parent's migration, or of its predecessor's. */
+/**
+ * Marks a new instance as the target of a live migration, which is either ordered by the parent or
+ * moves the instance's predecessor.
+ */
 export function awaitMachine(
   state: OrchestratorState,
   instance: InstanceRecord,
@@ -44,7 +50,8 @@ export function awaitMachine(
 }
 
 /**
- * Only the source knows whether it has handed the machine over, so the move ends with its report.
+ * Asks the source to cancel the transfer. The move only ends when the source reports back, because
+ * only the source knows whether it has already handed over the machine.
  */
 export function cancelTransfer(
   state: OrchestratorState,
@@ -67,8 +74,8 @@ export function beginTransfer(
 }
 
 /**
- * The old instance keeps its order, so that it does not boot before it is stopped
- * (migration/no-boot-under-order).
+ * Records that the successor has resumed the guest. The old instance keeps its migration order, so
+ * that it cannot boot again before it is stopped (migration/no-boot-under-order).
  */
 export function switchOver(
   state: OrchestratorState,
@@ -98,9 +105,9 @@ export function endLiveMove(
 }
 
 /**
- * Passes an order of the parent on to the instances that the service has now. A later instance
- * never becomes the source: it would report a machine as gone that it never had
- * (migration/release-after-source).
+ * Forwards the parent's migration order to the service's current instances. An instance created
+ * later never becomes the source, because it would report the departure of a machine that it never
+ * had (migration/release-after-source).
  */
 export function passOrderOn(
   state: OrchestratorState,

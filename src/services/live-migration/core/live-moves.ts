@@ -34,14 +34,14 @@ export function advanceLiveMoves(plan: ServicePlan): void {
       plan.dropSuccessorOf(instance);
     }
     if (migration?.role !== 'target' || plan.service.migration) continue;
-    // Without its source, the target would wait forever.
+    // Stop a target whose source is gone, because it would otherwise wait forever.
     const old = plan.find(replaces ?? '');
     if (!old) plan.stop(instance, 'surplus');
     else if ((old.move?.live ?? 'requested') === 'requested') plan.dropSuccessorOf(old);
   }
 }
 
-/** Returns why the move has failed, or null if it continues. */
+/** Advances a live migration. Returns the reason if it has failed, or null if it continues. */
 function advance(plan: ServicePlan, old: InstanceRecord, move: RequestedMove): string | null {
   const successor = plan.successors.get(old.id);
   if (move.live === 'requested') {
@@ -56,7 +56,8 @@ function advance(plan: ServicePlan, old: InstanceRecord, move: RequestedMove): s
   if (!successor || plan.stopped.has(successor.id)) return 'its replacement was lost or stopped';
   if (move.live === 'preparing') return prepare(plan, old, successor);
   if (move.live === 'transferring') return transfer(plan, old, successor, move);
-  // The guest is at the successor, whether it is ready or not.
+  // The successor already has the guest, so stop the old instance at the deadline even if the
+  // successor is not ready.
   if (isOverdue(move, plan.context.nowMs)) plan.stop(old, 'migrating');
   return null;
 }
@@ -92,13 +93,16 @@ function transfer(
   }
   if (!plan.isHere(old)) return `${old.child} is offline`;
   if (source?.phase === 'failed') {
-    // The target's QEMU also exits when the source gives up.
+    // Ignore a crash after a cancellation, because the target's QEMU also exits when the source
+    // gives up.
     const crash = old.migration?.isCancelled ? null : crashOf(plan, successor);
     return [source.problem, crash].filter(Boolean).join('; ');
   }
-  // The source notices each failure of the target, and only the source can end the transfer safely.
+  // Leave the decision to the source, which notices any failure of the target and is the only side
+  // that can end the transfer safely.
   if (source && !hasLeft) return null;
-  // A cluster has replaced one of the two instances, or the source has ended before it connected.
+  // Detect an abandoned transfer: a cluster may have replaced one of the two instances, or the
+  // source may have exited before it connected.
   const isHeard = observations.reportOf(old)?.isUnheard === undefined && plan.mayReport(old);
   const isAbandoned = hasLeft ? target?.phase === 'waiting' : isHeard;
   if (isAbandoned && isOverdue(move, nowMs)) return 'the nodes are not copying the machine';
@@ -116,7 +120,7 @@ function crashOf({ context }: ServicePlan, successor: InstanceRecord): string | 
   return hasFailed ? `${successor.id} has failed: ${reason ?? 'it cannot be placed'}` : null;
 }
 
-/** A report about an earlier migration does not count. */
+/** Returns the instance's report on the migration `id`, ignoring reports on earlier migrations. */
 function reportOf(
   { context }: ServicePlan,
   instance: InstanceRecord,

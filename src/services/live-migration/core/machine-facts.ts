@@ -6,9 +6,9 @@ const fact = boundedString(128);
 
 export const machineFactsSchema = z.object({
   architecture: fact,
-  /** `KVM` or `emulation`. */
+  /** The accelerator that QEMU uses: `KVM` or `emulation`. */
   accelerator: fact,
-  /** The model that the guest sees, if it depends on the node. */
+  /** The CPU model that the guest sees, if it depends on the node. */
   processor: fact,
   qemu: z.object({ major: z.int(), minor: z.int() }),
 });
@@ -21,7 +21,7 @@ export function incompatibility(source: MachineFacts, target: MachineFacts): str
   for (const key of ['architecture', 'accelerator', 'processor'] as const)
     if (source[key] !== target[key])
       return `the ${key} is ${source[key]} at the source, but ${target[key]} at the target`;
-  // A later QEMU may send the state of a device in a format that an earlier one does not know.
+  // A newer QEMU may send device state in a format that an older one cannot read.
   const [from, to] = [source.qemu, target.qemu];
   if ((to.major - from.major || to.minor - from.minor) >= 0) return null;
   return `the target has QEMU ${to.major}.${to.minor}, and needs ${from.major}.${from.minor} or later`;

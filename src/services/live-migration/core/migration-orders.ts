@@ -1,9 +1,9 @@
 /**
- * What the order of a live migration means for an instance on its node (ADR 0038). The driver
- * carries the order out, and reports its phases.
+ * Applies live migration orders to an instance on its node (ADR 0038). The driver carries out each
+ * order and reports its phases.
  *
  * Invariants:
- *  - migration/never-left-paused: No guest stays paused after its order has ended, also if tendril
+ *  - migration/never-left-paused: No guest stays paused after its order has ended, even if tendril
  *    restarts at that moment.
  *  - migration/no-boot-under-order: An instance with an order does not boot. A target starts once,
  *    without a guest.
@@ -30,7 +30,8 @@ export interface InstanceMigration {
  */
 export function noteProcess(instance: InstanceOnNode, isAdopted: boolean): void {
   const { migration: order, spec } = instance.runtimeAssignment ?? instance.assignment;
-  // migration/never-left-paused
+  // A VM adopted after a restart may have been left paused by an interrupted migration
+  // (migration/never-left-paused).
   const mayBePaused = order !== undefined || (isAdopted && spec.runtime === 'vm');
   instance.migration = mayBePaused ? { order: null, awaitsGuest: order?.role === 'target' } : null;
 }

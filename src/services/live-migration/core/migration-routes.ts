@@ -10,8 +10,8 @@ import type { OrchestratorState } from '../../../core/orchestrator/state/state.t
 import { assignmentOf } from '../../reconcile/core/services.ts';
 
 /**
- * Returns the successor, or else the id under which the parent knows the source. Throws
- * `not_found`.
+ * Finds the next hop for a stream from a migration's source: the successor instance or, if the
+ * stream must go to the parent, the parent's id for the source. Throws `not_found`.
  */
 export function routeFromSource(
   state: OrchestratorState,
@@ -28,7 +28,10 @@ export function routeFromSource(
   throw new CodedError('not_found', `no live migration of ${source} is in progress`);
 }
 
-/** `assignment`: the id that the parent has for the target. Throws `not_found`. */
+/**
+ * Finds the migration target for a stream from the parent. `assignment` is the parent's id for the
+ * target. Throws `not_found`.
+ */
 export function routeFromParent(state: OrchestratorState, assignment: string): InstanceRecord {
   const target = state.instancesOf(parentKey(assignment)).find(isTarget);
   if (target) return target;

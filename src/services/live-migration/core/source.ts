@@ -32,9 +32,9 @@ export type SourceStep = (typeof SOURCE_STEPS)[number] | 'takeBack' | 'endMachin
 export interface TransferProgress {
   readonly remainingBytes: number;
   readonly totalBytes: number;
-  /** Grows with each byte that is sent. */
+  /** The total number of bytes sent so far. */
   readonly sentBytes: number;
-  /** How often QEMU has begun to copy what the guest has changed. */
+  /** The number of passes that QEMU has started over the memory that the guest has changed. */
   readonly passes: number;
 }
 
@@ -58,7 +58,7 @@ export type SourceEffect =
   /** Aborts the previous step. `pausedMs` is how long the guest has been paused. */
   | { readonly type: 'perform'; readonly step: SourceStep; readonly pausedMs: number }
   | { readonly type: 'report'; readonly report: MigrationReport }
-  /** The last effect. */
+  /** Always the last effect of a migration. */
   | { readonly type: 'finish' };
 
 const PHASES: Readonly<Partial<Record<SourceStep, MigrationPhase>>> = {
@@ -81,7 +81,7 @@ export function allowedPauseMs(passes: number): number {
 
 export class MigrationSource {
   readonly #id: string;
-  /** Null before the beginning and after the end. */
+  /** The current step, or null before the migration starts and after it ends. */
   #step: SourceStep | null = null;
   #deadlineMs = Number.POSITIVE_INFINITY;
   #pausedAtMs: number | null = null;
@@ -133,7 +133,8 @@ export class MigrationSource {
   }
 
   #failed(step: SourceStep, problem: string, nowMs: number): SourceEffect[] {
-    // The orchestrator tells the target instead.
+    // If the resume request fails, finish anyway, because the orchestrator will tell the target to
+    // resume.
     if (step === 'resumeTarget') return this.#finish({ phase: 'left' });
     if (step === 'takeBack' && this.#pausedAtMs !== null) return this.#perform('endMachine', nowMs);
     if (step === 'takeBack' || step === 'endMachine') return this.#finished(step, undefined, nowMs);

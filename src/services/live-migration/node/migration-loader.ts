@@ -14,7 +14,7 @@ export class MigrationLoader {
   readonly #directory: string;
   #loading: Promise<NodeMigrations> | null = null;
 
-  /** `directory` holds this machine's instances. */
+  /** `directory` is the folder that holds this machine's instances. */
   constructor(components: MigrationLoaderComponents, directory: string) {
     this.#components = components;
     this.#directory = directory;

@@ -43,15 +43,18 @@ export class MigrationReceiver {
     return this.#phase === 'waiting';
   }
 
-  /** A guest that is already running needs its session for one more response. */
+  /**
+   * Stops receiving. If the guest is already running, the session stays open so that the last
+   * response can be sent.
+   */
   interrupt(): void {
     if (this.#phase === 'resumed') this.#session = null;
     this.#components.machine.close();
   }
 
   /**
-   * `session` leads to the node that the orchestrators have named as the source
-   * (migration/only-source-connects).
+   * Serves the migration session. Its other end is the node that the orchestrators have designated
+   * as the source (migration/only-source-connects).
    */
   serve(session: Duplex): void {
     if (!this.isWaiting) {
@@ -72,7 +75,10 @@ export class MigrationReceiver {
     );
   }
 
-  /** After a restart of tendril, the machine may have its guest already. */
+  /**
+   * Determines the initial phase from QEMU's state, because after a restart of tendril the machine
+   * may already have received its guest.
+   */
   async #begin(): Promise<void> {
     const { machine } = this.#components;
     const state = await machine.state();
@@ -106,7 +112,10 @@ export class MigrationReceiver {
     request.accept().resume();
   }
 
-  /** The two nodes share no clock, so each adds its own part of the pause. */
+  /**
+   * Resumes the guest and reports the total pause. The nodes have no common clock, so each measures
+   * its own part of the pause.
+   */
   async #resume(request: StreamRequest): Promise<void> {
     const { clock, machine } = this.#components;
     const askedMs = clock.elapsedMs();
@@ -122,8 +131,8 @@ export class MigrationReceiver {
   }
 
   /**
-   * A received machine never counts as failed, because the source may have terminated its own copy
-   * (migration/source-exits-first).
+   * Marks the migration as failed, unless the machine has been fully received. By then, the source
+   * may have terminated its own copy (migration/source-exits-first).
    */
   #fail(problem: string): void {
     if (this.#phase === null || this.#phase === 'receiving')
@@ -140,7 +149,7 @@ function unexpected(purpose: unknown): CodedError {
   return new CodedError('invalid_request', `the target did not expect this stream: ${purpose}`);
 }
 
-/** Omits the title of the error code, which would say little about a migration. */
+/** Formats an error for a migration report, omitting the error code's generic title. */
 export function describeFailure(error: unknown): string {
   if (error instanceof CodedError) return withoutTitle(error.code, error.message);
   return error instanceof Error ? error.message : String(error);

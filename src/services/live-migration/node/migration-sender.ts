@@ -29,7 +29,7 @@ export interface MigrationSenderComponents {
 }
 
 export class MigrationSender {
-  /** Resolves when the machine has left, or keeps running here. */
+  /** Resolves when the machine has either moved to the target or been left running here. */
   readonly finished: Promise<void>;
   readonly #components: MigrationSenderComponents;
   readonly #core: MigrationSource;
@@ -50,7 +50,7 @@ export class MigrationSender {
     this.#carryOut(this.#core.begin(components.clock.elapsedMs()));
   }
 
-  /** Has no effect once the machine is being handed over. */
+  /** Aborts the migration. Has no effect once the handover has begun. */
   interrupt(problem: string): void {
     this.#inputs.take({ type: 'interrupted', problem });
   }
@@ -81,7 +81,7 @@ export class MigrationSender {
     );
   }
 
-  /** Resolves to the pause so far, if the step knows it. */
+  /** Performs one step, and resolves to the guest's pause so far if the step measures it. */
   async #perform(step: SourceStep, pausedMs: number, signal: AbortSignal) {
     const { endMachine, machine } = this.#components;
     const copy = (purpose: StreamPurpose) => ({

@@ -1,4 +1,7 @@
-/** The live migrations from and to this node (ADR 0038). Loaded for the first one. */
+/**
+ * Manages the live migrations from and to this node (ADR 0038). This module is loaded when the
+ * first one starts.
+ */
 
 import type { QemuMachine } from '../../../adapters/native/vm/qemu-machine.ts';
 import { type OpenedStream, type StreamRequest, Tunnel } from '../../../adapters/streams/tunnel.ts';
@@ -45,7 +48,7 @@ export class NodeMigrations {
     this.#components = components;
   }
 
-  /** The effects for one instance are carried out in their order. */
+  /** Carries out an effect. Effects for the same instance run in order. */
   perform(effect: MigrationEffect, onInput: (input: AgentInput) => void): Promise<void> {
     const { id } = effect;
     return this.#queue.run(id, async () => {
@@ -73,7 +76,7 @@ export class NodeMigrations {
     );
   }
 
-  /** Resolves when no guest of a source is paused. */
+  /** Shuts down, and resolves once no outgoing migration has left its guest paused. */
   async close(): Promise<void> {
     await this.#queue.settled();
     await Promise.all(
@@ -111,7 +114,10 @@ export class NodeMigrations {
     if (isCancelled) await this.#interrupt(instance, CANCELLED);
   }
 
-  /** Resolves to whether the guest runs (migration/never-left-paused). */
+  /**
+   * Ends the instance's migration by resuming its guest, or terminating QEMU if it has none
+   * (migration/never-left-paused). Resolves to whether the guest is running.
+   */
   async #end(instance: string): Promise<boolean> {
     const { endMachine, logger, openMachine } = this.#components;
     await this.#interrupt(instance, 'the orchestrator cancelled the migration');

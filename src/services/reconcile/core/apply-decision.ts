@@ -1,6 +1,6 @@
 /**
- * Applies the decisions of a round. Each one checks again whether it still holds, and is skipped if
- * not.
+ * Applies the decisions of a round. Each decision is rechecked against the current state, and
+ * skipped if it is no longer valid.
  */
 
 import { must, unreachable } from '../../../core/base/assert.ts';
@@ -51,7 +51,7 @@ import { adoptInstance, finishService, reviseAssignment } from './services.ts';
  */
 const UNSET_REMEMBERED = 256;
 
-/** Who has decided, and when. */
+/** Who made a decision, and when. */
 interface DecisionAuthor extends DecidedBy {
   readonly atMs: number;
 }
@@ -215,13 +215,16 @@ function isHurried({ leaving }: InstanceRecord, decision: Decision): boolean {
   return leaving === 'idle' && decision.do === 'stop' && decision.leaving !== 'idle';
 }
 
-/** After an idle instance ends, the service wants one instance fewer. */
+/** Scales the service down by one when an idle instance ends. */
 function endIdle(state: OrchestratorState, instance: InstanceRecord): void {
   const service = must(state.services.get(instance.service), `service ${instance.service}`);
   if (!service.deleting) service.replicas -= 1;
 }
 
-/** `given`: why a live migration has failed. */
+/**
+ * Abandons the instance's move and records a warning. `given` is the failure reason of a live
+ * migration, if there is one.
+ */
 function giveUpMove(
   state: OrchestratorState,
   instance: InstanceRecord,
@@ -261,8 +264,8 @@ function forgetInstance(
 }
 
 /**
- * A move's target applies until the moved instance is ordered to stop. If that place is lost later,
- * the successor may go anywhere.
+ * Clears a successor's move target once the old instance has been ordered to stop. If the
+ * successor's node is lost later, it can then be placed anywhere.
  */
 function forgetFinishedMove(state: OrchestratorState, instance: InstanceRecord): void {
   const old = instance.replaces === null ? undefined : state.instances.get(instance.replaces);
@@ -382,7 +385,7 @@ function addToDesiredState(
   changes.event(`instance/${instance.id}`, `placed on ${child}`);
 }
 
-/** Why the instance needs a place. */
+/** Returns why the instance is being placed, for its decision record. */
 function causeOf(state: OrchestratorState, instance: InstanceRecord): DecisionCause {
   if (instance.since > 0) return 'refused'; // it has been assigned before
   if (instance.replaces === null) return instance.addition?.cause ?? 'create';

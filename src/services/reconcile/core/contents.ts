@@ -30,7 +30,7 @@ interface Contents {
   resource(kind: string, name: string): Pick<ResourceRecord, 'spec'> | undefined;
 }
 
-/** Only the contents that the namespace may use (namespaces/owner-shares). */
+/** Restricts the contents to those that the namespace may use (namespaces/owner-shares). */
 function contentsFor(state: Contents, namespace: string): Contents {
   return {
     resource(kind, name) {
@@ -93,7 +93,7 @@ export function missingContents(
   return missing;
 }
 
-/** Includes the archive with the image, and the files from which a guest boots. */
+/** Lists the spec's artifacts, including its image archive or a VM's boot files. */
 function artifactsOf(spec: UserOfContents): ServiceSpec['artifacts'] {
   const name = imageArchiveOf(spec);
   if (name === undefined) return [...spec.artifacts, ...bootArtifactsOf(spec)];
@@ -106,8 +106,9 @@ function certificatesOf({ publish = [] }: Pick<UserOfContents, 'publish'>): read
 }
 
 /**
- * The service's own variables take precedence over those from its secrets, which take precedence
- * over those from its configs. A later config or secret overrides an earlier one.
+ * Returns the spec with the contents of its configs, secrets and artifacts filled in. The service's
+ * own variables take precedence over those from secrets, which take precedence over those from
+ * configs. A later config or secret overrides an earlier one.
  */
 export function withContents(all: Contents, declared: PlainSpec, namespace: string): PlainSpec;
 export function withContents(all: Contents, declared: ServiceSpec, namespace: string): ServiceSpec;
@@ -148,7 +149,10 @@ export function withContents(all: Contents, declared: ServiceSpec, namespace: st
     : { ...spec, ...contents };
 }
 
-/** The fields that name secrets or artifacts. A cluster would look for them among its own. */
+/**
+ * The spec fields that refer to secrets or artifacts by name. A cluster that received them would
+ * try to resolve the names against its own resources.
+ */
 const NAMING_FIELDS = [
   'artifacts',
   'imageLogin',
@@ -221,7 +225,10 @@ export function secretNamed(state: Contents, name: string): SealedSecretSpec | u
   return state.resource('Secret', name)?.spec as SealedSecretSpec | undefined;
 }
 
-/** `user`: such as `service web`. `missing`: from `missingContents`. */
+/**
+ * Builds the error message for missing resources. `user` describes what needs them, such as
+ * `service web`, and `missing` comes from `missingContents`.
+ */
 export function explainMissing(user: string, missing: readonly string[]): string {
   const lacksArtifact = missing.some((one) => one.startsWith('artifact '));
   const isForeign = missing.some((one) => / shared ?with/i.test(one));

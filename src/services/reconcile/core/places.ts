@@ -60,7 +60,10 @@ export function placeOfInstance(
   return child === null || isOnOwnNodes ? OWN_NODES : child;
 }
 
-/** Finds the places of services. Remembers the state of each child until its summary changes. */
+/**
+ * Finds the places of per-node and per-cluster services. Each child's result is cached until its
+ * summary changes.
+ */
 export class PlaceFinder {
   readonly #states = new WeakMap<Summary, Map<string, PlaceState | null>>();
 
@@ -93,7 +96,10 @@ export class PlaceFinder {
   }
 }
 
-/** Returns null if `placement` does not select the child. */
+/**
+ * Returns whether the child is open, closed or unknown as a place, or null if `placement` does not
+ * select it.
+ */
 function stateOfPlace(demand: Demand, candidate: Candidate): PlaceState | null {
   if (suitsAvailableNode(demand, candidate)) return 'open';
   if (matchesPlacement(demand, candidate)) return 'closed';

@@ -54,7 +54,9 @@ function describeConflict(state: OrchestratorState, request: ClientRequest): str
   }
 }
 
-/** Returns null if the resource does not exist or `project` may change it. */
+/**
+ * Describes who owns the resource. Returns null if it does not exist or `project` may change it.
+ */
 function describeOwner(
   state: OrchestratorState,
   kind: string,
@@ -111,7 +113,7 @@ export function retainVolumes(state: OrchestratorState, { key, labels }: Service
   }
 }
 
-/** The retained volumes that an accepted spec names belong to its service from now on. */
+/** Transfers ownership of the retained volumes named in an accepted spec to its service. */
 export function takeVolumes(state: OrchestratorState, service: string, spec: ServiceSpec): void {
   const names = possibleVolumesOf(spec);
   for (const set of state.volumes.of(service))

@@ -55,15 +55,15 @@ export class ReconcileQueue {
   readonly #dirty = new Set<string>();
   /** Services that may be in the middle of an update. */
   readonly #updating = new Set<string>();
-  /** Services with an instance for each place. */
+  /** Services with `replicas: per-node` or `per-cluster`. */
   readonly #forEachPlace = new Set<string>();
-  /** Services with an instance that has no place. */
+  /** Services with an unplaced instance. */
   readonly #waiting = new Set<string>();
   /** When each large service last needed no decision. */
   readonly #settledAtMs = new Map<string, number>();
   /**
-   * Set when a child may now accept an unplaced instance. Such instances are retried when time
-   * passes.
+   * Set when a child may have gained room for an unplaced instance. Those instances are retried on
+   * the next tick.
    */
   #hasCapacityFreed = false;
   /** Each candidate's reason for refusing, by unplaced instance. */
@@ -147,7 +147,10 @@ export class ReconcileQueue {
     this.#hasCapacityFreed = false;
   }
 
-  /** `unseenLostAfterMs` is how long a child that has not connected yet may stay offline. */
+  /**
+   * Computes the next round of decisions. `unseenLostAfterMs` is how long a child that has not
+   * connected yet may stay offline before it counts as lost.
+   */
   next(nowMs: number, unseenLostAfterMs: number): Decision[] {
     const isIdle = this.#dirty.size === 0 && !this.#scores?.due.length;
     if (isIdle || this.#state.epoch === '') return [];
@@ -209,8 +212,8 @@ export class ReconcileQueue {
   }
 
   /**
-   * The threshold is lower for a service with one instance per place, because all children report
-   * on it at about the same time.
+   * Whether the service is large enough to be debounced. The threshold is lower for per-node and
+   * per-cluster services, because all children report on them at about the same time.
    */
   #isLarge(key: string): boolean {
     const count = this.#state.countOf(key);
@@ -229,7 +232,10 @@ export class ReconcileQueue {
     return this.#placer.isPreparing || (this.#scores?.isWaiting(key) ?? false);
   }
 
-  /** Runs a trial round. Services stay in the queue only if there is something to decide. */
+  /**
+   * Whether any service needs a decision, determined by a dry run of a round. Services with nothing
+   * to decide are removed from the queue.
+   */
   isAnyDue(nowMs: number, unseenLostAfterMs: number): boolean {
     const touched = [...this.#dirty, ...(this.#scores?.due ?? [])];
     if (this.next(nowMs, unseenLostAfterMs).length === 0) return false;
@@ -238,9 +244,9 @@ export class ReconcileQueue {
   }
 
   /**
-   * Services that have waited for the policy module come first, then those that lack few instances.
-   * The large ones follow, the smallest shortfall first. Each is completed before the next, so that
-   * its cached ranking is used again.
+   * Yields the services in processing order: those that waited for the policy module, then those
+   * missing only a few instances, then the large ones by increasing shortfall. Each is completed
+   * before the next, so that its cached ranking is reused.
    */
   *#turns(): Iterable<string> {
     for (const key of this.#scores?.turns() ?? []) {
@@ -305,7 +311,8 @@ export class ReconcileQueue {
   }
 
   /**
-   * Many instances share one list of reasons with an item for each child, so its text is cached.
+   * Compares two lists of refusals by their text. The text is cached, because many instances share
+   * one list, which has an entry for every child.
    */
   #sameRefusals(a: readonly RefusalView[], b: readonly RefusalView[] | undefined): boolean {
     if (a === b || b === undefined) return a === b;

@@ -100,8 +100,8 @@ function forgetStopped(plan: ServicePlan): void {
 }
 
 /**
- * An instance that is waiting for its last user stops now if its service or its node requires that,
- * or if it runs an earlier program.
+ * Stops instances that are waiting for their last user to leave, if their service or node requires
+ * it or they run an outdated program.
  */
 function endWaiting(plan: ServicePlan): void {
   const { service } = plan;
@@ -133,8 +133,8 @@ function markLost(plan: ServicePlan): void {
     }
     if (instance.lost && !silent && link.session !== null) regainReturned(plan, instance);
   }
-  // The instance that this successor was meant to replace still counts, so it needs another
-  // successor.
+  // Drop a lost successor if the instance that it was meant to replace is still there, so that a
+  // new successor can be created.
   for (const [oldId, successor] of plan.successors) {
     const old = plan.find(oldId);
     const isNeeded = old && (plan.isHere(old) || successor.isStaging);
@@ -203,8 +203,8 @@ function dropSuccessorsWithoutData(plan: ServicePlan): void {
 }
 
 /**
- * The assignment of a cluster names the node to which the user has moved an instance. After the
- * move, this would keep the cluster from draining the node, and from replacing the instance.
+ * Clears the target node from a cluster's assignment once a user's move has finished. Otherwise,
+ * the target would prevent the cluster from draining that node or replacing the instance.
  */
 function forgetTargets(plan: ServicePlan): void {
   const { state } = plan.context;
@@ -235,7 +235,10 @@ function beginMoves(plan: ServicePlan): void {
   }
 }
 
-/** An instance that is bound to one child cannot move, and matchPlaces stops it instead. */
+/**
+ * Whether the instance can move to another child. One that is bound to its child cannot, and
+ * matchPlaces stops it instead.
+ */
 function canMove(plan: ServicePlan, instance: InstanceRecord): boolean {
   const hasOwnPlace = (plan.placeOf(instance) ?? OWN_NODES) !== OWN_NODES;
   return instance.child !== null && !hasOwnPlace && !plan.isBound(instance);
@@ -278,15 +281,18 @@ function matchCount(plan: ServicePlan): void {
 }
 
 /**
- * Instances that are waiting for their last user must not push the count above `max`
- * (self-organising/at-most-max).
+ * Stops instances that are waiting for their last user, if they would push the instance count above
+ * `max` (self-organising/at-most-max).
  */
 function enforceMaximum(plan: ServicePlan, wanted: number): void {
   const { max = Number.POSITIVE_INFINITY } = plan.spec.selfOrganising ?? {};
   while (wanted + plan.waitingForUsers.length > max) if (!plan.endWaiting('surplus')) return;
 }
 
-/** If the old instance stops first, a new instance waits until the old one is gone. */
+/**
+ * Counts the old instances that are still stopping during a stop-first update. Their replacements
+ * must wait until they are gone.
+ */
 function stillStopping(plan: ServicePlan): number {
   if (!plan.isStopFirst) return 0;
   const all = plan.context.state.instancesOf(plan.service.key);
@@ -294,8 +300,8 @@ function stillStopping(plan: ServicePlan): number {
 }
 
 /**
- * Only one of an instance and its successor counts: the old instance, until it is stopped, or lost
- * and replaced.
+ * Whether the instance counts towards the desired number of instances. An instance and its
+ * successor count as one: the old instance counts until it is stopped, or lost and replaced.
  */
 function doesCount(plan: ServicePlan, instance: InstanceRecord): boolean {
   if (plan.stopped.has(instance.id)) return false;

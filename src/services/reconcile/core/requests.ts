@@ -134,7 +134,10 @@ function ofService({ name }: { readonly name: string }): AuditedAction {
   return { subject: `service/${name}`, read };
 }
 
-/** `next`: the new spec. Without it, only the number of instances changes. */
+/**
+ * Returns how much additional quota a change to the service needs. `next` is the new spec, and is
+ * omitted if only the instance count changes.
+ */
 function growthOfService(
   state: OrchestratorState,
   name: string,

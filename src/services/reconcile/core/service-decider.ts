@@ -38,8 +38,8 @@ export class ServiceDecider implements Decider {
   }
 
   /**
-   * `hadOtherLeader` is true if another replica led before, so the children already know where to
-   * connect.
+   * Called when this replica becomes the leader. `hadOtherLeader` is true if another replica led
+   * before, in which case the children already know where to connect.
    */
   leadTaken(hadOtherLeader: boolean): void {
     this.#hadOtherLeader = hadOtherLeader;

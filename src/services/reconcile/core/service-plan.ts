@@ -34,9 +34,12 @@ export interface ReconcileContext {
   readonly nowMs: number;
   /** How long a child that has not connected yet may stay offline. */
   readonly unseenLostAfterMs: number;
-  /** Null if there is no place. The queue keeps the reasons. */
+  /**
+   * Finds a child for an instance. Returns null if none fits, in which case the queue records the
+   * reasons.
+   */
   readonly findPlace: (spec: ServiceSpec, request: PlacementRequest) => PlacementResult | null;
-  /** Like `findPlace`, but nothing waits for a place if there is none. */
+  /** Like `findPlace`, but a failure does not mark the instance as waiting for placement. */
   readonly tryPlace: (spec: ServiceSpec, request: PlacementRequest) => PlacementResult | null;
   /**
    * Whether the service cannot be placed yet, because the policy module or a ranking still has to
@@ -56,15 +59,15 @@ export interface ReconcileContext {
   readonly problemOf: (instance: InstanceRecord) => string;
   /** For a service with one instance per place, the places that need an instance. */
   readonly placesOf: (spec: ServiceSpec) => Places;
-  /** These places get no instance until the quota allows it. */
+  /** Records that these places cannot get an instance until the quota allows it. */
   readonly waitForQuota: (places: readonly string[]) => void;
-  /** For self-organising services. */
+  /** What is known about the users of self-organising services. */
   readonly users: UserContext;
   readonly isParentConnected: boolean;
   /** Returns a number that is unique within the round. */
   readonly nextNumber: () => number;
   /**
-   * After this many decisions, no further place is searched for in this round
+   * The number of decisions after which the round stops placing instances
    * (reconcile/bounded-round).
    */
   readonly placementBudget: number;
@@ -72,10 +75,13 @@ export interface ReconcileContext {
 
 interface NewInstance {
   readonly target?: MigrationTarget | null;
-  /** The child that the replaced instance leaves. */
+  /** The child to avoid, because the replaced instance is moving away from it. */
   readonly avoid?: string | null;
   readonly place?: string | undefined;
-  /** Defaults to the replaced instance's addition. */
+  /**
+   * Why and where a self-organising service adds the instance. Inherited from the replaced instance
+   * by default.
+   */
   readonly addition?: Addition | undefined;
   /**
    * Defaults to the replaced instance's generation while a canary is waiting, and to the current
@@ -96,7 +102,8 @@ export class ServicePlan {
   readonly context: ReconcileContext;
   readonly spec: ServiceSpec;
   /**
-   * Instances that should run at the beginning of the round. `stopped` has those stopped since.
+   * The instances that were meant to be running at the start of the round. Those stopped during the
+   * round are also in `stopped`.
    */
   readonly kept: readonly InstanceRecord[];
   readonly lost = new Set<string>();
@@ -128,7 +135,7 @@ export class ServicePlan {
     }
   }
 
-  /** An instance of this service that should run. */
+  /** Looks up one of this service's instances that is meant to be running. */
   find(id: string): InstanceRecord | undefined {
     const found = this.context.state.instances.get(id);
     return found?.service === this.service.key && found.leaving === null ? found : undefined;
@@ -146,7 +153,7 @@ export class ServicePlan {
     return !this.stopped.has(id) && !this.lost.has(id);
   }
 
-  /** Whether an update waits for the instance. */
+  /** Whether a rollout should wait for this instance rather than skip it. */
   isUpdatable(instance: InstanceRecord): boolean {
     return (
       this.isHere(instance) && canProgress(this.context, instance, this.hasCurrentVersion(instance))
@@ -175,7 +182,7 @@ export class ServicePlan {
     return isOrdered || strategy === 'recreate' || this.isStateful;
   }
 
-  /** Whether the update waits for the user after its first new instance. */
+  /** Whether a canary update is waiting to be promoted by the user. */
   get isCanaryWaiting(): boolean {
     const { generation, promoted } = this.service;
     return this.spec.update.strategy === 'canary' && promoted !== generation;
@@ -215,7 +222,10 @@ export class ServicePlan {
     return this.context.state.specOf(instance).disconnect.replace && !this.isBound(instance);
   }
 
-  /** Whether this instance's predecessor still counts, in which case this instance does not. */
+  /**
+   * Whether this instance is replacing one that still counts towards the desired number of
+   * instances, in which case this one does not count yet.
+   */
   isSuccessor({ replaces }: InstanceRecord): boolean {
     const old = this.find(replaces ?? '');
     return old !== undefined && !this.stopped.has(old.id) && !this.isBeingReplaced(old);
@@ -297,7 +307,8 @@ export class ServicePlan {
   ): void {
     const { key, specs } = this.service;
     const { id, number } = this.#nextInstance();
-    // The target may be another node of the cluster that has the instance now.
+    // Ignore `avoid` if there is an explicit target, because that may be another node in the
+    // instance's current cluster.
     const effectiveAvoid =
       target !== null && (target.cluster !== null || target.node !== null) ? null : avoid;
     const request = {
@@ -312,7 +323,8 @@ export class ServicePlan {
     const isUpdate =
       replaces !== null && this.isHere(replaces) && replaces.generation !== generation;
     const isStaging = this.service.isStaging || (isUpdate && this.isStopFirst) || undefined;
-    // The next round places a staging instance, perhaps in the place of the old one.
+    // A staging instance is created unplaced. The next round places it, possibly where the old
+    // instance runs.
     const spec = must(specs.get(generation), 'spec');
     const found = isStaging ? null : this.context.findPlace(spec, request);
     if (!found && this.context.isAwaitingScores()) return;
@@ -322,7 +334,10 @@ export class ServicePlan {
     this.created += 1;
   }
 
-  /** Adds an instance in a place where it helps. Returns false if there is no such place. */
+  /**
+   * Adds an instance at a location that satisfies `addition`. Returns false if there is no such
+   * location.
+   */
   add(addition: Addition, avoid: string | null): boolean {
     const { key, specs } = this.service;
     const generation = this.#generationFor(null);
@@ -361,7 +376,10 @@ export class ServicePlan {
     });
   }
 
-  /** A successor stays near the users of the instance that it replaces. */
+  /**
+   * Returns the placement hint for a successor in a self-organising service, which keeps it near
+   * the users of the instance that it replaces.
+   */
   #additionFor(replaces: InstanceRecord | null): Addition | undefined {
     if (!replaces || !this.spec.selfOrganising) return undefined;
     const near = positionOfInstance(replaces, this.context.observations);
@@ -376,7 +394,10 @@ export class ServicePlan {
     return { id: `${prefix}${number}`, number };
   }
 
-  /** Before a canary is promoted, only the canary itself has the new version. */
+  /**
+   * Chooses the generation of a new instance. Until a canary is promoted, only the canary itself
+   * gets the new version.
+   */
   #generationFor(replaces: InstanceRecord | null): number {
     const { generation } = this.service;
     if (!this.isCanaryWaiting) return generation;
@@ -393,7 +414,7 @@ export class ServicePlan {
     this.decisions.push({ do: 'adopt', instance: id, generation: this.service.generation });
   }
 
-  /** The node stops the instance at once. */
+  /** Stops the instance immediately, without first withdrawing its address. */
   stop(instance: InstanceRecord, leaving: StopReason): void {
     if (this.stopped.has(instance.id)) return;
     this.stopped.add(instance.id);
@@ -401,7 +422,8 @@ export class ServicePlan {
   }
 
   /**
-   * reconcile/unpublish-before-stop: an instance that may have clients is stopped a little later.
+   * Stops the instance gracefully. If it may have clients, its address is withdrawn first and it
+   * stops a little later (reconcile/unpublish-before-stop).
    */
   withdraw(instance: InstanceRecord, leaving: StopReason): void {
     if (this.stopped.has(instance.id)) return;
@@ -417,7 +439,7 @@ export class ServicePlan {
     this.decisions.push({ do: 'stop', instance: instance.id, leaving, isWithdrawn: true });
   }
 
-  /** The successor is not needed: its predecessor stays. */
+  /** Stops the instance's successor, because the instance is no longer being replaced. */
   dropSuccessorOf({ id }: InstanceRecord): void {
     const successor = this.successors.get(id);
     if (!successor) return;

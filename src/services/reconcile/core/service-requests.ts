@@ -96,7 +96,8 @@ export const applyService: RequestHandler<'applyService'> = (state, request, cha
 };
 
 /**
- * `added` is how many more instances the service wants. Returns null if the service can be applied.
+ * Returns a refusal if the service cannot be applied, or null if it can. `added` is the number of
+ * additional instances that it would have.
  */
 function checkService(
   state: OrchestratorState,
@@ -140,7 +141,10 @@ export const deleteService: RequestHandler<'deleteService'> = (state, { name }, 
   return ok({ effect: 'deleted', name });
 };
 
-/** A self-organising service keeps its number of instances. The operator declares the first one. */
+/**
+ * Returns the service's instance count after `spec` is applied. A self-organising service keeps its
+ * current count, within its bounds, so the spec only sets the initial count.
+ */
 export function replicasAfter(service: ServiceRecord | undefined, spec: ServiceSpec): number {
   const { selfOrganising } = spec;
   if (!selfOrganising) return replicasOf(spec);
@@ -149,12 +153,18 @@ export function replicasAfter(service: ServiceRecord | undefined, spec: ServiceS
   return clampReplicas(selfOrganising, replicas);
 }
 
-/** The view of a config or a secret names the services that use it. */
+/**
+ * Marks the resources that the spec uses as changed, because their views list the services that use
+ * them.
+ */
 function configsChanged(spec: ServiceSpec | undefined, changes: Changes): void {
   if (spec) for (const resource of resourcesUsedBy(spec)) changes.changedResources.add(resource);
 }
 
-/** Ignores the parent's services and services that are being deleted. */
+/**
+ * Looks up a locally declared service, ignoring those assigned by the parent and those being
+ * deleted.
+ */
 function findOwnService(state: OrchestratorState, name: string): ServiceRecord | undefined {
   const service = state.services.get(name);
   return service?.owner === 'user' && !service.deleting ? service : undefined;
@@ -282,7 +292,9 @@ export const migrateInstance: RequestHandler<'migrateInstance'> = (
   return ok({ effect: 'changed', name: instance.id });
 };
 
-/** The target is the instance's current place, so any move in progress ends. */
+/**
+ * Handles a request to move an instance to where it already is, by cancelling any move in progress.
+ */
 function stayThere(
   state: OrchestratorState,
   instance: InstanceRecord,

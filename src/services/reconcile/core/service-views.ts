@@ -48,7 +48,10 @@ export function serviceView(service: ServiceRecord, context: ViewContext): Servi
   };
 }
 
-/** Omits the secrets that the spec of a parent's instance contains. */
+/**
+ * Returns the spec to show to users, without the secrets that a spec assigned by the parent
+ * contains.
+ */
 function shownSpec(
   { service }: ServiceRecord,
   { sealed: _, namespace: __, ...spec }: ServiceSpec,
@@ -59,7 +62,8 @@ function shownSpec(
 }
 
 /**
- * With one instance per place, every place has an instance record, even while its child is offline.
+ * Returns the desired number of instances. For a per-node or per-cluster service this is derived
+ * from the instance records, because every place has one even while its child is offline.
  */
 function wantedOf(
   { deleting, replicas }: ServiceRecord,
@@ -200,7 +204,8 @@ function reasonOfUpdate(
   instances: readonly InstanceRecord[],
   context: ViewContext,
 ): string {
-  // An instance's successor has the same place and a more informative state.
+  // Skip instances that have a successor, because the successor is at the same place and its state
+  // is more informative.
   const places = instances.filter(({ id }) => context.state.successorOf(id) === null);
   const isNew = (one: InstanceRecord) => one.generation === generation;
   const { observations } = context;

@@ -18,12 +18,18 @@ import type { OrchestratorState } from '../../../core/orchestrator/state/state.t
 import { addVersion, currentVersion, dropUnusedSpecs } from '../../rollouts/core/versions.ts';
 import { withContents } from './contents.ts';
 
-/** A cluster runs one instance for each assignment, or one for each of its places. */
+/**
+ * Adapts a parent's spec for this cluster, which runs one instance per assignment unless the
+ * service is per-node or per-cluster.
+ */
 export function specOfAssignment(spec: ServiceSpec): ServiceSpec {
   return typeof spec.replicas === 'string' ? spec : { ...spec, replicas: 1 };
 }
 
-/** The id that the parent uses for its instance. Throws for a service of a user. */
+/**
+ * Returns the parent's instance id for a service that the parent has assigned. Throws for a locally
+ * declared service.
+ */
 export function assignmentOf(service: ServiceRecord): string {
   return must(service.assignment, `the assignment of ${service.key}`);
 }
@@ -117,7 +123,7 @@ export function reviseAssignment(
   changes.reassignedChildren.add(instance.child);
 }
 
-/** The instance continues as one of a later generation with the same program. */
+/** Moves the instance to a later generation with the same program, without restarting it. */
 export function adoptInstance(
   state: OrchestratorState,
   instance: InstanceRecord,
@@ -135,7 +141,8 @@ export function adoptInstance(
   if (change !== 'instances' || instance.child === null) return;
   // The instance's copies keep serving users while the cluster replaces them one by one.
   if (spec.selfOrganising) instance.updatedSince = assignedVersion(instance);
-  // What its cluster has reported so far is about the earlier program (reports/ignore-stale).
+  // Ignore the cluster's earlier reports, because they describe the previous program
+  // (reports/ignore-stale).
   else instance.since = assignedVersion(instance);
 }
 
@@ -146,7 +153,7 @@ export function markDeleting(service: ServiceRecord, changes: Changes): void {
   changes.event(`service/${service.key}`, 'is being deleted');
 }
 
-/** A deleted service is removed with its last instance. */
+/** Removes a deleted service once its last instance is gone. */
 export function finishService(state: OrchestratorState, key: string, changes: Changes): void {
   const service = must(state.services.get(key), `service ${key}`);
   if (state.instancesOf(key).length > 0) {

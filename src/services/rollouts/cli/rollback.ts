@@ -9,7 +9,10 @@ interface RollbackFlags extends WaitFlags {
   readonly to?: number;
 }
 
-/** The new version has the program of an earlier one, which the user may not have named. */
+/**
+ * Builds the message that names the version being restored, because the user may not have specified
+ * one.
+ */
 async function returnMessage(client: ApiClient, service: string): Promise<string> {
   const present = (await client.versions(service)).find(({ isPresent }) => isPresent);
   return `rolling back to ${present?.change.replace(/^as /, '') ?? 'an earlier version'}`;

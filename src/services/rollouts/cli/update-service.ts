@@ -10,7 +10,10 @@ import type { WaitFlags } from '../../../cli/options.ts';
 import { ownService } from '../../../cli/own-service.ts';
 import type { Shell } from '../../../cli/shell.ts';
 
-/** `changed`: completes `service/web ...` if the request has changed something. */
+/**
+ * Sends a request that changes the service's version, and reports the outcome. `changed` is the
+ * text printed after `service/web` if the request had an effect.
+ */
 export async function updateService(
   { shell, command }: { readonly shell: Shell; readonly command: Command },
   service: string,

@@ -18,7 +18,7 @@ export function isAvailable({ observations, state }: AvailabilityContext, name: 
   return !!child && !child.cordoned && mayHaveWork(child) && observations.hasSession(name);
 }
 
-/** The reason for a child that is not available, such as `till-1 is cordoned`. */
+/** Explains why a child is unavailable, for example `till-1 is cordoned`. */
 export function explainUnavailable({ state }: AvailabilityContext, name: string): string {
   const { cordoned, draining } = state.children.get(name) ?? {};
   return `${name} is ${draining ? 'drained' : cordoned ? 'cordoned' : 'offline'}`;

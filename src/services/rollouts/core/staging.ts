@@ -14,7 +14,7 @@ import { isStateful } from '../../volumes/core/volumes.ts';
 import { isRecreating, recreatedInstances } from './update-progress.ts';
 import { replacedInstances } from './versions.ts';
 
-/** Places an instance that has no child, if necessary in the place of the one that it replaces. */
+/** Places an unplaced instance, if necessary on the child of the instance that it replaces. */
 export function placeInstance(plan: ServicePlan, instance: InstanceRecord): void {
   const { context, decisions } = plan;
   const { addition, avoid, id, replaces, service, target } = instance;
@@ -40,14 +40,16 @@ export function placeInstance(plan: ServicePlan, instance: InstanceRecord): void
 }
 
 /**
- * The exceptions of reconcile/ready-before-stop, such as a fixed host port on the only node, or a
- * node without capacity for both.
+ * Whether the old instance may be stopped before its successor starts. This is the exception to
+ * reconcile/ready-before-stop for cases such as a fixed host port on the only node, or a node
+ * without capacity for both.
  */
 function mayStopFirst(plan: ServicePlan, successor: InstanceRecord, old: InstanceRecord): boolean {
   const { state, tryPlaceOf } = plan.context;
   const isUpdate = old.id === successor.replaces && old.generation !== successor.generation;
   if (!isUpdate || old.lost || state.specOf(successor).update.order !== undefined) return false;
-  // If another instance is stopping already, the successor may soon fit without a gap.
+  // Wait if another instance is already stopping and will free enough room, because the update then
+  // needs no downtime.
   return !state.instancesAlike(plan.service.key).some(
     (one) =>
       one.leaving !== null &&
@@ -96,8 +98,8 @@ function stopPredecessor(plan: ServicePlan, old: InstanceRecord): void {
 }
 
 /**
- * An old instance on another child that is offline cannot confirm that it has stopped, so it is
- * skipped.
+ * Whether the instance must wait for its predecessors to stop. A predecessor on another child that
+ * is offline is ignored, because it cannot confirm that it has stopped.
  */
 function mustWait(plan: ServicePlan, instance: InstanceRecord): boolean {
   const { observations, state } = plan.context;

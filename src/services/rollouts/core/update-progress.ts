@@ -72,16 +72,19 @@ export function refusePlacelessVersion(plan: ServicePlan): boolean {
 }
 
 /**
- * Sites differ in their data and settings, so one site does not prove a version for the others.
- * While a rollback is possible, each place has to stay ready for `provenAfter`. Otherwise a version
- * that crashes a second after its start at the last site would count as working.
+ * Whether the instance has stayed ready for long enough. Sites differ in their data and settings,
+ * so while a rollback is possible, every place must stay ready for `provenAfter`. Otherwise, a
+ * version that crashes a second after starting at the last site would count as working.
  */
 function hasHeldUp({ context, service, spec }: ServicePlan, instance: InstanceRecord): boolean {
   if (!isForEachPlace(spec) || !lastWorking(service)) return true;
   return context.observations.isProven(instance, spec.update.provenAfter, context.nowMs);
 }
 
-/** The last version that worked, or else one that has a ready instance. */
+/**
+ * Returns the version to roll back to: the last one that worked, or else one that has a ready
+ * instance.
+ */
 function returnTarget(plan: ServicePlan): number | undefined {
   const { kept, service } = plan;
   const isOfEarlier = (instance: InstanceRecord) =>
@@ -132,7 +135,8 @@ export function adoptSameProgram(plan: ServicePlan): void {
     const { generation } = instance;
     if (generation === service.generation || generation < (service.restartedAt ?? 0)) continue;
     const own = context.state.specOf(instance);
-    // matchPlaces checks the place of an instance that is bound to one.
+    // Skip the placement comparison for per-node and per-cluster services, because matchPlaces
+    // checks their placement.
     const isSame =
       isSameByGeneration.get(generation) ??
       (isSameProgram(own, spec) && (isForEachPlace(spec) || isSamePlace(own, spec)));
@@ -150,7 +154,8 @@ export function finishReplacements(plan: ServicePlan): void {
   for (const [oldId, successor] of plan.successors) {
     const old = plan.find(oldId);
     if (!old || plan.stopped.has(oldId) || !plan.isReady(successor)) continue;
-    // reconcile/resolve-returning-instance decides when it returns
+    // Skip a lost instance. If it returns, reconcile/resolve-returning-instance decides which of
+    // the two stays.
     if (plan.lost.has(oldId)) continue;
     const isUpdate = old.generation !== successor.generation;
     // A newer version has been applied in the meantime, or the service was rolled back.
@@ -219,8 +224,9 @@ export function updateOutdated(plan: ServicePlan): void {
 }
 
 /**
- * The update waits for the move to finish. The guest may already be at the successor, so stopping
- * the successor would leave the service without a running machine (reconcile/ready-before-stop).
+ * Whether the instance is part of a live migration, which an update must wait for. The guest may
+ * already be at the successor, so stopping the successor would leave the service without a running
+ * machine (reconcile/ready-before-stop).
  */
 function isInLiveMove(plan: ServicePlan, { move, replaces }: InstanceRecord): boolean {
   return (move?.live ?? plan.find(replaces ?? '')?.move?.live) !== undefined;
@@ -238,7 +244,8 @@ function slotsOf(plan: ServicePlan): number {
   const present = plan.kept.filter((one) => plan.hasCurrentVersion(one) && plan.isUpdatable(one));
   if (plan.isCanaryWaiting) return 1 - present.length - plan.created;
   const underWay = present.filter((one) => !plan.isProven(one)).length;
-  // The place of a staging instance of an earlier update is empty once its predecessor stops.
+  // Count the staging instances from an earlier update whose predecessors have stopped, because
+  // nothing is running in their place.
   const { length: gaps } = plan.kept.filter(
     (one) =>
       one.isStaging &&

@@ -34,7 +34,10 @@ interface NewVersion {
   readonly atMs: number;
 }
 
-/** The instances of earlier versions will be replaced. */
+/**
+ * Makes `version` the service's current version. The reconciler then replaces the instances of
+ * earlier versions.
+ */
 export function addVersion(service: ServiceRecord, version: NewVersion, changes: Changes): void {
   service.generation += 1;
   service.updatedBy = changes.actor;
@@ -108,7 +111,8 @@ export function returnTo(
     service.replicas = clampReplicas(spec.selfOrganising, service.replicas);
   const version = {
     spec,
-    // If a config or a secret is gone, the service keeps its contents as values of its own.
+    // If a config or secret has since been deleted, drop the references to them. The service keeps
+    // the contents that are already in its spec.
     declared:
       declared && missingContents(state, declared, namespaceOf(service.service)).length === 0
         ? declared
@@ -189,8 +193,9 @@ export function dropUnusedSpecs(state: OrchestratorState, service: ServiceRecord
 }
 
 /**
- * The instance that this one replaces, also while it is stopping. In a cluster, the replaced
- * instance of the parent is another service, which has two instances while it moves.
+ * Returns the instances that this one replaces, including stopping ones. In a cluster, these can
+ * belong to another service, which runs the parent's replaced instance and has two instances while
+ * it moves.
  */
 export function replacedInstances(
   state: OrchestratorState,

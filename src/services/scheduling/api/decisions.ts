@@ -1,4 +1,4 @@
-/** Decision records of placements, and the check of their hashes. */
+/** The API routes that list placement decision records and verify their hash chain. */
 
 import type { Api } from '../../../api/context.ts';
 import {

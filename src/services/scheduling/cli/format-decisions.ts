@@ -12,7 +12,7 @@ import type {
   DecisionRecord,
 } from '../../../core/model/views/decisions.ts';
 
-/** In UTC, to compare records of different machines. */
+/** Formats a time in UTC, so that records from different machines can be compared. */
 function timeOf(ms: number): string {
   return new Date(ms).toISOString().replace('T', ' ').replace(/\..*/, '');
 }

@@ -84,7 +84,8 @@ async function rebalance(
       shell.stdout.write(`${printable(line)}\n`);
   }
   if (!wait || dryRun || moves.length === 0) return;
-  // In a cluster, an instance of the parent belongs to a service with another name.
+  // Look up the services by instance id, because in a cluster, an instance assigned by the parent
+  // belongs to a service with a different name.
   const ids = new Set(moves.map(({ instance }) => instance));
   const moved = (await client.instances()).filter(({ id }) => ids.has(id));
   const { waitForServices } = await import('../../../cli/wait-running.ts');

@@ -46,7 +46,7 @@ export class Candidates {
   readonly #known = new Map<string, ChildCapacity>();
   /** The candidates after the placements of this round. Their `instancesOfService` is 0. */
   readonly #candidates = new Map<string, Candidate>();
-  /** The candidates that are not `connected`. They are few, so a look-up is fast. */
+  /** The candidates that are not `connected`. This set is usually small, so lookups are fast. */
   readonly #disconnected = new Set<string>();
   /** The placements of this round by child, in order. They may not be committed. */
   readonly #given = new Map<string, TentativePlacement[]>();
@@ -101,8 +101,8 @@ export class Candidates {
   }
 
   /**
-   * A child becomes silent through the passage of time alone. All other changes to a child call
-   * `touch`.
+   * Detects children that have gone silent. This is the only change caused by time alone, and all
+   * others are reported through `touch`.
    */
   timePassed(nowMs: number): void {
     this.#nowMs = nowMs;
@@ -298,7 +298,10 @@ function isSame(a: Candidate | undefined, b: Candidate | undefined): boolean {
   );
 }
 
-/** The host ports of a cluster do not matter. */
+/**
+ * Serialises a candidate for comparison. A cluster's host ports are omitted, because they do not
+ * affect placement.
+ */
 function textOf(candidate: Candidate | undefined): string {
   if (!candidate) return 'none';
   const { usedHostPorts = [] } = candidate;

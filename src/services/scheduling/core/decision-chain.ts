@@ -123,7 +123,8 @@ type CanonicalRecord = readonly [
         ])[],
         others: number,
         rejected: readonly (readonly [reason: string, count: number])[],
-        // At most one element, so that records without a module keep their hashes.
+        // Has at most one element, and is omitted if no policy module was involved, so that the
+        // hashes of such records do not change.
         ...module: (readonly [effect: ModuleFacts['effect'], scores: number[], excluded: number])[],
       ]
     | null,
@@ -134,7 +135,10 @@ type CanonicalRecord = readonly [
   before: string,
 ];
 
-/** The hashed string is a list, so it does not depend on key order. Reasons are sorted by name. */
+/**
+ * Serialises a record for hashing. It uses a list, with reasons sorted by name, so that the result
+ * does not depend on key order.
+ */
 function canonicalText(record: Content, number: number, before: string): string {
   const { seen, votes } = record;
   const canonical: CanonicalRecord = [

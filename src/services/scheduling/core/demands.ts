@@ -22,7 +22,7 @@ export interface PlacementDemand {
   readonly demand: Demand;
 }
 
-/** Where one instance has to run, unlike the others of its service. */
+/** Placement constraints that apply to a single instance rather than to its whole service. */
 interface PlaceOfInstance {
   readonly target?: MigrationTarget | null;
   readonly addition?: Addition | undefined;
@@ -39,7 +39,10 @@ export class DemandCache {
     this.#defaultPolicy = policy;
   }
 
-  /** Returns the same object for the same spec, unless the spec names a node: nodes come and go. */
+  /**
+   * Returns the placement demand for a spec. It is cached per spec, unless the spec names a node,
+   * because nodes come and go.
+   */
   of(spec: ServiceSpec, place: PlaceOfInstance = {}): PlacementDemand {
     const near = place.addition?.near ?? null;
     const isLasting = !place.target && near === null && spec.placement.node === undefined;
@@ -67,7 +70,10 @@ export class DemandCache {
   }
 }
 
-/** An area that the user has specified is kept. */
+/**
+ * Builds a placement that prefers nodes close to `near`, within `radiusKm` if given. An area from
+ * the spec takes precedence over the radius.
+ */
 function nearPlacement(
   { placement }: ServiceSpec,
   near: Position,

@@ -1,4 +1,4 @@
-/** Chooses among the candidates that have passed the filter by the scores of the policy module. */
+/** Uses the policy module's scores to choose among the candidates that passed the filter. */
 
 import { must } from '../../../core/base/assert.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
@@ -16,7 +16,7 @@ import { refusalsOf, type ScoredCandidate } from '../../../core/placement/scorin
 import type { PlacementDemand } from './demands.ts';
 import { ModuleScores } from './module-scores.ts';
 
-/** Completes a sentence that begins with the name of the child. */
+/** The reason for the refusal, worded to complete a sentence that begins with the child's name. */
 export const EXCLUDED_BY_MODULE = 'is excluded by the policy module';
 
 export class ModulePlacer {
@@ -28,7 +28,10 @@ export class ModulePlacer {
     this.scores = new ModuleScores(context);
   }
 
-  /** While the service waits for scores, this refuses without reasons. */
+  /**
+   * Chooses a candidate using the module's scores. While the scores are pending, returns a refusal
+   * with no reasons.
+   */
   choose(
     serviceKey: string,
     demanded: PlacementDemand,

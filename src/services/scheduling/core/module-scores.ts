@@ -56,14 +56,14 @@ export class ModuleScores {
   readonly #context: OrchestratorContext;
   /** By topic, the oldest first. */
   readonly #answers = new Map<string, CachedResponse>();
-  /** `service` is null for a retry that no service is waiting for. */
+  /** The query in flight. `service` is null for a retry that no service is waiting for. */
   #open: (SentQuery & { readonly service: string | null }) | null = null;
   /** The service whose response has arrived. */
   #answered: string | null = null;
   /** The services that wait for their turn to ask, in order. */
   readonly #queue = new Set<string>();
   #turn: string | null = null;
-  /** Services that have used scores for candidates that changed, and may need a new response. */
+  /** Services that used scores for candidates that have since changed, and may need fresh ones. */
   readonly #outdated = new Set<string>();
   /** Services for which the module has excluded all candidates, and since when. */
   readonly #excludedAtMs = new Map<string, number>();
@@ -71,7 +71,7 @@ export class ModuleScores {
   #lastQuery: PolicyQuery | null = null;
   #placedInRound = 0;
   readonly #warnings = new TokenBucket({ burst: 5, oneEachMs: 60_000, nowMs: 0 });
-  /** The messages of warnings since the last outage has ended, and their times. */
+  /** When each warning was last recorded since the end of the previous outage, keyed by message. */
   readonly #warnedAtMs = new Map<string, number>();
 
   constructor(context: OrchestratorContext) {
@@ -86,7 +86,10 @@ export class ModuleScores {
     this.#placedInRound += 1;
   }
 
-  /** The service is due again when its scores have expired. */
+  /**
+   * Records that the module excluded all of the service's candidates, so that the service is
+   * retried when its scores expire.
+   */
   noteExclusion(service: string): void {
     if (!this.#excludedAtMs.has(service)) this.#excludedAtMs.set(service, this.#context.nowMs);
   }
@@ -115,8 +118,8 @@ export class ModuleScores {
   }
 
   /**
-   * Returns null if the built-in policy decides, and `awaited` if the service must wait. It becomes
-   * due when it can proceed.
+   * Returns the scores for the query, null if the built-in policy should decide, or `awaited` if
+   * the service must wait. A waiting service appears in `due` once it can proceed.
    */
   scoresFor(service: string, question: PolicyQuery): PolicyScores | null | 'awaited' {
     this.#lastQuery = question;

@@ -53,8 +53,8 @@ export function surveyForRebalance(
 }
 
 /**
- * `alike` exists because in a cluster, each instance of the parent is a separate service. Returns
- * null if the instances may move.
+ * Returns why a service's instances cannot move, or null if they can. `alike` is a list because, in
+ * a cluster, each instance assigned by the parent is a separate service.
  */
 function reasonToStay(
   context: OrchestratorContext,
@@ -112,7 +112,10 @@ function presentInstances(context: OrchestratorContext, { key }: ServiceRecord):
   return context.state.instancesOf(key).filter((instance) => isPresent(context, instance));
 }
 
-/** The records on a dead child stay until it returns. They must not prevent rebalancing. */
+/**
+ * Whether rebalancing should take the instance into account. Lost instances, and stopping ones on a
+ * disconnected child, are ignored because their records remain until the child returns.
+ */
 function isPresent(
   { observations }: OrchestratorContext,
   { child, leaving, lost }: InstanceRecord,

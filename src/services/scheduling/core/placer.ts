@@ -46,7 +46,7 @@ import { counted, RankingCache } from './ranking-cache.ts';
 const PREPARING_STEPS_MAX = 64;
 
 export interface PlacementRequest extends NearRequest {
-  /** See places.ts. Undefined means any child. */
+  /** The place that the instance is bound to (see places.ts), or undefined if any child will do. */
   readonly place?: string | undefined;
   readonly addition?: Addition | undefined;
 }
@@ -65,7 +65,7 @@ export class Placer {
   readonly #candidates: Candidates;
   readonly #near: NearPlaces;
   readonly #rankings: RankingCache;
-  /** By `nameWithOwner`, for policies that depend on the number of instances. */
+  /** Instance counts per child, keyed by `nameWithOwner`, for policies that depend on them. */
   readonly #counts = new Map<string, Map<string, number>>();
   readonly #places = new PlaceFinder();
   readonly #volumes: VolumePlacer;
@@ -152,7 +152,7 @@ export class Placer {
     return refused([]);
   }
 
-  /** Adds the services that get their places together with one of these. */
+  /** Extends the set with every service that must be placed together with one already in it. */
   addPartners(services: Set<string>): void {
     this.#near.addPartners(services);
   }
@@ -212,7 +212,8 @@ export class Placer {
   }
 
   /**
-   * For a demand that no other instance shares. `among` restricts the children, unless it is empty.
+   * Places an instance without a cached ranking, for a demand that no other instance shares. If
+   * `among` is not empty, only those children are considered.
    */
   #findOnce(
     demanded: PlacementDemand,
@@ -228,7 +229,8 @@ export class Placer {
       ({ kind, name }) =>
         (place !== OWN_NODES || kind === 'node') && (among.length === 0 || among.includes(name)),
     );
-    // The module has no say where the place is given: by volumes, a group, or `per-node`.
+    // The policy module is not consulted if volumes, a `near` group or `per-node` already determine
+    // the placement.
     const isOpen = isAnywhere && among.length === 0;
     const found =
       this.module && isOpen
@@ -254,7 +256,10 @@ export class Placer {
     return found;
   }
 
-  /** `without`: a child to leave out, as if it were drained. */
+  /**
+   * Returns the places of a per-node or per-cluster service. `without` names a child to exclude, as
+   * if it were drained.
+   */
   placesOf(spec: ServiceSpec, without?: string): Places {
     this.#refresh();
     const all = this.#state.children.values();
@@ -328,7 +333,7 @@ export class Placer {
     this.#candidates.assertFresh();
   }
 
-  /** Returns false if more than `limit` children have changed. */
+  /** Updates the candidates. Returns false if more than `limit` children have changed. */
   #refresh(limit?: number): boolean {
     if (this.#isRefreshed) return true;
     this.#isRefreshed = this.#candidates.refresh(limit);

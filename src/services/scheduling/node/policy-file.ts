@@ -12,7 +12,10 @@ import type { PolicyQuery, PolicyResponse } from '../../../core/model/policy-mod
 import type { PolicyModule } from '../../../ports/policy-module.ts';
 import { PolicyProcess, type PolicyProcessComponents } from './policy-process.ts';
 
-/** Well below the process's CPU time limit. An idle orchestrator has no such process. */
+/**
+ * How long a module process is kept. This is well below its CPU time limit, and means that an idle
+ * orchestrator runs no such process.
+ */
 const PROCESS_LIFETIME_MS = 20_000;
 const QUOTED_CHARACTERS = 200;
 
@@ -47,7 +50,7 @@ export class PolicyFile implements PolicyModule {
     });
   }
 
-  /** Why the module cannot be loaded. Null if it can. */
+  /** Loads the module. Returns the reason if that fails, and null otherwise. */
   async load(): Promise<string | null> {
     const loaded = await this.#inTurn(() => this.#loaded());
     return loaded.ok ? null : loaded.error;

@@ -1,4 +1,7 @@
-/** Tries a new `--policy-module` before the node stores it, so that a mistake shows at once. */
+/**
+ * Test-loads a new `--policy-module` before the node stores the setting, so that mistakes are
+ * reported immediately.
+ */
 
 import { CodedError } from '../../../core/model/errors.ts';
 import type { Clock } from '../../../ports/clock.ts';

@@ -18,7 +18,7 @@ const OVERFLOW_ID = 65_534;
 const CPU_SECONDS = 60;
 const LOGGED_CHARACTERS = 2_000;
 const MEMORY_KIB = limits.policyModuleMemoryBytes / 1024;
-/** The rest is for Node itself, and for buffers. */
+/** The V8 heap gets a quarter of the memory limit. The rest is for Node itself and for buffers. */
 const HEAP_MIB = MEMORY_KIB / 1024 / 4;
 
 /**
@@ -100,21 +100,21 @@ export class PolicyProcess {
   }
 
   /**
-   * Call this right after the constructor, so that Node's start-up does not count against the
-   * module's time.
+   * Resolves when the process has started. Call this right after the constructor, so that Node's
+   * start-up time does not count against the module's timeout.
    */
   started(): Promise<ProcessReply> {
     return this.#nextLine(limits.policyModuleStartMs);
   }
 
-  /** One request at a time. */
+  /** Sends a request and resolves to the reply. Only one request may be in flight at a time. */
   request(value: unknown): Promise<ProcessReply> {
     this.#outputBytes = this.#loggedCharacters = 0;
     this.#child.stdin?.write(`${JSON.stringify(value)}\n`);
     return this.#nextLine(limits.policyModuleTimeoutMs);
   }
 
-  /** `reason` completes a sentence that begins with "the policy module". */
+  /** Terminates the process. `reason` completes a sentence that begins with "the policy module". */
   end(reason: string): void {
     this.#ending ??= reason;
     this.#child.kill('SIGKILL');
@@ -163,10 +163,14 @@ export class PolicyProcess {
   }
 }
 
-/** The permission model denies files, child processes, threads and native code. */
+/**
+ * Builds the command line for the process. It enables Node's permission model, which denies access
+ * to files, child processes, threads and native code.
+ */
 function commandWords(): readonly [string, ...string[]] {
   const isStable = process.allowedNodeEnvironmentFlags.has('--permission');
-  // Later versions of Node also deny the network, where a module may ask an HTTP service.
+  // Newer versions of Node also deny network access by default. Allow it, because a module may
+  // query an HTTP service.
   const network = process.allowedNodeEnvironmentFlags.has('--allow-net') ? ['--allow-net'] : [];
   const [shell, ...closing] = withoutFiles();
   return [

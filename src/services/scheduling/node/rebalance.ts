@@ -17,7 +17,10 @@ export interface RebalanceComponents {
   readonly policyModule: PolicyModule | null;
 }
 
-/** Refuses if the module fails: the built-in policy would undo the placements of the module. */
+/**
+ * Computes the rebalance plan. Refuses if the policy module fails, because falling back to the
+ * built-in policy would undo the module's placements.
+ */
 export async function makeRebalancePlan(
   { clock, core, policyModule }: RebalanceComponents,
   request: RebalanceRequest,
@@ -30,7 +33,8 @@ export async function makeRebalancePlan(
   while (!step.done) {
     const answer = await must(policyModule, 'a policy module').ask(step.value);
     if (!answer.ok) return refuse(`the policy module ${answer.error.problem}`);
-    // The first response includes the start-up time of the process.
+    // Start the deadline after the first response, because that one includes the process's start-up
+    // time.
     deadlineMs ??= clock.elapsedMs() + limits.rebalanceTimeoutMs;
     if (clock.elapsedMs() > deadlineMs)
       return refuse('the policy module is too slow; specify one service, or allow fewer moves');

@@ -15,7 +15,10 @@ import { restoreReplica } from '../../../drivers/replica/restore-replica.ts';
 import { sha256 } from '../../../drivers/sha256.ts';
 import type { RaftStorage } from '../../../ports/raft-storage.ts';
 
-/** Throws `data_dir_foreign`, `data_dir_corrupt`. */
+/**
+ * Reads the decision records from a data directory. Throws `data_dir_foreign` or
+ * `data_dir_corrupt`.
+ */
 export async function readStoredDecisions(directory: string): Promise<StoredDecisions> {
   const source = join(directory, 'log');
   const status = await stat(source).catch(() => null);
@@ -37,8 +40,8 @@ export async function readStoredDecisions(directory: string): Promise<StoredDeci
 }
 
 /**
- * Applies all entries of the log. The last ones of a follower may not be committed, and may never
- * be.
+ * Rebuilds the state by applying every log entry. On a follower, the last entries may be
+ * uncommitted, and may never be committed.
  */
 async function replay(storage: RaftStorage): Promise<OrchestratorState> {
   const decoder = new TextDecoder();

@@ -1,4 +1,4 @@
-/** Where users find a service. */
+/** The API routes for service directories, which tell users where to reach a service. */
 import type { FastifyRequest } from 'fastify';
 import { type Api, type ReplicaGroup, submit } from '../../../api/context.ts';
 import { authenticatedPeer } from '../../../api/membership.ts';

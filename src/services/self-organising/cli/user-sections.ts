@@ -47,7 +47,10 @@ function formatUse(instances: ServiceUsersView['instances']): string {
   });
 }
 
-/** The free resources are the mean of the instances in the cell. */
+/**
+ * Formats a capacity grid as a table. Free CPU and memory are averaged over the instances in each
+ * cell.
+ */
 function formatGrid({ cells }: CapacityGrid): string {
   if (cells.length === 0) return 'no instance has a position: tendril up --position LAT,LON\n';
   return formatTable({

@@ -30,7 +30,8 @@ export function isAdditionPaused(
 
 export function noteAddition(service: ServiceRecord, near: Position, atMs: number): void {
   const before = placeNear(service.additions, near);
-  // If the last addition helped for a long time, this is a new need.
+  // Reset the back-off if the last addition helped for a long time, because this is then a new
+  // need.
   const isInARow = before && atMs - before.atMs < 2 * pauseMs(before);
   const added = { position: near, atMs, count: isInARow ? before.count + 1 : 1 };
   const others = (service.additions ?? []).filter((one) => one !== before);

@@ -57,7 +57,7 @@ function moveUsers(
 ): void {
   const service = state.services.get(key);
   if (!service || service.deleting) return;
-  // Older moves are kept, because they say where the users must not be sent back to.
+  // Keep older moves, because they record which instances the users must not be sent back to.
   const kept = (service.moves ?? []).filter(
     (move) => atMs - move.atMs < NOT_BACK_MS || !networks.includes(move.network),
   );
@@ -69,7 +69,10 @@ function moveUsers(
   changes.event(`service/${key}`, `users of ${who} move from ${from} to ${to}: ${why}`);
 }
 
-/** self-organising/at-most-max: `max` may have become smaller since the addition was decided. */
+/**
+ * Whether the addition would exceed `max`, which may have been lowered since the decision was made
+ * (self-organising/at-most-max).
+ */
 export function exceedsMax(
   { generation, replicas, specs }: ServiceRecord,
   addition: Addition | undefined,
@@ -79,8 +82,8 @@ export function exceedsMax(
 }
 
 /**
- * self-organising/at-least-min: since the stop was decided, the service may have been given a
- * larger `min` or a fixed replica count.
+ * Whether an idle instance must keep running after all, because the service has been given a larger
+ * `min` or a fixed replica count since the decision (self-organising/at-least-min).
  */
 export function isNeeded(state: OrchestratorState, { service: key }: InstanceRecord): boolean {
   const { deleting, generation, replicas, specs } = must(state.services.get(key), `service ${key}`);
@@ -88,7 +91,7 @@ export function isNeeded(state: OrchestratorState, { service: key }: InstanceRec
   return !deleting && replicas <= min;
 }
 
-/** The service wants one instance more than before. */
+/** Records an addition, and increases the service's desired instance count by one. */
 export function countAddition(service: ServiceRecord, addition: Addition, atMs: number): void {
   service.awaited = undefined;
   if (addition.cause === 'demand') return; // `wakeService` has counted it already
@@ -96,7 +99,10 @@ export function countAddition(service: ServiceRecord, addition: Addition, atMs: 
   if (addition.near) noteAddition(service, addition.near, atMs);
 }
 
-/** Users of an instance that ends go to its successor, or else to the nearest instance. */
+/**
+ * Redirects the users that were moved to an instance that is ending. They go to its successor if it
+ * has one, and otherwise to the nearest instance.
+ */
 export function redirectUsers(
   state: OrchestratorState,
   { id, service: key }: InstanceRecord,

@@ -8,9 +8,12 @@ import { minBy } from '../../../core/base/collections/min-by.ts';
 import { distanceKm, type Point } from '../../../core/capacity/geo.ts';
 import type { UserGroup } from './groups.ts';
 
-/** A destination is clearly nearer if at least a fifth of the distance is saved ... */
+/**
+ * A destination only counts as clearly nearer if it is at most this fraction of the current
+ * distance away.
+ */
 const NEARER_SHARE = 0.8;
-/** ... and at least this much. */
+/** A destination must also reduce the distance by at least this much to count as clearly nearer. */
 const NEARER_KM = 1;
 /** If users are this close to their instance, distance is not their problem. */
 const BESIDE_KM = 25;
@@ -24,7 +27,8 @@ export interface LocatedDestination {
 }
 
 /**
- * `from` is the group's current instance. Returns null if no destination promises better service.
+ * Returns the best destination that promises better service than `from`, the group's current
+ * instance, or null if there is none.
  */
 export function findBetterDestination<P extends LocatedDestination>(
   group: Pick<UserGroup, 'position' | 'latencyMs'>,

@@ -27,7 +27,7 @@ export interface ChosenDestination {
   readonly why: string;
 }
 
-/** Null if there is no destination, or none that `isSuitable`. */
+/** Chooses the destination for a user. Returns null if no destination passes `isSuitable`. */
 export function chooseDestination(
   directory: ServiceDirectory,
   user: QueryingUser,
@@ -55,8 +55,9 @@ export function chooseDestination(
 }
 
 /**
- * A private address is useless on the Internet, so it is only returned if there is no public one.
- * The user may then be in the same network, behind a public address.
+ * Selects the destinations that the user can probably reach. Private addresses are useless from the
+ * Internet, so they are only returned if there is no public one, in case the user is on the same
+ * network behind NAT.
  */
 function reachableDestinations(
   destinations: readonly Destination[],
@@ -67,7 +68,10 @@ function reachableDestinations(
   return publicOnes.length > 0 ? publicOnes : destinations;
 }
 
-/** Among the replicas of one orchestrator, the first is known to work. */
+/**
+ * Chooses the published port nearest to the user. Ties go to the first, which among one
+ * orchestrator's replicas is the one known to be working.
+ */
 function nearestPublished(
   published: readonly Destination[],
   user: QueryingUser,
@@ -149,8 +153,8 @@ function any(
 }
 
 /**
- * Rendezvous hashing (Thaler and Ravishankar, 1998): when an instance ends, only its own users get
- * another one.
+ * Picks a stable destination for a network by rendezvous hashing (Thaler and Ravishankar, 1998), so
+ * that when an instance ends, only its own users are reassigned.
  */
 function sameForNetwork(destinations: readonly Destination[], network: string): Destination | null {
   let found: Destination | null = null;

@@ -28,7 +28,8 @@ export function clusterUsage(
     const destination = destinations.find(({ instance }) => instance === to);
     return destination ? { network, address: destination.address, port: destination.port } : [];
   });
-  // Unless all copies are overloaded, users can move to another copy without the parent's help.
+  // Only report an overload if all copies are overloaded. Otherwise, users can move to another copy
+  // without the parent's help.
   const overload = ready.every(({ usage }) => usage.overload)
     ? ready[0]?.usage.overload
     : undefined;

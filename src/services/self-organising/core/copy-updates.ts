@@ -16,7 +16,8 @@ export function canUpdateCopies(plan: ServicePlan, instance: InstanceRecord): bo
   const copies = context.observations.reportOf(instance)?.usage?.copies ?? 1;
   return (
     copies > 1 &&
-    // A canary is one instance, and only the parent knows when it is promoted.
+    // Canary updates are excluded, because a canary is a single instance and only the parent knows
+    // when it is promoted.
     spec.update.strategy !== 'canary' &&
     !successors.has(instance.id) &&
     !replacedNow.has(instance.id) &&

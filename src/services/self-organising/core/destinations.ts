@@ -16,7 +16,7 @@ import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { centreOf } from '../../../core/placement/policy-query.ts';
 
-/** In percent. An instance with less free CPU than this gets no more users. */
+/** The minimum free CPU, in percent, that an instance needs to be given more users. */
 const MIN_FREE_CPU = 15;
 
 export interface MeasuredInstance {
@@ -51,7 +51,10 @@ export function destinationsOf(
   ];
 }
 
-/** Omits ports that are only reachable from the same machine or from other services. */
+/**
+ * Returns the endpoints that users can connect to, omitting ports that are only reachable from the
+ * same machine or from other services.
+ */
 function endpointsForUsers(
   endpoints: readonly Endpoint[],
   { ports }: ServiceSpec,
@@ -70,8 +73,9 @@ function portsOf(endpoints: readonly Endpoint[], spec: ServiceSpec): Destination
 }
 
 /**
- * `instance`: the instance of the cluster that has reported the grid. The ids of instances at
- * siblings are not known here, so their addresses stand for them.
+ * Returns one destination per grid cell. `instance` is the id of the instance whose cluster
+ * reported the grid. It is omitted for sibling clusters, whose instance ids are unknown here, and
+ * the address is used as the id instead.
  */
 export function destinationsInGrid(
   grid: CapacityGrid | null,
@@ -123,7 +127,9 @@ export function positionOfInstance(
   return centreOf(observations.children.get(child ?? '')?.summary?.groups ?? []);
 }
 
-/** The grid of an instance. Null if its machine has no position, or reports no usage. */
+/**
+ * Returns the instance's capacity grid, or null if its machine has no position or reports no usage.
+ */
 export function gridOfInstance(
   instance: InstanceRecord,
   report: InstanceReport,

@@ -26,8 +26,8 @@ interface GrowingGroup {
 }
 
 /**
- * `positionOf` locates the users of a network. Users without a known position are assumed to be
- * next to their instance, at `instanceAt`.
+ * Groups users by position, using `positionOf` to locate each network. Users without a known
+ * position are assumed to be at `instanceAt`, next to their instance.
  */
 export function groupUsers(
   users: readonly UsersOfNetwork[],
@@ -52,7 +52,7 @@ function join(group: GrowingGroup, one: UsersOfNetwork, position: Position): voi
   const mean = (before: number, now: number) => (before * group.users + now * one.users) / users;
   group.networks.push(one.network);
   group.latencyMs = mean(group.latencyMs, one.latencyMs);
-  // Both longitudes may be near 180 degrees, on opposite sides.
+  // Handle wrap-around, because the two longitudes may be on opposite sides of the 180th meridian.
   const turns = Math.round((group.position.longitude - position.longitude) / 360);
   const longitude = mean(group.position.longitude, position.longitude + 360 * turns);
   group.position = {
@@ -62,7 +62,9 @@ function join(group: GrowingGroup, one: UsersOfNetwork, position: Position): voi
   group.users = users;
 }
 
-/** The group that suffers most comes first. */
+/**
+ * Scores a group by its users' total latency, so that the worst-affected group is handled first.
+ */
 function score({ latencyMs, users }: UserGroup): number {
   return latencyMs * users;
 }

@@ -32,21 +32,27 @@ export class InstanceUsers {
   #connected: ReadonlySet<string> = new Set();
   #idleMs = 0;
   #measuredAtMs: number | null = null;
-  /** Checks that had ended when this measurement began, and when the one before began. */
+  /**
+   * The number of health checks that had finished when this measurement began, and (next field)
+   * when the previous one began.
+   */
   #endedChecks = 0;
   #endedChecksBefore = 0;
   /** Whether a user had an open connection at the last measurement. */
   areConnected = false;
 
-  /** `endedChecks`: how many health checks have connected to the instance and ended. */
+  /**
+   * Marks the start of a measurement. `endedChecks` is the number of health checks that have
+   * connected to the instance and finished.
+   */
   measurementBegins(endedChecks: number): void {
     this.#endedChecksBefore = this.#endedChecks;
     this.#endedChecks = endedChecks;
   }
 
   /**
-   * `startedChecks` is how many health checks have connected to the instance, including unfinished
-   * ones.
+   * Records a measurement. `startedChecks` is the number of health checks that have connected to
+   * the instance, including unfinished ones.
    */
   measured({ connected, roundTrips }: UserConnections, startedChecks: number, nowMs: number): void {
     this.#connected = new Set(connected);
@@ -63,7 +69,8 @@ export class InstanceUsers {
     const sinceMs = nowMs - (this.#measuredAtMs ?? nowMs);
     this.#measuredAtMs = nowMs;
     if (this.areConnected || ofUsers.length > 0) this.#idleMs = 0;
-    // With an open connection, it is unclear whether it belongs to a health check or a user.
+    // Only count idle time if no connection is open, because an open one could belong to either a
+    // health check or a user.
     else if (connected.length === 0) this.#idleMs += Math.min(Math.max(sinceMs, 0), STEP_MAX_MS);
   }
 
@@ -80,12 +87,13 @@ export class InstanceUsers {
     return this.#idleMs;
   }
 
-  /** The users whose round trips are known. */
+  /** Aggregates, by network, the users whose round trips are known. */
   byNetwork(nowMs: number): ReadonlyMap<string, NetworkFigures> {
     const sums = new Map<string, { users: number; latencyMs: number }>();
     for (const [address, { network, window }] of this.#roundTrips) {
       const isConnected = this.#connected.has(address);
-      // A short connection gives only one or two round trips.
+      // Accept a single sample from a user who has disconnected, because a short connection only
+      // yields one or two round trips.
       const latencyMs = window.median(nowMs, isConnected ? undefined : 1);
       if (latencyMs === null && !isConnected) this.#roundTrips.delete(address);
       if (latencyMs === null || network === null) continue;
@@ -110,7 +118,10 @@ function withoutChecks(
   return ofChecks.length === 0 ? roundTrips : roundTrips.filter((one) => !ofChecks.includes(one));
 }
 
-/** In a container, health checks do not come from 127.0.0.1. */
+/**
+ * Scores how likely a connection is to be a health check. Low latency matters as well as the
+ * address, because in a container, health checks do not come from 127.0.0.1.
+ */
 function likelihoodOfCheck({ address, latencyMs }: UserRoundTrip): number {
   return (address === '127.0.0.1' ? LOCAL_MS : 0) - latencyMs;
 }

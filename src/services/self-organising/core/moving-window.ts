@@ -1,13 +1,13 @@
 /**
- * The values that were measured in the last ten seconds. Their median counts, so that a single
- * outlier changes nothing (VineIO, section 3.1.2).
+ * A sliding window over the last ten seconds of measurements. The median is used, so that a single
+ * outlier has no effect (VineIO, section 3.1.2).
  */
 import { limits } from '../../../core/base/limits/limits.ts';
 
 const WINDOW_MS = 10_000;
-/** While there are fewer new values, older ones count too ... */
+/** If the window has fewer values than this, older values are included too. */
 const ENOUGH_VALUES = 3;
-/** ... up to this age. */
+/** The maximum age of the older values that can fill up a sparse window. */
 const OLDEST_MS = 60_000;
 
 interface TimedValue {
@@ -23,7 +23,9 @@ export class MovingWindow {
     if (this.#values.length > limits.windowValues) this.#values.shift();
   }
 
-  /** Null if there are fewer than `least` values, or no new one. */
+  /**
+   * Returns the median, or null if there are fewer than `least` values or none of them is recent.
+   */
   median(nowMs: number, least = ENOUGH_VALUES): number | null {
     const values = this.#values;
     const oldestMs = () => (values.length > ENOUGH_VALUES ? WINDOW_MS : OLDEST_MS);
@@ -46,7 +48,10 @@ function sort(values: readonly TimedValue[]): readonly number[] {
   return sorted;
 }
 
-/** If the clock was set back, values from before have a time in the future. They are outdated. */
+/**
+ * Whether the value is recent enough. Values with a future timestamp, left from before the clock
+ * was set back, count as outdated.
+ */
 function isWithin(limitMs: number, value: TimedValue | undefined, nowMs: number): boolean {
   const ageMs = nowMs - (value?.atMs ?? Number.NEGATIVE_INFINITY);
   return ageMs >= 0 && ageMs < limitMs;

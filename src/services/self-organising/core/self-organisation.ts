@@ -76,7 +76,7 @@ class UserPlan {
   readonly #rules: SelfOrganising;
   readonly #users: UserContext;
   readonly #nowMs: number;
-  /** By network. */
+  /** The users for whom no better instance was found, keyed by network. */
   readonly #unserved = new Map<string, UsersOfNetwork>();
   /** The networks whose users move in this round. */
   readonly #movedNow = new Set<string>();
@@ -103,7 +103,7 @@ class UserPlan {
       if (usage.isIdle) this.#endIdle(instance);
       if (usage.users.length === 0 && usage.overload === undefined) continue;
       const position = positionOfInstance(instance, context.observations);
-      // Without a position, distances say nothing about this instance.
+      // Skip instances without a position, because distances to them cannot be computed.
       if (position) this.#serveUsers({ instance, usage, position });
     }
     this.#users.noteUnserved(service.key, this.#hasNeeds ? [...this.#unserved.values()] : null);
@@ -131,7 +131,8 @@ class UserPlan {
     const slow = users.filter(({ isSlow }) => isSlow);
     for (const group of groupUsers(slow, this.#users.positionOf, position))
       this.#serveFaster(from, group);
-    // Without users, another instance would relieve nothing. Slow users have already been moved.
+    // Only relieve an overloaded instance that has users, because another instance would not help
+    // otherwise. If slow users were handled above, no more are moved now.
     if (usage.overload && usage.users.length > 0) this.#relieve(from, slow.length > 0 ? [] : users);
   }
 
@@ -167,7 +168,10 @@ class UserPlan {
       this.#noteUnserved(usersIn(group, from));
   }
 
-  /** If no existing instance is nearer to the users, a new instance near them is better. */
+  /**
+   * Requests a new instance near the users if the best existing destination is not clearly nearer
+   * to them. Returns whether they should wait for it.
+   */
   #addNearer(
     { instance }: InstanceWithUsers,
     { position }: UserGroup,
@@ -180,7 +184,10 @@ class UserPlan {
     return this.#add({ cause: 'latency', near: position, withinKm }, instance);
   }
 
-  /** A new instance beside the overloaded one gets its users, one group after the other. */
+  /**
+   * Relieves an overloaded instance by adding another one nearby, and then moving its users away
+   * one group at a time.
+   */
   #relieve(from: InstanceWithUsers, users: readonly UsersOfNetwork[]): void {
     const { position, instance, usage } = from;
     if (this.#add({ cause: 'overload', near: position, withinKm: null }, instance)) return;
@@ -256,13 +263,17 @@ class UserPlan {
         .flatMap((instance) =>
           destinationsOf(instance, context.state.specOf(instance), context.observations),
         ),
-      // The parent decides who goes to another cluster (self-organising/no-bounce-back).
+      // Only consider sibling clusters while the parent is disconnected. Otherwise, the parent
+      // decides which users go to another cluster (self-organising/no-bounce-back).
       ...(context.isParentConnected ? [] : destinationsInGrid(this.#users.siblingsOf(service.key))),
     ];
     return this.#destinations;
   }
 
-  /** With `distance: measured`: the round trip between the instance and these networks. */
+  /**
+   * Returns the measured round trip between the instance and these networks, for services with
+   * `distance: measured`.
+   */
   #measuredMs(id: string, networks: readonly string[]): number | undefined {
     if (this.#rules.distance !== 'measured') return undefined;
     const { observations, state } = this.#plan.context;
@@ -285,12 +296,18 @@ class UserPlan {
     return networks.flatMap((network) => moves.get(network) ?? []);
   }
 
-  /** If the clock was set back, `atMs` may be far in the future, in which case it is ignored. */
+  /**
+   * Whether `atMs` is within `ms` of now. A time far in the future, left from before the clock was
+   * set back, does not count.
+   */
   #isWithin(ms: number, atMs: number): boolean {
     return Math.abs(this.#nowMs - atMs) < ms;
   }
 
-  /** Two instances can report the same network. The one with more of its users counts. */
+  /**
+   * Records users for whom no better instance was found. If two instances report the same network,
+   * the report with more users wins.
+   */
   #noteUnserved(users: readonly UsersOfNetwork[]): void {
     for (const one of users)
       if (one.users > (this.#unserved.get(one.network)?.users ?? 0))
@@ -316,7 +333,10 @@ function kmFrom(position: Position): (destination: { readonly position: Position
   return (destination) => distanceKm(position, destination.position);
 }
 
-/** Where the group is served now: for a cluster, by the copy that is nearest to it. */
+/**
+ * Returns the position from which the group is currently served. For a cluster, that is the copy
+ * nearest to the group.
+ */
 function nearestTo(group: Position, { position, usage }: InstanceWithUsers): Position {
   const positions = usage.grid?.cells.map(({ best }) => best.position) ?? [];
   return minBy(positions, (one) => distanceKm(group, one)) ?? position;

@@ -18,8 +18,8 @@ import {
 import type { UserContext } from './user-context.ts';
 
 /**
- * `name` is the name by which users know the service. In a cluster, a local service takes
- * precedence over the parent's service of the same name. Returns null if there is neither.
+ * Builds the directory for the service that users know as `name`. In a cluster, a local service
+ * takes precedence over the parent's service of the same name. Returns null if there is neither.
  */
 export function serviceDirectory(
   name: string,
@@ -100,7 +100,8 @@ function roundTripsIn(
 ): ServiceDirectory['measured'] {
   const possible = destinationsAt(id, destinations);
   return (usage?.users ?? []).flatMap(({ latencyMs, network }) => {
-    // A cluster does not report at which of its copies it took the measurement.
+    // Assume the nearest copy, because a cluster does not report which of its copies took the
+    // measurement.
     const destination = nearestTo(network, possible, users);
     return destination
       ? { network, destination: destinations.indexOf(destination), latencyMs }
@@ -108,7 +109,10 @@ function roundTripsIn(
   });
 }
 
-/** An instance of a cluster can have several destinations. */
+/**
+ * Returns the destinations that belong to an instance. An instance that runs in a cluster can have
+ * several.
+ */
 function destinationsAt(
   instance: string,
   destinations: readonly DestinationWithCapacity[],
@@ -127,7 +131,10 @@ function nearestTo(
   );
 }
 
-/** A cluster has moved users to this address, which its grid may not show. */
+/**
+ * Finds the destination with this address, or adds it. A cluster may have moved users to an address
+ * that its grid does not show.
+ */
 function findOrAdd(
   destinations: DestinationWithCapacity[],
   { address, port }: Pick<Destination, 'address' | 'port'>,

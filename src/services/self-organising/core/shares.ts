@@ -58,8 +58,8 @@ export function mostCopiesOf({ share = 1, unconfirmedShare = 0 }: InstanceRecord
 }
 
 /**
- * A new cluster gets half of the free copies. A cluster that needs more gets half of the rest. If
- * `max` became smaller, the shares become smaller, too.
+ * Adjusts each cluster's share of `max`. A new cluster gets half of the free copies, and a cluster
+ * that needs more gets half of the remainder. If `max` has been lowered, the shares shrink too.
  */
 export function adjustShares(plan: ServicePlan, rules: SelfOrganising): void {
   let free = countFree(plan, rules);
@@ -118,8 +118,8 @@ export function takeBackCopies(plan: ServicePlan): void {
 }
 
 /**
- * self-organising/at-most-max: a reduced share takes effect once the cluster has received it and
- * runs no more copies than it allows.
+ * Confirms reduced shares. A reduction only takes effect once the cluster has received it and runs
+ * no more copies than it allows (self-organising/at-most-max).
  */
 export function confirmShares(plan: ServicePlan): void {
   const { observations } = plan.context;

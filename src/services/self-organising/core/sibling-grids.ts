@@ -16,8 +16,8 @@ import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/s
 import { gridOfInstance, hasCapacity } from './destinations.ts';
 
 /**
- * Loads change constantly. As long as the same destinations have capacity, the siblings need no
- * more frequent updates.
+ * The minimum interval between updates in which only the load has changed. Load changes constantly,
+ * but siblings mainly need to know which destinations have capacity.
  */
 const LOADS_EACH_MS = 15 * 60_000;
 
@@ -33,7 +33,7 @@ export class SiblingGrids {
   readonly #sent = new Map<string, SentGrids>();
   /** For each service, the destinations from which its grids were last built, and when. */
   readonly #latest = new Map<string, { readonly destinations: string; readonly atMs: number }>();
-  /** Services for which only the loads have changed since then. */
+  /** Services whose update is deferred because only their load figures have changed. */
   readonly #waiting = new Set<string>();
 
   constructor(context: OrchestratorContext) {
@@ -62,7 +62,10 @@ export class SiblingGrids {
     for (const id of Object.keys(siblings)) feed.serviceDue(parentKey(id));
   }
 
-  /** Changes within one tick go in one message. */
+  /**
+   * Sends the grids that have changed, batching all changes within a tick into one message per
+   * child.
+   */
   timePassed(): void {
     const byChild = new Map<string, [string, CapacityGrid][]>();
     for (const key of this.#waiting) if (!this.#isEarly(key)) this.#changed.add(key);
@@ -75,7 +78,7 @@ export class SiblingGrids {
     for (const [child, grids] of byChild) this.#send(child, grids);
   }
 
-  /** Whether loads were sent recently. */
+  /** Whether it is too soon to send the service's load figures again. */
   #isEarly(key: string): boolean {
     const agoMs = this.#context.nowMs - (this.#latest.get(key)?.atMs ?? 0);
     return agoMs >= 0 && agoMs < LOADS_EACH_MS;
@@ -109,7 +112,10 @@ export class SiblingGrids {
     }
   }
 
-  /** Omits the loads. A child with a new session knows no grids yet. */
+  /**
+   * Builds a key for detecting changes to an instance's destinations, ignoring load figures. It
+   * includes the child's session, because a child that reconnects needs all grids again.
+   */
   #describeDestinations({ child, id }: InstanceRecord, grid = NO_CELLS): string {
     const session = this.#context.observations.children.get(child ?? '')?.session;
     const cells = grid.cells.map(
@@ -124,7 +130,10 @@ export class SiblingGrids {
     return report && gridOfInstance(instance, report, state.specOf(instance), observations);
   }
 
-  /** Returns null unless the child is a cluster that is connected to this replica. */
+  /**
+   * Returns the grids last sent to the child, or null unless it is a cluster that is connected to
+   * this replica.
+   */
   #sentTo(child: string): SentGrids | null {
     const { observations, state } = this.#context;
     const link = observations.children.get(child);

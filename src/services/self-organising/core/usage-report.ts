@@ -13,10 +13,10 @@ import type {
 } from '../../../core/model/spec/self-organising.ts';
 import type { NetworkFigures } from './instance-users.ts';
 
-/** A figure stays the same until it has changed by more than this fraction. */
+/** A reported figure is only updated once it has changed by more than this fraction. */
 const STEP = 0.25;
 const LATENCY_STEP_MIN_MS = 1;
-/** Slow users count as well served again at this fraction of the limit. */
+/** Slow users count as recovered once their latency drops to this fraction of the limit. */
 const RECOVERY = 0.9;
 
 export interface UsageFigures {
@@ -25,7 +25,7 @@ export interface UsageFigures {
   readonly idleMs: number;
 }
 
-/** Returns `before` if nothing has changed enough. */
+/** Computes the next usage report. Returns `before` itself if nothing has changed significantly. */
 export function nextUsage(
   before: InstanceUsage | undefined,
   { idleMs, machine, networks }: UsageFigures,
@@ -51,7 +51,8 @@ function usersOf(
   limitMs = Number.POSITIVE_INFINITY,
 ): UsersOfNetwork {
   const isSlow = latencyMs > limitMs * (before?.isSlow ? RECOVERY : 1);
-  // When users become slow, the parent needs the latency that is above the limit.
+  // Do not reuse the previous latency when users become slow or recover, because the parent needs
+  // the value that crossed the limit.
   const latencyBefore = (before?.isSlow ?? false) === isSlow ? before?.latencyMs : undefined;
   const next = {
     network,

@@ -9,7 +9,10 @@ import type { Position } from '../../../core/model/spec/service.ts';
 
 export class UserContext {
   readonly positionOf: (network: string) => Position | null;
-  /** Keyed by the services whose users or machines need something. */
+  /**
+   * The unserved users of each service. Only services with slow users or overloaded machines have
+   * an entry.
+   */
   readonly #unserved = new Map<string, readonly UsersOfNetwork[]>();
   readonly #siblings = new Map<string, CapacityGrid>();
 
@@ -17,12 +20,15 @@ export class UserContext {
     this.positionOf = positionOf;
   }
 
-  /** The instances that the parent has placed at other clusters. */
+  /** Returns the grid of the service's instances that the parent has placed at other clusters. */
   siblingsOf(service: string): CapacityGrid | null {
     return this.#siblings.get(service) ?? null;
   }
 
-  /** Keyed by the parent's assignment. The grids remain valid while the parent is offline. */
+  /**
+   * Stores the sibling grids from the parent, keyed by assignment. They remain valid while the
+   * parent is offline.
+   */
   siblingsReceived(siblings: Readonly<Record<string, CapacityGrid>>): void {
     for (const [id, grid] of Object.entries(siblings)) this.#siblings.set(parentKey(id), grid);
   }
@@ -33,8 +39,9 @@ export class UserContext {
   }
 
   /**
-   * `unserved` is null if users and machines need nothing. Otherwise the service is reconciled
-   * again when time passes, because the next step may have to wait for a back-off.
+   * Records the service's unserved users, or null if neither users nor machines need anything. A
+   * service with an entry is reconciled again as time passes, because its next step may be waiting
+   * for a back-off.
    */
   noteUnserved(service: string, unserved: readonly UsersOfNetwork[] | null): void {
     if (unserved) this.#unserved.set(service, unserved);

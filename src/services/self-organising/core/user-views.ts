@@ -10,7 +10,7 @@ import type { UserContext } from './user-context.ts';
 /** Only the latest user moves are shown, because there can be thousands. */
 const MOVES_SHOWN = 100;
 
-/** Null if the service does not organise itself. */
+/** Builds the view of a service's users. Returns null if the service is not self-organising. */
 export function serviceUsersView(
   service: ServiceRecord,
   context: ViewContext,

@@ -4,9 +4,9 @@ import { CodedError } from '../../../core/model/errors.ts';
 import { parseListen } from '../../../server/up/listen.ts';
 
 export const dnsSettingsSchema = z.object({
-  /** ADDRESS:PORT */
+  /** The listen address, as `ADDRESS:PORT`. */
   listen: z.string(),
-  /** In lower case, without a dot at the end. */
+  /** The DNS zone, in lower case and without a trailing dot. */
   zone: z.string(),
 });
 export type DnsSettings = z.output<typeof dnsSettingsSchema>;
@@ -24,8 +24,8 @@ const ZONE =
   /^(?=.{1,100}$)[a-z0-9_]([a-z0-9_-]{0,61}[a-z0-9_])?(\.[a-z0-9_]([a-z0-9_-]{0,61}[a-z0-9_])?)*$/;
 
 /**
- * Returns null if the server is switched off, and undefined if no flag was given. Throws
- * `invalid_request`.
+ * Parses the DNS flags. Returns null if they turn the server off, and undefined if none was given.
+ * Throws `invalid_request`.
  */
 export function parseDnsFlags({
   dns: listen,
@@ -43,7 +43,10 @@ export function parseDnsFlags({
   return { ...(listen !== undefined && { listen }), ...(zone !== undefined && { zone }) };
 }
 
-/** Returns undefined if there is no DNS server. Throws `invalid_request`. */
+/**
+ * Merges the requested DNS settings into the stored ones. Returns undefined if there is no DNS
+ * server. Throws `invalid_request`.
+ */
 export function settleDns(
   requested: Partial<DnsSettings> | null | undefined,
   stored: DnsSettings | undefined,

@@ -25,7 +25,7 @@ export async function openLatencyProbe(): Promise<OpenedProbe> {
   }
 }
 
-/** For `tendril doctor`. */
+/** Reports whether and how this machine can measure latency, for `tendril doctor`. */
 export async function detectLatencyProbe(): Promise<{ available: boolean; detail: string }> {
   try {
     const { detail, probe } = await openLatencyProbe();

@@ -12,7 +12,8 @@ import type { ListeningProcess } from '../../../ports/runtime.ts';
 interface Proxy {
   readonly address: string;
   /**
-   * While nothing connects to the proxy, connections from its address count as user connections.
+   * Whether anything has connected to the proxy. Until then, connections from its address count as
+   * user connections.
    */
   isUsed: boolean;
 }

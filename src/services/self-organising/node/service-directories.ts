@@ -52,7 +52,7 @@ export class ServiceDirectories {
   readonly #leadership: LeadershipMode;
   readonly #known = new Map<string, KnownDirectory>();
   readonly #reading = new Map<string, Promise<ServiceDirectory>>();
-  /** One start at a time for each service. */
+  /** The pending start of each service's first instance, shared by concurrent queries. */
   readonly #starting = new Map<string, Promise<ServiceDirectory>>();
   /** How many queries are waiting for each service. */
   readonly #waiting = new Map<string, number>();
@@ -63,8 +63,8 @@ export class ServiceDirectories {
   }
 
   /**
-   * Every replica knows which services exist, so unauthenticated clients cannot make it query the
-   * leader.
+   * Whether the service exists. This is checked locally, so that unauthenticated clients cannot
+   * make this replica query the leader for arbitrary names.
    */
   isKnown(service: string): boolean {
     const { clock, core } = this.#components;
@@ -78,8 +78,9 @@ export class ServiceDirectories {
   }
 
   /**
-   * Starts an instance near the user if the service has stopped for lack of users. If too many
-   * queries are already waiting for the service, this one gets the last directory immediately.
+   * Returns the service's directory, first starting an instance near the user if the service has
+   * scaled to zero. If too many queries are already waiting for the service, returns the last
+   * directory immediately.
    */
   async directoryFor(service: string, user: QueryingUser): Promise<ServiceDirectory> {
     const waiting = this.#waiting.get(service) ?? 0;
@@ -100,7 +101,8 @@ export class ServiceDirectories {
 
   async #latestOrFirst(service: string, user: QueryingUser): Promise<ServiceDirectory> {
     const directory = await this.#latest(service);
-    // A published port starts the instance itself.
+    // No start is needed if the service has a published port, because a connection to that port
+    // starts an instance.
     if (directory.destinations.length > 0 || !directory.startsOnDemand || directory.published)
       return directory;
     const starting =
@@ -164,7 +166,7 @@ export class ServiceDirectories {
     return directory;
   }
 
-  /** Null if this replica is the leader, or if there is none. */
+  /** The address of the leader. Null if this replica is the leader, or if there is none. */
   get #leader(): LeaderAddress | null {
     const { core, group } = this.#components;
     return core.leads ? null : knownLeader(core, group);

@@ -50,7 +50,10 @@ export class UsageMeter {
     this.#components = components;
   }
 
-  /** `assignments` lists all instances that are currently measured. Never rejects. */
+  /**
+   * Takes one measurement. `assignments` must list every instance to measure, because all others
+   * stop being watched. Never rejects.
+   */
   measure(assignments: readonly Assignment[]): Promise<AgentInput> {
     return this.#queue.run(async () => {
       const ids = new Set(assignments.map(({ id }) => id));
@@ -89,7 +92,7 @@ export class UsageMeter {
     const { pid } = found;
     const sinceMs = clock.elapsedMs();
     const known = this.#watches.get(id);
-    // After a restart, the instance has another process.
+    // Only reuse the watch if the pid is unchanged, because a restarted instance has a new process.
     const watch = known?.pid === pid ? known : null;
     if (watch && watch.problem !== null && sinceMs - watch.sinceMs < RETRY_EACH_MS)
       return refused(watch.problem);

@@ -8,7 +8,9 @@ import { nameSchema } from '../../../core/model/spec/service.ts';
 const tags = ['volumes'];
 
 const acceptLossBodySchema = z.strictObject({
-  /** The node or cluster. Needed only if the volume is missing on several. */
+  /**
+   * The node or cluster that lost the volume. Only required if the volume is missing on several.
+   */
   child: z.optional(nameSchema),
 });
 

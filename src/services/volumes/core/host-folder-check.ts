@@ -6,44 +6,63 @@
  *    last seen at another location, unless an operator has accepted the loss.
  */
 
-/** Contains no device or inode number, because a reboot can change both. */
+/**
+ * Identifies where a folder is stored. Device and inode numbers are not used, because a reboot can
+ * change both.
+ */
 export interface FolderLocation {
-  /** With all symbolic links resolved. */
+  /** The folder's path with all symbolic links resolved. */
   readonly realPath: string;
-  /** Of the file system that contains the folder. */
+  /** The mount point of the file system that contains the folder. */
   readonly mountPoint: string;
   /** The folder of that file system that appears at the mount point. Usually `/`. */
   readonly mountRoot: string;
-  /** The creation time of that folder, which tells two disks apart. Null: it is not available. */
+  /**
+   * The creation time of `mountRoot`, which distinguishes one disk from another. Null if
+   * unavailable.
+   */
   readonly createdAtNs: string | null;
 }
 
 export type HostFolderOnDisk =
-  /** `volatile`: files on a file system that is expected to be empty after a reboot. */
+  /**
+   * `volatile` means that the folder has files, but on a file system that is expected to be empty
+   * after a reboot.
+   */
   | { readonly content: 'files' | 'volatile' | 'empty'; readonly location: FolderLocation }
   | { readonly content: 'absent' }
   /** The node cannot inspect the folder. The container engine may still be able to mount it. */
   | { readonly content: 'unknown' };
 
 export interface HostFolderVerdict {
-  /** The location to remember. Undefined: the folder has no data to protect. */
+  /**
+   * The location to remember for the next check, or undefined if the folder has no data to protect.
+   */
   readonly filesAt: FolderLocation | undefined;
-  /** Follows the path in a message, such as `is gone`. Null: an instance may start. */
+  /**
+   * The problem, worded to follow the path in a message, such as `is gone`. Null if an instance may
+   * start.
+   */
   readonly problem: string | null;
 }
 
-/** `filesAt`: from the previous verdict for this folder. */
+/**
+ * Checks whether a host folder has lost its data. `filesAt` comes from the previous verdict for the
+ * same folder.
+ */
 export function checkHostFolder(
   disk: HostFolderOnDisk,
   filesAt: FolderLocation | undefined,
 ): HostFolderVerdict {
-  // Files count at any location, because an operator may have restored or moved them.
+  // Accept a folder with files wherever it is stored, because an operator may have restored or
+  // moved them.
   if (disk.content === 'files') return { filesAt: disk.location, problem: null };
   if (filesAt === undefined || disk.content === 'unknown') return { filesAt, problem: null };
   if (disk.content === 'absent') return { filesAt, problem: 'is gone' };
   if (disk.content === 'volatile') return { filesAt: undefined, problem: null };
   const change = describeChange(filesAt, disk.location);
-  // A folder that was emptied in place is a spool, a cache, or a database that was reset.
+  // A folder that was emptied in place is not treated as lost, because it may be a spool, a cache
+  // or a database that was reset.
   if (change === null) return { filesAt: undefined, problem: null };
   return { filesAt, problem: `is empty, and ${change}` };
 }

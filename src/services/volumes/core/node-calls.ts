@@ -8,7 +8,8 @@ export const DELETE_VOLUME: NodeCall<{ name: string }, object> = {
   path: '/v1/volumes/:name',
   input: z.object({ name: z.string().check(z.regex(VOLUME_PATTERN)) }),
   output: z.object({}),
-  // A node may have to delete many files, and a cluster first calls its node.
+  // The timeout is long because a node may have many files to delete, and a cluster must first
+  // forward the call to its node.
   timeoutMs: 120_000,
   onRefusal: (error) => {
     if (error.code !== 'not_found') throw error;

@@ -1,4 +1,4 @@
-/** The requests that give up the data of volumes. */
+/** The requests that delete volumes or accept the loss of their data. */
 
 import { scopeOfVolume } from '../../../core/access/scopes.ts';
 import type { ClientRequest } from '../../../core/model/requests.ts';

@@ -25,7 +25,7 @@ import { type GivenPlace, hasVolumes, ownerOf, WAITS_FOR_VOLUMES } from './volum
 /** The children where an instance may run. Empty means any child. */
 export interface FolderHomes {
   readonly children: readonly string[];
-  /** What these children have, such as `the folder /srv/shop`. */
+  /** Describes the data on these children, such as `the folder /srv/shop`. */
   readonly what: string;
 }
 
@@ -36,15 +36,15 @@ interface FolderQuery {
   /** The placements of this round. */
   readonly given: readonly GivenPlace[];
   /**
-   * False for a child that the service's placement rules out, because its folders hold unrelated
-   * data.
+   * Whether the service's placement allows the child. Folders on other children are ignored,
+   * because they hold unrelated data.
    */
   readonly isEligible: (child: string) => boolean;
 }
 
 /**
- * Enforces volumes/follow-host-folders. Refuses if the instance's folders have been written on
- * different children.
+ * Finds the children that hold the instance's host folders (volumes/follow-host-folders). Refuses
+ * if the folders have been written on different children.
  */
 export function findFolderHomes(
   state: OrchestratorState,
@@ -81,7 +81,10 @@ export function findFolderHomes(
   );
 }
 
-/** Replicas with state never share a node, so a further replica does not wait for these nodes. */
+/**
+ * Returns the children that run the service's other stateful replicas. Such replicas never share a
+ * node, so a new replica must not wait for these children.
+ */
 function childrenOfReplicas(state: OrchestratorState, query: FolderQuery): Set<string | null> {
   const owner = ownerOf(state, query);
   const others = state
@@ -93,8 +96,9 @@ function childrenOfReplicas(state: OrchestratorState, query: FolderQuery): Set<s
 }
 
 /**
- * Follows shared folders transitively: a backup that reads the folders of two databases ties them
- * together. A `per-node` service runs everywhere, so it ties nothing.
+ * Returns the children that run services sharing a folder with this one. Sharing is transitive: a
+ * backup service that reads the folders of two databases ties them together. A `per-node` service
+ * runs everywhere, so it ties nothing.
  */
 function childrenOfSharers(state: OrchestratorState, query: FolderQuery): string[] {
   const own = state.services.get(query.service);

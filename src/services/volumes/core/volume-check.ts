@@ -1,7 +1,7 @@
 /**
- * Decides whether an instance may start with what a node finds in the place of a volume.
+ * Decides whether an instance may start, given what the node finds at a volume's location.
  *
- *  - volumes/no-substitute-folder: No instance starts on another folder in the place of a volume
+ *  - volumes/no-substitute-folder: No instance starts with a different folder in place of a volume
  *    that has been used, unless an operator has accepted the loss of that volume.
  */
 import { splitLevel } from '../../../core/base/ids.ts';
@@ -24,8 +24,9 @@ export type VolumeVerdict =
   | { readonly action: 'wait'; readonly problem: string };
 
 /**
- * `usedId`: the id that the node remembers, or null. It takes precedence over `known`, the ids from
- * the parent, because the parent may have been restored from a backup.
+ * Decides whether a volume can be used, must be created, or is missing. `usedId` is the id that the
+ * node remembers, or null. It takes precedence over `known`, the ids from the parent, because the
+ * parent may have been restored from a backup.
  */
 export function checkVolume(
   disk: VolumeOnDisk,
@@ -50,9 +51,10 @@ function describeProblem({ folder, id }: VolumeOnDisk): string {
 }
 
 /**
- * The name of a volume contains the level of its service, which changes when a site gets a parent
- * at another depth: `db.1/data` becomes `db.2/data`. Returns the former name if the node has only
- * that volume and no instance uses it, and otherwise null. `assignedOwners`: such as `db.1`.
+ * Finds a volume under the name that it had before its site moved in the tree. Volume names include
+ * the service's level, so `db.1/data` can become `db.2/data`. Returns the former name if the node
+ * has only that volume and no instance uses it, and otherwise null. `assignedOwners` lists the
+ * owners in use, such as `db.1`.
  */
 export function findVolumeOfOtherLevel(
   owner: string,

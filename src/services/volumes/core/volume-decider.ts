@@ -9,7 +9,7 @@ import { claimOn } from '../../../core/orchestrator/state/queries.ts';
 import type { VolumeRecord } from './volume-id-table.ts';
 import { isNews } from './volume-ids.ts';
 
-/** No further child is added to a log entry once it has this many reports. */
+/** Once a log entry has this many volume reports, the remaining children go into a later entry. */
 const REPORTS_PER_ENTRY = 1_000;
 const NONE: readonly VolumeReport[] = [];
 
@@ -31,7 +31,10 @@ export class VolumeDecider implements Decider {
     this.#context = context;
   }
 
-  /** With on-demand leadership, another replica may have recorded the reports in the meantime. */
+  /**
+   * Whether any volume reports still need to be recorded. With on-demand leadership, another
+   * replica may have recorded them in the meantime.
+   */
   get isAnyDue(): boolean {
     return this.#isDue && this.#findChanges().length > 0;
   }

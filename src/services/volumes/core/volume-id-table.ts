@@ -6,8 +6,9 @@ import { isHostFolders } from '../../../core/model/spec/volume.ts';
 
 export interface VolumeRecord extends Omit<VolumeReport, 'state'> {
   /**
-   * `lost`: an operator has accepted its loss. `deleted`: an operator has deleted it. Both stay
-   * until the child stops reporting the id, so that an older report does not bring the volume back.
+   * `lost` means that an operator has accepted the volume's loss, and `deleted` that an operator
+   * has deleted it. Both states are kept until the child stops reporting the id, so that a stale
+   * report cannot bring the volume back.
    */
   readonly state: VolumeReport['state'] | 'lost' | 'deleted';
 }
@@ -24,13 +25,13 @@ const NONE: readonly VolumeRecord[] = [];
 export class VolumeIdTable {
   #current = new Map<string, readonly VolumeRecord[]>();
   /**
-   * The records of removed children, oldest first. A machine that joins under such a name needs
-   * that data.
+   * The volume records of removed children, oldest first. A machine that rejoins under one of these
+   * names is expected to have that data.
    */
   #former = new Map<string, readonly VolumeRecord[]>();
   #forParent: readonly VolumeReport[] | undefined | null = null;
 
-  /** Returns the same array until the records change. */
+  /** Returns the child's volume records. The same array is returned until they change. */
   of(child: string): readonly VolumeRecord[] {
     return this.#current.get(child) ?? this.#former.get(child) ?? NONE;
   }
@@ -72,7 +73,7 @@ export class VolumeIdTable {
   get forParent(): readonly VolumeReport[] | undefined {
     if (this.#forParent !== null) return this.#forParent;
     const reports = [...this.#current.values()].flat().flatMap(reportForParent);
-    // If there are too many, the operator needs to see the missing ones.
+    // Sort missing volumes first, so that the operator still sees them if the list is truncated.
     reports.sort((a, b) => Number(b.state === 'missing') - Number(a.state === 'missing'));
     this.#forParent =
       reports.length > 0 ? limitFolders(reports.slice(0, limits.reportedVolumes)) : undefined;
@@ -90,7 +91,10 @@ export class VolumeIdTable {
   }
 }
 
-/** Empty for the volume of a service that was declared in this cluster. */
+/**
+ * Converts a volume record into a report for the parent. Returns nothing for deleted volumes and
+ * for those of locally declared services.
+ */
 function reportForParent({ folders, id, name: volume, state }: VolumeRecord): VolumeReport[] {
   const [owner = '', name] = volume.split('/');
   const { level, name: service } = splitLevel(owner);
@@ -105,8 +109,9 @@ function reportForParent({ folders, id, name: volume, state }: VolumeRecord): Vo
 }
 
 /**
- * The records of a child after its report. A child that remembers using a volume knows its current
- * id. If it has no such memory, it may have been reinstalled, so a recorded volume is missing.
+ * Merges a child's volume reports into its records. If the child remembers using a volume, its id
+ * is taken as current. If it does not, the child may have been reinstalled, so a recorded volume is
+ * marked as missing.
  */
 export function mergeReports(
   records: readonly VolumeRecord[],
@@ -119,13 +124,14 @@ export function mergeReports(
     const report = unseen.get(keyOf(record));
     unseen.delete(keyOf(record));
     if (report) return [{ ...report, state: stateAfter(record, report) }];
-    // Host folders carry no id, so a reinstalled node could never show that they are back.
+    // Drop the record instead of marking it as missing. Host folders have no id, so a reinstalled
+    // node could never prove that they are back.
     if (isHostFolders(record.name)) return [];
     const wasUsed = record.state === 'present' || record.state === 'missing';
     return wasUsed && !remembered.has(record.name) ? [{ ...record, state: 'missing' }] : [];
   });
   const missing = new Set(kept.flatMap(({ name, state }) => (state === 'missing' ? name : [])));
-  // Other data in the place of a missing volume does not count until the loss is accepted.
+  // Ignore new data under the name of a missing volume until the loss has been accepted.
   const added = [...unseen.values()].filter(
     ({ name, state }) => state !== 'found' || !missing.has(name),
   );

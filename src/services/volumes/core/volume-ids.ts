@@ -51,7 +51,10 @@ import {
   WAITS_FOR_VOLUMES,
 } from './volumes.ts';
 
-/** A machine that joins may bring data. It reports its volumes as soon as it has connected. */
+/**
+ * How long after joining a child's existing volumes are adopted. A machine may bring data with it,
+ * and reports its volumes as soon as it connects.
+ */
 const AFTER_JOIN_MS = 3_600_000;
 
 /** The volume ids for the instance's assignment, or undefined if there are none. */
@@ -66,7 +69,7 @@ export function knownVolumesOf(
     records.flatMap(({ id, ...record }): KnownVolume[] => {
       if (record.name !== `${owner}/${name}` || record.state === 'deleted') return [];
       if (record.state === 'lost') return [{ name, id, isLost: true }];
-      // Only the node that has used host folders can recognise them, so no other may expect them.
+      // Omit host folders, because only the node that used them can recognise them.
       return name === HOST_FOLDERS ? [] : [{ name, id }];
     }),
   );
@@ -74,7 +77,10 @@ export function knownVolumesOf(
   return known.length > 0 ? known.slice(0, limits.assignedVolumeIds) : undefined;
 }
 
-/** A free node that has joined a formed cluster reports its volumes there instead. */
+/**
+ * Computes a child's volume records after a report. A pool node that has joined a formed cluster
+ * has none here, because it reports its volumes to that cluster.
+ */
 function recordsAfter(
   state: OrchestratorState,
   child: string,
@@ -135,8 +141,8 @@ export function recordVolumes(
     const isInUse = name === IMAGE_VOLUMES && claimImageVolumes(state, owner, child, changes, atMs);
     if (record.state !== 'missing' && !isInUse) changes.event(subject, `found on ${child}`);
   }
-  // At other times, the assignments of the child already name its folders
-  // (volumes/adopt-only-on-join).
+  // Only take folders from the report when the child may be bringing its own data. At other times,
+  // its assignments already list them (volumes/adopt-only-on-join).
   for (const { folders, name, state: now } of mayBringData ? records : [])
     if (folders && now !== 'deleted') addFolders(state, name.split('/')[0] ?? '', child, folders);
   const recorded = new Set(records.map(({ name }) => name));
@@ -178,7 +184,10 @@ function claimImageVolumes(
   return instances.length > 0;
 }
 
-/** Reports fill at most half of the table, so that a hostile child cannot block new services. */
+/**
+ * Whether a reported volume should be added to the volume table. Reported volumes may fill at most
+ * half of the table, so that a hostile child cannot block new services.
+ */
 function isAdoptable(state: OrchestratorState, child: string, record: VolumeRecord): boolean {
   const [owner = '', name = ''] = record.name.split('/');
   const sets = state.volumes.of(owner).filter((set) => set.child === child);
@@ -191,7 +200,10 @@ function isAdoptable(state: OrchestratorState, child: string, record: VolumeReco
   );
 }
 
-/** Also sends the child the assignments whose ids have changed. */
+/**
+ * Replaces the child's volume records, and resends the assignments whose volume ids have changed as
+ * a result.
+ */
 function setRecords(
   state: OrchestratorState,
   child: string,
@@ -224,8 +236,9 @@ function markLost(
 }
 
 /**
- * The reason of a failed instance names its volume as the root does, so a user who copies that
- * command at a site needs the site's name for the volume.
+ * Describes a requested volume that is not recorded as missing. Failure reasons use the root's name
+ * for a volume, so if the user has copied that name to a site, this suggests the site's name for
+ * it.
  */
 function describeNotMissing(
   state: OrchestratorState,
@@ -261,7 +274,7 @@ export const acceptVolumeLoss: RequestHandler<'acceptVolumeLoss'> = (state, requ
       `volume ${volume} is missing on ${children}; choose with --on`,
     );
   }
-  // In a cluster that has no record of the volume, only the parent expects it.
+  // A cluster may have no record of the volume, in which case only the parent expects it to exist.
   const waiting = servicesOf(state, owner).filter((one) => findAbsent(state, one).includes(name));
   if (missing === undefined && waiting.length === 0)
     return childrenWhere('lost').length > 0
@@ -291,7 +304,9 @@ export function takeKnownVolumes(
       markLost(state, child, (one) => one.id === id && one.name === `${owner}/${name}`, changes);
 }
 
-/** In a cluster: the volumes that the parent expects here, and that no node has used or found. */
+/**
+ * Lists the volumes that the parent expects in this cluster, but that no node has used or found.
+ */
 function findAbsent(state: OrchestratorState, service: ServiceRecord): string[] {
   if (service.owner === 'user') return [];
   const expected = service.knownVolumes?.filter(({ isLost }) => !isLost) ?? [];
@@ -308,7 +323,7 @@ interface VolumeDemand {
   readonly service: ServiceRecord;
   readonly spec: ServiceSpec;
   readonly demand: Demand;
-  /** See places.ts. */
+  /** The place that the instance is bound to, if any (see places.ts). */
   readonly place: string | undefined;
   /** Whether no child is known to have volumes for the instance. */
   readonly isNew: boolean;
@@ -324,7 +339,7 @@ function mayHaveUnknownData(service: ServiceRecord, spec: ServiceSpec): boolean 
   return keepsImageVolumes(spec) || hostFoldersOf(spec).length > 0;
 }
 
-/** Whether `findAwaitedVolumes` may hold back an instance of a spec without state. */
+/** Whether `findAwaitedVolumes` may delay an instance even though its spec is stateless. */
 export function mayAwaitVolumes(state: OrchestratorState, key: string, spec: ServiceSpec): boolean {
   const service = keepsImageVolumes(spec) && state.services.get(key);
   if (!service) return false;

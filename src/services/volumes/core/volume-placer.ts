@@ -29,12 +29,12 @@ type Found = Result<PlacementResult, readonly RefusalView[]>;
 
 interface VolumeRequest extends PlacementRequest {
   readonly exclude: ReadonlyMap<string, string>;
-  /** The place next to another service. Existing data takes precedence. */
+  /** The place required by a `near` constraint. Existing data takes precedence over it. */
   readonly nearPlace: string | undefined;
   readonly demand: Demand;
 }
 
-/** The refusals that follow from where the user wants a service to run. */
+/** The kinds of refusal that result from the service's own placement constraints. */
 const BY_PLACEMENT: readonly string[] = ['cluster', 'node', 'labels', 'location', 'area'];
 
 export class VolumePlacer {
@@ -60,8 +60,8 @@ export class VolumePlacer {
   }
 
   /**
-   * `findAmong` finds a place among the given children, or among all if the list is empty. Returns
-   * null if no data restricts the instance.
+   * Places an instance where its data is, or returns null if no data constrains it. `findAmong`
+   * finds a place among the given children, or among all of them if the list is empty.
    */
   find(
     spec: ServiceSpec,
@@ -124,7 +124,8 @@ export class VolumePlacer {
       const candidate = byName.get(child);
       if (candidate)
         return !BY_PLACEMENT.includes(explainPermanently(demand, candidate)?.kind ?? '');
-      // Only this child's name is known. When in doubt, the instance waits for it.
+      // Only the child's name can be checked here. When in doubt, treat it as eligible, so that the
+      // instance waits for it.
       return (demand.cluster ?? (kind === 'node' ? demand.node : null) ?? child) === child;
     };
     const given = [...this.#given].flatMap(([other, one]) => (other === id ? [] : one));

@@ -19,7 +19,10 @@ import type { OrchestratorState } from '../../../core/orchestrator/state/state.t
 import { assignmentOf } from '../../reconcile/core/services.ts';
 import { hasVolumes, ownerOf, usedVolumesOf } from './volumes.ts';
 
-/** The first step, before the child deletes the data. From now on no instance gets the volume. */
+/**
+ * The first step of deleting a volume, before the child deletes the data. From now on, the volume
+ * is not given to any instance.
+ */
 export const beginVolumeDeletion: RequestHandler<'beginVolumeDeletion'> = (
   state,
   request,
@@ -33,7 +36,7 @@ export const beginVolumeDeletion: RequestHandler<'beginVolumeDeletion'> = (
   return ok({ effect: 'changed', name: `${owner}/${name}` });
 };
 
-/** The last step, after the child has deleted the data. */
+/** The last step of deleting a volume, after the child has deleted the data. */
 export const deleteVolume: RequestHandler<'deleteVolume'> = (state, request, changes) => {
   const { child, name, owner } = request;
   const sets = deletableSets(state, request);
@@ -112,8 +115,8 @@ export function servicesOf(state: OrchestratorState, owner: string): readonly Se
 }
 
 /**
- * Called when an operator has given up the child. Its volume ids are kept, in case the name returns
- * without data.
+ * Forgets a child's volumes after an operator has removed it. The volume ids are kept, in case a
+ * machine rejoins under the same name without the data.
  */
 export function forgetVolumesOf(state: OrchestratorState, child: string, changes: Changes): void {
   state.volumes.ids.childRemoved(child);

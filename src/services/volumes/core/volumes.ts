@@ -1,10 +1,10 @@
 /**
- * Which children have the volumes of which services. A volume set has the volumes of one instance.
- * It stays at its child when the instance ends, and the next instance of the service goes there.
- * Writable host folders count as volumes (ADR 0056).
+ * Tracks which children hold the volumes of which services. A volume set contains the volumes of
+ * one instance. It stays on its child when the instance ends, and the service's next instance is
+ * placed there. Writable host folders count as volumes (ADR 0056).
  *
- * Holds state/exclusive-volumes (two instances never have the same data) and volumes/reuse-latest
- * (an instance goes to its data).
+ * Maintains state/exclusive-volumes (two instances never share the same data) and
+ * volumes/reuse-latest (an instance is placed where its data is).
  */
 
 import { assert, must } from '../../../core/base/assert.ts';
@@ -61,7 +61,7 @@ export class VolumeTable {
     return this.of(owner).filter(({ isUnconfirmed }) => !isUnconfirmed);
   }
 
-  /** The owner's last set at this child. */
+  /** Returns the owner's most recent volume set on this child. */
   findAt(owner: string, child: string): VolumeSet | undefined {
     return this.of(owner).findLast((set) => set.child === child);
   }
@@ -70,7 +70,7 @@ export class VolumeTable {
     return this.of(owner).some((set) => set.child === child && set.deleting?.includes(name));
   }
 
-  /** Adds the set, or makes it the last one. */
+  /** Adds the volume set, or moves it to the end of its owner's list as the most recent one. */
   put(set: VolumeSet): void {
     this.remove(set);
     this.#sets.set(set.owner, [...this.of(set.owner), set]);
@@ -120,7 +120,8 @@ export function hasVolumes(state: OrchestratorState, instance: InstanceRecord): 
  * includes the `VOLUME`s of the image, which are known only after a node has reported them.
  */
 export function isStateful(state: OrchestratorState, service: string, spec: ServiceSpec): boolean {
-  // The data of a volume that the spec has dropped moves into the image's `VOLUME` at that path.
+  // Any of the service's volumes counts, because the data of a volume that was removed from the
+  // spec moves into the image's `VOLUME` at the same path.
   return (
     hasState(spec) || hasContainerVolume(state, service, spec, (name) => name !== HOST_FOLDERS)
   );
@@ -187,7 +188,10 @@ function instancesOfOwner(
     .filter((one) => !inheritsVolumes(state, one));
 }
 
-/** Notes that an instance was assigned to its child, which creates the volumes that are missing. */
+/**
+ * Records the volumes of an instance that was assigned to its child. The child creates any that do
+ * not exist yet.
+ */
 export function claimVolumes(
   state: OrchestratorState,
   instance: InstanceRecord,
@@ -206,7 +210,10 @@ export function claimVolumes(
   addFolders(state, owner, child, writableFoldersOf(state.specOf(instance)));
 }
 
-/** Earlier folders stay in the set, because a rollback needs them. The oldest are dropped. */
+/**
+ * Adds host folders to the owner's volume sets on this child. Earlier folders are kept because a
+ * rollback needs them, but the oldest are dropped at the limit.
+ */
 export function addFolders(
   state: OrchestratorState,
   owner: string,
@@ -237,8 +244,8 @@ export function leaveVolumes(
 }
 
 /**
- * From now on, new instances go to these volumes (volumes/reuse-latest), even if their child
- * refuses them.
+ * Marks the instance's volumes as used. From now on, new instances are placed with them
+ * (volumes/reuse-latest), even if that child refuses the instances.
  */
 export function keepVolumes(state: OrchestratorState, instance: InstanceRecord): void {
   for (const set of unusedVolumes(state, instance)) set.isUsed = true;
@@ -271,12 +278,13 @@ export function deletingVolume(
 
 export interface VolumePlaces {
   /**
-   * The children whose volumes are waiting for the instance. If empty, it gets new volumes
-   * anywhere.
+   * The children that hold unused volumes for the instance. If empty, it can be placed anywhere and
+   * gets new volumes.
    */
   readonly keepers: readonly string[];
   /**
-   * An instance that is still at this child. Null if there is none, or if the child has more sets.
+   * Returns an instance that is still using the volumes on this child. Null if there is none, or if
+   * the child has a spare volume set.
    */
   userAt(child: string, kind: 'node' | 'cluster', spec: ServiceSpec): string | null;
 }
@@ -290,8 +298,9 @@ export interface GivenPlace {
 }
 
 /**
- * Where the instance may run (state/exclusive-volumes, volumes/reuse-latest). `place`: see
- * places.ts. `given`: by instance.
+ * Determines where the instance may run, given the existing volumes (state/exclusive-volumes,
+ * volumes/reuse-latest). See places.ts for `place`. `given` has this round's placements, keyed by
+ * instance.
  */
 export function volumePlaces(
   state: OrchestratorState,
@@ -305,8 +314,7 @@ export function volumePlaces(
   const { place } = asked;
   const isNode = ({ child }: VolumeSet) => state.children.get(child)?.record.kind !== 'cluster';
   const open = place === undefined ? waiting : place === OWN_NODES ? waiting.filter(isNode) : [];
-  // Each unplaced instance may take any of the sets that the unplaced instances will get between
-  // them.
+  // With N unplaced instances, each may take any of the N most recently used free volume sets.
   const withoutPlace = 1 + staying.filter(({ child }) => child === null).length;
   return {
     keepers: [...new Set(open.slice(0, withoutPlace).map(({ child }) => child))],
@@ -331,7 +339,7 @@ interface VolumeUser {
   readonly isLeaving: boolean;
 }
 
-/** The users other than this instance, including those placed in this round. */
+/** Lists the other instances that use the owner's volumes, including those placed in this round. */
 function otherUsers(
   state: OrchestratorState,
   asked: Pick<InstanceRecord, 'id' | 'service'>,
@@ -352,7 +360,7 @@ function otherUsers(
   return [...known, ...planned].filter(({ id }) => id !== asked.id);
 }
 
-/** The sets that none of these instances has, most recently used first. */
+/** Returns the volume sets that none of these instances is using, most recently used first. */
 function waitingSets(
   sets: readonly VolumeSet[],
   staying: readonly VolumeUser[],
@@ -377,10 +385,16 @@ export function describeVolumes(spec: ServiceSpec): string {
   return folder ? `folder ${folder.path}` : `volume ${IMAGE_VOLUMES}`;
 }
 
-/** The kind of a refusal by a child that an instance has to wait for (volumes/reuse-latest). */
+/**
+ * The refusal kind for a child that holds an instance's data but cannot run it now, so that the
+ * instance must wait (volumes/reuse-latest).
+ */
 export const WAITS_FOR_VOLUMES = 'volumes';
 
-/** Why the children with the data refuse an instance. `what`: such as `its volume data`. */
+/**
+ * Explains why each child that holds the instance's data refuses it. `what` describes the data,
+ * such as `its volume data`.
+ */
 export function refusalsOfKeepers(
   keepers: readonly string[],
   refusals: readonly RefusalView[],

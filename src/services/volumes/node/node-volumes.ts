@@ -54,7 +54,10 @@ export class NodeVolumes {
     void this.refresh();
   }
 
-  /** Rejects with `conflict` while an instance has the volume. `owner`: see `volumeOwner`. */
+  /**
+   * Deletes a volume. Rejects with `conflict` while an instance is using it. See `volumeOwner` for
+   * the format of `owner`.
+   */
   async remove(owner: string, name: string): Promise<void> {
     const user = this.#components
       .assignments()

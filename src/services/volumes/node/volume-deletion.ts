@@ -38,7 +38,8 @@ export async function deleteVolume(
   for (const child of children) {
     if (whyKept(state, owner, name, child) !== null) continue;
     const isCluster = state.children.get(child)?.record.kind === 'cluster';
-    // A mark cannot be undone, so none is set if the next step is bound to fail.
+    // Check that the child is reachable before marking the volume for deletion, because the mark
+    // cannot be undone.
     if (!isReachable(child)) throw new CodedError('unavailable', `${child} is not connected`);
     await submit(driver, { type: 'beginVolumeDeletion', owner, name, child }, sender);
     const volume = `${isCluster ? ownerInCluster(owner) : owner}/${name}`;

@@ -15,7 +15,8 @@ export function createVolumeHook(volumes: NodeVolumes): InstanceHook {
     prepare: async (request, afterStart) => {
       const declared = request.assignment;
       const placed = hasState(declared.spec) ? await volumes.place(declared) : undefined;
-      // Only the runtime knows whether the image has a `VOLUME`.
+      // The runtime may extend this through `placeImageVolumes`, because only it knows whether the
+      // image has a `VOLUME`.
       let used = declared;
       const placeImageVolumes = async () => {
         used = addImageVolumes(declared);

@@ -38,7 +38,7 @@ export function EventList() {
   );
 }
 
-/** `events`: oldest first. */
+/** Shows the events newest first. `events` must be ordered oldest first. */
 export function EventTable({ events }: { readonly events: readonly EventView[] }) {
   return (
     <Table

@@ -19,7 +19,7 @@ import {
 } from './conditions.ts';
 import { topologies } from './topology-list.tsx';
 
-/** A formation takes a few seconds. */
+/** Poll frequently, because forming a cluster only takes a few seconds. */
 const OPERATIONS_MS = 1_000;
 
 interface MemberRow {

@@ -1,4 +1,4 @@
-/** What nodes have, and how much of it instances have reserved. */
+/** Shows the capacity of nodes, and how much of it instances have reserved. */
 import { readableBytes, readableCpu } from '../../../../src/cli/output/amounts.ts';
 import type { ResourceVector } from '../../../../src/core/model/messages/summary.ts';
 import type { ChildView } from '../../../../src/core/model/views/views.ts';

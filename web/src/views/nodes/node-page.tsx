@@ -1,4 +1,4 @@
-/** One node of this orchestrator: what it has, and what it runs. */
+/** The page for one of this orchestrator's nodes, showing its resources and what it runs. */
 import { isConnected } from '../../../../src/core/model/child-state.ts';
 import type { ChildView } from '../../../../src/core/model/views/views.ts';
 import { DrainButton } from '../../actions/drain-button.tsx';

@@ -4,7 +4,10 @@ import type { NodeList } from '../../../../src/api/schemas.ts';
 import { useAllNodes } from '../../api/use-polling.ts';
 import { children, compareNames } from '../../state/live.ts';
 
-/** The watch sends neither the nodes of clusters nor the resource usage of any node. */
+/**
+ * The polling intervals. Polling is needed because the watch includes neither the nodes of clusters
+ * nor any node's resource usage.
+ */
 const EVERY_MS = { withClusters: 3_000, forUse: 15_000 };
 
 export function useNodes(): NodeList {
@@ -18,7 +21,7 @@ export function useNodes(): NodeList {
       .filter(({ kind }) => kind === 'node')
       .map((node) => ({ ...node, use: uses.get(node.name) }));
     const items = [...ownNodes, ...polled.filter(({ name }) => name.includes('/'))]
-      // A node of a formed cluster is also in the list of that cluster.
+      // Skip pool nodes that are in use, because their formed cluster lists them too.
       .filter(({ state }) => state !== 'used')
       .sort((a, b) => compareNames(a.name, b.name));
     return { items, unanswered: value?.unanswered ?? [] };

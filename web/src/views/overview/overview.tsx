@@ -1,4 +1,4 @@
-/** The first view of an orchestrator: what is wrong, how much there is, and where it is. */
+/** An orchestrator's landing page, which shows its problems, its totals and where its nodes are. */
 import './overview.css';
 import type { ComponentChildren } from 'preact';
 import { useMemo, useState } from 'preact/hooks';

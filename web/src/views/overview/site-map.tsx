@@ -6,7 +6,10 @@ import { WorldMap } from '../../map/world-map.tsx';
 import { childCondition } from '../../state/health.ts';
 import { clusterHref, nodeHref } from '../../state/router.ts';
 
-/** A cluster whose nodes are not known is drawn from its last summary. */
+/**
+ * Builds a map mark for each node with a position. A cluster whose nodes are unknown gets a single
+ * mark, based on its last summary.
+ */
 export function siteMarks(clusters: readonly ChildView[], nodes: readonly ChildView[]): MapMark[] {
   const answered = new Set(nodes.map(({ name }) => name.split('/', 1)[0]));
   return [...clusters.filter(({ name }) => !answered.has(name)), ...nodes].flatMap((child) => {

@@ -3,7 +3,7 @@ import type { ChildView } from '../../../../src/core/model/views/views.ts';
 import { childCondition, type HealthCondition, isProblem, severityOf } from '../../state/health.ts';
 
 export interface TreeRow extends HealthCondition {
-  /** Such as `garching` or `garching/n2`. */
+  /** The row's path, such as `garching` or `garching/n2`. */
   readonly path: string;
   readonly isCluster: boolean;
   /** The children that this row sums up. */
@@ -11,7 +11,10 @@ export interface TreeRow extends HealthCondition {
   readonly below: readonly TreeRow[];
 }
 
-/** `nodes`: with their paths. Clusters of clusters are known only from these paths. */
+/**
+ * Builds the tree of clusters and nodes. The names in `nodes` must be full paths, because nested
+ * clusters are inferred from them.
+ */
 export function buildTree(
   clusters: readonly ChildView[],
   nodes: readonly ChildView[],
@@ -49,7 +52,10 @@ export function buildTree(
   return [...branches, ...leaves];
 }
 
-/** A cluster that is ready shows the worst state of its nodes. */
+/**
+ * Returns a cluster's health. If the cluster itself is ready, this is the worst state among its
+ * nodes.
+ */
 function clusterCondition(
   view: ChildView | undefined,
   nodes: readonly ChildView[],
@@ -62,7 +68,10 @@ function clusterCondition(
   return { health: worst.health, label: `${count} ${worst.label}` };
 }
 
-/** A summary only counts connected nodes, so it is only used if the nodes are unknown. */
+/**
+ * Counts the nodes in a row. A cluster's summary only counts connected nodes, so it is just a
+ * fallback for when the nodes are unknown.
+ */
 export function countNodes({ isCluster, parts, below }: TreeRow): number {
   if (!isCluster) return 1;
   return below.reduce((sum, row) => sum + countNodes(row), 0) || (parts[0]?.summary?.nodes ?? 0);

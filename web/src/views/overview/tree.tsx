@@ -8,7 +8,7 @@ import { clusterHref, nodeHref } from '../../state/router.ts';
 import { capacityOf, formatAmount } from '../nodes/capacity.tsx';
 import { buildTree, countNodes, type TreeRow, visibleRows } from './tree-rows.ts';
 
-/** A larger tree starts with its clusters closed. */
+/** A tree with more rows than this starts with its clusters collapsed. */
 const OPEN_UP_TO_ROWS = 14;
 
 interface TreeProps {

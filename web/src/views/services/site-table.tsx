@@ -1,4 +1,4 @@
-/** The instances of a service by site, each as the shape of its health. */
+/** Shows a service's instances by site, with one health icon per instance. */
 import type { InstanceView } from '../../../../src/core/model/views/views.ts';
 import { HealthIcon } from '../../components/badge.tsx';
 import { Empty } from '../../components/states.tsx';
@@ -52,7 +52,10 @@ function nameOf({ key }: SiteRow): string {
   return key === '' ? (status.value?.name ?? '') : (key ?? 'not placed');
 }
 
-/** The worst come first, so that a narrow column still shows them. */
+/**
+ * Draws one health icon per instance, worst first, so that problems are visible even in a narrow
+ * column.
+ */
 function HealthIcons({ instances }: { readonly instances: readonly InstanceView[] }) {
   const conditions = instances
     .map(instanceCondition)

@@ -23,22 +23,28 @@ const ADVICE: Partial<Record<PlacementRefusalKind, string>> = {
 
 export interface RefusalGroup {
   readonly kind: string;
-  /** Empty if there is no advice. */
+  /** What the user can do about the problem, or empty if there is no advice. */
   readonly advice: string;
   readonly refusals: readonly RefusalView[];
 }
 
-/** An instance without a reason is only waiting for the next round of decisions. */
+/**
+ * Whether placement has failed for the instance. An instance without a reason does not count,
+ * because it is only waiting for the next round of decisions.
+ */
 export function isUnplaced({ state, reason, node }: InstanceView): boolean {
   const isWaiting =
     state === 'REQUESTED' || state === 'REFUSED' || (state === 'SCHEDULED_CLUSTER' && node === '');
   return isWaiting && reason !== '';
 }
 
-/** The placement names a different node or cluster, so these refusals explain the least. */
+/**
+ * Refusal kinds that only mean that the placement names a different node or cluster. They are the
+ * least informative.
+ */
 const NOT_NAMED = ['node', 'cluster'];
 
-/** The most frequent problem comes first. */
+/** Groups the refusals by problem, most frequent first. */
 export function groupRefusals(refusals: readonly RefusalView[]): RefusalGroup[] {
   const meant = refusals.filter(({ kind }) => !NOT_NAMED.includes(kind));
   const byKind = new Map<string, RefusalView[]>();

@@ -12,7 +12,7 @@ export interface CellArea {
   readonly cell: GridCell;
   readonly northWest: Position;
   readonly southEast: Position;
-  /** The mean over the cell's instances, in percent. */
+  /** The mean free CPU of the cell's instances, in percent. */
   readonly freeCpu: number;
 }
 
@@ -31,8 +31,8 @@ export function areasOf({ bits, cells }: CapacityGrid): CellArea[] {
 }
 
 /**
- * Keyed by instance. A cell knows the node of an instance in a cluster, whereas a summary only
- * knows the cluster.
+ * Returns the position of each instance. Grid cells are preferred, because they locate the node
+ * within a cluster, whereas a summary only locates the cluster.
  */
 export function locateInstances(
   instances: readonly InstanceView[],

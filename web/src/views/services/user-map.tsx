@@ -15,12 +15,18 @@ import { areasOf, arrowsOf, type CellArea, locateInstances } from './user-geomet
 
 type Locate = (position: Position) => MapPoint;
 
-/** A cell can be 40 m wide. It is drawn at least this large, around the mark of its instance. */
+/**
+ * The minimum size of a grid cell on screen. A cell can be as small as 40 m, so it is enlarged
+ * around its instance's mark.
+ */
 const CELL_MIN_PX = 64;
 const GROUP_PX = 18;
-/** Below the name of an instance at the same position. */
+/**
+ * The offset of a user group's label, which puts it below the name of an instance at the same
+ * position.
+ */
 const GROUP_LABEL_PX = 50;
-/** An arrow ends before the mark. */
+/** The gap between an arrow's tip and the mark that it points to. */
 const ARROW_GAP_PX = 24;
 
 interface UserMapProps {
@@ -81,7 +87,9 @@ function cellShape({ northWest, southEast, freeCpu }: CellArea, locate: Locate, 
   );
 }
 
-/** `served` is the position of the group's instance. */
+/**
+ * Draws a group of users, with a line to `served`, the position of the instance that serves them.
+ */
 function groupShape(
   { position, users, latencyMs }: ServiceUsersView['groups'][number],
   served: Position | undefined,

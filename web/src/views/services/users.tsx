@@ -10,7 +10,7 @@ import { Table, type TableColumn } from '../../components/table.tsx';
 import { href } from '../../state/router.ts';
 import { UserMap } from './user-map.tsx';
 
-/** A migration takes a few seconds. */
+/** Poll frequently, because a migration only takes a few seconds. */
 const USERS_MS = 1_000;
 
 type RowOf<List extends 'instances' | 'groups' | 'moves'> = ServiceUsersView[List][number];

@@ -10,7 +10,7 @@ import { groupInstances } from './sites.ts';
 const HEALTH_OF_TONE = { good: 'good', warn: 'busy', bad: 'bad' } as const;
 
 interface VersionTableProps {
-  /** Oldest first. */
+  /** The service's versions, oldest first. */
   readonly versions: readonly VersionView[];
   readonly instances: readonly InstanceView[];
 }

@@ -32,7 +32,7 @@ export function UnplacedServices() {
   );
 }
 
-/** `instances` must all belong to one service. */
+/** Explains why these instances are unplaced. They must all belong to the same service. */
 export function WhyUnplaced({ instances }: { readonly instances: readonly InstanceView[] }) {
   const byReason = groupInstances(instances.filter(isUnplaced), ({ reason }) => reason);
   return (

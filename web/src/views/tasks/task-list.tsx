@@ -41,7 +41,8 @@ function lastRunCondition({ lastRun }: TaskView): HealthCondition {
 }
 
 export function TaskList() {
-  // A watch sends tasks and queues when they are applied, but not when their runs change.
+  // Poll the tasks and queues, because the watch only sends them when they are applied, not when
+  // their runs change.
   const declared =
     usePolling<{ items: TaskView[] }>('/v1/tasks', RUNS_MS).value?.items ?? tasks.value;
   const queues = usePolling<{ items: QueueView[] }>('/v1/queues', RUNS_MS).value?.items;

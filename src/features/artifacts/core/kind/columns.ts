@@ -1,7 +1,7 @@
 import { formatLabels, type KindColumn } from '../../../../core/kinds/kind.ts';
 import type { ArtifactView } from './schema.ts';
 
-/** The number of hash characters shown, which is as many as people compare. */
+/** The number of hash characters to show, which is enough to compare hashes by eye. */
 const SHOWN_LENGTH = 12;
 
 export const artifactColumns: readonly KindColumn<ArtifactView>[] = [

@@ -35,16 +35,22 @@ import type { BlobDraft, BlobStore } from '../../ports/blob-store.ts';
 import { codedBlobError, isMissing } from './blob-errors.ts';
 
 const READ_BYTES = 256 * 1024;
-/** The size of one TLS record. */
+/** The minimum size of a read, which is one TLS record. */
 const READ_BYTES_MIN = 16 * 1024;
 const COMPLETE_MODE = 0o555;
 const WHOLE = { force: true, recursive: true };
 
 export class FileBlobStore implements BlobStore {
-  /** Readers take turns, so that the log and the heartbeats do not wait for a thousand of them. */
+  /**
+   * Serialises reads, so that log writes and heartbeats do not queue behind a thousand concurrent
+   * readers.
+   */
   readonly #reads = new SerialQueue();
   #readers = 0;
-  /** Artifacts of several teams can have the same list of files. */
+  /**
+   * Serialises the work on each linked folder, because artifacts of several teams can have the same
+   * file list.
+   */
   readonly #folders = new KeyedQueue();
   readonly #directory: string;
 
@@ -171,7 +177,10 @@ export class FileBlobStore implements BlobStore {
     }
   }
 
-  /** The blob may become complete between the two attempts to open it. */
+  /**
+   * Opens the complete blob, or else the named draft. The complete blob is tried again last,
+   * because the draft may be completed between the first two attempts.
+   */
   async #open(hash: string, draft: string | undefined): Promise<FileHandle> {
     const complete = this.pathOf(hash);
     const paths =
@@ -199,7 +208,8 @@ export class FileBlobStore implements BlobStore {
     }
     await file.chmod(COMPLETE_MODE);
     await file.sync();
-    // Instances have links to the stored file, so a replacement would take the space twice.
+    // Keep an existing copy of the blob. Instances have links to it, so replacing it would use the
+    // space twice.
     if (await this.has(hash)) await rm(part);
     else await rename(part, this.pathOf(hash));
     await syncFolder(this.#directory);
@@ -207,7 +217,8 @@ export class FileBlobStore implements BlobStore {
 }
 
 /**
- * Containers can run as other users, so the folder must be readable whatever tendril's umask is.
+ * Makes the folder readable by all users regardless of tendril's umask, because containers can run
+ * as other users.
  */
 async function makeReadable(folder: string): Promise<void> {
   await mkdir(folder);

@@ -28,7 +28,7 @@ type StepHandler<T extends FormationStep['do']> = (
 ) => void;
 
 export function applyFormationStep(context: ChangeContext, step: FormationStep): void {
-  // The table has the handler for exactly this kind of step.
+  // The cast is safe, because the table maps each kind of step to its own handler.
   const handle = HANDLERS[step.do] as StepHandler<FormationStep['do']>;
   handle(context, step);
 }
@@ -207,7 +207,10 @@ const HANDLERS: { readonly [T in FormationStep['do']]: StepHandler<T> } = {
   },
 };
 
-/** Enforces formation/reserve-all-or-none. Returns null if all nodes can be reserved. */
+/**
+ * Returns why the nodes cannot all be reserved, or null if they can
+ * (formation/reserve-all-or-none).
+ */
 function findConflict(
   state: OrchestratorState,
   { together, topology }: OperationRecord,
@@ -245,7 +248,7 @@ function areFreeFor(
   });
 }
 
-/** Gives the formation a new number. */
+/** Stores a changed formation under a new formation number. */
 function change(
   context: ChangeContext,
   before: FormedCluster,
@@ -281,7 +284,8 @@ function formerOf(
 }
 
 /**
- * A node joins a cluster from its home, so it already knows that it has left its former clusters.
+ * Removes this formation's members from the `former` lists of other clusters. A node always joins
+ * from its home, so it no longer needs to be told that it has left them.
  */
 function forgetInOthers(formations: Formations, { cluster: name, members }: Formation): void {
   const isMember = (node: string) => members.some((member) => member.node === node);
@@ -328,7 +332,7 @@ function removeFormerChild({ atMs, changes, state }: ChangeContext, name: string
     removeChild(state, { type: 'removeChild', child: name }, changes, atMs);
 }
 
-/** The pool nodes and the cluster itself must be notified of the new formation. */
+/** Marks the cluster and its current and former members to be sent the new formation. */
 export function notifyMembers(
   { changes, state }: Pick<ChangeContext, 'changes' | 'state'>,
   cluster: string,

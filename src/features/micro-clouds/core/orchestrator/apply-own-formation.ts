@@ -8,16 +8,21 @@ import { type Formation, isNewer } from '../formation.ts';
 import { Formations } from './formations.ts';
 import type { ChangeContext } from './topology-operations.ts';
 
-/** Nodes that are not members any more are drained, and then sent home. */
+/**
+ * Adopts a newer formation for this cluster. Nodes that are no longer members are drained and then
+ * sent home.
+ */
 export function applyOwnFormation({ changes, state }: ChangeContext, formation: Formation): void {
   const formations = state.part(Formations);
   const before = formations.own;
   if (!isNewer(formation, before)) return;
-  // The home has had another node found the cluster again, so this cluster dissolves.
+  // A different first number means that another node has refounded the cluster, so this one
+  // dissolves.
   const hasSuccessor = before !== null && formation.firstNumber !== before.firstNumber;
   const own = hasSuccessor ? { ...before, number: formation.number, members: [] } : formation;
   formations.own = own;
-  // A machine has joined the home again with a new key. It is admitted once the name is free.
+  // If a member has rejoined the home with a new key, remove its old identity. The node is admitted
+  // again once its name is free.
   for (const { name, publicKeyFingerprint: key } of own.members) {
     const former = before?.members.find((member) => member.name === name);
     if (former && former.publicKeyFingerprint !== key) removeFormerKey(state, name, changes);

@@ -65,8 +65,8 @@ export function isVoting({ observations, state }: FormationView, node: string): 
 }
 
 /**
- * Whether the child has instances that must be moved before it can leave. Instances that are lost,
- * or that stop without a connection, cannot be saved unless they are waiting for their volumes.
+ * Whether the child has instances that must be moved before it can leave. Lost instances are
+ * ignored unless they have volumes, and so are stopping instances on a disconnected child.
  */
 export function hasWork({ observations, state }: FormationView, child: string): boolean {
   const isConnected = observations.hasSession(child);

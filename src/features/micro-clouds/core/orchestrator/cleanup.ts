@@ -35,7 +35,10 @@ export function decideCleanup(
   return steps;
 }
 
-/** A cluster that has not reported to this leader may have volumes of its own services. */
+/**
+ * Whether any of the topology's clusters may hold volumes. A cluster that has not reported to this
+ * leader yet is assumed to have some.
+ */
 function mayHaveVolumes(context: FormationView, topology: string): boolean {
   return context.state
     .part(Formations)

@@ -24,7 +24,7 @@ import { Formations } from './formations.ts';
 const HEARD_WITHIN_MS = 3_000;
 
 export interface ClusterGossipContext {
-  /** This replica. Its node is the witness. */
+  /** This replica, whose local node supplies the gossip verdicts. */
   readonly self: string | undefined;
   readonly state: OrchestratorState;
   readonly observations: Observations;
@@ -62,7 +62,10 @@ export class ClusterGossip {
     this.#context.feed.childChanged(member);
   }
 
-  /** Returns null if the child does not gossip. Unchanged settings are the same object. */
+  /**
+   * Returns the child's gossip settings, or null if it does not gossip. The same object is returned
+   * until the settings change.
+   */
   settingsFor(child: string, link: ObservedChild): GossipSettings | null {
     const settings = this.#settings;
     if (settings === null || link.features.gossipAddress === undefined) return null;
@@ -78,12 +81,13 @@ export class ClusterGossip {
     for (const name of names) if (name !== this.#context.self) this.#follow(name);
   }
 
-  /** Keeps the same object if the settings have not changed. */
+  /** Recomputes the gossip settings, keeping the same object if they have not changed. */
   #updateSettings(): void {
     const { observations, state } = this.#context;
     const { own } = state.part(Formations);
     if (own === null) return;
-    // Replicas that lead on demand hear of each other anyway. Only a new cluster needs the proof.
+    // With leadership on demand, the replicas already notice each other's failures, so gossip is
+    // only needed to show that a new cluster's members can reach each other.
     const isNeeded = own.leadership === 'standing' || own.founder !== undefined;
     const members = own.members.map(({ name }) => {
       return { name, address: observations.children.get(name)?.features.gossipAddress ?? null };
@@ -113,7 +117,7 @@ export class ClusterGossip {
     for (const name of this.#vouched) if (!members.has(name)) this.#vouch(name, false);
   }
 
-  /** Implements gossip/vouch-needs-session. */
+  /** Starts or stops vouching for a member (gossip/vouch-needs-session). */
   #vouch(member: string, isAlive: boolean): void {
     if (this.#vouched.has(member) === isAlive) return;
     if (isAlive) this.#vouched.add(member);

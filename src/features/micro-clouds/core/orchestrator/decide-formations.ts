@@ -26,7 +26,7 @@ import { Formations, type NodeHolder } from './formations.ts';
 import { operationLimitsOf, RETRY_BACK_OFF_MAX_MS, whyInQueue } from './operation-queues.ts';
 import { type PlanContext, planOperation, planWhole } from './plan-operation.ts';
 
-/** The timeout for each step of a cluster's members. */
+/** How long a cluster's members have to complete each step. */
 const PART_MS = 30_000;
 /**
  * The total number of attempts. After a timeout, the members are notified again or another member
@@ -41,8 +41,8 @@ const PAUSE_MAX_MS = 600_000;
  */
 const RETURN_MS = 30_000;
 /**
- * This long after the last step, a cluster is founded without the nodes that have not returned
- * home.
+ * If some nodes have still not returned home this long after the last step, the cluster is founded
+ * without them.
  */
 const GATHER_MS = 5_000;
 /**
@@ -99,7 +99,7 @@ function planTogether(
   let taken = context.taken ?? new Map<string, NodeHolder>();
   for (const operation of group) {
     const planned = planOperation({ ...context, taken }, operation);
-    // Nodes may still connect, so it is too early to say that there are too few.
+    // Give up only once all children are known, because the missing nodes may still connect.
     if (!planned.ok)
       return context.areChildrenKnown ? giveUp(context, group, planned.error.join('; ')) : [];
     steps.push({ do: 'reserve', operation: operation.id, ...planned.value });
@@ -113,7 +113,10 @@ function planTogether(
   return steps;
 }
 
-/** An existing cluster holds its current nodes until it has released them. */
+/**
+ * Returns the nodes that a planned cluster occupies: its planned members, plus its current ones
+ * until it releases them.
+ */
 function nodesOf({ state }: PlanContext, { members, name: cluster }: PlannedCluster) {
   const present = state.part(Formations).clusters.get(cluster)?.formation.members ?? [];
   return [...present, ...members].map(({ node }) => ({ cluster, node }));
@@ -137,7 +140,10 @@ function giveUp(
   });
 }
 
-/** Operations that were requested together end together. */
+/**
+ * Holds back the completion of an operation until all operations that were requested with it can
+ * complete too.
+ */
 function completeTogether(
   { operations }: Formations,
   steps: readonly FormationStep[],
@@ -160,7 +166,7 @@ class TopologySteps {
   readonly #topology: string;
   readonly #clusters: readonly FormedCluster[];
   readonly #goal: ReadonlyMap<string, PlannedCluster>;
-  /** Null if the topology is not being changed and only needs to be maintained. */
+  /** The topology's open operation, or null if the topology only needs to be maintained. */
   readonly #operation: OperationRecord | null;
   readonly #steps: FormationStep[] = [];
 
@@ -201,7 +207,10 @@ class TopologySteps {
     return !operation || this.#hasPassed(ms, operation.steps.at(-1)?.atMs ?? operation.createdAtMs);
   }
 
-  /** Handles every change except removing nodes from a cluster. */
+  /**
+   * Decides the next step that brings a cluster towards its target. Removing nodes is left to
+   * `#shrink`.
+   */
   #follow(cluster: FormedCluster): void {
     const { changedAtMs, formation, former } = cluster;
     const { cluster: name, members, number } = formation;
@@ -215,7 +224,7 @@ class TopologySteps {
     else if (!losesNodes(cluster, target)) this.#change(cluster, target);
   }
 
-  /** Returns null if the cluster must be dissolved. */
+  /** Returns what the cluster should become, or null if it must be dissolved. */
   #targetOf({ formation }: FormedCluster): Target | null {
     const planned = this.#goal.get(formation.cluster);
     if (!planned || !canBecome(formation, planned)) return null;
@@ -229,7 +238,10 @@ class TopologySteps {
       : { planned, members: withVoters(members, planned.voters, votes) };
   }
 
-  /** The home's workloads are drained first, unless all clusters change at once. */
+  /**
+   * Dissolves a cluster. It first waits for the home's workloads to drain from it, unless all
+   * clusters change at once.
+   */
   #end(cluster: string): void {
     const child = this.#context.state.children.get(cluster);
     const isAtOnce = this.#operation?.stopsWork || !this.#isRolling;
@@ -240,12 +252,15 @@ class TopologySteps {
       this.#steps.push({ do: 'endCluster', cluster });
   }
 
-  /** The cluster has the right members, which still have to assume their roles. */
+  /**
+   * Waits for the members of a cluster to assume their roles, and retries if they take too long.
+   */
   #settle(cluster: FormedCluster, target: Target): void {
     const { formation, isSettled } = cluster;
     const { cluster: name, number } = formation;
     const report = reportOfCluster(this.#context, name);
-    // This home was restored from a backup and has lost the latest formation numbers.
+    // A higher number in the report means that this home was restored from a backup, so issue the
+    // formation again with a new number.
     if (report && report.number > number) this.#change(cluster, target);
     else if (isSettled) return;
     else if (isDone(cluster, report)) this.#steps.push({ do: 'settle', cluster: name, number });
@@ -265,19 +280,23 @@ class TopologySteps {
     );
   }
 
-  /** Another member founds a cluster that has never been complete. */
+  /**
+   * Retries after a timeout. A cluster that never fully formed may be refounded by another member,
+   * and otherwise the members are sent their roles again.
+   */
   #tryAgain(cluster: FormedCluster, target: Target): void {
     const { attempts, formation } = cluster;
     const { founder, members } = formation;
     const isAlive = reportOfCluster(this.#context, formation.cluster) !== null;
-    // Without an operation, a partly working cluster keeps running.
+    // Without an operation, the cluster is refounded only if it is not connected, so that a partly
+    // working one keeps running.
     const isReplaceable = founder !== undefined && !holdsVolumes(this.#context, formation.cluster);
     if (isReplaceable && (this.#operation || !isAlive)) this.#found(target, attempts);
     else if (this.#operation || members.some(({ node }) => this.#isAtHome(node)))
       this.#change(cluster, target);
   }
 
-  /** Each attempt uses a different founder, voters first. */
+  /** Founds the cluster, choosing a different founder for each attempt and trying voters first. */
   #found({ members, planned }: Target, attempts: number): void {
     const byVote = members.toSorted((a, b) => Number(b.isVoter) - Number(a.isVoter));
     const founder = must(byVote[attempts % byVote.length], 'a member').node;
@@ -298,7 +317,7 @@ class TopologySteps {
     this.#steps.push({ do: 'changeMembers', cluster, members, url: report?.url, seenNumber });
   }
 
-  /** Clusters release nodes one at a time, unless all change at once. */
+  /** Removes surplus nodes from clusters, one cluster at a time unless all change at once. */
   #shrink(): void {
     const isBusy = (cluster: FormedCluster) =>
       !cluster.isSettled &&
@@ -312,7 +331,9 @@ class TopologySteps {
     }
   }
 
-  /** Nodes that return home late join the cluster afterwards. */
+  /**
+   * Founds the planned clusters that do not exist yet. Nodes that return home late join afterwards.
+   */
   #foundMissing(): void {
     for (const [name, planned] of this.#goal) {
       if (this.#context.state.part(Formations).clusters.has(name)) continue;
@@ -345,7 +366,10 @@ class TopologySteps {
     return nodes.length > 0 ? [{ do: 'replaceNodes', topology, nodes }] : [];
   }
 
-  /** The same successor would fail again. */
+  /**
+   * Whether a replacement failed recently. Retrying immediately would pick the same node and fail
+   * again.
+   */
   get #hasJustFailedToReplace(): boolean {
     const last = this.#context.state.part(Formations).operationOf(this.#topology);
     const hasFailed = last?.action === 'replace' && last.state === 'FAILED';
@@ -389,7 +413,10 @@ class TopologySteps {
     return this.#isAtHome(node) && !this.#context.state.part(Formations).clusterOf(node);
   }
 
-  /** A node that now belongs to another cluster must have returned home first. */
+  /**
+   * Whether the node has returned home. A node that now belongs to another cluster must have done
+   * so before it joined.
+   */
   #isBack(node: string): boolean {
     return (
       this.#isAtHome(node) || this.#context.state.part(Formations).clusterOf(node) !== undefined
@@ -397,8 +424,8 @@ class TopologySteps {
   }
 
   /**
-   * Only counts time during which this leader could observe nodes. The clock may have been adjusted
-   * in the meantime.
+   * Whether `ms` have passed since `sinceMs`, counting only the time during which this leader could
+   * observe nodes. The clock may have been adjusted in the meantime.
    */
   #hasPassed(ms: number, sinceMs: number): boolean {
     const { nowMs, observingSinceMs } = this.#context;
@@ -406,13 +433,16 @@ class TopologySteps {
   }
 }
 
-/** What a cluster can become now. */
+/** The members and settings that a cluster should have, given the nodes that are available now. */
 interface Target {
   readonly planned: PlannedCluster;
   readonly members: readonly FormationMember[];
 }
 
-/** A cluster can change neither its leadership mode nor the names of its nodes. */
+/**
+ * Whether the existing cluster can be changed in place to match the plan. Its leadership mode and
+ * the names of its nodes cannot change.
+ */
 function canBecome(formation: Formation, planned: PlannedCluster): boolean {
   return (
     planned.replaces !== formation.firstNumber &&

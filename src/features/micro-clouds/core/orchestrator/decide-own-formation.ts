@@ -10,7 +10,10 @@ import type { FormationSessions } from './formation-sessions.ts';
 import type { FormationStep } from './formation-steps.ts';
 import { Formations } from './formations.ts';
 
-/** Within this time, a node that is cut off from its cluster has queried its home. */
+/**
+ * A node that has been silent for this long is assumed to have left, because by then it will have
+ * queried its home.
+ */
 const CUT_OFF_MS = 60_000;
 
 interface OwnFormationContext extends FormationView {
@@ -65,7 +68,10 @@ function decideDismissals(context: OwnFormationContext): readonly FormationStep[
   });
 }
 
-/** A node that has not been notified yet may reconnect, and is notified then. */
+/**
+ * Whether a former member has left for good. A node that has not been notified yet gets some time
+ * to reconnect and be notified.
+ */
 function hasLeft(
   context: OwnFormationContext,
   { joinedAtMs, name }: ChildState['record'],
@@ -75,7 +81,8 @@ function hasLeft(
   if (!own || observations.hasSession(name) || hasWork(context, name)) return false;
   if (state.volumes.hasAnyAt(name)) return false;
   const link = observations.children.get(name);
-  // A node that could not start its part has joined, but never connected.
+  // Fall back to the join time, because a node that failed to start its role has joined but never
+  // connected.
   const lastHeardMs = link?.lastHeardMs ?? joinedAtMs;
   return (
     (link !== undefined && context.sessions.wasSent(link, own)) || nowMs - lastHeardMs > CUT_OFF_MS

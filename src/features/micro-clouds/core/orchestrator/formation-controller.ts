@@ -88,7 +88,10 @@ export class FormationController implements FeatureController {
     return this.#sessions.takeSettingsFor(child, link, isGreeting);
   }
 
-  /** If another node founds a cluster again, this tells the former cluster to dissolve. */
+  /**
+   * Returns the current formation for a removed child. If another node has refounded the cluster,
+   * this tells the former cluster to dissolve.
+   */
   newsForRemoved(child: string) {
     const { formation } = this.#context.state.part(Formations).clusters.get(child) ?? {};
     return formation ? { formation } : null;
@@ -145,7 +148,7 @@ export class FormationController implements FeatureController {
     return this.#received !== null && isNewer(this.#received, own) ? this.#received : null;
   }
 
-  /** Whether time alone may lead to a decision. */
+  /** Whether a decision may become due just because time passes. */
   get #isWaiting(): boolean {
     const formations = this.#context.state.part(Formations);
     return (

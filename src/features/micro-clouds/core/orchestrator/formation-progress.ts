@@ -11,7 +11,7 @@ export class FormationProgress {
    */
   readonly #lacking = new Map<string, { readonly what: string; readonly sinceMs: number }>();
 
-  /** Returns 0 if unknown. */
+  /** Returns when the cluster last made progress, or 0 if that is unknown. */
   lastChangeMs(cluster: string): number {
     return this.#lacking.get(cluster)?.sinceMs ?? 0;
   }

@@ -14,7 +14,7 @@ export interface FormedCluster {
   readonly region: string;
   readonly cluster: string;
   readonly formation: Formation;
-  /** When the formation got its number. */
+  /** When the formation last changed and was given a new number. */
   readonly changedAtMs: number;
   /** Whether all members have assumed their roles since the last change. */
   readonly isSettled: boolean;
@@ -24,7 +24,7 @@ export interface FormedCluster {
   readonly attempts: number;
   /** Nodes that were removed from the cluster. Some may still have to be notified. */
   readonly former: readonly string[];
-  /** Why members cannot do their part. */
+  /** The reasons that members have reported for being unable to take their roles. */
   readonly problems: readonly { readonly node: string; readonly reason: string }[];
 }
 
@@ -53,7 +53,7 @@ export interface TopologyGoal {
 
 /** The cluster whose node count changes. */
 export interface ScaledCluster {
-  /** As in a ScalingPolicy: `milan/north/m1`. */
+  /** The cluster's path, in the same format as in a ScalingPolicy, such as `milan/north/m1`. */
   readonly path: string;
   /** How many nodes the cluster should select. */
   readonly count: number;
@@ -64,7 +64,7 @@ export interface OperationRecord {
   readonly id: string;
   readonly topology: string;
   readonly action: OperationAction;
-  /** Only if the action is `scale`. */
+  /** The cluster being scaled. Set only if the action is `scale`. */
   readonly scaled?: ScaledCluster | undefined;
   readonly state: OperationState;
   /** Why the operation failed. */

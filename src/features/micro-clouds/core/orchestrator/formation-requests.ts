@@ -15,7 +15,7 @@ import { isOpen } from './formation-records.ts';
 import { Formations } from './formations.ts';
 import { beginOperation, type ChangeContext, note } from './topology-operations.ts';
 
-/** The founder has started the orchestrator of its cluster, which joins as a child. */
+/** Registers a new cluster as a child, once its founder has started the cluster's orchestrator. */
 export const foundCluster: RequestHandler<'foundCluster'> = (
   state,
   { caFingerprint, node, number, publicKeyFingerprint, url },
@@ -25,7 +25,8 @@ export const foundCluster: RequestHandler<'foundCluster'> = (
   const formations = state.part(Formations);
   const cluster = formations.clusterOf(node);
   const formation = cluster?.formation;
-  // The cluster's members may have changed since the founder was notified.
+  // Compare the first formation number rather than the current one, because the members may have
+  // changed since the founder was notified.
   if (!cluster || formation?.firstNumber !== number || formation.founder !== node)
     return refuseRequest(
       'conflict',
@@ -49,7 +50,10 @@ export const foundCluster: RequestHandler<'foundCluster'> = (
   return ok({ effect: 'created', name });
 };
 
-/** Records the reason for display. Another member may then found the cluster. */
+/**
+ * Records why a node cannot take its role, so that users can see it. Another member may then found
+ * the cluster.
+ */
 export const reportFormationProblem: RequestHandler<'reportFormationProblem'> = (
   state,
   { node, number, reason: said },
@@ -70,7 +74,10 @@ export const reportFormationProblem: RequestHandler<'reportFormationProblem'> = 
   return ok({ effect: 'changed', name });
 };
 
-/** The canaries replace the clusters beside which they were formed, and the rest follows. */
+/**
+ * Promotes the canaries, which replace the clusters that they were formed alongside. The rest of
+ * the topology is then updated too.
+ */
 export const promoteTopology: RequestHandler<'promoteTopology'> = (
   state,
   { name },
@@ -78,7 +85,7 @@ export const promoteTopology: RequestHandler<'promoteTopology'> = (
   atMs,
 ) => endCanary({ atMs, changes, state }, name, 'promote');
 
-/** The topology returns to what it was before the canaries. */
+/** Reverts the topology to its state before the canaries were formed. */
 export const revertTopology: RequestHandler<'revertTopology'> = (state, { name }, changes, atMs) =>
   endCanary({ atMs, changes, state }, name, 'revert');
 

@@ -14,7 +14,7 @@ import { Formations } from './formations.ts';
 
 /** What a child has been sent in its latest session with this replica. */
 interface SentSettings {
-  /** The `formationVersion`. */
+  /** The `formationVersion` of the last formation sent to the child. */
   readonly formation: string | undefined;
   readonly gossip: GossipSettings | undefined;
 }
@@ -22,7 +22,10 @@ interface SentSettings {
 export class FormationSessions {
   readonly gossip: ClusterGossip;
   readonly #context: OrchestratorContext;
-  /** An entry is dropped together with the kernel's observations of the child. */
+  /**
+   * What each child has been sent. The map is weak, so an entry disappears together with the
+   * kernel's observations of the child.
+   */
   readonly #sent = new WeakMap<ObservedChild, SentSettings>();
   #report: FormationReport | undefined;
 
@@ -31,7 +34,10 @@ export class FormationSessions {
     this.gossip = new ClusterGossip(context);
   }
 
-  /** Remains the same object while nothing has changed. Undefined unless this cluster is formed. */
+  /**
+   * Returns this cluster's report for its home, or undefined if it is not a formed cluster. The
+   * same object is returned until the report changes.
+   */
   reportForHome(): FormationReport | undefined {
     const fresh = formationReport(this.#context, this.gossip, this.#context.init.replica?.id);
     if (!isEqual(fresh, this.#report)) this.#report = fresh;
@@ -59,8 +65,9 @@ export class FormationSessions {
   }
 
   /**
-   * A node leaves this cluster only after its work has moved. Gossip settings change with each
-   * member that connects, so they are sent at intervals.
+   * Returns the connected children that are due an update. This is polled, because a node may leave
+   * only after its work has moved, and because gossip settings change with each member that
+   * connects.
    */
   checkChildren(): readonly string[] {
     const { observations, state } = this.#context;

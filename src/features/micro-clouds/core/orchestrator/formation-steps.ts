@@ -32,10 +32,10 @@ export type FormationStep =
       readonly members: readonly FormationMember[];
       /** The address at which members can join. Undefined if unchanged. */
       readonly url?: string | undefined;
-      /** The highest number that the cluster has seen. */
+      /** The highest formation number that the cluster has seen. */
       readonly seenNumber: number;
     }
-  /** All members have assumed their roles. */
+  /** Marks the cluster as settled, because all members have assumed their roles. */
   | { readonly do: 'settle'; readonly cluster: string; readonly number: number }
   /** Drains the home's workloads from a cluster that is about to be dissolved. */
   | { readonly do: 'drainCluster'; readonly cluster: string }
@@ -43,7 +43,7 @@ export type FormationStep =
   | { readonly do: 'endCluster'; readonly cluster: string }
   /** Removes the record of a dissolved cluster. */
   | { readonly do: 'forgetCluster'; readonly cluster: string; readonly number: number }
-  /** Begins an operation that selects other nodes instead of those that are gone. */
+  /** Starts an operation that replaces lost nodes with other free nodes. */
   | { readonly do: 'replaceNodes'; readonly topology: string; readonly nodes: readonly string[] }
   /** Starts an operation that changes a cluster's node count. */
   | {
@@ -52,7 +52,7 @@ export type FormationStep =
       readonly cluster: ScaledCluster;
       readonly reason: string;
     }
-  /** The operation cannot get its nodes now and will be retried. */
+  /** Postpones an operation that cannot get its nodes now, so that it is retried later. */
   | {
       readonly do: 'postponeOperation';
       readonly operation: string;
@@ -68,7 +68,7 @@ export type FormationStep =
   | { readonly do: 'setReplicaRole'; readonly node: string; readonly role: ReplicaRole }
   /** Removes the replica of a node that is leaving. */
   | { readonly do: 'removeReplica'; readonly node: string }
-  /** A node has left. */
+  /** Forgets a node that has left the cluster. */
   | { readonly do: 'dismissNode'; readonly node: string };
 
 export type FormationStepOf<T extends FormationStep['do']> = Extract<FormationStep, { do: T }>;

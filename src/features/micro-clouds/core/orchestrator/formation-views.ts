@@ -1,4 +1,4 @@
-/** What users and the home of the nodes see of formed clusters. */
+/** Builds the views of formed clusters for users and for the nodes' home. */
 
 import { namespaceOf } from '../../../../core/base/namespaces.ts';
 import { withRelativeNames } from '../../../../core/kinds/references.ts';
@@ -18,7 +18,7 @@ import { explainWait } from './formation-waits.ts';
 import { Formations } from './formations.ts';
 import { whyInQueue } from './operation-queues.ts';
 
-/** `record` must be a Topology resource. */
+/** Builds the view of a topology. `record` must be a Topology resource. */
 export function topologyView(record: ResourceRecord, context: ViewContext): TopologyView {
   const { createdAtMs, labels, name, spec, updatedAtMs } = record;
   const formations = context.state.part(Formations);
@@ -41,7 +41,7 @@ export function topologyView(record: ResourceRecord, context: ViewContext): Topo
       ...planned.map((one) => plannedClusterView(one, context)),
       ...unplanned.map((cluster) => formedClusterView(cluster, context)),
     ],
-    // Parsed when it was applied.
+    // The cast is safe: the spec was parsed when it was applied.
     spec: withRelativeNames('Topology', spec as TopologySpec, namespaceOf(name)),
   };
 }

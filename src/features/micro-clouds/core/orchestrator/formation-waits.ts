@@ -5,7 +5,7 @@ import { type FormationView, hasWork, reportOfCluster } from './child-formations
 import type { FormedCluster } from './formation-records.ts';
 import { Formations } from './formations.ts';
 
-/** Returns an empty string if nothing is missing. */
+/** Explains what the topology is waiting for, or returns an empty string if nothing is missing. */
 export function explainWait(context: FormationView, topology: string): string {
   const formations = context.state.part(Formations);
   for (const cluster of formations.clustersOf(topology)) {
@@ -41,7 +41,10 @@ function explainCluster(
     : `${cluster} lacks ${missing.join(', ')}, to join at ${meetingPoint.url}`;
 }
 
-/** The readers of the topology may not see the instances of other namespaces. */
+/**
+ * Names an instance in an explanation. The id is hidden if the instance is in another namespace,
+ * which the topology's readers may not be allowed to see.
+ */
 function describeInstance(id: string, topology: string): string {
   const { level, namespace } = scopeOfInstance(id);
   const isOwn =
@@ -49,7 +52,10 @@ function describeInstance(id: string, topology: string): string {
   return isOwn ? id : 'an instance of another namespace';
 }
 
-/** Stopping the workloads is only an option when the topology is being deleted. */
+/**
+ * Returns a hint about `--stop` if the topology is being deleted, which is the only time when its
+ * workloads can be stopped.
+ */
 function hintToStop({ state }: FormationView, topology: string): string {
   return state.part(Formations).operationOf(topology)?.action === 'dissolve'
     ? `, or stop it: tendril delete topology ${topology} --stop`

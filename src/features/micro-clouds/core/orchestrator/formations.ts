@@ -38,12 +38,12 @@ export interface TokenCount {
 
 export interface NodeHolder {
   readonly topology: string;
-  /** The name of the child. */
+  /** The cluster's name as a child of this orchestrator. */
   readonly cluster: string;
 }
 
 interface NodeIndex {
-  /** The cluster in which a node is a member. */
+  /** The cluster of each member node, keyed by the node's name. */
   readonly clusters: ReadonlyMap<string, FormedCluster>;
   /** For nodes in no cluster, the last cluster that they left, if it still exists. */
   readonly former: ReadonlyMap<string, FormedCluster>;
@@ -53,15 +53,15 @@ interface NodeIndex {
 export class Formations implements StatePart {
   /** The number of the next formation or operation. */
   nextNumber = 1;
-  /** The formation of this cluster, if it was formed itself. */
+  /** This orchestrator's own formation, if it is itself a formed cluster. */
   own: Formation | null = null;
-  /** By the name of the child. */
+  /** The formed clusters, keyed by their names as children. */
   readonly #clusters = new Map<string, FormedCluster>();
-  /** By the name of the topology. */
+  /** The desired clusters of each topology, keyed by the topology's name. */
   readonly #goals = new Map<string, TopologyGoal>();
-  /** By id, oldest first. */
+  /** The operations, keyed by id, oldest first. */
   readonly #operations = new Map<string, OperationRecord>();
-  /** By the name of the queue. */
+  /** The token bucket of each queue, keyed by the queue's name. */
   readonly buckets = new Map<string, TokenCount>();
   #index: NodeIndex | null = null;
 
@@ -122,8 +122,8 @@ export class Formations implements StatePart {
   }
 
   /**
-   * `path` has the same format as in a ScalingPolicy. A canary takes precedence over the cluster
-   * that it may replace.
+   * Returns the planned cluster at `path`, which has the same format as in a ScalingPolicy. A
+   * canary takes precedence over the cluster that it may replace.
    */
   plannedAt(path: string): PlannedCluster | undefined {
     const [topology = '', region, cluster] = path.split('/');
@@ -148,7 +148,10 @@ export class Formations implements StatePart {
     }
   }
 
-  /** Never includes a topology's latest operation. */
+  /**
+   * Returns the ids of the operations that ended before `ms`, except for each topology's latest
+   * one.
+   */
   operationsEndedBefore(ms: number): readonly string[] {
     const last = new Set([...this.#goals.values()].map((goal) => goal.operation));
     return [...this.#operations.values()].flatMap(({ endedAtMs, id }) =>
@@ -160,7 +163,10 @@ export class Formations implements StatePart {
     this.#operations.delete(id);
   }
 
-  /** Until an operation has succeeded, its topology may need the nodes that it had before. */
+  /**
+   * The index of nodes, built lazily. A topology also holds its previous nodes until its operation
+   * succeeds, because a rollback would need them.
+   */
   get #nodes(): NodeIndex {
     if (this.#index) return this.#index;
     const clusters = new Map<string, FormedCluster>();

@@ -2,7 +2,10 @@
 import { type FormationView, reportOfCluster } from './child-formations.ts';
 import { Formations } from './formations.ts';
 
-/** A reboot or a short power cut is over by then. */
+/**
+ * How long a member may be missing before it is replaced. This is long enough to outlast a reboot
+ * or a short power cut.
+ */
 const LOST_AFTER_MS = 600_000;
 
 export class LostMembers {
@@ -15,8 +18,9 @@ export class LostMembers {
   }
 
   /**
-   * Members of a disconnected cluster do not count, because they may be healthy. Neither do members
-   * with a volume, because no other node can replace them.
+   * Adds `passedMs` to the time for which each member has been missing. Members of a disconnected
+   * cluster are skipped because they may be healthy, and members with a volume because no other
+   * node can replace them.
    */
   update(context: FormationView, passedMs: number): void {
     const missing = [...context.state.part(Formations).clusters.keys()].flatMap((cluster) => {

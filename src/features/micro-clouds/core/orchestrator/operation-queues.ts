@@ -41,7 +41,10 @@ export function whyInQueue(
     : null;
 }
 
-/** Operations that began together may take more tokens than there are. */
+/**
+ * Takes a token from the queue's bucket. The count can go negative when several operations start
+ * together.
+ */
 export function takeToken(state: OrchestratorState, queue: string, atMs: number): void {
   const tokens = tokensOf(state, queue, atMs) - 1;
   state.part(Formations).buckets.set(queue, { tokens, atMs });

@@ -29,7 +29,7 @@ export interface PlanContext extends FormationView {
 
 type Plan = Pick<FormationStepOf<'reserve'>, 'clusters' | 'hasCanaries'>;
 
-/** Returns what is missing if the operation cannot get its nodes. */
+/** Plans the operation, or returns what is missing if it cannot get its nodes. */
 export function planOperation(
   context: PlanContext,
   operation: OperationRecord,
@@ -77,7 +77,7 @@ export function planWhole(
     present: [...existingClusters(own), ...existingClusters(moved)],
     takenNames: namesOfOthers(context, topology),
     selectionOf: selectionIn(state, operation),
-    // The other clusters stay as they are.
+    // Do not replace lost nodes while scaling, so that the other clusters stay unchanged.
     lost: action === 'scale' ? new Set() : lost,
   };
   const nodes = new Set(moved.flatMap(({ members }) => members.map(({ node }) => node)));
@@ -95,7 +95,7 @@ export function planWhole(
   return renamed.length > 0 ? refused(renamed) : planned;
 }
 
-/** Names each node with a volume that the plan would take from its cluster. */
+/** Describes each node that holds a volume and that the plan would remove from its cluster. */
 function findDropped(
   context: PlanContext,
   present: readonly PlannedCluster[],
@@ -111,7 +111,7 @@ function findDropped(
   });
 }
 
-/** The clusters that other topologies have, or will have. */
+/** Returns the names of the existing and planned clusters of other topologies. */
 function namesOfOthers({ state, taken }: PlanContext, topology: string): string[] {
   const formations = state.part(Formations);
   const holders = [
@@ -125,8 +125,9 @@ function namesOfOthers({ state, taken }: PlanContext, topology: string): string[
 }
 
 /**
- * Operations started by the leader preserve a cluster's node count. Users can change the count only
- * where no ScalingPolicy controls it.
+ * Returns a function that overrides a cluster's declared node count. Operations started by the
+ * leader keep the current count unless they scale that cluster, and users can change it only where
+ * no ScalingPolicy controls it.
  */
 function selectionIn(
   state: OrchestratorState,
@@ -148,14 +149,20 @@ function selectionIn(
   };
 }
 
-/** Canaries come first, because they replace the clusters beside which they were formed. */
+/**
+ * Converts the current clusters into input for the planner. Canaries are listed first, because they
+ * replace the clusters that they were formed alongside.
+ */
 function existingClusters(clusters: readonly PlannedCluster[]): readonly ExistingCluster[] {
   return clusters.toReversed().map(({ cluster, members, name, region }) => {
     return { name, region, cluster, nodes: members.map(({ node }) => node) };
   });
 }
 
-/** With the strategy `recreate`, every change is a new cluster. */
+/**
+ * Marks a planned cluster as replacing the existing one if its members differ, because the
+ * `recreate` strategy never changes a cluster in place.
+ */
 function asNewCluster(state: OrchestratorState, planned: PlannedCluster): PlannedCluster {
   const formations = state.part(Formations);
   const present = formations.clusters.get(planned.name)?.formation;
@@ -165,7 +172,10 @@ function asNewCluster(state: OrchestratorState, planned: PlannedCluster): Planne
     : { ...planned, replaces: present.firstNumber };
 }
 
-/** The cluster knows its nodes by their names. */
+/**
+ * Returns an error for each member that the plan would rename. A running cluster identifies its
+ * nodes by name, so they cannot be renamed.
+ */
 function findRenamed(
   state: OrchestratorState,
   { cluster, members, name, region }: PlannedCluster,
@@ -182,7 +192,9 @@ function findRenamed(
   });
 }
 
-/** Always returns at least one cluster. */
+/**
+ * Selects the share of the topology's clusters that become canaries, which is always at least one.
+ */
 function canariesOf({ regions, strategy: { share = 1 } }: TopologySpec): TopologySpec['regions'] {
   const clusters = clustersOf({ regions }).sort((a, b) =>
     `${a.region}/${a.cluster}` < `${b.region}/${b.cluster}` ? -1 : 1,

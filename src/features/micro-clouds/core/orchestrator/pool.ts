@@ -6,7 +6,7 @@ import type { PoolMember } from '../pool-member.ts';
 import type { FormationView } from './child-formations.ts';
 import { Formations, type NodeHolder } from './formations.ts';
 
-/** `taken`: nodes that are being reserved now. */
+/** Lists the nodes of the pool. `taken` holds the nodes that the current decision is reserving. */
 export function poolMembers({
   observations,
   state,

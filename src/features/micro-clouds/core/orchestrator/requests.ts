@@ -37,7 +37,7 @@ export type MicroCloudRequest =
         readonly spec: unknown;
       }[];
     }
-  /** The canaries of a topology replace its other clusters. */
+  /** Promotes the canaries of a topology, so that they replace its old clusters. */
   | { readonly type: 'promoteTopology'; readonly name: string }
   /** Dissolves the canary clusters of a topology. */
   | { readonly type: 'revertTopology'; readonly name: string }
@@ -54,7 +54,7 @@ export type MicroCloudRequest =
     }
   /** Deletes a topology, and keeps its clusters. */
   | { readonly type: 'orphanTopology'; readonly name: string }
-  /** A free node has started the orchestrator of the cluster that it was to found. */
+  /** Reports that a free node has founded its cluster and started the cluster's orchestrator. */
   | {
       readonly type: 'foundCluster';
       readonly node: string;
@@ -64,7 +64,7 @@ export type MicroCloudRequest =
       readonly caFingerprint: string;
       readonly publicKeyFingerprint: string;
     }
-  /** A free node cannot do its part in a formation. */
+  /** Reports that a free node cannot take its role in a formation. */
   | {
       readonly type: 'reportFormationProblem';
       readonly node: string;
@@ -82,7 +82,7 @@ export const MICRO_CLOUD_REQUESTS: RequestDefinitions<MicroCloudRequest> = {
       Math.max(1, ...items.map(({ spec }) => sinceOfResource('Topology', spec))),
     needs: ({ items }) => items.flatMap(needs),
     refuseSender(state, sender, { items }) {
-      // The specs were parsed with the schema of their kind.
+      // The cast is safe: the specs were parsed with the schema of their kind.
       const recreated = items.filter(({ name, spec }) =>
         recreatesClusters(state, name, spec as TopologySpec),
       );

@@ -29,11 +29,11 @@ interface Demand {
   readonly isGrowth: boolean;
   /** How long the demand has lasted since it began or was last attempted. */
   readonly heldMs: number;
-  /** Each further attempt waits twice as long. */
+  /** The number of attempts so far. The wait doubles with each one. */
   readonly attempts: number;
   /** Why the last attempt was not possible. */
   readonly problem: string;
-  /** Null if no step is due. */
+  /** The scaling step to propose, or null if none is due. */
   readonly step: ScaleStep | null;
 }
 
@@ -56,7 +56,10 @@ export class ScalingWatch {
     return [...this.#demands.values()].flatMap(({ step }) => step ?? []);
   }
 
-  /** Each attempt begins one operation, even if that fails at once. */
+  /**
+   * Clears the proposed steps, so that each attempt starts only one operation, even if that
+   * operation fails immediately.
+   */
   stepsProposed(): void {
     for (const [policy, demand] of this.#demands)
       if (demand.step) this.#demands.set(policy, { ...demand, step: null });
@@ -82,7 +85,8 @@ export class ScalingWatch {
     const before = this.#demands.get(policy);
     const measured = measureCluster(this.#context, spec.cluster);
     if (!measured.ok) {
-      // The operation may be a failing attempt, so the attempt count is kept.
+      // Keep the attempt count, because the cluster may be busy with a scaling attempt that is
+      // about to fail.
       if (before) this.#demands.set(policy, { ...before, heldMs: 0, step: null });
       return { load: null, reason: measured.error };
     }
@@ -106,13 +110,13 @@ export class ScalingWatch {
     return { load, reason: next.problem || `${choice.reason}; ${plan}` };
   }
 
-  /** The step is due if the pool has the nodes. */
+  /** Tries to plan the demanded change, and sets the demand's step if the pool has enough nodes. */
   #attempt(policy: string, path: string, demand: Demand, choice: CountChoice): Demand {
     const { areChildrenKnown, observations, state } = this.#context;
     const context = { areChildrenKnown, observations, state, lost: new Set<string>() };
     const [topology = ''] = path.split('/');
     const attempted = { ...demand, heldMs: 0, attempts: demand.attempts + 1 };
-    // If there are too few nodes for the whole change, one more is better than none.
+    // If the whole change is not possible, fall back to changing the count by one node.
     const least = demand.count + (demand.isGrowth ? 1 : -1);
     let problem = '';
     for (const count of new Set([choice.count, least])) {

@@ -17,7 +17,7 @@ export interface ChangeContext {
 
 const NO_CLUSTERS: Omit<TopologyGoal, 'operation'> = { clusters: [], beforeCanary: null };
 
-/** `resource`: the topology before the change. */
+/** Creates an operation on a topology. `resource` is the topology as it was before the change. */
 export function beginOperation(
   { atMs, changes, state }: ChangeContext,
   { action, scaled, topology }: Pick<OperationRecord, 'action' | 'scaled' | 'topology'>,

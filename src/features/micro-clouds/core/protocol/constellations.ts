@@ -4,7 +4,10 @@
  */
 import { choice, loop, type Protocol, parallel } from './protocol.ts';
 
-/** G1: a node reports that it is alive. Only a used node concerns the state of a cluster. */
+/**
+ * G1, the health check: a node reports that it is alive. The cluster state is involved only if the
+ * node is in use.
+ */
 export const HEALTH_CHECK: Protocol = [
   'node ≫ nodes: health_check',
   choice(['nodes ≫ state: active', 'nodes ≫ log: used'], ['nodes ≫ log: free']),
@@ -47,7 +50,10 @@ export function clusterFormation(pool: readonly string[]): Protocol {
   ];
 }
 
-/** G3: a request that was carried out before changes nothing. User and service are connected. */
+/**
+ * G3, the idempotency check: a request that was already carried out changes nothing. The user and
+ * the service start out connected.
+ */
 export const IDEMPOTENCY_CHECK: Protocol = [
   choice(
     ['user → service: quit'],

@@ -8,8 +8,8 @@ import { type Protocol, partsOf } from './protocol.ts';
 import { nextEvents, openSession, type Session, type SessionEvent } from './session.ts';
 
 /**
- * Exceeding this means that a participant sends without waiting for responses, so the state space
- * would be infinite.
+ * The maximum number of messages in flight. Exceeding it means that a participant sends without
+ * waiting for responses, so the state space would be infinite.
  */
 const IN_FLIGHT_MAX = 20;
 
@@ -78,7 +78,9 @@ function traceOf({ reachedBy }: State): readonly SessionEvent[] {
   return reachedBy ? [...traceOf(reachedBy.before), reachedBy.event] : [];
 }
 
-/** What happened, one event per line, and then what is wrong. */
+/**
+ * Formats a fault as the trace that leads to it, one event per line, followed by what went wrong.
+ */
 function describeFault(state: State): string {
   const { session } = state;
   const events = traceOf(state).map(({ type, message }, index) => {

@@ -7,13 +7,16 @@ import { choice, isSame, type Message, messagesOf, type Protocol, partsOf } from
 
 interface Content {
   readonly remaining: Protocol;
-  /** Messages that change nothing: repeated ones, and late ones of an attempt that was given up. */
+  /**
+   * The messages that are ignored in this state: duplicates, and late messages from an abandoned
+   * attempt.
+   */
   readonly ignored: readonly Message[];
 }
 
 export class LocalState {
   readonly participant: string;
-  /** Equal states of a participant have the same number. */
+  /** Identifies the state. Equal states of a participant have the same number. */
   readonly number: number;
   readonly canSend: readonly Message[];
   readonly waitsFor: readonly Message[];
@@ -52,7 +55,7 @@ export class LocalState {
     return next;
   }
 
-  /** For example: "state waits for ok from nodes". */
+  /** Describes the state for error messages, for example "state waits for ok from nodes". */
   describe(): string {
     const expected = [
       ...this.canSend.map(partsOf).map(({ label, to }) => `can send ${label} to ${to}`),
@@ -62,13 +65,17 @@ export class LocalState {
   }
 }
 
-/** Null if the participant neither expects nor ignores the message. */
+/**
+ * Returns the participant's state after `message`, or null if it neither expects nor ignores the
+ * message.
+ */
 function contentAfter(content: Content, message: Message, participant: string): Content | null {
   const moves = movesOf(content.remaining).filter((move) => isSame(move.message, message));
   if (moves.length === 0)
     return content.ignored.some((other) => isSame(other, message)) ? content : null;
   const abandoned = moves.find((move) => move.abandoned !== null)?.abandoned;
-  // After a timeout, the participant sends nothing of the attempt again, but may still receive it.
+  // After a timeout, the participant sends no more messages of the abandoned attempt, but must
+  // ignore those that still arrive.
   const ignored = abandoned
     ? [...content.ignored, ...messagesOf(abandoned)].filter(
         (one) => partsOf(one).to === participant,
@@ -81,7 +88,9 @@ function contentAfter(content: Content, message: Message, participant: string): 
   };
 }
 
-/** Branches that begin with the same message are told apart by a later one. */
+/**
+ * Merges branches that began with the same message into one choice, which a later message resolves.
+ */
 function merge(branches: readonly Protocol[]): Protocol {
   const different = new Map(branches.map((branch) => [JSON.stringify(branch), branch]));
   const [first = [], ...others] = different.values();

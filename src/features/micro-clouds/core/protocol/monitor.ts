@@ -25,7 +25,7 @@ export class ProtocolMonitor {
   check(message: Message): string | null {
     const { from } = partsOf(message);
     const before = this.#session.participants[from];
-    // A repeated message changes nothing, because its receiver ignores it.
+    // Accept a repeated message without changing the state, because its receiver ignores it.
     if (before && before.after(message) === before) return null;
     for (let session = this.#session; ; ) {
       const sender = session.participants[from];

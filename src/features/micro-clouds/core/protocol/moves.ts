@@ -1,9 +1,9 @@
-/** What a participant can do next, by the steps that remain of its local type. */
+/** Computes what a participant can do next from the remaining steps of its local type. */
 import type { Block, Message, Protocol } from './protocol.ts';
 
 export interface Move {
   readonly message: Message;
-  /** What remains after the message. */
+  /** The steps that remain after the message. */
   readonly next: Protocol;
   /** The remaining steps of the attempt that this message abandons, or null. */
   readonly abandoned: Protocol | null;
@@ -31,7 +31,10 @@ export function canEnd(remaining: Protocol): boolean {
 }
 
 function movesInBlock(block: Block): readonly Move[] {
-  /** The moves of one branch. The block remains, with what is left of this branch. */
+  /**
+   * Returns the moves of one branch. After each move, the block stays in place with that branch
+   * advanced.
+   */
   const movesInside = (branch: Protocol, at: number): readonly Move[] =>
     movesOf(branch).map((move) => ({
       ...move,

@@ -15,7 +15,7 @@ export type Message = `${string} ${'→' | '≫'} ${string}: ${string}`;
 /** Steps that follow each other. After the last one, all participants are disconnected. */
 export type Protocol = readonly Step[];
 
-/** `again` starts the innermost loop again. */
+/** One step of a protocol. `again` restarts the innermost loop. */
 export type Step = Message | 'again' | Block;
 
 export interface Block {
@@ -23,17 +23,17 @@ export interface Block {
   readonly branches: readonly Protocol[];
 }
 
-/** One of the branches. The participant that sends first chooses. */
+/** Runs exactly one of the branches, chosen by the participant that sends first. */
 export function choice(...branches: readonly Protocol[]): Block {
   return { type: 'choice', branches };
 }
 
-/** These steps once, and once more for each `again`. */
+/** Runs the steps once, and repeats them whenever `again` is reached. */
 export function loop(...steps: Protocol): Block {
   return { type: 'loop', branches: [steps] };
 }
 
-/** All branches, each at its own pace. What follows has to wait for all of them. */
+/** Runs all branches concurrently. The following steps wait until every branch has finished. */
 export function parallel(...branches: readonly Protocol[]): Block {
   return { type: 'parallel', branches };
 }
@@ -55,7 +55,7 @@ export interface MessageParts {
   readonly repeats: boolean;
 }
 
-/** Cached, because protocols have few messages and each is inspected repeatedly. */
+/** Caches parsed messages, because protocols have few messages and each is inspected repeatedly. */
 const knownParts = new Map<Message, MessageParts>();
 
 export function partsOf(message: Message): MessageParts {
@@ -70,7 +70,10 @@ export function partsOf(message: Message): MessageParts {
   return parts;
 }
 
-/** Compares sender, receiver and label. Recorded messages have neither `≫` nor a plus. */
+/**
+ * Whether two messages have the same sender, receiver and label. `≫` and the trailing plus are
+ * ignored, because recorded messages have neither.
+ */
 export function isSame(a: Message, b: Message): boolean {
   const [one, other] = [partsOf(a), partsOf(b)];
   return one.from === other.from && one.to === other.to && one.label === other.label;

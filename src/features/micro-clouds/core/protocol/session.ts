@@ -8,7 +8,7 @@ import { type Message, type Protocol, partsOf } from './protocol.ts';
 
 export interface Session {
   readonly participants: Readonly<Record<string, LocalState>>;
-  /** Sent and not received yet, sorted by sender and receiver. */
+  /** The messages that have been sent but not yet received, sorted by sender and receiver. */
   readonly inFlight: readonly Message[];
 }
 
@@ -48,7 +48,10 @@ export function receive(session: Session, message: Message): Session | null {
   return participants && { participants, inFlight: session.inFlight.toSpliced(first, 1) };
 }
 
-/** All that can happen next. Repeated messages are left out: their receivers ignore them. */
+/**
+ * Returns all events that can happen next. Repeated messages are left out, because their receivers
+ * ignore them.
+ */
 export function nextEvents(session: Session): readonly SessionEvent[] {
   const sendable = Object.values(session.participants).flatMap(({ canSend }) => canSend);
   return [

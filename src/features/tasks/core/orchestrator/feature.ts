@@ -22,14 +22,17 @@ export interface TaskTypes {
     readonly child: string;
     readonly report: TaskReport;
   };
-  /** A task has output files. Its result counts once a majority of the voters has stored them. */
+  /**
+   * Fetches the output files of a task. Its result is recorded only once a majority of the voters
+   * has stored them.
+   */
   readonly effect: {
     readonly type: 'fetchOutputs';
     readonly child: string;
     readonly report: TaskReport;
   };
   readonly init: {
-    /** Computes when scheduled tasks start. Without it, they never start. */
+    /** Computes the next start time of a schedule. If absent, scheduled tasks never start. */
     readonly nextStart?: NextStart | undefined;
   };
 }

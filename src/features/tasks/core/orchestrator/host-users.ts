@@ -39,7 +39,10 @@ function ofTasks(state: OrchestratorState, names: readonly string[]): HostUser[]
   });
 }
 
-/** The tasks that `after` starts, directly or indirectly, when the tasks in `names` succeed. */
+/**
+ * Returns the tasks that `after` triggers, directly or indirectly, when the tasks in `names`
+ * succeed.
+ */
 function followersOf(state: OrchestratorState, names: readonly string[]): string[] {
   const reached = new Set(names);
   const tasks = state.resourcesOf('Task');

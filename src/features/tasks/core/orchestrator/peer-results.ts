@@ -14,7 +14,10 @@ type TaskResult = NonNullable<PeerReport['tasks']>[number];
  */
 const TASKS_SHARE = 1 / 2;
 
-/** Further results follow once the leader has recorded the first ones. */
+/**
+ * Keeps as many task results as fit into their share of the report. The rest follow once the leader
+ * has recorded these.
+ */
 export function fitResults(
   { tasks }: PeerReport,
   { maxBytes, sizeOf }: ByteBudget,
@@ -22,7 +25,10 @@ export function fitResults(
   return { tasks: tasks && firstResults(tasks, { maxBytes: maxBytes * TASKS_SHARE, sizeOf }) };
 }
 
-/** Returns at least one result, because the others are queued behind it. */
+/**
+ * Returns the first results that fit the budget. The very first one is always included, because it
+ * would otherwise block the others.
+ */
 function firstResults(results: readonly TaskResult[], budget: ByteBudget): TaskResult[] {
   const { maxBytes, sizeOf } = budget;
   const [first, ...others] = results;

@@ -13,7 +13,7 @@ export const taskQueries: StateQueries = {
     state.resourcesOf('Task').map(({ name, spec }) => ({
       singular: 'task',
       name,
-      // Parsed when it was applied.
+      // The cast is safe: the spec was parsed when it was applied.
       resources: resourcesUsedBy(spec as DeclaredTask),
       access: hostAccessOfTask(workOf(spec as DeclaredTask)),
     })),
@@ -30,7 +30,7 @@ export const taskQueries: StateQueries = {
   *blobsInUse(state) {
     const tasks = state.part(TaskQueue);
     for (const { program } of tasks.works()) yield* program.blobs ?? [];
-    // The parent has not fetched these output files yet.
+    // Keep the output files of the parent's runs, because the parent has not fetched them yet.
     for (const { isOfParent, parts } of tasks.runs.values())
       if (isOfParent)
         for (const { outputs = [] } of resultsOfPlaces(parts)) yield* outputs.map(blobOf);

@@ -1,4 +1,6 @@
-/** The quotas and the usage of namespaces, while tasks are leased and their outputs are stored. */
+/**
+ * Looks up the quotas and usage of namespaces when tasks are leased and their outputs are stored.
+ */
 import { addUse, NO_USE } from '../../../../core/capacity/quota-use.ts';
 import type { QuotaUse } from '../../../../core/model/quota.ts';
 import type { OrchestratorState } from '../../../../core/orchestrator/state/state.ts';

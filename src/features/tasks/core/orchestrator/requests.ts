@@ -56,7 +56,7 @@ export const TASK_REQUESTS: RequestDefinitions<TaskRequest> = {
   },
 };
 
-/** Copies of the works, each with its program converted. */
+/** Returns copies of `works` with `convert` applied to each program. */
 export function withPrograms(works: readonly TaskWork[], convert: ConvertSpec): object[] {
   return works.map((work) => ({ ...work, program: convert(work.program) }));
 }

@@ -27,8 +27,8 @@ import { TaskSchedules } from './task-schedules.ts';
 import { TaskSessions } from './task-sessions.ts';
 
 /**
- * A child that finishes tasks quickly is leased as many in advance as it finished within this
- * window.
+ * The window over which a child's throughput is measured. A fast child is leased as many tasks in
+ * advance as it finished within this window.
  */
 const AHEAD_MS = 250;
 /** A child counts as quick if it finished this many tasks within the window. */

@@ -1,4 +1,7 @@
-/** Where tasks run that are bound to a place, and which parts cannot run here at all. */
+/**
+ * Decides on which nodes and clusters place-bound tasks run, and finds the parts that cannot run
+ * here at all.
+ */
 
 import { includeUnavailable } from '../../../../core/capacity/summaries.ts';
 import { reportedReason } from '../../../../core/model/messages/messages.ts';
@@ -23,8 +26,8 @@ import { demandOf, type TaskDemand, type WaitingPart } from '../waiting-parts.ts
 import { quotaLookup } from './quota-lookup.ts';
 
 /**
- * A part that a cluster cannot start within this time is returned, because it may start sooner
- * elsewhere.
+ * A part that a cluster cannot start within this time is handed back to the parent, because it may
+ * start sooner elsewhere.
  */
 const RETURN_AFTER_MS = 10_000;
 
@@ -62,7 +65,9 @@ export function taskChildren(
   return children;
 }
 
-/** The user-facing view of the run, which says so if no child can run it now. */
+/**
+ * Returns the view of a run, adding to its queued parts the reason why no child can run them now.
+ */
 export function waitingRunView(context: ViewContext, run: TaskRun): RunView {
   const view = runView(run);
   const reason = view.state === 'QUEUED' ? reasonToWait(context, run) : null;
@@ -129,7 +134,8 @@ export function partsToGiveUp(
     for (const one of heap.inOrder()) {
       const cause = causeToGiveUp(context, one, children, names);
       if (cause !== null) steps.push({ do: 'giveUp', attempt: attemptId(one), ...cause });
-      // The remaining parts have the same demand. Only the parent's parts may differ, by their age.
+      // The remaining parts have the same demand, so stop here. A cluster has to keep checking,
+      // because it hands back its parent's parts according to their age.
       else if (context.state.upstream === null) break;
       checked += 1;
       if (checked >= taskLimits.taskLeases) break;
@@ -186,7 +192,7 @@ export function joinRefusals(refusals: Readonly<Record<string, string>>): string
   );
 }
 
-/** Whether a part that is bound to the child should still wait for it. */
+/** Whether the child has been silent for so long that a part bound to it should stop waiting. */
 export function isGone(child: Heard, nowMs: number): boolean {
   return nowMs - child.lastHeardMs > lostAfterMs('cluster', child);
 }

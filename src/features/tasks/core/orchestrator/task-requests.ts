@@ -178,13 +178,16 @@ function refuse(code: RequestRefusal['code'], what: string): Refusable<never> {
   return refused({ code, what, details: [] });
 }
 
-/** The view of a task shows its last run. */
+/** Marks the declared tasks of these runs as changed, because a task's view shows its last run. */
 function noteTasks(runs: readonly NewRun[], changes: Changes): void {
   for (const { isDeclared, name } of runs)
     if (isDeclared) changes.changedResources.add(`Task/${name}`);
 }
 
-/** Tasks above a quota wait. They must not fill the queue that all namespaces share. */
+/**
+ * Refuses runs that would leave a namespace with a quota with too many waiting parts. Tasks over
+ * the quota wait in the queue, and must not fill it for all other namespaces.
+ */
 export function findQueueRefusal(
   state: OrchestratorState,
   { runs, works }: RequestOf<'submitRuns'>,

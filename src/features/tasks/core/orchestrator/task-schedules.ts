@@ -17,7 +17,10 @@ export type NextStart = (schedule: TaskSchedule, afterMs: number) => number | nu
 
 export class TaskSchedules {
   readonly #context: OrchestratorContext;
-  /** By task. Computed again when the task or the time of its last start changes. */
+  /**
+   * Caches the next start time of each task. An entry is recomputed when the task or the time of
+   * its last start changes.
+   */
   readonly #next = new Map<
     string,
     {
@@ -48,8 +51,9 @@ export class TaskSchedules {
     const handledMs = state.part(TaskQueue).triggers.handledMsOf(record.name);
     const known = this.#next.get(record.name);
     if (known?.record === record && known.handledMs === handledMs) {
-      // If the clock was set back, the next start is sooner. Once it is right again, as after a
-      // boot in 1970, the times that were handled before must not start the task again.
+      // Recompute if the clock was set back, because the next start is then sooner. Also recompute
+      // once the clock is corrected, as after a boot in 1970, so that times that were already
+      // handled do not start the task again.
       const hasCaughtUp = known.afterMs < handledMs && handledMs <= nowMs;
       if (known.afterMs <= nowMs && !hasCaughtUp) return known.startMs;
     }

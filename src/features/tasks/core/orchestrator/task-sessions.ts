@@ -20,8 +20,8 @@ import { TaskQueue } from '../task-queue.ts';
 import type { WorkRecord } from '../works.ts';
 
 /**
- * With maximum-length outputs, this many results fill half of a vote's attachment
- * (`peerAttachmentBytes`).
+ * The maximum number of results in one report to another replica. With maximum-length outputs, this
+ * many fill half of a vote's attachment (`peerAttachmentBytes`).
  */
 const PEER_RESULTS = 64;
 
@@ -37,7 +37,7 @@ export class TaskSessions {
     context.feed.subscribe({ observationsReset: () => this.results.clear() });
   }
 
-  /** `reports` lists all attempts that the child has. */
+  /** Handles a child's hello, in which `reports` lists all attempts that the child has. */
   helloReceived(child: string, reports: readonly TaskReport[]): void {
     const tasks = this.#context.state.part(TaskQueue);
     const known = new Set(reports.map(({ id }) => id));
@@ -74,7 +74,8 @@ export class TaskSessions {
       this.#context.emit({ type: 'reportToLeader' });
       return;
     }
-    // Another attempt has finished the part in the meantime.
+    // Another attempt has finished the part in the meantime, so just tell the child that this
+    // result is recorded.
     const orders = new TaskChanges().ordersFor(child);
     orders.recorded.push(report.id);
     this.#send(child, orders);
@@ -125,7 +126,10 @@ export class TaskSessions {
     }
   }
 
-  /** As with services, a cluster fills in its own template values for its nodes. */
+  /**
+   * Fills in this cluster's template values in the program before it goes to a node, as is done for
+   * services.
+   */
   #forNode<T extends TaskWork>(work: T): T {
     return { ...work, program: withClusterValues(work.program, this.#context.placeValues) };
   }
@@ -151,7 +155,7 @@ export class TaskSessions {
     }
   }
 
-  /** Takes as many parts as fit into one message, together with their works. */
+  /** Returns how many of the parts fit into one message, and the work records that they need. */
   #firstWorks(start: readonly PartOfRun[]): { count: number; works: WorkRecord[] } {
     const works = new Set<WorkRecord>();
     let count = 0;

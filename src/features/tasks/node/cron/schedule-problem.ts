@@ -1,4 +1,4 @@
-/** Finds the part of a schedule that is wrong. */
+/** Validates a cron schedule and identifies the invalid field. */
 import type { ErrorDetail } from '../../../../core/model/errors.ts';
 import type { TaskSchedule } from '../../core/task.ts';
 import { nextStart } from './next-start.ts';
@@ -11,7 +11,7 @@ const FIELDS = [
   { name: 'day of the week', values: '0 to 7 or SUN to SAT' },
 ] as const;
 
-/** Returns null if the schedule has a start time after `nowMs`. */
+/** Returns what is wrong with the schedule, or null if it has a start time after `nowMs`. */
 export function scheduleProblem(schedule: TaskSchedule, nowMs: number): ErrorDetail | null {
   if (nextStart(schedule, nowMs) !== null) return null;
   const hasStart = (cron: string) => nextStart({ ...schedule, cron }, nowMs) !== null;

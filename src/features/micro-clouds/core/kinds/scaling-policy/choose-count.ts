@@ -7,13 +7,13 @@
 import type { Summary } from '../../../../../core/model/messages/summary.ts';
 import { LOAD_RESOURCES, type ScalingPolicySpec } from './schema.ts';
 
-/** In percent. */
+/** A cluster's load for each resource, in percent. */
 export type ClusterLoad = Readonly<Record<(typeof LOAD_RESOURCES)[number], number>>;
 
 export type ScalingRules = Pick<ScalingPolicySpec, 'min' | 'max' | 'up' | 'down' | 'step'>;
 
 export interface CountChoice {
-  /** Equal to the current node count if nothing should change. */
+  /** The desired number of nodes, which equals the current number if nothing should change. */
   readonly count: number;
   readonly reason: string;
   /** How long the choice must stay the same before it takes effect. */
@@ -22,7 +22,7 @@ export interface CountChoice {
 
 /** After a shrink, each load may be at most this fraction of the upper limit. */
 const HEADROOM = 0.8;
-/** A node count outside the policy's bounds is corrected without waiting for the load. */
+/** How soon a node count outside the policy's bounds is corrected, regardless of the load. */
 const BOUNDS_AFTER_MS = 10_000;
 
 /**
@@ -42,7 +42,7 @@ export function loadOf({ free, groups, load, total }: Summary, fewer = 0): Clust
   };
 }
 
-/** `count`: how many nodes are selected now. */
+/** Chooses the cluster's node count. `count` is the number of nodes currently selected. */
 export function chooseCount(rules: ScalingRules, count: number, summary: Summary): CountChoice {
   const { down, max, min, step, up } = rules;
   const stay = (reason: string): CountChoice => ({ count, reason, afterMs: 0 });

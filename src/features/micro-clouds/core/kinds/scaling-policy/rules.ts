@@ -1,4 +1,7 @@
-/** What applying and deleting a ScalingPolicy does to the state. The leader follows the load. */
+/**
+ * Applies and deletes ScalingPolicies in the replicated state. The leader then watches the load and
+ * scales the cluster.
+ */
 
 import { isEqual } from '../../../../../core/base/equal.ts';
 import { ok, refused } from '../../../../../core/base/result.ts';
@@ -47,7 +50,7 @@ export const scalingPolicyRules: ResourceRules<ScalingPolicySpec> = {
   },
 };
 
-/** Returns null if the cluster can have this policy. */
+/** Returns why the cluster cannot have this policy, or null if it can. */
 function findProblem(state: OrchestratorState, policy: string, path: string): string | null {
   const [topology = ''] = path.split('/');
   const spec = state.resource('Topology', topology)?.spec as TopologySpec | undefined;

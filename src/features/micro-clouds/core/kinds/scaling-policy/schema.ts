@@ -21,7 +21,10 @@ const clusterSchema = boundedString(200).check(
 
 const countSchema = z.int().check(z.minimum(1), z.maximum(formationLimits.formationMembers));
 
-/** A shorter window would react to every load spike. */
+/**
+ * How long the load must stay past a threshold. There is a minimum, so that the policy does not
+ * react to every load spike.
+ */
 const windowSchema = quantity(
   parseDurationMs,
   DURATION_PATTERN,

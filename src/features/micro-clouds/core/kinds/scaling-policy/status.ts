@@ -2,13 +2,13 @@
 import type { ClusterLoad } from './choose-count.ts';
 
 export interface ScalingStatus {
-  /** In whole percent. Null if unknown. */
+  /** The cluster's load in whole percent, or null if it is unknown. */
   readonly load: ClusterLoad | null;
   /** Why the number of nodes stays as it is, or what will change it. */
   readonly reason: string;
 }
 
-/** By the name of the policy. */
+/** The latest status of each ScalingPolicy, keyed by the policy's name. */
 export class ScalingStatuses {
   readonly byPolicy = new Map<string, ScalingStatus>();
 }

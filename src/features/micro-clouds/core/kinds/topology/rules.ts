@@ -1,4 +1,4 @@
-/** What applying and deleting a Topology does to the state. The leader then forms its clusters. */
+/** Applies and deletes Topologies in the replicated state. The leader then forms their clusters. */
 
 import { isEqual } from '../../../../../core/base/equal.ts';
 import { shortName } from '../../../../../core/base/namespaces.ts';
@@ -65,8 +65,8 @@ export const dissolveTopology: RequestHandler<'dissolveTopology'> = (
 };
 
 /**
- * The topologies of one request are changed by one operation each, which succeed or fail together.
- * If one is refused, none is applied.
+ * Applies several topologies atomically: if one is refused, none is applied. Each gets its own
+ * operation, and these operations succeed or fail together.
  */
 export const applyTopologies: RequestHandler<'applyTopologies'> = (
   state,
@@ -95,13 +95,13 @@ export const applyTopologies: RequestHandler<'applyTopologies'> = (
 function isSameAsBefore(state: OrchestratorState, { name, spec }: Declaration<TopologySpec>) {
   const present = state.resource(KIND, name);
   const last = state.part(Formations).operationOf(name);
-  // After a failure, the user applies the same topology to try again.
+  // If the last operation failed, applying the same topology again counts as a retry.
   const hasFailed = last?.state === 'FAILED';
   const isEnding = last?.action === 'dissolve' && isOpen(last);
   return present !== undefined && isEqual(present.spec, spec) && !hasFailed && !isEnding;
 }
 
-/** Returns null if the topology can be applied. */
+/** Returns why the topology cannot be applied, or null if it can. */
 function findRefusal(
   state: OrchestratorState,
   declaration: Declaration<TopologySpec>,

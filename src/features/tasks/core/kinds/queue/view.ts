@@ -10,6 +10,6 @@ export function queueView(
 ): QueueView {
   const tasks = state.part(TaskQueue);
   const waiting = tasks.countWaitingIn(name);
-  // Parsed when it was applied.
+  // The cast is safe: the spec was parsed when it was applied.
   return { name, labels, createdAtMs, updatedAtMs, waiting, spec: spec as QueueSpec };
 }

@@ -1,4 +1,4 @@
-/** What applying and deleting a Task do to the state. Neither changes its runs. */
+/** Applies and deletes Tasks in the replicated state. Neither affects the task's existing runs. */
 
 import { namespaceOf } from '../../../../../core/base/namespaces.ts';
 import { refused } from '../../../../../core/base/result.ts';

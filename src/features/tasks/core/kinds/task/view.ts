@@ -21,7 +21,7 @@ export function taskView(
     createdAtMs,
     updatedAtMs,
     lastRun: last ? { id: last.id, state: last.state, createdAtMs: last.createdAtMs } : null,
-    // Parsed when it was applied.
+    // The cast is safe: the spec was parsed when it was applied.
     spec: withRelativeNames('Task', spec as DeclaredTask, namespaceOf(name)),
   };
 }
