@@ -35,7 +35,7 @@ export class Box extends Machine {
   readonly key: string;
   part: BoxPart;
   protected readonly world: ShopWorld;
-  protected process: BoxProcess | null = null;
+  #process: BoxProcess | null = null;
   /** The number of steps that keep it off. */
   #shutdowns = 0;
 
@@ -64,11 +64,11 @@ export class Box extends Machine {
 
   /** Null unless the box runs an orchestrator that answers requests. */
   get orchestrator(): OrchestratorDriver | null {
-    return this.process?.orchestrator ?? null;
+    return this.#process?.orchestrator ?? null;
   }
 
   get hasAgent(): boolean {
-    return Boolean(this.process?.agent);
+    return Boolean(this.#process?.agent);
   }
 
   /** Ends the process. Returns the function that starts it again, unless it is kept off twice. */
@@ -87,23 +87,28 @@ export class Box extends Machine {
   }
 
   protected async run(_lifetime: ProcessLifetime): Promise<void> {
-    await this.runPart();
+    await this.startPart().started;
   }
 
-  protected runPart(cluster?: ClusterListener): Promise<void> {
-    this.process = new BoxProcess(this.world, this, cluster);
-    return this.process.started;
+  protected startPart(cluster?: ClusterListener): BoxProcess {
+    this.#process = new BoxProcess(this.world, this, cluster);
+    return this.#process;
+  }
+
+  /** Handles SIGTERM. Returns undefined if no process runs. */
+  protected stopProcess(): Promise<void> | undefined {
+    return this.#process?.stop();
   }
 
   protected ended(isPowerCut: boolean): void {
-    this.process?.end(isPowerCut);
-    this.process = null;
+    this.#process?.end(isPowerCut);
+    this.#process = null;
   }
 
   #stopInOrder(): void {
     const { starts } = this;
     this.note('gets SIGTERM');
-    this.process?.stop().then(
+    this.stopProcess()?.then(
       () => {
         if (this.starts !== starts) return;
         this.kill();
