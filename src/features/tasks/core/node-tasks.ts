@@ -157,7 +157,7 @@ export class NodeTasks {
     return [...this.#active].map(([id, { runtime }]) => ({ scope: scopeOfAttempt(id), runtime }));
   }
 
-  get active(): ReadonlyMap<string, Pick<ActiveTask, 'note' | 'runtime'>> {
+  get active(): ReadonlyMap<string, Pick<ActiveTask, 'note' | 'runtime' | 'stopping'>> {
     return this.#active;
   }
 
@@ -223,11 +223,7 @@ export class NodeTasks {
         return;
       }
       case 'startFailed':
-        this.#release(input.id);
-        this.#report(input.id, {
-          outcome: input.isNodeUnable ? 'refused' : 'failed',
-          reason: input.reason,
-        });
+        this.#startFailed(input);
         return;
       case 'exited': {
         const task = this.#active.get(input.id);
@@ -339,6 +335,18 @@ export class NodeTasks {
     this.#waiting.delete(id);
     this.#report(id, { outcome: 'refused', reason: OTHER_TENANT });
     return false;
+  }
+
+  #startFailed({
+    id,
+    isNodeUnable,
+    reason,
+  }: Extract<NodeTaskInput, { type: 'startFailed' }>): void {
+    const task = this.#release(id);
+    if (task?.stopping === 'timedOut') {
+      const seconds = (task.note.timeoutMs ?? 0) / 1_000;
+      this.#report(id, { outcome: 'timedOut', reason: `it did not start within ${seconds} s` });
+    } else this.#report(id, { outcome: isNodeUnable ? 'refused' : 'failed', reason });
   }
 
   #ended(nowMs: number, id: string, exit: TaskExit): void {

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { noSecrets } from '../../../adapters/memory/secrets.ts';
 import { systemClock } from '../../../adapters/system-clock/clock.ts';
 import { CodedError } from '../../../core/model/errors.ts';
+import type { InstanceHook } from '../../../drivers/agent/instance-hooks.ts';
 import { testRuntime } from '../../../drivers/testing.ts';
 import { silentLogger } from '../../../ports/logger.ts';
 import type { FoundInstance, Runtime, RuntimeListener } from '../../../ports/runtime.ts';
@@ -16,7 +17,11 @@ const blob = { name: 'model', path: 'm', sha256: 'ab'.repeat(32), bytes: 1, fold
 const file = { sha256: 'cd'.repeat(32), bytes: 3 };
 
 /** The driver of one process. `reported` resolves when the task has a result. */
-function driverOf(runtime: Partial<Runtime>, secretFiles: Partial<typeof noSecrets.files> = {}) {
+function driverOf(
+  runtime: Partial<Runtime>,
+  secretFiles: Partial<typeof noSecrets.files> = {},
+  featureHooks: readonly InstanceHook[] = [],
+) {
   let done: (report: TaskReport) => void = () => undefined;
   const reported = new Promise<TaskReport>((resolve) => {
     done = resolve;
@@ -25,7 +30,7 @@ function driverOf(runtime: Partial<Runtime>, secretFiles: Partial<typeof noSecre
     clock: systemClock,
     logger: silentLogger,
     runtimes: [testRuntime(runtime)],
-    featureHooks: [],
+    featureHooks,
     artifacts: {
       keep: async (read) => {
         for await (const _ of read());
@@ -117,4 +122,16 @@ test('a failed start leaves no secret files', async () => {
   driver.received({ works, start: [{ id: ID, name: 'a', work: 1 }], stop: [], recorded: [] });
   expect(await reported).toMatchObject({ outcome: 'failed' });
   expect(removed).toEqual([ID]);
+});
+
+test('a task times out while its artifacts are still downloading', async () => {
+  const { driver, reported } = driverOf({}, {}, [{ download: () => new Promise(() => {}) }]);
+  await driver.start();
+  const spec = taskSpecSchema.parse({ runtime: 'process', command: ['x'], timeout: '1s' });
+  const works = [{ ...workOf(spec), number: 1 }];
+  driver.received({ works, start: [{ id: ID, name: 'a', work: 1 }], stop: [], recorded: [] });
+  expect(await reported).toMatchObject({
+    outcome: 'timedOut',
+    reason: 'it did not start within 1 s',
+  });
 });

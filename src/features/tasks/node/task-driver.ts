@@ -182,8 +182,6 @@ export class TaskDriver {
 
   received(orders: TaskOrders): void {
     this.#take({ type: 'ordersReceived', orders });
-    const stopped = new Set(orders.stop);
-    this.#hooks.cancelDownloadsUnless((id) => this.#known.has(id) && !stopped.has(id));
   }
 
   diskFull(): void {
@@ -237,6 +235,7 @@ export class TaskDriver {
 
   #take(input: NodeTaskInput): void {
     if (this.#isClosed || !this.#inputs.take(input)) return;
+    this.#hooks.cancelDownloadsUnless((id) => this.#core.active.get(id)?.stopping === null);
     this.#timer.set();
     this.#reporter.changed(this.#active.size > 0);
   }
