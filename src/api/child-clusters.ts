@@ -114,7 +114,8 @@ export async function listOf<L>(
       withinMs,
       signal,
     });
-    if (status >= 400) return refusalOf(body)?.message ?? `it responded with status ${status}`;
+    if (status >= 400)
+      return refusalOf(body)?.message ?? `it responded with HTTP status ${status}; check its log`;
     const list = validate(tolerant(schema), body);
     return list.ok ? list.value : 'this version cannot parse its response';
   } catch (error) {
@@ -225,7 +226,10 @@ export async function forwardBelow(
   if (status >= 400)
     throw (
       refusalOf(body) ??
-      new CodedError('unreachable', `cluster ${child} responded with status ${status}`)
+      new CodedError(
+        'unreachable',
+        `cluster ${child} responded with HTTP status ${status}; check its log`,
+      )
     );
   if (typeof body !== 'object' || body === null || !('name' in body))
     throw new CodedError(

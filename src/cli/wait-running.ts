@@ -267,8 +267,8 @@ function outline(
 }
 
 /**
- * Returns the number of ready instances. If all instances should be running, it counts their own
- * views, which may be newer than the service's view.
+ * Returns the number of ready instances. Once the service has settled, its count is capped by the
+ * views of its instances, which may be newer.
  */
 function countReady(service: ServiceView, instances: ReadonlyMap<string, InstanceView>): number {
   if (!runs(service)) return service.running;

@@ -104,7 +104,7 @@ export async function join(
   request: {
     readonly url: string;
     readonly token: string;
-    /** See `JoinInput`. */
+    /** The fingerprint that the parent's CA must have. Defaults to the one in the token. */
     readonly caFingerprint?: string | undefined;
     readonly name: string;
     readonly kind: ChildKind;

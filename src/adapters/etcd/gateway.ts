@@ -215,7 +215,10 @@ export class EtcdGateway {
       ).then((answer) => {
         const parsed = tokenSchema.safeParse(answer);
         if (parsed.success) return parsed.data.token;
-        throw new CodedError('unreachable', `${nameOf(endpoint)} returned no token`);
+        throw new CodedError(
+          'unreachable',
+          `the login response of ${nameOf(endpoint)} has no token`,
+        );
       });
       this.#token = token;
       // Do not cache a failed token request, so that the next request tries again.

@@ -14,8 +14,7 @@ export function join(one: Duplex, other: Duplex, ended: () => void = () => undef
     if (open === 0) return;
     open = error ? 0 : open - 1;
     if (open > 0) return;
-    // Without an error, both streams close by themselves. In a tunnel, `destroy` would send a
-    // reset.
+    // Abort only after an error, because destroying a finished tunnel stream sends a reset.
     if (error) for (const stream of [one, other]) abort(stream, error);
     ended();
   };

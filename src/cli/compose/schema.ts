@@ -184,7 +184,7 @@ export const contentsSchema = z.strictObject({
 });
 export type ComposeContents = z.output<typeof contentsSchema>;
 
-/** A section whose fields are parsed in the next step. */
+/** A mapping whose fields are validated separately. */
 const section = z.record(z.string(), z.unknown());
 
 export const composeFileSchema = z.strictObject({

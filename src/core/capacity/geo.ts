@@ -78,7 +78,7 @@ export function enclose(circles: readonly Circle[]): {
   let radiusKm = 0;
   for (const circle of circles)
     radiusKm = Math.max(radiusKm, distanceKm(position, circle.position) + circle.radiusKm);
-  // Rounded up to metres, so that all nodes are inside and equal circles stay equal.
+  // Round up to whole metres. The epsilon keeps floating-point errors from growing the radius.
   return {
     position,
     radiusKm: Math.min(Math.max(0, Math.ceil(radiusKm * 1000 - 1e-6)) / 1000, WHOLE_GLOBE_KM),

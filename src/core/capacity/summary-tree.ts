@@ -39,7 +39,7 @@ interface Branch {
   merged: Summary | null;
 }
 
-/** A computation in steps, which yields the amount of work of its next step. */
+/** A computation that can be paused. It yields the cost of each step before running it. */
 type Steps<Result> = Generator<number, Result>;
 
 export class SummaryTree {

@@ -127,7 +127,7 @@ export class ParentConnection implements Subsystem {
 
   get #currentMembership(): ParentMembership {
     if (this.#membership === null)
-      throw new CodedError('unavailable', 'this orchestrator has no parent');
+      throw new CodedError('unavailable', 'this orchestrator has not joined a parent');
     return this.#membership;
   }
 

@@ -30,7 +30,7 @@ const SYSTEM_TREES = [
 /** Desktop distributions mount removable disks here. */
 const REMOVABLE_DISKS = '/run/media';
 
-/** System paths whose subfolders can hold data, as `/etc/pihole` and `/var/log/shop` do. */
+/** System paths, which are matched exactly: `/etc` is one, but `/etc/pihole` can hold data. */
 const SYSTEM_PATHS = new Set([
   ...['/', '/etc', '/usr', '/var/log', '/var/lib/docker', '/var/lib/docker/volumes'],
   ...['/etc/localtime', '/etc/timezone', '/etc/TZ', '/etc/machine-id', '/etc/os-release'],

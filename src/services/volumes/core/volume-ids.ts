@@ -271,7 +271,7 @@ export const acceptVolumeLoss: RequestHandler<'acceptVolumeLoss'> = (state, requ
     const children = [missing, ...others].join(', ');
     return refuseRequest(
       'conflict',
-      `volume ${volume} is missing on ${children}; choose with --on`,
+      `volume ${volume} is missing on ${children}; name one of them with --on`,
     );
   }
   // A cluster may have no record of the volume, in which case only the parent expects it to exist.

@@ -71,8 +71,8 @@ export class NodeVolumes {
   }
 
   /**
-   * Enforces volumes/no-substitute-folder for a site that has moved in the tree. Rejects with
-   * `volume_missing`.
+   * Rejects with `volume_missing` if the volume was created before the site moved in the tree,
+   * because the instance would otherwise start with an empty one (volumes/no-substitute-folder).
    */
   async #refuseOtherLevel({ id, service, spec }: Assignment): Promise<void> {
     const owner = volumeOwner(id, service);
