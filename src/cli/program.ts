@@ -216,5 +216,24 @@ function afterHelp(): string {
   const codes = Object.values(EXIT_CODES).map(
     ({ code, meaning }) => `  ${String(code).padStart(3)}  ${meaning}`,
   );
-  return `\nExit codes:\n${codes.join('\n')}\n\nEnvironment:\n  TENDRIL_CONFIG   file with the contexts (default: ~/.config/tendril/config.yaml)\n  TENDRIL_CONTEXT, TENDRIL_CLUSTER, TENDRIL_NAMESPACE, TENDRIL_SERVER,\n  TENDRIL_SITE, TENDRIL_TOKEN, TENDRIL_CA\n                   the same as the global options; an option overrides its variable\n  NO_COLOR         print without colours\n\nDocumentation:\n  Messages refer to pages such as docs/README.md. They are in the folder where tendril is\n  installed, which is /usr/lib/tendril for the Debian package.\n\nFirst steps:\n  $ tendril up                          # start a node; run the rest in a second terminal\n  $ tendril apply -f web.yaml --wait    # deploy the services in a file\n  $ tendril get services\n  $ tendril describe service web        # see why it is not running`;
+  return `
+Exit codes:
+${codes.join('\n')}
+
+Environment:
+  TENDRIL_CONFIG   the contexts file (default: ~/.config/tendril/config.yaml)
+  TENDRIL_CONTEXT, TENDRIL_CLUSTER, TENDRIL_NAMESPACE, TENDRIL_SERVER,
+  TENDRIL_SITE, TENDRIL_TOKEN, TENDRIL_CA
+                   defaults for the global options with the same names
+  NO_COLOR         print without colours
+
+Documentation:
+  Messages refer to pages such as docs/README.md. They are in the folder where
+  tendril is installed, which is /usr/lib/tendril for the Debian package.
+
+First steps:
+  $ tendril up                        # start a node, then open a new terminal
+  $ tendril apply -f web.yaml --wait  # deploy the services in a file
+  $ tendril get services
+  $ tendril describe service web      # see why it is not running`;
 }

@@ -11,6 +11,9 @@ import { formatAuditRecords, formatAuditVerdict } from '../output/audit-records.
 import type { Shell } from '../shell.ts';
 import { cellContext } from './get.ts';
 
+const NO_RECORDS =
+  'There are no matching records.\nA subject looks like service/web, and an action like create, change or delete.\n';
+
 interface AuditFlags {
   readonly output: 'text' | 'json';
   readonly limit: number;
@@ -50,7 +53,7 @@ export function register(program: Command, shell: Shell): void {
     const answer = await get(command, `/v1/audit?${queryOf(subject, command.optsWithGlobals())}`);
     const { items } = accept(list(auditRecordSchema), answer);
     if (flags.output === 'json') writeJson({ items });
-    else if (items.length === 0) shell.stderr.write('There are no matching records.\n');
+    else if (items.length === 0) shell.stderr.write(NO_RECORDS);
     else shell.stdout.write(formatAuditRecords(items, cellContext(shell, 'table')));
   });
 
