@@ -85,7 +85,7 @@ describe('peer links through a relay', () => {
     const tls = (peer: ReplicaId) => dialReplicaOptions(site.identityOf('r2'), peer);
     const init = { to: must(to, 'r3'), relay: must(relay, 'r1'), number: 1, tls };
     const [error] = await once(openPeerWebSocket(init), 'error');
-    expect(String(error)).toContain('the peer is replica r1, not r3');
+    expect(String(error)).toContain('the peer is replica r1, but replica r3 was expected');
   });
 
   it('serves members only, and leads only to replicas with a direct link', async () => {
