@@ -135,3 +135,16 @@ test('a task times out while its artifacts are still downloading', async () => {
     reason: 'it did not start within 1 s',
   });
 });
+
+test("a task's secret files are deleted once the parent has recorded its result", async () => {
+  const removed: string[] = [];
+  const found = { ...(await startTask()), running: false, exitCode: 1 };
+  const { driver, reported } = driverOf(
+    { list: async () => [found] },
+    { remove: (id) => void removed.push(id) },
+  );
+  await driver.start();
+  await reported;
+  driver.received({ works: [], start: [], stop: [], recorded: [ID] });
+  expect(removed).toEqual([ID]);
+});

@@ -182,6 +182,9 @@ export class TaskDriver {
 
   received(orders: TaskOrders): void {
     this.#take({ type: 'ordersReceived', orders });
+    // Until the parent has recorded the result, the output files may have to be read again, and an
+    // engine reads from a container only if its mounts exist.
+    for (const id of orders.recorded) if (!this.isRunning(id)) this.#secrets.removeFiles(id);
   }
 
   diskFull(): void {
