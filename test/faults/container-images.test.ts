@@ -84,7 +84,7 @@ test('containers come from a private registry and an archive, while others say w
   );
   await untilReason('store', /The registry denied access to the image: .*check its imageLogin/);
   await untilReason('serial', /device \/dev\/ttyUSB77: no such file/);
-  await untilReason('other', /artifact saved has tendril-test\/saved:1, not other:1/);
+  await untilReason('other', /artifact saved contains tendril-test\/saved:1, not other:1/);
   await site.running('root', 'meter', 1);
   expect((await cli('artifact', 'rm', 'saved')).stderr).toContain('meter');
 
