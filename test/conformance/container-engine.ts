@@ -222,7 +222,7 @@ export function engineConformance(name: string, rigOf: () => EngineRig, image: s
     it('refuses an archive with another image, also if the node has the wanted one', async () => {
       const file = await save('other:1', 'other');
       const request = await archiveRequest('a-1', image, file);
-      const refusal = failure('image_archive_invalid', /artifact saved has \S*other:1, not /);
+      const refusal = failure('image_archive_invalid', /artifact saved contains \S*other:1, not /);
       await expect(run(request)).rejects.toMatchObject(refusal);
       await rm(file); // the second attempt does not load it
       await expect(run(request)).rejects.toMatchObject(refusal);
