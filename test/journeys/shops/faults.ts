@@ -1,9 +1,13 @@
 /** What goes wrong. A fault starts during a round, and is healed before the round's checks. */
 import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
 import { chance, pick, type Random } from '../../../src/core/base/prng.ts';
 import { routerOf } from './chain.ts';
 import type { Journey } from './journey.ts';
 import { BOXES, HQ, type MachineName, SERVICES, type ShopName, siteOf } from './layout.ts';
+
+/** How long a rebooted box may take to try starting its database, on a loaded machine. */
+const START_ATTEMPT_MS = 60_000;
 
 /** One occurrence of a fault. */
 export interface ShopFault {
@@ -60,10 +64,20 @@ export const FAULTS = {
       ...machineOutage(name),
       async strike(journey) {
         const machine = journey.chain.machine(name);
+        const isDatabaseRunning = () =>
+          journey.monitor.find({ box: name, service: 'db' }).length > 0;
+        const hadDatabase = isDatabaseRunning();
         await cutPower(journey, name);
+        const { length: logged } = machine.readLog();
         await machine.powerOn();
         await machine.run('mount', '--mkdir', '-t', 'tmpfs', 'tmpfs', volumesOf(journey));
         await machine.startTendril();
+        if (!hadDatabase) return;
+        // The fault shows nothing unless the node tries to start the database before it heals. An
+        // operator may have removed the database meanwhile, so the wait ends without an error.
+        const endMs = Date.now() + START_ATTEMPT_MS;
+        const isRefused = () => machine.readLog().includes('volume_missing', logged);
+        while (!isDatabaseRunning() && !isRefused() && Date.now() < endMs) await delay(200);
       },
       async heal(journey) {
         await journey.chain.machine(name).run('umount', '--lazy', volumesOf(journey));

@@ -166,6 +166,11 @@ export class ShopMachine {
     return (await run('nsenter', [...this.#enter(), ...command], { env })).stdout;
   }
 
+  /** Everything that `tendril` has logged on this machine, across restarts. */
+  readLog(): string {
+    return readFileSync(this.#init.logPath, 'utf8');
+  }
+
   readDocument(name: string): string {
     return readFileSync(join(this.dataDirectory, 'documents', name), 'utf8');
   }
