@@ -79,7 +79,7 @@ export async function announceRestart(
   client: Pick<UpgradeClient, 'expectRestart'>,
   { cluster, isReplica, name }: Pick<NodeToUpgrade, 'cluster' | 'isReplica' | 'name'>,
   ended: AbortSignal,
-  wait = waitForRenewal,
+  wait = (): Promise<void> => delay(RENEWAL_MS, undefined, { ref: false }),
 ): Promise<void> {
   const renew = async (parent: ClusterPath, child: string): Promise<void> => {
     if (ended.aborted) return;
@@ -93,8 +93,4 @@ export async function announceRestart(
   const clusterName = isReplica ? cluster.at(-1) : undefined;
   if (clusterName !== undefined) await renew(cluster.slice(0, -1), clusterName);
   await renew(cluster, name);
-}
-
-function waitForRenewal(): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, RENEWAL_MS).unref());
 }
