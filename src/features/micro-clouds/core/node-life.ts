@@ -53,8 +53,8 @@ export type NodeLifeInput =
 export type NodeLifeEffect =
   /** Founds or joins the cluster. Idempotent. */
   | { readonly type: 'enter'; readonly part: ClusterPart }
-  /** Stops the node's current role, saves the formation, and starts the role `part` instead. */
-  | { readonly type: 'run'; readonly part: NodePart; readonly formation: Formation | null }
+  /** Stops the node's current role, saves the formation of `part`, and starts that role. */
+  | { readonly type: 'run'; readonly part: NodePart }
   /** Deletes the files left by an attempt to enter a cluster. */
   | { readonly type: 'cleanUp' }
   | { readonly type: 'reportProblem'; readonly number: number; readonly reason: string }
@@ -205,8 +205,7 @@ export class NodeLife {
     this.#activity = { kind: 'changing', part };
     this.#retryAtMs = NEVER;
     this.#isConnected = this.#isHomeLost = false;
-    const formation = part.kind === 'free' ? null : part.formation;
-    this.#effects.push({ type: 'run', part, formation });
+    this.#effects.push({ type: 'run', part });
   }
 
   /**
