@@ -72,7 +72,7 @@ export interface ResourceHooks {
   /** Replaces the default output of `describe`. */
   describe?(client: ApiClient, name: string, context: CellContext): Promise<string>;
   /**
-   * Wraps the requests of `apply`, except in a dry run. `manifests` are those of this kind, and
+   * Wraps the requests of `apply`, except in a dry run. `manifests` holds only this kind, and
    * `apply` may be called again to retry. Any file that is sent must pass the `UploadGuard`.
    */
   aroundApply?<T>(

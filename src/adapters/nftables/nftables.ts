@@ -42,7 +42,7 @@ export class Nftables implements NetworkRules {
   #written: { readonly tables: readonly Table[]; readonly listing: Promise<string | null> } | null =
     null;
 
-  /** `node` distinguishes this node's table from those of other nodes on the same machine. */
+  /** `node` makes the table's name unique, because several nodes can share a machine. */
   constructor(node: string) {
     this.#table = `tendril-${node}`;
   }

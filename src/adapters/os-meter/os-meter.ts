@@ -32,7 +32,7 @@ export const CPU_ONLY: LoadWeights = { cpu: 1, memory: 0 };
 
 const NONE: CpuTimes = { busyTicks: 0, totalTicks: 0 };
 
-/** Maps Node's architecture names to those of Docker and OCI images (GOARCH), where they differ. */
+/** Maps Node's architecture names to the GOARCH names that OCI images use, where they differ. */
 const ARCHITECTURES: Readonly<Record<string, string>> = {
   x64: 'amd64',
   ia32: '386',

@@ -217,7 +217,7 @@ export function acceptTunnel(
 
 /**
  * Serves a tunnel on a connection. Returns a function that ends the tunnel gracefully: existing
- * streams continue, and the client is told to use another tunnel for new ones.
+ * streams continue, and the client must open new streams on another tunnel.
  */
 export function serveTunnel(
   connection: Duplex,

@@ -19,7 +19,7 @@ export function encryptText(text: string, key: Buffer): EncryptedText {
   return { nonce, tag: cipher.getAuthTag(), content };
 }
 
-/** Decrypts a text. Throws if it was encrypted with a different key or has been modified. */
+/** Decrypts a string. Throws if it was encrypted with a different key or has been modified. */
 export function decryptText({ nonce, tag, content }: EncryptedText, key: Buffer): string {
   const decipher = createDecipheriv(CIPHER, key, nonce, { authTagLength: TAG_BYTES });
   decipher.setAuthTag(tag);

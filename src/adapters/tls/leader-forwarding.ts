@@ -52,7 +52,7 @@ export class LeaderForwarding {
 
   /**
    * Forwards a request to the leader and relays the response. This replica connects to `dialUrl`,
-   * while clients are told `leader.url`.
+   * while clients receive `leader.url`.
    */
   forward(
     request: IncomingMessage,

@@ -185,7 +185,7 @@ describe('the one TLS port', () => {
     await settled(() => expect(site.server.unauthenticatedConnections).toBe(0));
   });
 
-  it('limits the connections of unauthenticated clients, but not those of children (tls/limit-unauthenticated)', async () => {
+  it('limits unauthenticated connections, and exempts children (tls/limit-unauthenticated)', async () => {
     const site = await open({ patience });
     const identity = await member(site);
     const members = [];

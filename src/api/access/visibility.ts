@@ -83,8 +83,8 @@ export function seesEvent(principal: Principal, event: EventView): boolean {
   if (isSystemEvent(event)) return isAllowed(principal, 'system.read');
   const scope = scopeOfEvent(event) ?? undefined;
   const [word = ''] = event.subject.split('/', 1);
-  // Treat an operation's events as those of a topology, because they reveal its contents even
-  // though their subject does not name it.
+  // An operation's events need the permission for topologies, because they reveal a topology's
+  // contents even though their subject does not name it.
   const kind = KIND_BY_SINGULAR.get(word === 'operation' ? 'topology' : word);
   const permission = kind?.permissions.read ?? (scope ? 'services.read' : 'audit.read');
   return isAllowed(principal, permission, scope);

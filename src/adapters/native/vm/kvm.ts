@@ -24,7 +24,7 @@ export type KvmAccess =
 
 /**
  * The arguments and input for the trial run. On x86-64 the firmware runs until it finds nothing to
- * boot. The arm64 board has no firmware, so QEMU starts paused and is told to quit.
+ * boot. The arm64 board has no firmware, so QEMU starts paused and receives a `quit` command.
  */
 const TRIALS: Readonly<Record<GuestArchitecture, { args: string[]; input: string }>> = {
   x86_64: {

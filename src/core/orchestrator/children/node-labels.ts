@@ -73,7 +73,7 @@ function withoutTrusted(labels: Labels): Labels {
 }
 
 /**
- * Returns those of a cluster's labels that the group's nodes also have, or may have
+ * Returns the cluster's labels that the group's nodes also have, or may have
  * (labels/trusted-via-cluster).
  */
 function confirmedIn({ labels, unclearLabels }: SummaryGroup, set: LabelChanges): LabelChanges {
