@@ -108,7 +108,9 @@ describe('peer links over TLS WebSockets', () => {
     });
     await site.warnings.until(
       1,
-      (text) => text.startsWith('r1: ') && text.includes('the peer is replica r2, but replica r3 was expected'),
+      (text) =>
+        text.startsWith('r1: ') &&
+        text.includes('the peer is replica r2, but replica r3 was expected'),
     );
     expect(heard.all).toEqual([]);
   });
