@@ -119,7 +119,7 @@ test('a release that was taken back says why, and its output can still be read',
   );
   const [, failed = ''] =
     /^(till-\d+) has failed .*: exited with code 3: "no license"/.exec(reason) ?? [];
-  expect(reason).toContain(`${failed} has failed 7 times`);
+  expect(reason).toContain(`${failed} has failed 5 times`);
   await deployment.until(
     'it is gone',
     async () => (await deployment.api('root').instances('till')).every(({ id }) => id !== failed),

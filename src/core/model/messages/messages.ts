@@ -133,6 +133,10 @@ export const instanceReportSchema = z.strictObject({
    * would have without a quota.
    */
   copies: z.optional(z.strictObject({ present: copyCount, wanted: copyCount })),
+  /**
+   * Set while a site runs an earlier program, because this version of the assignment has failed.
+   */
+  rolledBack: z.optional(z.strictObject({ version, reason })),
   /** Present while the instance's assignment orders a live migration. */
   migration: z.optional(migrationReportSchema),
 });
@@ -172,6 +176,8 @@ export const assignmentSchema = z.strictObject({
    * that the user requested. When the number changes, the cluster replaces the instances.
    */
   restart: z.optional(z.int()),
+  /** For a cluster that runs a `per-node` or `per-cluster` service: the version of the service. */
+  version: z.optional(version),
   /**
    * The instance on this child that the new one replaces. A cluster runs the successor near the
    * same users. With `isStaging`, the successor may also take over the place of that instance.
@@ -377,6 +383,7 @@ export function encodeMessage(message: UpMessage | DownMessage): string {
       restart,
       service,
       spec,
+      version,
     }) => ({
       id,
       service,
@@ -387,6 +394,7 @@ export function encodeMessage(message: UpMessage | DownMessage): string {
       migration,
       replaces,
       restart,
+      version,
     }),
   );
   const encoded = { ...message, set };

@@ -178,6 +178,16 @@ const updateSchema = z.strictObject({
    * to the last version that worked (Nomad's `healthy_deadline` and `auto_revert`).
    */
   deadline: z._default(durationSchema, 300_000),
+  /**
+   * The update also fails once a new instance has failed this many times in a row. With the default
+   * back-off, five failures take 7 s. Raise it if the program exits until its database is up.
+   */
+  maxFailures: z._default(z.int().check(z.minimum(1), z.maximum(100)), 5),
+  /**
+   * With `manual`, a failed update halts and waits for `tendril rollback`. Use it for programs that
+   * migrate their data, because a rollback never changes data.
+   */
+  rollback: z._default(z.enum(['automatic', 'manual']), 'automatic'),
 });
 
 const restartSchema = z.strictObject({

@@ -43,6 +43,7 @@ export function assignmentFor(
     spec: isCluster ? specForCluster(instance, spec) : spec,
     ...(old && (isNear || instance.isStaging) ? { replaces: old.id } : {}),
     ...(instance.isStaging && { isStaging: true as const }),
+    ...(isCluster && isForEachPlace(spec) && { version: instance.generation }),
     ...(isLimited && { allowedCopies: instance.share ?? 1 }),
     ...(knownVolumes && { knownVolumes }),
     ...(instance.migration && { migration: instance.migration }),

@@ -13,6 +13,7 @@ import {
   explainUnavailable,
   isAvailable,
 } from '../../../services/rollouts/core/availability.ts';
+import { reportRollback } from '../../../services/rollouts/core/site-versions.ts';
 import { clusterUsage } from '../../../services/self-organising/core/cluster-usage.ts';
 import {
   isUpdatingCopies,
@@ -385,6 +386,7 @@ function upwardReport(
       ...blank,
       ...stateOfPlaces(service, context),
       ...newestFailure(service, context),
+      ...reportRollback(service),
       copies: copiesOf(service, context),
     };
   const best = context.state

@@ -14,6 +14,10 @@ import {
   markDeleting,
   specOfAssignment,
 } from '../../../services/reconcile/core/services.ts';
+import {
+  isRejectedVersion,
+  recordAssignedVersion,
+} from '../../../services/rollouts/core/site-versions.ts';
 import { recordVolumes, takeKnownVolumes } from '../../../services/volumes/core/volume-ids.ts';
 import { must } from '../../base/assert.ts';
 import { limits } from '../../base/limits/limits.ts';
@@ -220,7 +224,10 @@ function applyParentDesired(
       for (const instance of state.instancesOf(key))
         if (service.isStaging && instance.child === null) instance.isStaging = true;
       if (assignment.replaces) service.replaces = parentKey(assignment.replaces);
-      changeParentSpec(state, service, assignment, changes);
+      if (!isRejectedVersion(service, assignment)) {
+        changeParentSpec(state, service, assignment, changes);
+        recordAssignedVersion(service, assignment, atMs);
+      }
       passOrderOn(state, service, assignment.migration, changes);
     } else {
       const spec = specOfAssignment(assignment.spec);
@@ -237,6 +244,7 @@ function applyParentDesired(
       added.isStaging = assignment.isStaging;
       added.migration = assignment.migration;
       added.parentRestart = assignment.restart;
+      recordAssignedVersion(added, assignment, atMs);
       added.replaces = assignment.replaces && parentKey(assignment.replaces);
     }
     takeKnownVolumes(state, must(state.services.get(key), key), assignment.knownVolumes, changes);

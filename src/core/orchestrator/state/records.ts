@@ -71,8 +71,8 @@ export interface ServiceRecord {
   updatedBy?: string | undefined;
   deletedBy?: string | undefined;
   /**
-   * The latest versions, oldest first. Absent for a service of the parent, because the parent keeps
-   * its versions.
+   * The latest versions, oldest first. A service of the parent has them only if it runs in each
+   * place (site-versions.ts).
    */
   versions?: VersionRecord[] | undefined;
   /**
@@ -96,6 +96,8 @@ export interface ServiceRecord {
   reservedPlaces?: readonly string[] | undefined;
   /** For a service of the parent: the restart number from its latest assignment. */
   parentRestart?: number | undefined;
+  /** For a service of the parent: the last version in its assignment. */
+  parentVersion?: number | undefined;
   /** For a service of the parent: its role in a live migration that the parent has ordered. */
   migration?: MigrationOrder | undefined;
   /**

@@ -188,7 +188,8 @@ function phaseOfPlaces(
   // `apply --wait` must not report success while the version can still be rolled back.
   if (missing.length === 0 && currentVersion(service)?.outcome === 'open' && lastWorking(service))
     return { phase: 'UPDATING', reason: 'waiting for the new version to stay ready everywhere' };
-  if (missing.length === 0) return { phase: 'RUNNING', reason: '' };
+  if (missing.length === 0)
+    return { phase: 'RUNNING', reason: describeRollbacks(instances, context) };
   return {
     phase: missing.length === instances.length ? 'REQUESTED' : 'SCALING',
     reason: `not ready: ${listPlaces(missing, context)}`,
@@ -215,6 +216,8 @@ function reasonOfUpdate(
   const said = `${places.length - missing.length} of ${places.length} have the new version`;
   // The update is waiting for the places where it has already started, so they come first.
   const ordered = missing.toSorted((a, b) => Number(isNew(b)) - Number(isNew(a)));
+  const rollbacks = describeRollbacks(places, context);
+  if (rollbacks !== '') return `${rollbacks}; the rollout is halted`;
   return missing.length === 0 ? said : `${said}; not yet: ${listPlaces(ordered, context)}`;
 }
 
@@ -243,4 +246,15 @@ function canaryReason({ generation, key, promoted, specs }: ServiceRecord): stri
   return isCanary
     ? `paused after its canary instance: tendril promote ${key}, or tendril rollback ${key}`
     : '';
+}
+
+/** Names the sites that have rolled back, and the first cause. Empty if there are none. */
+function describeRollbacks(instances: readonly InstanceRecord[], context: ViewContext): string {
+  const [first, ...others] = instances.flatMap((instance) => {
+    const { rolledBack } = context.observations.reportOf(instance) ?? {};
+    return rolledBack ? { ...rolledBack, site: instance.child } : [];
+  });
+  if (!first) return '';
+  const more = others.length > 0 ? ` and ${others.length} more` : '';
+  return `${first.site}${more} rolled back version ${first.version}: ${first.reason}`;
 }

@@ -5,7 +5,7 @@
 
 import { must } from '../../../core/base/assert.ts';
 import { namespaceOf } from '../../../core/base/namespaces.ts';
-import { replicasOf } from '../../../core/model/spec/replica-count.ts';
+import { isForEachPlace, replicasOf } from '../../../core/model/spec/replica-count.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import { changeOf } from '../../../core/model/spec/spec-change.ts';
 import type { Changes } from '../../../core/orchestrator/state/changes.ts';
@@ -136,7 +136,9 @@ export function adoptInstance(
   const isRestart = instance.generation < (service.restartedAt ?? 0);
   const change = isRestart ? 'instances' : changeOf(state.specOf(instance), spec);
   instance.generation = generation;
-  if (change === 'none') return;
+  // A site that has rolled back needs the new number to try the same program again.
+  const isOnCluster = state.children.get(instance.child ?? '')?.record.kind === 'cluster';
+  if (change === 'none' && !(isOnCluster && isForEachPlace(spec))) return;
   reviseAssignment(state, instance, changes);
   if (change !== 'instances' || instance.child === null) return;
   // The instance's copies keep serving users while the cluster replaces them one by one.

@@ -82,10 +82,10 @@ describe('an update that fails', () => {
     release.apply({ env: { VERSION: '2' } });
     const [child = ''] = NODES.filter((node) => release.site.on(node).includes('web-3'));
     const crashed = (restarts: number) => ({ ...reportOf('web-3', 'FAILED', 'exit 1'), restarts });
-    release.site.report(child, [crashed(5)]);
+    release.site.report(child, [crashed(3)]);
     expect(release.versions.at(-1)).toBe('2 open *');
-    release.site.report(child, [crashed(6)]);
-    expect(release.view.failedUpdate?.reason).toBe('web-3 has failed 7 times: exit 1');
+    release.site.report(child, [crashed(4)]);
+    expect(release.view.failedUpdate?.reason).toBe('web-3 has failed 5 times: exit 1');
   });
 
   test('returns to a version that runs, although it has not worked for long', () => {

@@ -2,6 +2,7 @@
  * The steps of an update: which instances are replaced now, and whether the new version works.
  * reconcile/ready-before-stop to reconcile/keep-unchanged-program are explained in reconcile.ts.
  */
+
 import { isForEachPlace } from '../../../core/model/spec/replica-count.ts';
 import { isSamePlace, isSameProgram } from '../../../core/model/spec/spec-change.ts';
 import type {
@@ -12,13 +13,8 @@ import type {
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
 import { canUpdateCopies } from '../../self-organising/core/copy-updates.ts';
+import { isJudgedAtSite } from './site-versions.ts';
 import { currentVersion, lastWorking, versionOf } from './versions.ts';
-
-/**
- * A version has failed once one of its instances has failed this many times. With the default
- * back-off that takes half a minute, which a database starting alongside it may need.
- */
-const FAILED_STARTS_MAX = 7;
 
 /**
  * Decides whether the current version has worked or failed, and returns true if it has failed.
@@ -33,6 +29,7 @@ export function judgeVersion(plan: ServicePlan): boolean {
   const isComplete =
     present.length >= replicas &&
     present.every((one) => plan.isProven(one) && hasHeldUp(plan, one)) &&
+    !kept.some((one) => plan.context.observations.reportOf(one)?.rolledBack) &&
     kept.some((one) => one.generation === generation && plan.isProven(one) && !isDeferred(one)) &&
     !kept.some((one) => one.generation !== generation && plan.isUpdatable(one));
   if (isComplete) {
@@ -40,9 +37,10 @@ export function judgeVersion(plan: ServicePlan): boolean {
     return false;
   }
   const to = returnTarget(plan);
-  if (to === undefined) return false;
+  if (to === undefined || plan.spec.update.rollback === 'manual') return false;
   for (const instance of present) {
-    const reason = failureOf(plan, instance);
+    if (service.owner === 'parent' && !isJudgedAtSite(plan, instance)) continue;
+    const reason = rollbackAtSite(plan, instance) ?? failureOf(plan, instance);
     if (reason === null) continue;
     decisions.push({ do: 'failVersion', service: key, generation, reason, to });
     return true;
@@ -57,6 +55,8 @@ export function judgeVersion(plan: ServicePlan): boolean {
  */
 export function refusePlacelessVersion(plan: ServicePlan): boolean {
   const { context, decisions, kept, service, spec } = plan;
+  // A placement that selects no node at one site may well select nodes at the others.
+  if (service.owner === 'parent') return false;
   if (!isForEachPlace(spec) || currentVersion(service)?.outcome !== 'open') return false;
   const isMoved = (one: InstanceRecord) =>
     !plan.hasCurrentVersion(one) && !isSamePlace(context.state.specOf(one), spec);
@@ -94,6 +94,13 @@ function returnTarget(plan: ServicePlan): number | undefined {
   return lastWorking(service)?.generation ?? kept.findLast(isOfEarlier)?.generation;
 }
 
+/** Why the instance's site has rolled back the current version, or null if it has not. */
+function rollbackAtSite(plan: ServicePlan, instance: InstanceRecord): string | null {
+  const { rolledBack } = plan.context.observations.reportOf(instance) ?? {};
+  if (rolledBack?.version !== plan.service.generation) return null;
+  return `${instance.child} rolled back: ${rolledBack.reason}`;
+}
+
 /** Whether the service's next step may depend on the time. */
 export function isUpdating(state: OrchestratorState, service: ServiceRecord): boolean {
   return (
@@ -105,13 +112,13 @@ export function isUpdating(state: OrchestratorState, service: ServiceRecord): bo
 /** Why the instance does not work where it is. Null if it works or still has time to start. */
 export function failureOf(plan: ServicePlan, instance: InstanceRecord): string | null {
   const { nowMs, observations, problemOf } = plan.context;
-  const { deadline, provenAfter } = plan.spec.update;
+  const { deadline, maxFailures, provenAfter } = plan.spec.update;
   const waitsMs = nowMs - observations.unprovenSinceMs(instance, provenAfter, nowMs);
   // A program that alternates between ready and dead never proves itself.
   const limitMs = plan.isReady(instance) ? deadline + provenAfter : deadline;
   const { restarts = 0, state, updateFailures } = observations.reportOf(instance) ?? {};
   const failures = updateFailures ?? (state === 'FAILED' ? restarts + 1 : 0);
-  const isCrashing = failures >= FAILED_STARTS_MAX;
+  const isCrashing = failures >= maxFailures;
   if (!isCrashing && (waitsMs <= limitMs || plan.isProven(instance))) return null;
   const problem = problemOf(instance);
   const subject = instance.place
@@ -242,6 +249,11 @@ function isOfCluster(plan: ServicePlan, instance: InstanceRecord): boolean {
 /** How many more instances may be replaced now. */
 function slotsOf(plan: ServicePlan): number {
   const present = plan.kept.filter((one) => plan.hasCurrentVersion(one) && plan.isUpdatable(one));
+  const isManual = plan.spec.update.rollback === 'manual';
+  const hasFailed = (one: InstanceRecord) =>
+    (rollbackAtSite(plan, one) ?? (isManual ? failureOf(plan, one) : null)) !== null;
+  // A failure that has not rolled the service back still halts the rollout.
+  if (present.some(hasFailed)) return 0;
   if (plan.isCanaryWaiting) return 1 - present.length - plan.created;
   const underWay = present.filter((one) => !plan.isProven(one)).length;
   // Count the staging instances from an earlier update whose predecessors have stopped, because

@@ -51,8 +51,6 @@ export function noteVersion(
   service: ServiceRecord,
   { cause, sameAs, declared, atMs }: Omit<NewVersion, 'spec'>,
 ): void {
-  // The parent keeps the versions of its own services, and decides about rollbacks.
-  if (service.owner === 'parent') return;
   const versions = service.versions ?? [];
   const source = versions.find((version) => version.generation === sameAs);
   const outcome = source?.outcome === 'worked' ? 'worked' : 'open';
@@ -104,7 +102,10 @@ export function returnTo(
   const present = must(service.specs.get(service.generation), 'present spec');
   // A rollback does not restore access that has been revoked (namespaces/owner-shares).
   const declared = target.declared && withSharingOf(present, target.declared);
-  const spec = withSharingOf(present, withoutUnshared(state, specOf(service, target)));
+  // The namespaces of a parent's service are declared at the parent, so only it can check them.
+  const earlier = specOf(service, target);
+  const allowed = service.owner === 'parent' ? earlier : withoutUnshared(state, earlier);
+  const spec = withSharingOf(present, allowed);
   // A numeric replica count is not rolled back.
   if (isForEachPlace(present) || isForEachPlace(spec)) service.replicas = replicasOf(spec);
   else if (spec.selfOrganising)

@@ -1,0 +1,161 @@
+import { describe, expect, it } from 'vitest';
+import { must } from '../../../core/base/assert.ts';
+import type { DesiredMessage } from '../../../core/model/messages/messages.ts';
+import { serviceSpecSchema } from '../../../core/model/spec/service.ts';
+import { reportOf, TestOrchestrator, web } from '../../../core/orchestrator/testing/site.ts';
+import { serviceView } from '../../reconcile/core/service-views.ts';
+
+const fieldsOf = (program: string, update = {}) => ({
+  runtime: 'process',
+  command: [program],
+  replicas: 'per-cluster',
+  update: { order: 'stop-first', ...update },
+});
+
+/** A one-box site whose parent assigns the service `db`. */
+class Shop {
+  readonly site = new TestOrchestrator();
+  #sent = 0;
+
+  constructor() {
+    this.site.node('box');
+    this.site.step({ type: 'uplinkOpened', session: 'up' });
+    this.assign(1, 'good');
+    this.run(12_000);
+  }
+
+  assign(version: number, program: string, update = {}): void {
+    const spec = serviceSpecSchema.parse(fieldsOf(program, update));
+    const message: DesiredMessage = {
+      type: 'desired',
+      session: 'up',
+      epoch: 'p',
+      from: this.#sent,
+      to: ++this.#sent,
+      more: false,
+      set: [{ id: 'db-1', service: 'db', spec, version }],
+      unset: [],
+      heartbeatMs: 1_000,
+    };
+    this.site.step({ type: 'uplinkMessageReceived', message });
+  }
+
+  /** The box follows its orders. The program `bad` crashes, and `remote` never finishes staging. */
+  run(ms: number): void {
+    const { site } = this;
+    for (let passed = 0; passed < ms; passed += 500) {
+      const assigned = [...(site.told.get('box')?.values() ?? [])];
+      const known = site.core.viewContext(site.nowMs).observations.children.get('box')?.instances;
+      const reports = assigned.map(({ id, isStaging, spec }) => {
+        const [program] = 'command' in spec ? (spec.command ?? []) : [];
+        if (program === 'remote') return reportOf(id, 'SCHEDULED_NODE', 'downloading');
+        if (isStaging) return { ...reportOf(id, 'SCHEDULED_NODE'), isStaged: true as const };
+        if (program !== 'bad') return reportOf(id, 'RUNNING');
+        return { ...reportOf(id, 'FAILED', 'exited with code 1'), restarts: 4, exitCode: 1 };
+      });
+      const gone = [...(known?.keys() ?? [])].filter((id) => !site.on('box').includes(id));
+      site.report('box', reports, gone);
+      site.pass(500);
+    }
+  }
+
+  get programs(): unknown[] {
+    return this.site.activeOn('box').map((id) => {
+      const { spec } = must(this.site.told.get('box')?.get(id), id);
+      return 'command' in spec && spec.command?.[0];
+    });
+  }
+}
+
+describe('a site', () => {
+  it('rolls back a crashing version without its uplink, and reports it later', () => {
+    const shop = new Shop();
+    shop.assign(2, 'bad');
+    shop.site.step({ type: 'uplinkClosed' });
+    shop.run(6_000);
+    expect(shop.programs).toEqual(['good']);
+    shop.site.step({ type: 'uplinkOpened', session: 'up' });
+    shop.run(1_000);
+    expect(shop.site.reportToParent('db-1')).toMatchObject({
+      state: 'RUNNING',
+      rolledBack: { version: 2, reason: expect.stringContaining('exited with code 1') },
+    });
+  });
+
+  it('holds the rollback until another version arrives (site-versions/rollback-holds)', () => {
+    const shop = new Shop();
+    shop.assign(2, 'bad');
+    shop.run(6_000);
+    const running = shop.site.on('box');
+    shop.assign(2, 'bad');
+    shop.run(6_000);
+    expect(shop.site.on('box')).toEqual(running);
+    shop.assign(3, 'good');
+    shop.run(2_000);
+    expect(shop.site.on('box')).toEqual(running);
+    expect(shop.site.reportToParent('db-1')?.rolledBack).toBeUndefined();
+    shop.assign(4, 'better');
+    shop.run(6_000);
+    expect(shop.programs).toEqual(['better']);
+  });
+
+  it('waits for a download without a deadline (site-versions/offline-is-no-failure)', () => {
+    const shop = new Shop();
+    shop.assign(2, 'remote', { deadline: '5s' });
+    shop.run(20_000);
+    expect(shop.programs).toEqual(['good']);
+    expect(shop.site.reportToParent('db-1')?.rolledBack).toBeUndefined();
+  });
+
+  it.each([{ rollback: 'manual' }, { maxFailures: 6 }])('keeps trying with %o', (update) => {
+    const shop = new Shop();
+    shop.assign(2, 'bad', update);
+    shop.run(20_000);
+    expect(shop.programs).toEqual(['bad']);
+  });
+});
+
+describe('the root', () => {
+  function rootWithSites(): TestOrchestrator {
+    const root = new TestOrchestrator();
+    for (const name of ['ulm', 'jena']) root.cluster(name, ['box']);
+    root.request(web(fieldsOf('good')));
+    root.converge('ulm', 'jena');
+    root.pass(12_000, 'ulm', 'jena');
+    root.request(web(fieldsOf('bad')));
+    return root;
+  }
+  const versionAt = (root: TestOrchestrator, site: string) =>
+    [...must(root.told.get(site), site).values()][0]?.version;
+  const viewOf = ({ core, nowMs }: TestOrchestrator) =>
+    serviceView(must(core.state.services.get('web'), 'web'), core.viewContext(nowMs));
+  function rollBack(root: TestOrchestrator, site: string): void {
+    const report = reportOf(must(root.on(site)[0], 'an instance'), 'RUNNING');
+    root.report(site, [{ ...report, rolledBack: { version: 2, reason: 'it crashed' } }]);
+    root.pass(1_000, 'ulm', 'jena');
+  }
+
+  it('fails a version that a site has rolled back, although the site is ready', () => {
+    const root = rootWithSites();
+    const first = versionAt(root, 'ulm') === 2 ? 'ulm' : 'jena';
+    rollBack(root, first);
+    expect(viewOf(root).failedUpdate).toEqual({
+      generation: 2,
+      reason: `${first} rolled back: it crashed`,
+    });
+    expect([versionAt(root, 'ulm'), versionAt(root, 'jena')]).toEqual([3, 3]);
+  });
+
+  it('shows a rollback of a version that has already worked elsewhere', () => {
+    const root = rootWithSites();
+    for (let round = 0; round < 3; round++) {
+      root.converge('ulm', 'jena');
+      root.pass(12_000, 'ulm', 'jena');
+    }
+    rollBack(root, 'ulm');
+    expect(viewOf(root)).toMatchObject({
+      generation: 2,
+      reason: 'ulm rolled back version 2: it crashed',
+    });
+  });
+});
