@@ -65,7 +65,7 @@ async function measure(seed: number, latencyMs: number): Promise<number> {
     const spec = serviceSpecSchema.parse({
       runtime: 'process',
       command: ['serve'],
-      replicas: 'per-cluster',
+      replicas: 'per-site',
       resources: { cpu: 0.1, memory: '16Mi' },
     });
     const startMs = world.clock.nowMs();

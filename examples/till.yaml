@@ -5,7 +5,7 @@ apiVersion: tendril/v1
 kind: Service
 metadata: { name: till }
 spec:
-  replicas: per-cluster               # one instance at every site
+  replicas: per-site               # one instance at every site
   env:
     SHOP: ${cluster.name}             # each site fills in its own name
     VERSION: v1

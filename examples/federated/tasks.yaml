@@ -12,7 +12,7 @@ metadata: { name: train }
 spec:
   runtime: python
   scriptFile: ./train.py
-  parallel: per-cluster
+  parallel: per-site
   env: { SITE: '${cluster.name}' }
   inputs: [{ object: model, path: model.json }]
   outputs: [{ path: update.json, object: 'updates/${cluster.name}' }]

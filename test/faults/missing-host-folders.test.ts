@@ -28,7 +28,7 @@ async function apply(more: object = {}): Promise<void> {
     runtime: 'container',
     image: IMAGE,
     command: ['sh', '-c', 'printf x >> /data/starts; exec sleep 600'],
-    replicas: 'per-cluster',
+    replicas: 'per-site',
     mounts: [{ source: pathOf('my ssd/db'), target: '/data' }],
     stopGrace: '100ms',
     restart: { backoff: '50ms', maxBackoff: '200ms' },

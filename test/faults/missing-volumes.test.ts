@@ -35,7 +35,7 @@ test('a site starts no database without its volume, until it is back or given up
         30_000,
       );
     const spec = {
-      replicas: 'per-cluster' as const,
+      replicas: 'per-site' as const,
       command: ['sh', '-c', 'printf x >> data/starts; exec sleep 1000000'],
       volumes: [{ name: 'data', path: 'data' }],
     };

@@ -70,7 +70,7 @@ test('drain --wait returns when the node is empty, or names what cannot leave', 
 test('stopping a per-site database and giving up its data both need consent', async () => {
   await site.addNode('till', 'garching');
   const volumes = [{ name: 'data', path: 'data' }];
-  await site.apply('root', 'db', { replicas: 'per-cluster', volumes, placement: { node: 'till' } });
+  await site.apply('root', 'db', { replicas: 'per-site', volumes, placement: { node: 'till' } });
   await site.running('root', 'db', 1);
   const provider = (await atDesk('user', 'create', 'pia', '--role', 'provider')).stdout.trim();
   const hidden = await atDesk('--token', provider, 'cluster', 'remove', 'garching');

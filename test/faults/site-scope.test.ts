@@ -51,7 +51,7 @@ test('connections/stay-in-site: a shop whose database is down gets no connection
   const port = await freePort();
   const askPort = () => text(connect(port, '127.0.0.1')).catch(() => '');
   const common = {
-    replicas: 'per-cluster',
+    replicas: 'per-site',
     env: { SITE: `\${cluster.name}`, FOLDER: folder },
     resources: { cpu: 0.1, memory: '128Mi' },
   } as const;

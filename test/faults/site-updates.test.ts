@@ -23,7 +23,7 @@ async function apply(image: string): Promise<void> {
     runtime: 'container',
     image,
     command: ['sh', '-c', 'echo start >> /data/starts; exec sleep 600'],
-    replicas: 'per-cluster',
+    replicas: 'per-site',
     volumes: [{ name: 'data', path: '/data' }],
     stopGrace: '100ms',
     restart: { backoff: '50ms', maxBackoff: '200ms' },

@@ -31,5 +31,5 @@ test('a reader finds a page by searching, and opens its example', {
 
   const example = await page.getByRole('link', { name: 'till.yaml' }).getAttribute('href');
   await page.goto(`http://localhost${example}`);
-  expect(await page.textContent('body')).toContain('replicas: per-cluster');
+  expect(await page.textContent('body')).toContain('replicas: per-site');
 });

@@ -22,7 +22,7 @@ async function succeed(...words: string[]): Promise<string> {
 
 async function writeManifest(fields: object): Promise<void> {
   const program = { runtime: 'process', command: ['sleep', '1000000'] };
-  const spec = { ...program, replicas: 'per-cluster', update: { provenAfter: '0s' }, ...fields };
+  const spec = { ...program, replicas: 'per-site', update: { provenAfter: '0s' }, ...fields };
   const manifest = { apiVersion: 'tendril/v1', kind: 'Service', metadata: { name: 'gpio' }, spec };
   await writeFile(join(site.directory, 'gpio.yaml'), JSON.stringify(manifest));
 }

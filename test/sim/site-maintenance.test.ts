@@ -31,9 +31,9 @@ async function twoShops(spec: object) {
 }
 
 describe.each([
-  { replicas: 'per-cluster' },
+  { replicas: 'per-site' },
   { replicas: 'per-node' },
-  { replicas: 'per-cluster', volumes: [{ name: 'data', path: 'data' }] },
+  { replicas: 'per-site', volumes: [{ name: 'data', path: 'data' }] },
 ])('a service with %j', (base) => {
   const version = (VERSION: string, more = {}) => ({ ...base, env: { VERSION }, ...more });
 

@@ -21,7 +21,7 @@ const SERVICES = [
 const LAYOUTS = [
   { where: 'on a worker', clusters: 0, replicas: 1 },
   { where: 'at one site', clusters: 1, replicas: 1 },
-  { where: 'at every site', clusters: 1, replicas: 'per-cluster' },
+  { where: 'at every site', clusters: 1, replicas: 'per-site' },
 ];
 
 describe.each(LAYOUTS)('a service $where', ({ clusters, replicas }) => {

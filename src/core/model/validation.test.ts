@@ -69,7 +69,7 @@ describe('validate', () => {
     [
       'a fraction',
       { replicas: 1.5 },
-      'spec.replicas: expected a whole number up to 1000, per-node or per-cluster',
+      'spec.replicas: expected a whole number up to 1000, per-node or per-site',
     ],
     ['an empty command', { command: [] }, 'spec.command: specify the program to run'],
     ['a list for text', { command: [['sh']] }, 'spec.command[0]: expected text, got a list'],
@@ -110,7 +110,7 @@ describe('validate', () => {
   test('reports all errors at once', () => {
     expect(wrong(serviceSchema, service({ replicas: '3' }, { kind: 'Job', more: 1 }))).toEqual([
       'kind: expected Service',
-      'spec.replicas: expected a whole number up to 1000, per-node or per-cluster',
+      'spec.replicas: expected a whole number up to 1000, per-node or per-site',
       'more: unknown field; valid fields: apiVersion, kind, metadata, spec',
     ]);
   });

@@ -192,7 +192,7 @@ export class ServiceClient {
         ? integerBetween(random, 0, 4)
         : name.endsWith('0')
           ? 'per-node'
-          : 'per-cluster',
+          : 'per-site',
       ports: fixedPort
         ? [{ name: 'http', hostPort: 8_000 + integerBetween(random, 0, 3) }]
         : hasPort

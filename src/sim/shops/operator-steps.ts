@@ -131,7 +131,7 @@ async function whileRootIsStopped<T>(round: Round, work: () => T): Promise<T> {
   return result;
 }
 
-export async function runTask(round: Round, parallel: 1 | 'per-cluster'): Promise<void> {
+export async function runTask(round: Round, parallel: 1 | 'per-site'): Promise<void> {
   const { world } = round;
   const id = world.newId('run');
   const spec = { runtime: 'process', command: ['sleep', '15000', '0'], retries: 3, parallel };

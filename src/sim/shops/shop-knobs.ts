@@ -8,7 +8,7 @@ export interface ShopKnobs extends NodeWorldKnobs {
   readonly latencyMs: number;
   /** How long a site takes to download the artifact of a release. */
   readonly downloadMs: number;
-  readonly tillReplicas: 'per-cluster' | 'per-node';
+  readonly tillReplicas: 'per-site' | 'per-node';
   /** At sites with several boxes, services run only on the workers. */
   readonly areWorkersOnly: boolean;
   /** The number of random rounds, or the rounds themselves. */
@@ -23,7 +23,7 @@ export function shopKnobsOf(seed: number): ShopKnobs {
     seed,
     latencyMs: pick(random, [5, 40, 150]),
     downloadMs: integerBetween(random, 60_000, 90_000),
-    tillReplicas: pick(random, ['per-cluster', 'per-node']),
+    tillReplicas: pick(random, ['per-site', 'per-node']),
     areWorkersOnly: chance(random, 0.5),
     syncMs: pick(random, [1, 5, 40]),
     keepAliveMs: pick(random, [10_000, 45_000]),

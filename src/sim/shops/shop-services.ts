@@ -38,11 +38,11 @@ export function releaseRequests(
   const labels = defect.hasMisspeltLabel ? { shop: 'yse' } : SHOP_LABELS;
   const volumes = [{ name: 'data', path: 'data' }];
   const own = {
-    db: { replicas: 'per-cluster', volumes, ports: [{ name: 'sql' }] },
+    db: { replicas: 'per-site', volumes, ports: [{ name: 'sql' }] },
     till: { replicas: tillReplicas, uses: [{ service: 'db' }] },
     reports: { replicas: 1, volumes, placement: { labels, cluster: HEAD_OFFICE } },
-    kiosk: { replicas: 'per-cluster', artifacts: [] },
-    signs: { replicas: 'per-cluster', artifacts: [] },
+    kiosk: { replicas: 'per-site', artifacts: [] },
+    signs: { replicas: 'per-site', artifacts: [] },
   }[name];
   const spec = serviceSpecSchema.parse({
     runtime: 'process',

@@ -52,7 +52,7 @@ const OPERATOR_STEPS = {
   restoreCopy: step(RESTORE, (r) => operator.backUpAndRestore(r, 'copy')),
   restoreSnapshot: step(RESTORE, (r) => operator.backUpAndRestore(r, 'snapshot')),
   task: step([], (r) => operator.runTask(r, 1)),
-  taskAtEverySite: step([], (r) => operator.runTask(r, 'per-cluster')),
+  taskAtEverySite: step([], (r) => operator.runTask(r, 'per-site')),
 };
 
 const FAULT_STEPS = {

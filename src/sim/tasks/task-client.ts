@@ -111,7 +111,7 @@ export class TaskClient {
   #anyTask(): object {
     const random = this.#random;
     const ms = pick(random, [1, 50, 2_000, 30_000]);
-    const parallel = pick(random, [1, 1, 1, 5, 'per-node', 'per-cluster']);
+    const parallel = pick(random, [1, 1, 1, 5, 'per-node', 'per-site']);
     return {
       runtime: 'process',
       command: ['sleep', String(ms), chance(random, 0.8) ? '0' : '1'],

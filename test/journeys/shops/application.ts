@@ -67,7 +67,7 @@ export class Application {
     const program = service === 'till' ? TILL : CONTAINERS[service](storage[service], isBroken);
     return {
       ...program,
-      replicas: 'per-cluster',
+      replicas: 'per-site',
       env: {
         RELEASE: String(release),
         ...(isBroken && { BROKEN: 'yes' }),

@@ -70,7 +70,7 @@ export const METRICS_PORT = 'metrics';
 export const TARGET_CHOICES = ['any', 'round-robin', 'nearest'] as const;
 export type TargetChoice = (typeof TARGET_CHOICES)[number];
 
-/** Lets connections to a `per-cluster` or `per-node` service leave their site (ADR 0052). */
+/** Lets connections to a `per-site` or `per-node` service leave their site (ADR 0052). */
 export const connectionScopeSchema = z.optional(
   z.literal('anywhere', 'expected "anywhere", or omit the field'),
 );

@@ -124,12 +124,12 @@ export const instanceReportSchema = z.strictObject({
    */
   updateFailures: z.optional(z.int().check(z.minimum(0))),
   /**
-   * For a `per-node` or `per-cluster` service: the cluster's remaining work is waiting for offline
+   * For a `per-node` or `per-site` service: the cluster's remaining work is waiting for offline
    * or cordoned nodes, so a rollout skips the cluster.
    */
   isDeferred: z.optional(z.literal(true)),
   /**
-   * For a `per-node` or `per-cluster` service: how many instances the cluster has, and how many it
+   * For a `per-node` or `per-site` service: how many instances the cluster has, and how many it
    * would have without a quota.
    */
   copies: z.optional(z.strictObject({ present: copyCount, wanted: copyCount })),
@@ -176,7 +176,7 @@ export const assignmentSchema = z.strictObject({
    * that the user requested. When the number changes, the cluster replaces the instances.
    */
   restart: z.optional(z.int()),
-  /** For a cluster that runs a `per-node` or `per-cluster` service: the version of the service. */
+  /** For a cluster that runs a `per-node` or `per-site` service: the version of the service. */
   version: z.optional(version),
   /**
    * The instance on this child that the new one replaces. A cluster runs the successor near the
@@ -186,7 +186,7 @@ export const assignmentSchema = z.strictObject({
   /** The node downloads the image and the artifacts, but does not start the instance yet. */
   isStaging: z.optional(z.literal(true)),
   /**
-   * For a `per-node` or `per-cluster` service: how many instances the quota allows in the receiving
+   * For a `per-node` or `per-site` service: how many instances the quota allows in the receiving
    * cluster.
    */
   allowedCopies: z.optional(copyCount),

@@ -1,6 +1,6 @@
 /**
  * Interprets the `replicas` field of a service, which is either a number, `per-node` or
- * `per-cluster`.
+ * `per-site`.
  */
 import type { SelfOrganising } from './self-organising.ts';
 import type { ServiceSpec } from './service.ts';
@@ -9,7 +9,7 @@ export function isForEachPlace(spec: ServiceSpec): boolean {
   return typeof spec.replicas === 'string';
 }
 
-/** Returns the number of replicas, or 0 for a `per-node` or `per-cluster` service. */
+/** Returns the number of replicas, or 0 for a `per-node` or `per-site` service. */
 export function replicasOf({ replicas }: ServiceSpec): number {
   return typeof replicas === 'number' ? replicas : 0;
 }

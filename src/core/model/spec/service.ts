@@ -273,9 +273,9 @@ const artifactUseSchema = z.strictObject({
   path: filePathSchema,
 });
 
-/** `per-node`: one instance on each suitable node. `per-cluster`: one at each suitable site. */
-export const COVERAGES = ['per-node', 'per-cluster'] as const;
-const REPLICAS_HINT = `expected a whole number up to ${limits.replicas}, per-node or per-cluster`;
+/** `per-node`: one instance on each suitable node. `per-site`: one at each suitable site. */
+export const COVERAGES = ['per-node', 'per-site'] as const;
+const REPLICAS_HINT = `expected a whole number up to ${limits.replicas}, per-node or per-site`;
 const replicas = z.union(
   [z.int().check(z.minimum(0), z.maximum(limits.replicas)), z.enum(COVERAGES)],
   REPLICAS_HINT,

@@ -32,7 +32,7 @@ export function isSamePlace(before: ServiceSpec, after: ServiceSpec): boolean {
 /**
  * Returns the parts of a spec that are compared to detect changed settings. It omits the
  * ciphertexts, which differ even for the same contents, and a numeric `replicas`, which is not sent
- * to children. `per-node` and `per-cluster` are sent, so they are kept.
+ * to children. `per-node` and `per-site` are sent, so they are kept.
  */
 function settingsOf({ replicas, sealed, ...spec }: ServiceSpec): unknown {
   const places = typeof replicas === 'number' ? null : replicas;

@@ -28,7 +28,7 @@ test('removing a node names its volumes, also those of a deleted service', () =>
   expect(refuseDataLoss(site.core.state, 'n1')).toMatchObject(refusal);
 });
 
-test.each(['per-cluster', 'per-node'])(
+test.each(['per-site', 'per-node'])(
   'draining the only node would stop a %s service',
   (replicas) => {
     expect(stoppedBy(siteWith({ replicas, volumes }), 'n1')).toEqual(['instance/db-1']);
@@ -41,12 +41,12 @@ test('a service with a number of replicas keeps running, so its drain needs no c
 });
 
 test('a node that the placement rules out is no alternative', () => {
-  const site = siteWith({ replicas: 'per-cluster', placement: { node: 'n1' } }, 'n2');
+  const site = siteWith({ replicas: 'per-site', placement: { node: 'n1' } }, 'n2');
   expect([stoppedBy(site, 'n1'), stoppedBy(site, 'n2')]).toEqual([['instance/db-1'], []]);
 });
 
 test('draining the last node would stop a database that has stayed on a drained one', () => {
-  const site = siteWith({ replicas: 'per-cluster', volumes }, 'n2');
+  const site = siteWith({ replicas: 'per-site', volumes }, 'n2');
   site.request({ type: 'drainChild', child: 'n1', draining: true });
   site.pass(1_000, 'n1', 'n2');
   expect(stoppedBy(site, 'n2')).toEqual(['instance/db-1']);
@@ -55,7 +55,7 @@ test('draining the last node would stop a database that has stayed on a drained 
 test('draining a cluster would stop its per-site services', () => {
   const root = new TestOrchestrator();
   for (const name of ['jena', 'ulm']) root.cluster(name, ['box']);
-  root.request(web({ replicas: 'per-cluster' }, 'db'));
+  root.request(web({ replicas: 'per-site' }, 'db'));
   expect(stoppedBy(root, 'ulm')).toEqual(root.on('ulm').map((id) => `instance/${id}`));
   expect(root.on('ulm')).toHaveLength(1);
 });

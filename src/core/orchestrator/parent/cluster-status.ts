@@ -57,7 +57,7 @@ export class ClusterStatus {
   readonly #featureStatus: FeatureStatus = {};
   readonly #summary = new ClusterSummary();
   /**
-   * The `per-node` and `per-cluster` services whose progress a large cluster is holding back for a
+   * The `per-node` and `per-site` services whose progress a large cluster is holding back for a
    * later report.
    */
   readonly #collected = new Set<string>();
@@ -88,7 +88,7 @@ export class ClusterStatus {
       serviceRemoved: (key) => this.#touched.add(key),
       childChanged: (name) => {
         this.#summary.capacityChanged();
-        // Rebuild the reports of the child's `per-node` and `per-cluster` services, because a
+        // Rebuild the reports of the child's `per-node` and `per-site` services, because a
         // cordon or a lost link can defer their update.
         for (const instance of state.instancesOn(name))
           if (isForEachPlace(state.specOf(instance))) this.#touched.add(instance.service);
@@ -259,7 +259,7 @@ type PlacesReport = Pick<
 >;
 
 /**
- * Builds the report for a `per-node` or `per-cluster` assignment. Instances on offline or cordoned
+ * Builds the report for a `per-node` or `per-site` assignment. Instances on offline or cordoned
  * children are ignored, because a rollout must not wait for them.
  */
 function stateOfPlaces(

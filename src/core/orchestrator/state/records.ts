@@ -227,7 +227,7 @@ export interface InstanceRecord {
   /** The child that the instance moves away from, and must not be placed on. */
   avoid: string | null;
   /**
-   * For a `per-node` or `per-cluster` service: the only node or cluster where the instance may run
+   * For a `per-node` or `per-site` service: the only node or cluster where the instance may run
    * (places.ts). Undefined if any child may run it.
    */
   readonly place?: string | undefined;

@@ -35,7 +35,7 @@ export function register(program: Command, shell: Shell): void {
     .option('--on <labels>', 'only on nodes with these labels, for example arch=arm64', labels)
     .option(
       '--parallel <n>',
-      'run it this many times, or per-node (once on each matching node) or per-cluster',
+      'run it this many times, or per-node (once on each matching node) or per-site',
       parallel,
     )
     .option(
@@ -112,7 +112,7 @@ function parallel(text: string): RunFlags['parallel'] {
   const coverage = COVERAGES.find((one) => one === text);
   if (coverage) return coverage;
   if (!/^\d+$/.test(text))
-    throw new InvalidArgumentError('Expected a whole number, per-node or per-cluster.');
+    throw new InvalidArgumentError('Expected a whole number, per-node or per-site.');
   return Number(text);
 }
 

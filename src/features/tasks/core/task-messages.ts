@@ -20,13 +20,13 @@ export const taskRulesSchema = z.strictObject({
   /** Labels of the nodes that may run it, such as `arch=arm64,memory>=1GB`. */
   select: z.optional(boundedString(limits.selectorLength).check(z.minLength(1))),
   /**
-   * How many parts a run has. `per-node`: one for each node that `select` selects. `per-cluster`:
+   * How many parts a run has. `per-node`: one for each node that `select` selects. `per-site`:
    * one for each site with such a node.
    */
   parallel: z._default(
     z.union(
       [z.int().check(z.minimum(1), z.maximum(taskLimits.taskParts)), z.enum(COVERAGES)],
-      `expected a whole number up to ${taskLimits.taskParts}, per-node or per-cluster`,
+      `expected a whole number up to ${taskLimits.taskParts}, per-node or per-site`,
     ),
     1,
   ),

@@ -32,11 +32,11 @@ function chain(db: object, scope?: ConnectionScope): TestOrchestrator {
   root.node('hq');
   for (const name of ['ulm', 'graz']) root.cluster(name, [`${name}-1`]);
   root.request(web({ ports: [{}], ...db }, 'db'));
-  root.request(web({ replicas: 'per-cluster', uses: [{ service: 'db', scope }] }, 'pos'));
+  root.request(web({ replicas: 'per-site', uses: [{ service: 'db', scope }] }, 'pos'));
   return root;
 }
 
-describe.each(['per-cluster', 'per-node'])(
+describe.each(['per-site', 'per-node'])(
   'connections/stay-in-site: with replicas %s',
   (replicas) => {
     test("a site and the root's own nodes reach only their own instance", () => {
@@ -96,7 +96,7 @@ describe('connections/stay-in-site: a published port', () => {
     readyForUsers(contextOf(root), 'db', child).map((one) => one.child);
   const publishing = (scope: ConnectionScope) => {
     const publish = [{ at: ['site', 'ulm'], port: 80, scope }];
-    const root = chain({ replicas: 'per-cluster', placement: { cluster: 'graz' }, publish });
+    const root = chain({ replicas: 'per-site', placement: { cluster: 'graz' }, publish });
     setDatabase(root, 'RUNNING', 'graz');
     return root;
   };
@@ -118,7 +118,7 @@ describe('connections/stay-in-site: a published port', () => {
   test('of an orchestrator without nodes leads to the sites below it', () => {
     const root = new TestOrchestrator();
     root.cluster('graz', ['graz-1']);
-    root.request(web({ replicas: 'per-cluster', ports: [{}], publish: [{ port: 80 }] }, 'db'));
+    root.request(web({ replicas: 'per-site', ports: [{}], publish: [{ port: 80 }] }, 'db'));
     setDatabase(root, 'RUNNING', 'graz');
     expect(users(root, null)).toEqual(['graz']);
     expect(root.core.directoryOf('db', root.nowMs)?.destinations).toHaveLength(1);

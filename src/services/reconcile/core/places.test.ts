@@ -109,21 +109,21 @@ test('the instance of a cluster stays while its nodes connect after a restart', 
   expect(countsOn(site, 'a')).toEqual([0]);
 });
 
-describe('replicas: per-cluster', () => {
+describe('replicas: per-site', () => {
   test('runs once on the own nodes and once in each cluster', () => {
     const site = new TestOrchestrator();
     for (const node of ['n1', 'n2']) site.node(node);
     for (const cluster of ['a', 'b']) site.cluster(cluster, ['x', 'y']);
-    site.request(web({ replicas: 'per-cluster' }));
+    site.request(web({ replicas: 'per-site' }));
     const [n1 = 0, n2 = 0, ...clusters] = countsOn(site, 'n1', 'n2', 'a', 'b');
     expect([n1 + n2, ...clusters]).toEqual([1, 1, 1]);
-    expect(site.told.get('a')?.values().next().value?.spec.replicas).toBe('per-cluster');
+    expect(site.told.get('a')?.values().next().value?.spec.replicas).toBe('per-site');
   });
 
   test('replaces the instance on the own nodes when its node is lost', () => {
     const site = new TestOrchestrator();
     for (const node of ['n1', 'n2']) site.node(node);
-    site.request(web({ replicas: 'per-cluster' }));
+    site.request(web({ replicas: 'per-site' }));
     site.converge('n1', 'n2');
     const [lost = '', other = ''] = site.on('n1').length > 0 ? ['n1', 'n2'] : ['n2', 'n1'];
     site.pass(10_000, other);
@@ -134,7 +134,7 @@ describe('replicas: per-cluster', () => {
 describe('an update of clusters', () => {
   const clusters = ['a', 'b', 'c'];
   const version = (value: string) =>
-    web({ replicas: 'per-cluster', env: { VERSION: value }, update: { deadline: '1m' } });
+    web({ replicas: 'per-site', env: { VERSION: value }, update: { deadline: '1m' } });
   const versionsOf = (site: TestOrchestrator) =>
     clusters.map((name) => [...(site.told.get(name)?.values() ?? [])][0]?.spec.env.VERSION);
 
@@ -226,7 +226,7 @@ test('a restart reaches clusters, one after the other', () => {
   const site = new TestOrchestrator();
   const clusters = ['a', 'b'];
   for (const name of clusters) site.cluster(name, ['x']);
-  site.request(web({ replicas: 'per-cluster' }));
+  site.request(web({ replicas: 'per-site' }));
   site.converge(...clusters);
   site.pass(11_000, ...clusters);
   site.request({ type: 'restartService', name: 'web' });
@@ -334,7 +334,7 @@ describe('the reason that a site reports for a per-node service', () => {
 test('a reason that starts with the name of its site does not repeat the name', () => {
   const site = new TestOrchestrator();
   site.cluster('ulm', ['x']);
-  site.request(web({ replicas: 'per-cluster' }));
+  site.request(web({ replicas: 'per-site' }));
   site.report('ulm', [reportOf('web-1', 'STARTING', 'ulm is cordoned')]);
   expect(viewOf(site).reason).toBe('not ready: ulm; ulm is cordoned');
 });

@@ -1,6 +1,6 @@
 /**
- * Services with one instance for each place (`replicas: per-node` and `per-cluster`, ADR 0022). A
- * place is a child of this orchestrator. With `per-cluster`, its own nodes together are one place.
+ * Services with one instance for each place (`replicas: per-node` and `per-site`, ADR 0022). A
+ * place is a child of this orchestrator. With `per-site`, its own nodes together are one place.
  *
  * Invariants:
  *  - places/one-instance-each: Each place has at most one instance, besides its successor.
@@ -56,12 +56,12 @@ export function placeOfInstance(
   if (!isForEachPlace(spec)) return undefined;
   if (place !== undefined) return place;
   const kind = state.children.get(child ?? '')?.record.kind;
-  const isOnOwnNodes = spec.replicas === 'per-cluster' && kind === 'node';
+  const isOnOwnNodes = spec.replicas === 'per-site' && kind === 'node';
   return child === null || isOnOwnNodes ? OWN_NODES : child;
 }
 
 /**
- * Finds the places of per-node and per-cluster services. Each child's result is cached until its
+ * Finds the places of per-node and per-site services. Each child's result is cached until its
  * summary changes.
  */
 export class PlaceFinder {
@@ -81,7 +81,7 @@ export class PlaceFinder {
       const found = candidate ? this.#stateOf(candidate, demanded) : 'unknown';
       if (found === null) continue;
       const state = found === 'open' && cordoned ? 'closed' : found;
-      const place = replicas === 'per-cluster' && record.kind === 'node' ? OWN_NODES : record.name;
+      const place = replicas === 'per-site' && record.kind === 'node' ? OWN_NODES : record.name;
       const other = places.get(place) ?? state;
       places.set(place, PLACE_STATES.indexOf(other) < PLACE_STATES.indexOf(state) ? other : state);
     }

@@ -55,7 +55,7 @@ export class ReconcileQueue {
   readonly #dirty = new Set<string>();
   /** Services that may be in the middle of an update. */
   readonly #updating = new Set<string>();
-  /** Services with `replicas: per-node` or `per-cluster`. */
+  /** Services with `replicas: per-node` or `per-site`. */
   readonly #forEachPlace = new Set<string>();
   /** Services with an unplaced instance. */
   readonly #waiting = new Set<string>();
@@ -213,7 +213,7 @@ export class ReconcileQueue {
 
   /**
    * Whether the service is large enough to be debounced. The threshold is lower for per-node and
-   * per-cluster services, because all children report on them at about the same time.
+   * per-site services, because all children report on them at about the same time.
    */
   #isLarge(key: string): boolean {
     const count = this.#state.countOf(key);

@@ -62,7 +62,7 @@ function shownSpec(
 }
 
 /**
- * Returns the desired number of instances. For a per-node or per-cluster service this is derived
+ * Returns the desired number of instances. For a per-node or per-site service this is derived
  * from the instance records, because every place has one even while its child is offline.
  */
 function wantedOf(

@@ -20,7 +20,7 @@ import { withContents } from './contents.ts';
 
 /**
  * Adapts a parent's spec for this cluster, which runs one instance per assignment unless the
- * service is per-node or per-cluster.
+ * service is per-node or per-site.
  */
 export function specOfAssignment(spec: ServiceSpec): ServiceSpec {
   return typeof spec.replicas === 'string' ? spec : { ...spec, replicas: 1 };

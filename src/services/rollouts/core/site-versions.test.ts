@@ -8,7 +8,7 @@ import { serviceView } from '../../reconcile/core/service-views.ts';
 const fieldsOf = (program: string, update = {}) => ({
   runtime: 'process',
   command: [program],
-  replicas: 'per-cluster',
+  replicas: 'per-site',
   update: { order: 'stop-first', ...update },
 });
 

@@ -1,5 +1,5 @@
 /**
- * The versions that a site keeps of its parent's `per-node` and `per-cluster` services (ADR 0066).
+ * The versions that a site keeps of its parent's `per-node` and `per-site` services (ADR 0066).
  * The parent decides which version a site should have. The site judges that version itself, and
  * rolls back without its uplink.
  *

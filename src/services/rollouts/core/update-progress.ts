@@ -142,7 +142,7 @@ export function adoptSameProgram(plan: ServicePlan): void {
     const { generation } = instance;
     if (generation === service.generation || generation < (service.restartedAt ?? 0)) continue;
     const own = context.state.specOf(instance);
-    // Skip the placement comparison for per-node and per-cluster services, because matchPlaces
+    // Skip the placement comparison for per-node and per-site services, because matchPlaces
     // checks their placement.
     const isSame =
       isSameByGeneration.get(generation) ??

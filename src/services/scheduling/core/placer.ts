@@ -257,7 +257,7 @@ export class Placer {
   }
 
   /**
-   * Returns the places of a per-node or per-cluster service. `without` names a child to exclude, as
+   * Returns the places of a per-node or per-site service. `without` names a child to exclude, as
    * if it were drained.
    */
   placesOf(spec: ServiceSpec, without?: string): Places {

@@ -97,7 +97,7 @@ test.each(SHARING)('services that are applied together with %j and %j share a no
 
 test.each(SHARING)('per-site services with %j and %j share a node of the site', (...all) => {
   const site = siteWith();
-  const spec = (folders: string[]) => specOf(folders, { replicas: 'per-cluster' });
+  const spec = (folders: string[]) => specOf(folders, { replicas: 'per-site' });
   site.fromParent(
     ...all.map((one, at) => ({ id: `s${at}-1`, service: `s${at}`, spec: spec(one) })),
   );

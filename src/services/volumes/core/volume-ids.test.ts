@@ -102,7 +102,7 @@ test('a node that is reinstalled under its name has to show the old volume', () 
 test('a loss is accepted for one site at a time', () => {
   const root = new TestOrchestrator();
   for (const name of ['jena', 'ulm']) root.cluster(name, ['box']);
-  root.request(db({ replicas: 'per-cluster' }));
+  root.request(db({ replicas: 'per-site' }));
   report(root, 'jena', data(X, 'missing'));
   report(root, 'ulm', data(Y, 'missing'));
   expect(root.request(accept)).toMatchObject({ error: { code: 'conflict' } });
@@ -269,7 +269,7 @@ describe('containers without a declared volume', () => {
 
   test('a reinstalled site waits for the VOLUME that its parent expects', () => {
     const site = twoNodes();
-    const spec = specOf({ replicas: 'per-cluster' });
+    const spec = specOf({ replicas: 'per-site' });
     const knownVolumes = [{ name: 'image-volumes', id: X }];
     site.fromParent({ id: 'db-7', service: 'db', spec, knownVolumes });
     site.pass(1_000, 'n1', 'n2');
@@ -287,7 +287,7 @@ function reinstalledSite() {
   const assigned = {
     id: 'db-7',
     service: 'db',
-    spec: { ...spec, replicas: 'per-cluster' },
+    spec: { ...spec, replicas: 'per-site' },
   } as const;
   site.fromParent({ ...assigned, knownVolumes: [{ name: 'data', id: X }] });
   site.pass(1_000, 'n1', 'n2');

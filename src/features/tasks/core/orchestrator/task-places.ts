@@ -107,7 +107,7 @@ export function placesOfRun(
   const namesOf = (kind: TaskChild['kind']) =>
     able.flatMap((child) => (child.kind === kind ? child.name : [])).sort();
   const [nodes, clusters] = [namesOf('node'), namesOf('cluster')];
-  if (work.rules.parallel === 'per-cluster')
+  if (work.rules.parallel === 'per-site')
     return { places: [...(nodes.length > 0 ? [OWN_NODES] : []), ...clusters] };
   const places = [...nodes, ...clusters].slice(0, taskLimits.taskParts);
   if (!quotaOf(state, quotaNamespaceOf(run) ?? '')) return { places, clusters };

@@ -77,7 +77,7 @@ describe('tasks', () => {
     const site = new TaskSite();
     site.node('n1');
     site.cluster('garching', ['n1']);
-    site.submit('a', { env: { AT: `\${cluster.name}` }, parallel: 'per-cluster' });
+    site.submit('a', { env: { AT: `\${cluster.name}` }, parallel: 'per-site' });
     const works = site.saidToChildren.flatMap(({ tasks }) => tasks?.works ?? []);
     expect(works.map(({ program }) => program.env.AT).sort()).toEqual([`\${cluster.name}`, 'site']);
   });
