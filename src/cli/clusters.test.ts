@@ -39,9 +39,12 @@ const firstColumns = (table: string) =>
     .split('\n')
     .map((line) => line.split(/ +/, 2).join(' '));
 
-describe('--cluster', () => {
+describe('--site', () => {
   it('can stand before or after the command, or in the environment', async () => {
     for (const run of [
+      rig.run('--site eu/munich get svc pos -o name'),
+      rig.run('get svc pos -o name --site eu/munich'),
+      rig.run('get svc pos -o name', { env: { TENDRIL_SITE: 'eu/munich' } }),
       rig.run('--cluster eu/munich get svc pos -o name'),
       rig.run('get svc pos -o name --cluster eu/munich'),
       rig.run('get svc pos -o name', { env: { TENDRIL_CLUSTER: 'eu/munich' } }),
@@ -52,7 +55,7 @@ describe('--cluster', () => {
   it.each(['eu/', '../tokens', 'EU', 'eu?x'])('refuses the path %s', async (path) => {
     expect(await rig.run(`get svc --cluster ${path}`)).toMatchObject({
       code: 2,
-      stderr: expect.stringContaining('expected a cluster such as garching'),
+      stderr: expect.stringContaining('expected a site such as garching'),
     });
   });
 

@@ -61,7 +61,7 @@ async function ofOption(shell: Shell, command: Command, option: Option): Promise
     return (await loadConfig(shell)).contexts.map((context) => context.name);
   if (option.long === '--namespace') return names(shell, command, 'namespace');
   if (option.long === '--service') return names(shell, command, 'service');
-  if (option.long === '--cluster') return names(shell, command, 'cluster');
+  if (option.attributeName() === 'site') return names(shell, command, 'cluster');
   if (option.long === '--to')
     return [...(await names(shell, command, 'node')), ...(await names(shell, command, 'cluster'))];
   return [];

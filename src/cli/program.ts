@@ -8,7 +8,7 @@ import { CodedError } from '../core/model/errors.ts';
 import { COMMANDS, type CommandEntry, GROUPS, HELP_GROUP } from './command-list.ts';
 import { EXIT_CODES, Exit, exitCodeOf } from './exit-codes.ts';
 import { translateCommand, translateOption, translateSimilarCommand } from './foreign-commands.ts';
-import { durationOption } from './options.ts';
+import { aliasOption, durationOption } from './options.ts';
 import { reportError } from './report-error.ts';
 import type { Shell } from './shell.ts';
 
@@ -19,6 +19,7 @@ const GLOBAL_VALUE_FLAGS = new Set([
   '-n',
   '--namespace',
   '--server',
+  '--server-site',
   '--site',
   '--token',
   '--ca',
@@ -46,7 +47,7 @@ export async function buildProgram(
       const { register } = await entry.load();
       register(program, shell);
       program.commands.at(-1)?.helpGroup(entry.group).summary(entry.summary);
-      if (entry.isLocal) program.commands.at(-1)?.hook('preAction', refuseCluster);
+      if (entry.isLocal) program.commands.at(-1)?.hook('preAction', refuseSite);
     } else {
       program.command(entry.name).summary(entry.summary).helpGroup(entry.group);
     }
@@ -55,9 +56,9 @@ export async function buildProgram(
   return program;
 }
 
-function refuseCluster(command: Command): void {
-  if (command.optsWithGlobals().cluster !== undefined)
-    throw new InvalidArgumentError(`${command.name()} acts only on this machine; omit --cluster`);
+function refuseSite(command: Command): void {
+  if (command.optsWithGlobals().site !== undefined)
+    throw new InvalidArgumentError(`${command.name()} acts only on this machine; omit --site`);
 }
 
 function programWithFlags(shell: Shell): Command {
@@ -69,15 +70,19 @@ function programWithFlags(shell: Shell): Command {
     .version(shell.software, '-V, --version', 'print the version')
     .option('--context <name>', 'use the orchestrator of this context (TENDRIL_CONTEXT)')
     .option(
-      '--cluster <path>',
-      'work in this cluster, through the orchestrator: garching, eu/munich (TENDRIL_CLUSTER)',
+      '--site <path>',
+      'work at this site or region, through the orchestrator: garching, eu/munich (TENDRIL_SITE)',
     )
+    .addOption(aliasOption('--cluster <path>', 'site'))
     .option(
       '-n, --namespace <name>',
       'work in this namespace (TENDRIL_NAMESPACE; default: from the context)',
     )
     .option('--server <url>', 'use this orchestrator: https://HOST:PORT (TENDRIL_SERVER)')
-    .option('--site <path>', '--server points at this cluster: send it a site token (TENDRIL_SITE)')
+    .option(
+      '--server-site <path>',
+      '--server is the address of this site: send it a site token (TENDRIL_SERVER_SITE)',
+    )
     .option('--token <token>', 'token for the orchestrator (TENDRIL_TOKEN)')
     .option(
       '--ca <file>',
@@ -188,7 +193,7 @@ function addHints(command: Command): void {
   if (command.parent && command.commands.length === 0)
     command.addHelpText(
       'after',
-      '\nGlobal options, for example --context and --cluster: tendril --help',
+      '\nGlobal options, for example --context and --site: tendril --help',
     );
   else if (command.parent) command.helpCommand(false);
   // Without `--`, an option for the other program is mistaken for an option of tendril.
@@ -222,8 +227,8 @@ ${codes.join('\n')}
 
 Environment:
   TENDRIL_CONFIG   the contexts file (default: ~/.config/tendril/config.yaml)
-  TENDRIL_CONTEXT, TENDRIL_CLUSTER, TENDRIL_NAMESPACE, TENDRIL_SERVER,
-  TENDRIL_SITE, TENDRIL_TOKEN, TENDRIL_CA
+  TENDRIL_CONTEXT, TENDRIL_SITE, TENDRIL_NAMESPACE, TENDRIL_SERVER,
+  TENDRIL_SERVER_SITE, TENDRIL_TOKEN, TENDRIL_CA
                    defaults for the global options with the same names
   NO_COLOR         print without colours
 

@@ -39,9 +39,9 @@ test('a binding to a cluster two levels down holds there, also after a restart a
   deployment.wire('munich').refuse();
   await deployment.cluster('munich').stop();
   await deployment.cluster('munich').start();
-  const named = await runAs(token, 'munich', '--site region/munich whoami');
+  const named = await runAs(token, 'munich', '--server-site region/munich whoami');
   expect(named.stdout).toContain('operator everywhere');
-  for (const line of ['whoami', '--site region whoami'])
+  for (const line of ['whoami', '--server-site region whoami'])
     expect((await runAs(token, 'munich', line)).stderr).toContain('another orchestrator');
   deployment.wire('munich').heal();
 });
@@ -86,7 +86,7 @@ test('site-token/reveals-no-token, site-token/matching-ca-only: whatever token a
   await writeFile(join(deployment.directory, 'munich.pem'), caPem ?? '');
   await runAs(token, 'root', 'context add erin --cluster region/munich');
   for (const line of [
-    `${server} --token ${token} --site region/munich`,
+    `${server} --token ${token} --server-site region/munich`,
     `${server} --token ${token} --ca munich.pem`,
     `${server} --context erin`,
     `${server} --context munich --token ${token}`,

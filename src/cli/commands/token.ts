@@ -103,9 +103,9 @@ function registerForSite(group: Command, shell: Shell): void {
     .command('for-site')
     .description(
       'Prints a token that has your roles at one site and is valid nowhere else, for its dashboard or for curl. ' +
-        'It expires and is revoked together with your token. Select the site with --cluster, or with --server and --site.',
+        'It expires and is revoked together with your token. Select the site with --site, or with --server and --server-site.',
     );
-  addExamples(forSite, 'tendril token for-site --cluster garching').action(
+  addExamples(forSite, 'tendril token for-site --site garching').action(
     async (_flags: unknown, called: Command) => {
       const {
         cluster = [],
@@ -117,7 +117,7 @@ function registerForSite(group: Command, shell: Shell): void {
       if (!parsed.ok || !isTokenOfUser(token) || isSiteToken(token) || path.length === 0)
         throw new CodedError(
           'invalid_request',
-          "for-site needs a user's own token, and --cluster or --site",
+          "for-site needs a user's own token, and --site or --server-site",
         );
       const answer = await withTransport(shell, called, (api) => api.json('GET', '/v1/ca'));
       // Without this check, a site could present another site's CA and then receive that site's

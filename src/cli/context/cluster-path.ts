@@ -5,7 +5,7 @@ import { limits } from '../../core/base/limits/limits.ts';
 /** The name of a cluster at each level. Empty for the orchestrator itself. */
 export type ClusterPath = readonly string[];
 
-export const CLUSTER_PATH_HINT = 'expected a cluster such as garching, or a path such as eu/munich';
+export const CLUSTER_PATH_HINT = 'expected a site such as garching, or a path such as eu/munich';
 
 export function isClusterPath(text: string): boolean {
   return text.length <= limits.nodePathLength && text.split('/').every(isName);

@@ -237,13 +237,15 @@ it('sends the ID token of a login to no other CA', async () => {
   await expect(chooseTarget(place(), { server: 'site', ca })).rejects.toThrow('for a different CA');
 });
 
-it('keeps the CA of the context for --server, unless --site names a cluster', async () => {
+it('keeps the CA of the context for --server, unless --server-site names a site', async () => {
   const token = `tdl1.${'a'.repeat(64)}.u0123456789.${'b'.repeat(43)}`;
   await saveContext({ ...context('hq'), token }, { makeCurrent: true }, place());
   const choose = (flags: ConnectionFlags) => chooseTarget(place(), flags);
   expect(await choose({ server: 'other' })).toMatchObject({ caPem });
-  const site = await choose({ server: 'other', site: 'eu/munich' });
+  const site = await choose({ server: 'other', serverSite: 'eu/munich' });
   expect(site).toMatchObject({ caPem: null, site: ['eu', 'munich'] });
-  await expect(choose({ site: 'eu' })).rejects.toThrow('--server');
-  await expect(choose({ server: 'other', site: 'eu', token: 'x' })).rejects.toThrow('a user token');
+  await expect(choose({ serverSite: 'eu' })).rejects.toThrow('--server');
+  await expect(choose({ server: 'other', serverSite: 'eu', token: 'x' })).rejects.toThrow(
+    'a user token',
+  );
 });

@@ -18,10 +18,10 @@ export interface ConnectionFlags {
   readonly token?: string | undefined;
   /** The path of a PEM file with the CA certificate. */
   readonly ca?: string | undefined;
-  /** The path of a cluster, such as `garching` or `region/munich`. */
-  readonly cluster?: string | undefined;
-  /** The cluster that is served at `server`, in the same format as `cluster`. */
+  /** The path of a site or region, such as `garching` or `region/munich`. */
   readonly site?: string | undefined;
+  /** The site that is served at `server`, in the same format as `site`. */
+  readonly serverSite?: string | undefined;
   readonly namespace?: string | undefined;
 }
 
@@ -66,7 +66,7 @@ export async function chooseTarget(
   const server = flags.server ?? environment.server;
   const token = flags.token ?? environment.token;
   const ca = flags.ca ?? environment.ca;
-  const cluster = checkCluster(flags.cluster ?? environment.cluster);
+  const cluster = checkCluster(flags.site ?? environment.site);
 
   // The file is not read if the flags and the environment have all values.
   const complete = name === undefined && server !== undefined && token !== undefined;
@@ -83,7 +83,7 @@ export async function chooseTarget(
   const checked = (text: string) => checkServer(text, origin, code);
   const ofContext = server === undefined ? checkCluster(context?.cluster) : [];
   const chosenToken = token ?? context?.token ?? '';
-  const site = checkSite(flags.site ?? environment.site, server, chosenToken);
+  const site = checkSite(flags.serverSite ?? environment.serverSite, server, chosenToken);
   // Do not use the context's CA for a site, because a site has its own.
   const knownCa = site ? null : (context?.caPem ?? null);
   const caPem = ca !== undefined ? await readCa(shell.cwd, ca) : knownCa;
@@ -91,7 +91,7 @@ export async function chooseTarget(
   if (token === undefined && context?.login && caPem?.trim() !== context.caPem.trim())
     throw new CodedError(
       'invalid_request',
-      `the login of context ${context.name} is for a different CA; use --cluster to reach a site`,
+      `the login of context ${context.name} is for a different CA; use --site to reach a site`,
     );
   return {
     origin,
@@ -118,7 +118,7 @@ export async function chooseTarget(
 function checkCluster(text: string | undefined): ClusterPath {
   if (text === undefined) return [];
   if (isClusterPath(text)) return text.split('/');
-  throw new CodedError('invalid_request', `cluster ${JSON.stringify(text)}: ${CLUSTER_PATH_HINT}`);
+  throw new CodedError('invalid_request', `site ${JSON.stringify(text)}: ${CLUSTER_PATH_HINT}`);
 }
 
 function checkSite(
@@ -128,8 +128,12 @@ function checkSite(
 ): ClusterPath | undefined {
   if (text === undefined) return undefined;
   if (server === undefined)
-    throw new CodedError('invalid_request', '--site needs the address of the site in --server');
-  if (!isTokenOfUser(token)) throw new CodedError('invalid_request', '--site needs a user token');
+    throw new CodedError(
+      'invalid_request',
+      '--server-site needs the address of the site in --server',
+    );
+  if (!isTokenOfUser(token))
+    throw new CodedError('invalid_request', '--server-site needs a user token');
   return checkCluster(text);
 }
 
@@ -147,8 +151,8 @@ function environmentFlags(env: Shell['env']): ConnectionFlags {
     server: env.TENDRIL_SERVER || undefined,
     token: env.TENDRIL_TOKEN || undefined,
     ca: env.TENDRIL_CA || undefined,
-    cluster: env.TENDRIL_CLUSTER || undefined,
-    site: env.TENDRIL_SITE || undefined,
+    site: env.TENDRIL_SITE || env.TENDRIL_CLUSTER || undefined,
+    serverSite: env.TENDRIL_SERVER_SITE || undefined,
     namespace: env.TENDRIL_NAMESPACE || undefined,
   };
 }

@@ -111,7 +111,7 @@ const table = {
   wrong_ca: {
     status: 401,
     message: 'The token belongs to another orchestrator',
-    hint: 'The token was issued for a different CA. Check the address. If it is correct, create a new token, or select the cluster with --site.',
+    hint: 'The token was issued for a different CA. Check the address. If it is correct, create a new token, or name the site at that address with --server-site.',
   },
   wrong_role: {
     status: 403,

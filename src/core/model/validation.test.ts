@@ -21,6 +21,11 @@ function wrong(schema: z.core.$ZodType, value: unknown): string[] {
 }
 
 describe('validate', () => {
+  test('converts per-cluster to per-site', () => {
+    const result = validate(serviceSchema, service({ replicas: 'per-cluster' }));
+    expect(result.ok && result.value.spec.replicas).toBe('per-site');
+  });
+
   test('returns the parsed form of valid input', () => {
     const result = validate(serviceSchema, service({ resources: { memory: '64Mi', cpu: '250m' } }));
     expect(result.ok && result.value.spec.resources).toEqual({

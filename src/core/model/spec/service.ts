@@ -274,10 +274,18 @@ const artifactUseSchema = z.strictObject({
 });
 
 /** `per-node`: one instance on each suitable node. `per-site`: one at each suitable site. */
-export const COVERAGES = ['per-node', 'per-site'] as const;
+const COVERAGES = ['per-node', 'per-site'] as const;
+/** Also accepts `per-cluster`, and converts it to `per-site`. */
+export const coverageSchema = z.union([
+  z.enum(COVERAGES),
+  z.pipe(
+    z.literal('per-cluster'),
+    z.transform(() => 'per-site' as const),
+  ),
+]);
 const REPLICAS_HINT = `expected a whole number up to ${limits.replicas}, per-node or per-site`;
 const replicas = z.union(
-  [z.int().check(z.minimum(0), z.maximum(limits.replicas)), z.enum(COVERAGES)],
+  [z.int().check(z.minimum(0), z.maximum(limits.replicas)), coverageSchema],
   REPLICAS_HINT,
 );
 

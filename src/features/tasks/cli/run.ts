@@ -8,7 +8,7 @@ import { printable, type Shell } from '../../../cli/shell.ts';
 import { UploadGuard } from '../../../cli/upload-guard.ts';
 import { toName } from '../../../core/base/ids.ts';
 import { fullId } from '../../../core/base/namespaces.ts';
-import { COVERAGES } from '../../../core/model/spec/service.ts';
+import { coverageSchema, type ServiceSpec } from '../../../core/model/spec/service.ts';
 import { RunClient } from './run-client.ts';
 import { filesToSend, type SentFile, withRunFiles } from './run-files.ts';
 import { newRunId, setOption } from './run-options.ts';
@@ -17,7 +17,7 @@ import { programOf, type RunProgram } from './run-program.ts';
 
 interface RunFlags {
   readonly on?: string;
-  readonly parallel?: number | (typeof COVERAGES)[number];
+  readonly parallel?: ServiceSpec['replicas'];
   readonly rolling?: number;
   readonly env?: Readonly<Record<string, string>>;
   readonly timeout?: number;
@@ -109,8 +109,8 @@ function labels(written: string): string {
 }
 
 function parallel(text: string): RunFlags['parallel'] {
-  const coverage = COVERAGES.find((one) => one === text);
-  if (coverage) return coverage;
+  const coverage = coverageSchema.safeParse(text);
+  if (coverage.success) return coverage.data;
   if (!/^\d+$/.test(text))
     throw new InvalidArgumentError('Expected a whole number, per-node or per-site.');
   return Number(text);

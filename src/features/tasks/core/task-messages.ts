@@ -11,7 +11,7 @@ import { fullNameSchema } from '../../../core/model/names.ts';
 import { objectKeySchema, placeKeySchema } from '../../../core/model/object.ts';
 import { fileBlobSchema } from '../../../core/model/spec/artifact.ts';
 import { durationSchema, filePathSchema } from '../../../core/model/spec/fields.ts';
-import { COVERAGES, type PlainSpec } from '../../../core/model/spec/service.ts';
+import { coverageSchema, type PlainSpec } from '../../../core/model/spec/service.ts';
 import { storedPlainSpecSchema } from '../../../core/model/spec/stored-spec.ts';
 import { taskLimits } from './limits.ts';
 
@@ -25,7 +25,7 @@ export const taskRulesSchema = z.strictObject({
    */
   parallel: z._default(
     z.union(
-      [z.int().check(z.minimum(1), z.maximum(taskLimits.taskParts)), z.enum(COVERAGES)],
+      [z.int().check(z.minimum(1), z.maximum(taskLimits.taskParts)), coverageSchema],
       `expected a whole number up to ${taskLimits.taskParts}, per-node or per-site`,
     ),
     1,
