@@ -113,7 +113,7 @@ describe('services', () => {
     const path = '/v1/services/parent:web-3.1';
     for (const read of [path, `${path}/users`])
       expect((await call(rig, read)).json.error.code).toBe('not_found');
-    expect((await call(rig, path, { method: 'DELETE' })).json.error.code).toBe('invalid_request');
+    expect((await call(rig, path, { method: 'DELETE' })).json.error.code).toBe('conflict');
   });
 
   test('put, get, scale, delete', async () => {

@@ -58,6 +58,8 @@ export interface Backend {
   warningFor(kind: ResourceKind, declaration: Declaration): string | null;
   services(): readonly ServiceView[];
   service(name: string): ServiceView | null;
+  /** The keys of the services with this full name, whether they were declared here or above. */
+  serviceKeys(name: string): readonly string[];
   /** The versions of a service, or null if there is no such service. */
   versions(service: string): readonly VersionView[] | null;
   /**

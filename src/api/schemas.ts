@@ -84,8 +84,8 @@ export const flag = z.pipe(
 
 export const nameParamsSchema = z.strictObject({ name: fullNameSchema });
 /**
- * A service name in a read request. A cluster also has its parent's services, such as
- * `parent:web-3`.
+ * The name of an existing service. At a site that has declared its own `web`, `parent:web` selects
+ * the service of the parent.
  */
 export const readNameSchema = z
   .string()

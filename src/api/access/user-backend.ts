@@ -32,6 +32,7 @@ import type { ApiFeature } from '../feature.ts';
 import { forwardingHeaders } from './forwarding.ts';
 import { Listings, viewsOf } from './listings.ts';
 import { checkPermission, scopeOfResource } from './needs.ts';
+import { ServiceNames } from './service-names.ts';
 import {
   seesChild,
   seesEvent,
@@ -51,6 +52,7 @@ type Internal =
   | 'refuseEscalation'
   | 'rateLimitOf'
   | 'names'
+  | 'serviceKeys'
   | 'dialChild';
 
 export interface UserBackendComponents {
@@ -121,6 +123,11 @@ export class UserBackend implements Omit<Backend, Internal> {
 
   metrics() {
     return this.#with('system.read').metrics(this.may('services.read'));
+  }
+
+  /** The other methods take the key of a service, so routes convert names with this first. */
+  get serviceNames(): ServiceNames {
+    return new ServiceNames(this.#backend, this.principal);
   }
 
   get listings(): Listings {

@@ -60,7 +60,8 @@ function viewRoutes(api: Api, context: RouteContext): void {
       config: { permission: 'services.read' },
     },
     ({ backend, query }, reply) => {
-      const { namespace, service } = query;
+      const { namespace } = query;
+      const service = query.service && backend.serviceNames.keyOf(query.service);
       const isWanted = (id: string) => namespace === undefined || namespaceOfId(id) === namespace;
       const page = pageOf(narrow(backend.listings.instances(service), isWanted), query);
       return sendList(context, reply, viewsOf(page), { next: page.next });

@@ -42,10 +42,11 @@ export function readingRoutes(api: Api): void {
         },
       },
       ({ backend, params: { name } }) => {
+        const key = kind === 'service' ? backend.serviceNames.keyOf(name) : name;
         const exists =
-          kind === 'service' ? backend.service(name) : backend.child(name)?.kind === kind;
+          kind === 'service' ? backend.service(key) : backend.child(name)?.kind === kind;
         if (!exists) throw new CodedError('not_found', `${kind} ${name}`);
-        return backend.readingsOf({ kind, name });
+        return backend.readingsOf({ kind, name: key });
       },
     );
 }

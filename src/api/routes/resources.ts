@@ -7,6 +7,7 @@ import { namespaceOf } from '../../core/base/namespaces.ts';
 import type { Resource, ResourceKind } from '../../core/kinds/kind.ts';
 import { KINDS } from '../../core/kinds/registry.ts';
 import { resolveNames } from '../../core/kinds/resolve-names.ts';
+import { serviceKind } from '../../core/kinds/service/kind.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { namespaceNameSchema } from '../../core/model/names.ts';
 import { narrow, viewsOf } from '../access/listings.ts';
@@ -69,9 +70,10 @@ function readRoutes(kind: ResourceKind, api: Api, context: RouteContext): void {
       },
       config: { permission: kind.permissions.read, errors: ['not_found'] },
     },
-    (request) => {
-      const view = request.backend.resource(kind, request.params.name);
-      if (view === null) throw new CodedError('not_found', `${singular} ${request.params.name}`);
+    ({ backend, params: { name } }) => {
+      const key = kind === serviceKind ? backend.serviceNames.keyOf(name) : name;
+      const view = backend.resource(kind, key);
+      if (view === null) throw new CodedError('not_found', `${singular} ${name}`);
       return view;
     },
   );
@@ -124,7 +126,7 @@ function writeRoutes(kind: ResourceKind, api: Api): void {
         description: 'With `project`, only if it belongs to this Compose project.',
         tags,
         querystring: deleteQuerySchema,
-        params: nameParamsSchema,
+        params: kind === serviceKind ? readParamsSchema : nameParamsSchema,
         response: { 200: outcomeSchema },
       },
       config: {
@@ -134,7 +136,9 @@ function writeRoutes(kind: ResourceKind, api: Api): void {
     },
     (request) => {
       const { project } = request.query;
-      const deletion = kind.deleteRequest(request.params.name);
+      const { name } = request.params;
+      const key = kind === serviceKind ? request.backend.serviceNames.ownKeyOf(name) : name;
+      const deletion = kind.deleteRequest(key);
       return submit(request, { ...deletion, ...(project !== undefined && { project }) });
     },
   );

@@ -4,7 +4,6 @@ import type { RequestOutcome } from '../../core/model/requests.ts';
 import { serviceUsersViewSchema } from '../../core/model/spec/self-organising.ts';
 import { type Api, submit } from '../context.ts';
 import {
-  nameParamsSchema,
   outcomeSchema,
   readParamsSchema,
   rollbackBodySchema,
@@ -20,7 +19,7 @@ export function serviceRoutes(api: Api): void {
         operationId: 'scaleService',
         summary: 'Sets the number of instances (REPLICATE in edgeIO)',
         tags: ['services'],
-        params: nameParamsSchema,
+        params: readParamsSchema,
         body: scaleBodySchema,
         response: { 200: outcomeSchema },
       },
@@ -29,7 +28,7 @@ export function serviceRoutes(api: Api): void {
     (request): Promise<RequestOutcome> =>
       submit(request, {
         type: 'scaleService',
-        name: request.params.name,
+        name: request.backend.serviceNames.ownKeyOf(request.params.name),
         replicas: request.body.replicas,
       }),
   );
@@ -46,14 +45,15 @@ function versionRoutes(api: Api): void {
         operationId: 'listServiceVersions',
         summary: 'Lists recent versions of a service, oldest first',
         tags: ['services'],
-        params: nameParamsSchema,
+        params: readParamsSchema,
         response: { 200: versionListSchema },
       },
       config: { permission: 'services.read', errors: ['not_found'] },
     },
     (request) => {
-      const versions = request.backend.versions(request.params.name);
-      if (versions === null) throw new CodedError('not_found', `service ${request.params.name}`);
+      const { backend, params } = request;
+      const versions = backend.versions(backend.serviceNames.keyOf(params.name));
+      if (versions === null) throw new CodedError('not_found', `service ${params.name}`);
       return { items: [...versions] };
     },
   );
@@ -65,7 +65,7 @@ function versionRoutes(api: Api): void {
         operationId: 'rollbackService',
         summary: 'Rolls a service back to an earlier version',
         tags: ['services'],
-        params: nameParamsSchema,
+        params: readParamsSchema,
         body: rollbackBodySchema,
         response: { 200: outcomeSchema },
       },
@@ -74,7 +74,7 @@ function versionRoutes(api: Api): void {
     (request): Promise<RequestOutcome> =>
       submit(request, {
         type: 'rollbackService',
-        name: request.params.name,
+        name: request.backend.serviceNames.ownKeyOf(request.params.name),
         to: request.body.to,
       }),
   );
@@ -91,12 +91,13 @@ function versionRoutes(api: Api): void {
           operationId: type,
           summary,
           tags: ['services'],
-          params: nameParamsSchema,
+          params: readParamsSchema,
           response: { 200: outcomeSchema },
         },
         config: { permission: 'services.write', errors: ['not_found', 'conflict'] },
       },
-      (request): Promise<RequestOutcome> => submit(request, { type, name: request.params.name }),
+      (request): Promise<RequestOutcome> =>
+        submit(request, { type, name: request.backend.serviceNames.ownKeyOf(request.params.name) }),
     );
 }
 
@@ -115,7 +116,7 @@ function userRoute(api: Api): void {
     },
     (request) => {
       const { name } = request.params;
-      const users = request.backend.usersOf(name);
+      const users = request.backend.usersOf(request.backend.serviceNames.keyOf(name));
       if (users === null) throw new CodedError('not_found', `self-organising service ${name}`);
       return users;
     },

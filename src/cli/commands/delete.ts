@@ -23,7 +23,6 @@ import {
 } from '../kinds.ts';
 import { fullNameIn } from '../namespaces.ts';
 import { addExamples, FILES, fileOption, timeoutOption, type WaitFlags } from '../options.ts';
-import { checkOwner } from '../own-service.ts';
 import type { Shell } from '../shell.ts';
 
 interface DeleteFlags extends WaitFlags {
@@ -181,7 +180,6 @@ async function deleteOne(
   options: DeleteOptions,
 ): Promise<void> {
   try {
-    if (kind === 'service') await checkOwner(client, name);
     const remove = () =>
       kind === 'volume'
         ? client.deleteVolume(name)

@@ -156,6 +156,11 @@ export class OrchestratorBackend {
     return service ? serviceView(service, this.#context()) : null;
   }
 
+  serviceKeys(name: string): readonly string[] {
+    const own = this.#state.services.get(name)?.service === name ? [name] : [];
+    return [...own, ...this.#state.servicesOfParent(name).map(({ key }) => key)];
+  }
+
   versions(name: string): readonly VersionView[] | null {
     const service = this.#state.services.get(name);
     return service ? versionViews(service) : null;
