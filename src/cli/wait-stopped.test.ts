@@ -28,6 +28,17 @@ describe('delete', () => {
     expect(await run).toMatchObject({ code: 0, stdout: 'service/web deleted\n' });
   });
 
+  it('does not wait for an offline site, and names it', async () => {
+    rig.backend.stageInstance(instanceView({ id: 'web-2', child: 'ulm', awaitedChild: 'ulm' }));
+    const run = rig.run('delete service web');
+    await watching();
+    rig.backend.dropInstance('web-1');
+    expect(await run).toMatchObject({
+      code: 0,
+      stdout: 'service/web deleted\ninstance/web-2 will stop when ulm is back online\n',
+    });
+  });
+
   it('names an instance that its node cannot stop', async () => {
     rig.backend.stageChild(childView({ name: 'n1', state: 'silent' }));
     const { code, stderr } = await rig.run('delete service web --timeout 2s');

@@ -40,8 +40,8 @@ interface Remainder {
 }
 
 /**
- * Waits until the deleted services and their instances are gone. Throws `timed_out` with the
- * instances that are left.
+ * Waits until the deleted services have stopped at every site and node that is online, and names
+ * those that are offline. Throws `timed_out` with the instances that are left.
  */
 export async function waitUntilDeleted(
   client: ApiClient,
@@ -55,11 +55,14 @@ export async function waitUntilDeleted(
       .filter((name) => watched.service.has(name))
       .flatMap((name): Remainder[] => {
         const own = [...watched.instance.values()].filter(({ service }) => service === name);
-        if (own.length > 0) return own.map((instance) => stopping(instance, watched));
+        if (own.length > 0) return own.map((instance) => deleting(instance, watched));
         return [{ subject: `service/${name}`, reason: 'is being deleted', obstacle: 'none' }];
       }),
   );
-  if (left.length === 0) return;
+  if (isStuck(left)) {
+    for (const { reason, subject } of left) shell.stdout.write(printable(`${subject} ${reason}\n`));
+    return;
+  }
   const what = `${names.join(', ')} not deleted after ${timeoutMs / 1000} s`;
   const hint = 'The deletion continues. To return immediately, use --no-wait.';
   throw new HintedError('timed_out', what, detailsOf(left), hint);
@@ -147,6 +150,14 @@ function leaving(instance: InstanceView, kind: ChildKind, watched: Watched): Rem
     return { subject, reason: `waiting until ${successor.id} is ready`, obstacle: 'none' };
   const problem = successor.child === null ? 'no other node fits' : `${successor.id} is not ready`;
   return { subject, reason: `${problem}: ${successor.reason}`, obstacle: 'now' };
+}
+
+/** A deletion does not wait for an offline site, which may be gone for weeks. */
+function deleting(instance: InstanceView, watched: Watched): Remainder {
+  const { awaitedChild, id } = instance;
+  if (awaitedChild === undefined) return stopping(instance, watched);
+  const reason = `will stop when ${awaitedChild} is back online`;
+  return { subject: `instance/${id}`, reason, obstacle: 'lasting' };
 }
 
 function stopping({ child, id, node }: InstanceView, watched: Watched): Remainder {

@@ -75,10 +75,9 @@ function isPossible(state: DesiredReplicas, change: ServiceChange, answer: strin
   switch (answer) {
     case 'created':
       return change.kind === 'apply' && state === null;
-    // A service that is being deleted conflicts with a new one of the same name. One with an
-    // instance for each place cannot be scaled.
+    // A service with an instance for each place cannot be scaled.
     case 'conflict':
-      return change.kind === 'apply' ? state === null : typeof state === 'string';
+      return change.kind === 'scale' && typeof state === 'string';
     case 'not_found':
       return state === null;
     case 'deleted':

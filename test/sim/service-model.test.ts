@@ -41,7 +41,7 @@ const STEPS: readonly [string, DesiredReplicas, ServiceOp, readonly DesiredRepli
   ['deleted', 3, changeOp(remove, done('deleted')), [null]],
   ['not found, but exists', 3, changeOp(scale(1), refusal('not_found')), []],
   ['not found', null, changeOp(scale(1), refusal('not_found')), [null]],
-  ['in conflict with one being deleted', null, changeOp(apply(1), refusal('conflict')), [null]],
+  ['in conflict with one being deleted', null, changeOp(apply(1), refusal('conflict')), []],
   ['refused', 3, changeOp(apply(9), refusal('limit_reached')), [3]],
   ['scaled without an answer', 2, changeOp(scale(5), null), [5]],
   ['missing, and scaled without an answer', null, changeOp(scale(5), null), [null]],

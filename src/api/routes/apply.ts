@@ -192,7 +192,9 @@ function difference(backend: UserBackend, resource: Resource): ApplyResult {
   if (answer && !answer.ok)
     return { ...result, effect: 'refused', error: errorBody(refusalError(answer.error)).error };
   const view = backend.resource(kind, metadata.name);
-  const before = view === null ? null : { labels: view.labels, spec: view.spec };
+  // A deleted service stays visible until its last instance has stopped.
+  const isAbsent = view === null || ('isDeleted' in view && view.isDeleted === true);
+  const before = isAbsent ? null : { labels: view.labels, spec: view.spec };
   const shown = backend.preview(kind, declaration);
   const after = {
     labels: metadata.labels,

@@ -41,7 +41,7 @@ export function register(program: Command, shell: Shell): void {
   const command = program
     .command('delete')
     .description(
-      `Deletes resources, and waits until they are gone. Deleting a service stops its instances but keeps its volumes.\n\nKinds: ${kindNames(DELETABLE)}.\n\n` +
+      `Deletes resources, and waits until they are gone. Deleting a service stops its instances but keeps its volumes. The command does not wait for offline sites and nodes, which stop their instances when they reconnect.\n\nKinds: ${kindNames(DELETABLE)}.\n\n` +
         'For nodes: tendril node remove. For clusters: tendril cluster remove. For tokens: tendril token revoke.',
     )
     .argument('[kind]', 'kind, or KIND/NAME')

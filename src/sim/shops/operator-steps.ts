@@ -81,7 +81,7 @@ export async function deleteAndApply(round: Round): Promise<void> {
   const name = pickPerSiteService(round);
   round.allowed.change(name, Number.POSITIVE_INFINITY);
   await round.submit(world.root, { type: 'deleteService', name });
-  await round.waitUntil(() => world.viewOf(world.root)?.state.services.has(name) === false);
+  await round.wait([0, 20_000]);
   await round.release(name);
 }
 

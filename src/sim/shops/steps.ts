@@ -95,10 +95,6 @@ const KNOWN_GAPS: readonly ExcludedOverlap[] = [
     pair: ['taskAtEverySite', 'isolatesLong'],
     because: 'a run gives up on an offline site, or leaves it out',
   },
-  {
-    pair: ['deleteAndApply', 'isolatesLong'],
-    because: 'the name of a deleted service stays blocked until the last site is back',
-  },
 ];
 
 /** Combinations in which the operator's own requests contradict each other. */

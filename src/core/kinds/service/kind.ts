@@ -5,6 +5,7 @@
 
 import { withContents } from '../../../services/reconcile/core/contents.ts';
 import { serviceView } from '../../../services/reconcile/core/service-views.ts';
+import { findOwnService } from '../../../services/reconcile/core/services.ts';
 import { namespaceOf } from '../../base/namespaces.ts';
 import { sinceOfSpec } from '../../model/protocol-version.ts';
 import { type ServiceSpec, serviceSchema } from '../../model/spec/service.ts';
@@ -36,7 +37,7 @@ export const serviceKind: ResourceKind<ServiceSpec, ServiceView> = {
     return service ? serviceView(service, context) : null;
   },
   impact({ name, spec }, { state }) {
-    const service = state.services.get(name);
+    const service = findOwnService(state, name);
     return service ? impactOnService(service, withContents(state, spec, namespaceOf(name))) : [];
   },
   warning(declaration, context) {

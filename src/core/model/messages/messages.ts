@@ -129,6 +129,10 @@ export const instanceReportSchema = z.strictObject({
    */
   isDeferred: z.optional(z.literal(true)),
   /**
+   * Set if only offline children keep a cluster from stopping the instance: the path of one of them.
+   */
+  awaitedChild: z.optional(z.string().check(z.maxLength(limits.nodePathLength))),
+  /**
    * For a `per-node` or `per-site` service: how many instances the cluster has, and how many it
    * would have without a quota.
    */

@@ -55,6 +55,8 @@ export const serviceViewSchema = z.strictObject({
   failedUpdate: z.nullable(z.strictObject({ generation: z.int(), reason: z.string() })),
   /** Whether the service's update is waiting for `tendril promote`. */
   isCanaryReady: z.boolean(),
+  /** Set if the service was deleted, and is listed only until its instances have stopped. */
+  isDeleted: z.optional(z.boolean()),
   /** Where orchestrators have opened the service's published ports. Absent if it publishes none. */
   openPorts: z.optional(z.array(openPortSchema)),
 });
@@ -111,6 +113,8 @@ export const instanceViewSchema = z.strictObject({
   child: z.nullable(z.string()),
   /** The path to the instance's node, such as `n2` or `garching/n2`. Empty until it is known. */
   node: z.string(),
+  /** The path of the offline site or node that keeps the instance from stopping, if any. */
+  awaitedChild: z.optional(z.string()),
   /** Set if the instance cannot leave its node, because its data is there. */
   isBound: z.optional(z.boolean()),
   /**

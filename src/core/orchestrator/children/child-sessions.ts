@@ -235,6 +235,13 @@ export class ChildSessions {
     this.#context.emit({ type: 'reportToLeader' });
     this.#context.feed.childChanged(child);
     this.#context.feed.sessionsChanged();
+    this.#noteDelayedStops(child);
+  }
+
+  /** Updates the views of the instances that cannot stop, now that their child is offline. */
+  #noteDelayedStops(child: string): void {
+    for (const { id, leaving } of this.#context.state.instancesOn(child))
+      if (leaving !== null) this.#instanceHeardOf(child, id);
   }
 
   /** The desired state of a child has changed, or the child was removed. */
@@ -366,6 +373,7 @@ export class ChildSessions {
         this.#disconnect(child);
         this.#context.addEvent({ level: 'warning', subject: `child/${child}`, message: 'silent' });
         feed.childChanged(child);
+        this.#noteDelayedStops(child);
       }
       for (const { service } of state.instancesOn(child)) feed.serviceDue(service);
     }

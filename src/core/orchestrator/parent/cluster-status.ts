@@ -38,7 +38,13 @@ import type { FeatureController } from '../feature.ts';
 import type { ChangeFeed } from '../state/change-feed.ts';
 import type { InstanceRecord, ServiceRecord } from '../state/records.ts';
 import type { OrchestratorState } from '../state/state.ts';
-import { endpointsOf, nodePath, stateOf, type ViewContext } from '../views/views.ts';
+import {
+  endpointsOf,
+  nodePath,
+  reportAwaitedChild,
+  stateOf,
+  type ViewContext,
+} from '../views/views.ts';
 import { ClusterSummary } from './cluster-summary.ts';
 
 export interface ClusterStatusComponents {
@@ -379,7 +385,10 @@ function upwardReport(
   settled: boolean,
 ): Omit<InstanceReport, 'sinceMs'> {
   const blank = { id: assignmentOf(service), node: '', endpoints: [], restarts: 0, exitCode: null };
-  if (service.deleting) return { ...blank, state: 'STOPPING', reason: '' };
+  if (service.deleting) {
+    const awaitedChild = reportAwaitedChild(context.state.instancesOf(service.key), context);
+    return { ...blank, state: 'STOPPING', reason: '', awaitedChild };
+  }
   const spec = must(service.specs.get(service.generation), 'present spec');
   if (isForEachPlace(spec))
     return {

@@ -46,6 +46,11 @@ export interface ServiceRecord {
   readonly assignment?: string | undefined;
   labels: Readonly<Record<string, string>>;
   generation: number;
+  /**
+   * Set if the service was created while a deleted one of the same name was still stopping. Earlier
+   * generations belong to the deleted service.
+   */
+  readonly firstGeneration?: number | undefined;
   /** The desired number of instances, unrelated to the replicas of the orchestrator. */
   replicas: number;
   /** The current spec, and older ones that instances still use, by generation. */

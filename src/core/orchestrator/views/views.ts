@@ -5,6 +5,7 @@ import { isBoundToData } from '../../../services/volumes/core/shared-folders.ts'
 import { describeVolumes, WAITS_FOR_VOLUMES } from '../../../services/volumes/core/volumes.ts';
 import { nameOfUser } from '../../access/access-index.ts';
 import { must } from '../../base/assert.ts';
+import { limits } from '../../base/limits/limits.ts';
 import { parentKey } from '../../base/parent-key.ts';
 import type { ResourceRules } from '../../kinds/kind.ts';
 import type { InstanceState } from '../../model/instance-state.ts';
@@ -48,6 +49,31 @@ const LEAVING_REASON = {
   idle: 'it had no users',
 } as const;
 
+/**
+ * Returns the path of the offline child that keeps the instance from stopping, such as `ulm` or
+ * `ulm/till2`. Undefined if the instance is not stopping, or if nothing is in its way.
+ */
+export function findAwaitedChild(
+  instance: InstanceRecord,
+  { nowMs, observations }: InstanceContext,
+): string | undefined {
+  const { child, leaving } = instance;
+  if (leaving === null || child === null) return undefined;
+  const link = observations.children.get(child);
+  if (!link?.session || isSilent(link, nowMs)) return child;
+  const below = observations.reportOf(instance)?.awaitedChild;
+  return below && `${child}/${below}`;
+}
+
+/** For a cluster's report: an offline child, if all of these stopping instances wait for one. */
+export function reportAwaitedChild(
+  instances: readonly InstanceRecord[],
+  context: InstanceContext,
+): string | undefined {
+  const awaited = instances.map((instance) => findAwaitedChild(instance, context));
+  return awaited.includes(undefined) ? undefined : awaited[0]?.slice(0, limits.nodePathLength);
+}
+
 /** The state of an instance as the user sees it, with the reason. */
 export function stateOf(
   instance: InstanceRecord,
@@ -56,7 +82,8 @@ export function stateOf(
   const { state, observations, nowMs } = context;
   const report = observations.reportOf(instance);
   if (instance.leaving !== null) {
-    const reason = LEAVING_REASON[instance.leaving];
+    const awaited = findAwaitedChild(instance, context);
+    const reason = `${LEAVING_REASON[instance.leaving]}${awaited ? `; ${awaited} is offline` : ''}`;
     if (instance.child === null) return { state: 'TERMINATED', reason };
     // Use the acknowledged version to tell whether the child has received the instance. Reports are
     // unreliable for this, because there is none just after a restart or once the instance is gone.
@@ -137,6 +164,7 @@ export function instanceView(instance: InstanceRecord, context: ViewContext): In
     exitCode: report?.exitCode ?? null,
     lastFailure: report?.lastFailure,
     variant: report?.variant,
+    awaitedChild: findAwaitedChild(instance, context),
     isBound: isBoundToData(context.state, instance) || undefined,
     createdAtMs: instance.createdAtMs,
     sinceMs: Math.max(

@@ -210,6 +210,27 @@ function stopInstance(
   removeFromDesiredState(state, instance, changes, decision);
 }
 
+/**
+ * Stops all remaining instances of a deleted service at once, so that a new service with the same
+ * key cannot adopt them (reconcile/deleted-stays-deleted).
+ */
+export function stopDeletedInstances(
+  state: OrchestratorState,
+  key: string,
+  atMs: number,
+  changes: Changes,
+): void {
+  const leaving = 'deleting';
+  for (const instance of state.instancesOf(key)) {
+    if (instance.leaving === null || instance.leaving === 'idle') {
+      stopInstance(state, instance, { do: 'stop', instance: instance.id, leaving }, changes);
+      instance.changedAtMs = atMs;
+    }
+    instance.leaving = leaving;
+    changes.changedInstances.add(instance.id);
+  }
+}
+
 /** Whether an instance that is waiting for its last user must now stop immediately. */
 function isHurried({ leaving }: InstanceRecord, decision: Decision): boolean {
   return leaving === 'idle' && decision.do === 'stop' && decision.leaving !== 'idle';
@@ -285,6 +306,7 @@ function createInstance(
   if (
     !service?.specs.has(decision.generation) ||
     service.deleting ||
+    decision.generation < (service.firstGeneration ?? 0) ||
     decision.number < state.nextNumber ||
     (decision.replaces === null && exceedsMax(service, decision.addition))
   ) {

@@ -18,6 +18,7 @@ import {
 import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { resourcesUsedBy } from './contents.ts';
+import { findOwnService } from './services.ts';
 
 /**
  * Enforces reconcile/isolated-projects. Returns null if the request has no project or stays within
@@ -64,7 +65,7 @@ function describeOwner(
   project: string | undefined,
 ): string | null {
   if (project === undefined) return null;
-  const record = kind === 'Service' ? state.services.get(name) : state.resource(kind, name);
+  const record = kind === 'Service' ? findOwnService(state, name) : state.resource(kind, name);
   const owner = record && projectOf(record.labels);
   if (!record || owner === project) return null;
   const belongs = owner === undefined ? 'no project' : `project ${owner}`;

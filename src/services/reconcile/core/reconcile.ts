@@ -24,6 +24,8 @@
  *    it a few seconds later.
  *  - reconcile/keep-unchanged-program: An instance that runs the program of the present version is
  *    not replaced, whatever version it was started for, unless the user has asked for a restart.
+ *  - reconcile/deleted-stays-deleted: A service that is applied while a deleted one of the same
+ *    name is still stopping inherits neither its instances nor its versions.
  *  - volumes/reuse-latest: While there are volumes that no instance has, a new instance gets those
  *    that were in use last. If necessary, it waits for their node.
  */

@@ -40,6 +40,7 @@ import {
   scaleService,
   wakeService,
 } from './service-requests.ts';
+import { findOwnService } from './services.ts';
 
 const needs = ({ name }: { readonly name: string }): RequiredPermission[] => [
   ['services.write', scopeOfName(name)],
@@ -52,7 +53,7 @@ export const SERVICE_REQUESTS = {
     audit: ofService,
     quota: (state, { name, spec }) =>
       checkGrowth(state, namespaceOf(name), () => {
-        const replicas = replicasAfter(state.services.get(name), spec);
+        const replicas = replicasAfter(findOwnService(state, name), spec);
         return growthOfService(state, name, replicas, withContents(state, spec, namespaceOf(name)));
       }),
     createsIn: ({ name }) => [namespaceOf(name)],
@@ -124,8 +125,8 @@ export const SERVICE_REQUESTS = {
 } satisfies Partial<RequestDefinitions<ClientRequest>>;
 
 function ofService({ name }: { readonly name: string }): AuditedAction {
-  const read = ({ services }: OrchestratorState) => {
-    const service = services.get(name);
+  const read = (state: OrchestratorState) => {
+    const service = findOwnService(state, name);
     const spec = service?.declared ?? service?.specs.get(service.generation);
     if (!service || !spec) return undefined;
     const replicas = typeof spec.replicas === 'string' ? spec.replicas : service.replicas;
@@ -144,7 +145,7 @@ function growthOfService(
   replicas: number,
   next?: ServiceSpec,
 ): QuotaUse {
-  const service = state.services.get(name);
+  const service = findOwnService(state, name);
   // A new service with one instance per place needs quota for its first instance.
   if (!service) return next ? useOfSpecs([next], replicas, () => 1) : NO_USE;
   const [present, ...earlier] = specsThatMayRun(state, service);

@@ -34,27 +34,30 @@ import {
 } from '../../live-migration/core/live-move-requests.ts';
 import { noteVersion } from '../../rollouts/core/versions.ts';
 import { isBoundToData } from '../../volumes/core/shared-folders.ts';
+import { stopDeletedInstances } from './apply-decision.ts';
 import { explainMissing, missingContents, resourcesUsedBy } from './contents.ts';
 import { retainVolumes, takeVolumes } from './projects.ts';
-import { addService, changeService, finishService, markDeleting } from './services.ts';
+import {
+  addService,
+  changeService,
+  findOwnService,
+  finishService,
+  markDeleting,
+} from './services.ts';
 
 export const applyService: RequestHandler<'applyService'> = (state, request, changes, atMs) => {
   const { name, labels, spec } = request;
-  const service = state.services.get(name);
-  if (service?.deleting)
-    return refuseRequest(
-      'conflict',
-      `service ${name} is being deleted; apply it again when its instances have stopped`,
-    );
+  const service = findOwnService(state, name);
   const replicas = replicasAfter(service, spec);
   const refusal = checkService(state, request, replicas - (service?.replicas ?? 0));
   if (refusal) return refusal;
   if (!service) {
-    if (state.services.size >= limits.services)
+    if (!state.services.has(name) && state.services.size >= limits.services)
       return refuseRequest(
         'limit_reached',
         `an orchestrator can have at most ${limits.services} services`,
       );
+    stopDeletedInstances(state, name, atMs, changes);
     const added = addService(state, {
       key: name,
       service: name,
@@ -159,15 +162,6 @@ export function replicasAfter(service: ServiceRecord | undefined, spec: ServiceS
  */
 function configsChanged(spec: ServiceSpec | undefined, changes: Changes): void {
   if (spec) for (const resource of resourcesUsedBy(spec)) changes.changedResources.add(resource);
-}
-
-/**
- * Looks up a locally declared service, ignoring those assigned by the parent and those being
- * deleted.
- */
-function findOwnService(state: OrchestratorState, name: string): ServiceRecord | undefined {
-  const service = state.services.get(name);
-  return service?.owner === 'user' && !service.deleting ? service : undefined;
 }
 
 export const scaleService: RequestHandler<'scaleService'> = (

@@ -17,6 +17,7 @@ import { stateOf, type ViewContext } from '../../../core/orchestrator/views/view
 import { explainWaitingCopies } from '../../../core/quotas/allowed-copies.ts';
 import { currentVersion, lastWorking, specOf } from '../../rollouts/core/versions.ts';
 import { isUpdatingCopies } from '../../self-organising/core/copy-updates.ts';
+import { explainDeletedInstances, explainDeletion } from './deletion-reasons.ts';
 import { explainNoPlace } from './places.ts';
 
 export function serviceView(service: ServiceRecord, context: ViewContext): ServiceView {
@@ -36,7 +37,10 @@ export function serviceView(service: ServiceRecord, context: ViewContext): Servi
     generation: service.generation,
     phase,
     reason:
-      reason || explainWaitingCopies(service, context) || context.published.problemOf(service.key),
+      reason ||
+      explainWaitingCopies(service, context) ||
+      context.published.problemOf(service.key) ||
+      explainDeletedInstances(instances, context),
     wanted,
     running,
     createdAtMs: service.createdAtMs,
@@ -44,6 +48,7 @@ export function serviceView(service: ServiceRecord, context: ViewContext): Servi
     spec: isForEachPlace(spec) ? spec : { ...spec, replicas: service.replicas },
     failedUpdate: failedUpdateOf(service),
     isCanaryReady: phase === 'UPDATING' && reason !== '' && reason === canaryReason(service),
+    isDeleted: service.deleting || undefined,
     ...(spec.publish.length > 0 && { openPorts: [...context.published.openPortsOf(service.key)] }),
   };
 }
@@ -124,7 +129,7 @@ function phaseOf(
   { running, wanted }: Pick<ServiceView, 'running' | 'wanted'>,
   context: ViewContext,
 ): { phase: ServicePhase; reason: string } {
-  if (service.deleting) return { phase: 'STOPPING', reason: `${instances.length} still stopping` };
+  if (service.deleting) return { phase: 'STOPPING', reason: explainDeletion(instances, context) };
   const states = instances.map((instance) => ({
     ...stateOf(instance, context),
     isReady: context.observations.isReady(instance),

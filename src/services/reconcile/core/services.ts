@@ -34,6 +34,19 @@ export function assignmentOf(service: ServiceRecord): string {
   return must(service.assignment, `the assignment of ${service.key}`);
 }
 
+/**
+ * Looks up a locally declared service, ignoring those assigned by the parent and those being
+ * deleted.
+ */
+export function findOwnService(state: OrchestratorState, name: string): ServiceRecord | undefined {
+  const service = state.services.get(name);
+  return service?.owner === 'user' && !service.deleting ? service : undefined;
+}
+
+/**
+ * Adds a service. If a deleted service with the same key still has instances, the new record
+ * replaces it and keeps only the specs of those instances, under their earlier generations.
+ */
 export function addService(
   state: OrchestratorState,
   init: Pick<ServiceRecord, 'key' | 'service' | 'owner' | 'assignment' | 'labels'> & {
@@ -43,21 +56,25 @@ export function addService(
 ): ServiceRecord {
   const { key, service, owner, assignment, labels, spec: declared, atMs } = init;
   const spec = withContents(state, declared, namespaceOf(service));
+  const deleted = state.services.get(key);
+  const generation = (deleted?.generation ?? 0) + 1;
   const added: ServiceRecord = {
     key,
     service,
     owner,
     assignment,
     labels,
-    generation: 1,
+    generation,
+    firstGeneration: deleted && generation,
     replicas: replicasOf(spec),
-    specs: new Map([[1, spec]]),
+    specs: new Map([...(deleted?.specs ?? []), [generation, spec]]),
     declared: spec === declared ? undefined : declared,
     createdAtMs: atMs,
     updatedAtMs: atMs,
     deleting: false,
   };
   state.addService(added);
+  dropUnusedSpecs(state, added);
   return added;
 }
 

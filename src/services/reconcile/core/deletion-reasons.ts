@@ -1,0 +1,37 @@
+/** Explains what the deletion of a service is waiting for. */
+
+import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts';
+import { findAwaitedChild, type ViewContext } from '../../../core/orchestrator/views/views.ts';
+
+const OFFLINE_SHOWN = 5;
+
+/** The reason of a deleted service that still has these instances. */
+export function explainDeletion(
+  instances: readonly InstanceRecord[],
+  context: ViewContext,
+): string {
+  const offline = listOffline(instances, context);
+  return `${offline && `${offline}; `}${instances.length} still stopping`;
+}
+
+/**
+ * For a service that was deleted and applied again, names the offline sites and nodes that have
+ * missed the deletion. Empty if there are none.
+ */
+export function explainDeletedInstances(
+  instances: readonly InstanceRecord[],
+  context: ViewContext,
+): string {
+  const deleted = instances.filter(({ leaving }) => leaving === 'deleting');
+  const offline = listOffline(deleted, context);
+  return offline && `${offline} and may still run the deleted service`;
+}
+
+/** Returns a clause such as `jena, ulm are offline`, or an empty string. */
+function listOffline(instances: readonly InstanceRecord[], context: ViewContext): string {
+  const names = [...new Set(instances.flatMap((one) => findAwaitedChild(one, context) ?? []))];
+  if (names.length === 0) return '';
+  const more = names.length > OFFLINE_SHOWN ? ` and ${names.length - OFFLINE_SHOWN} more` : '';
+  const listed = names.toSorted().slice(0, OFFLINE_SHOWN).join(', ');
+  return `${listed}${more} ${names.length === 1 ? 'is' : 'are'} offline`;
+}
