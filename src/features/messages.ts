@@ -1,18 +1,27 @@
 /** What features add to the messages between a child and its parent, and between replicas. */
 import type { MessageFeature } from '../core/model/messages/feature-fields.ts';
 import {
+  type ReportedSites,
+  siteFields,
+  siteMessages,
+} from '../services/sites/core/message-fields.ts';
+import {
   microCloudFields,
   microCloudMessages,
   type ReportedFormation,
 } from './micro-clouds/core/message-fields.ts';
 import { type ReportedTasks, taskFields, taskMessages } from './tasks/core/message-fields.ts';
 
-export const MESSAGE_FEATURES: readonly MessageFeature[] = [microCloudMessages, taskMessages];
+export const MESSAGE_FEATURES: readonly MessageFeature[] = [
+  microCloudMessages,
+  taskMessages,
+  siteMessages,
+];
 
 /** The schemas of the fields, by message. Every field is optional. */
 export const FEATURE_FIELDS = {
-  hello: { ...microCloudFields.hello, ...taskFields.hello },
-  report: { ...microCloudFields.report, ...taskFields.report },
+  hello: { ...microCloudFields.hello, ...taskFields.hello, ...siteFields.hello },
+  report: { ...microCloudFields.report, ...taskFields.report, ...siteFields.report },
   desired: { ...microCloudFields.desired, ...taskFields.desired },
   /**
    * The fields of `hello` and `report` whose latest values the parent keeps for each child, and
@@ -23,4 +32,4 @@ export const FEATURE_FIELDS = {
 };
 
 /** The state of a child's features, from which their reporters build `hello` and `report`. */
-export type FeatureStatus = ReportedFormation & ReportedTasks;
+export type FeatureStatus = ReportedFormation & ReportedTasks & ReportedSites;

@@ -68,7 +68,7 @@ export class Listings {
       (name) => seesResource(this.#principal, kind, name),
       (name) => {
         const view = byName ? byName.get(name) : this.#backend.resource(kind, name);
-        return view ? visibleResource(this.#principal, view) : null;
+        return view ? visibleResource(this.#principal, kind, view) : null;
       },
     );
   }

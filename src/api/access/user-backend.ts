@@ -140,7 +140,7 @@ export class UserBackend implements Omit<Backend, Internal> {
 
   resource(kind: ResourceKind, name: string) {
     const view = this.#reading(kind, name).resource(kind, name);
-    return view && visibleResource(this.principal, view);
+    return view && visibleResource(this.principal, kind, view);
   }
 
   seal(kind: ResourceKind, declaration: Declaration) {

@@ -42,7 +42,7 @@ export function visibleChange(principal: Principal, change: ViewChange): ViewCha
     case 'resource': {
       const kind = KIND_BY_SINGULAR.get(change.resource);
       if (!kind || !seesResource(principal, kind, change.name)) return null;
-      return { ...change, view: change.view && visibleResource(principal, change.view) };
+      return { ...change, view: change.view && visibleResource(principal, kind, change.view) };
     }
     default:
       return unreachable(change);
@@ -94,7 +94,12 @@ export function seesEvent(principal: Principal, event: EventView): boolean {
  * Hides the services that the user may not see, because services of other namespaces can use a
  * shared artifact.
  */
-export function visibleResource(principal: Principal, view: ResourceView): ResourceView {
+export function visibleResource(
+  principal: Principal,
+  kind: ResourceKind,
+  view: ResourceView,
+): ResourceView {
+  if (kind.visibleView) return kind.visibleView(view, principal);
   if (!('usedBy' in view) || !Array.isArray(view.usedBy)) return view;
   const visible = { ...view, usedBy: view.usedBy.filter((name) => seesService(principal, name)) };
   return visible;

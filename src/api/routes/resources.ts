@@ -33,6 +33,10 @@ export function resourceRoutes(api: Api, context: RouteContext): void {
   }
 }
 
+function paramsOf({ nameSchema }: ResourceKind, usual: z.ZodMiniType<{ name: string }>) {
+  return nameSchema ? z.strictObject({ name: nameSchema }) : usual;
+}
+
 function readRoutes(kind: ResourceKind, api: Api, context: RouteContext): void {
   const { singular, plural, viewSchema } = kind;
   const tags = [plural];
@@ -65,7 +69,7 @@ function readRoutes(kind: ResourceKind, api: Api, context: RouteContext): void {
         operationId: `get${kind.kind}`,
         summary: `Returns a ${singular}`,
         tags,
-        params: readParamsSchema,
+        params: paramsOf(kind, readParamsSchema),
         response: { 200: viewSchema },
       },
       config: { permission: kind.permissions.read, errors: ['not_found'] },
@@ -91,7 +95,7 @@ function writeRoutes(kind: ResourceKind, api: Api): void {
         summary: `Creates or updates a ${singular}`,
         description: `A ${singular}: ${kind.summary}.`,
         tags,
-        params: nameParamsSchema,
+        params: paramsOf(kind, nameParamsSchema),
         body: kind.schema,
         response: { 200: outcomeSchema },
       },
@@ -126,7 +130,7 @@ function writeRoutes(kind: ResourceKind, api: Api): void {
         description: 'With `project`, only if it belongs to this Compose project.',
         tags,
         querystring: deleteQuerySchema,
-        params: kind === serviceKind ? readParamsSchema : nameParamsSchema,
+        params: paramsOf(kind, kind === serviceKind ? readParamsSchema : nameParamsSchema),
         response: { 200: outcomeSchema },
       },
       config: {

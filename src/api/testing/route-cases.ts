@@ -93,6 +93,7 @@ const KIND_CASES: Readonly<Record<string, KindCase>> = {
   Namespace: { ...ofAdmin({}), read: READERS },
   Alert: { read: PROVIDERS, write: PROVIDERS, spec: () => ({ metric: 'silent' }) },
   CleanupPolicy: { ...ofAdmin({}), read: PROVIDERS },
+  Site: { ...ofAdmin({ timeZone: 'Europe/Berlin' }), read: BOUND },
   User: ofAdmin({}),
   Role: ofAdmin({ permissions: ['nodes.read'] }),
   RoleBinding: ofAdmin({ role: 'viewer', groups: ['guests'] }),

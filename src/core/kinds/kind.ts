@@ -87,6 +87,8 @@ export interface ResourceKind<
   readonly summary: string;
   /** The schema of the whole manifest. */
   readonly schema: z.ZodMiniType<Resource<Spec>>;
+  /** The schema of a name in a route. Needed only if the kind's names are paths. */
+  readonly nameSchema?: z.ZodMiniType<string, string>;
   readonly viewSchema: z.ZodMiniType<View>;
   readonly columns: readonly KindColumn<View>[];
   /**
@@ -109,6 +111,8 @@ export interface ResourceKind<
   deleteRequest(name: string): ClientRequest;
   views(context: ViewContext): readonly View[];
   view(name: string, context: ViewContext): View | null;
+  /** Removes what the user may not read. Needed only if a view describes other resources. */
+  visibleView?(view: View, principal: Principal): View;
   /** Returns the spec as views would show it. Needed only if that differs from the stored spec. */
   preview?(declaration: Declaration<Stored>, context: ViewContext): unknown;
   /** The spec for YAML output, with units. Parsing the result must give the same spec. */

@@ -31,7 +31,7 @@ export class KindRecords {
   ): RequestResult | null {
     if (present && isEqual(present.spec, spec) && isEqual(present.labels, labels))
       return ok({ effect: 'unchanged', name });
-    if (present || state.resourcesOf(this.#kind).length < this.#max) return null;
+    if (present || state.countResources(this.#kind) < this.#max) return null;
     return refuseRequest(
       'limit_reached',
       `an orchestrator can have at most ${this.#max} ${this.#singular}s`,

@@ -4,6 +4,7 @@
  */
 
 import { FEATURE_KINDS } from '../../features/kinds.ts';
+import { siteKind } from '../../services/sites/core/kind.ts';
 import { withoutDefaults } from '../model/compatibility.ts';
 import { cleanupKind } from './cleanup/kind.ts';
 import { configKind } from './config/kind.ts';
@@ -21,6 +22,7 @@ export const KINDS: readonly ResourceKind[] = [
   userKind,
   roleKind,
   roleBindingKind,
+  siteKind,
   configKind,
   secretKind,
   ...FEATURE_KINDS,

@@ -4,6 +4,7 @@
  */
 
 import { ORCHESTRATOR_FEATURES } from '../../features/orchestrator.ts';
+import { siteRules } from '../../services/sites/core/rules.ts';
 import { cleanupRules } from './cleanup/rules.ts';
 import { configRules } from './config/rules.ts';
 import type { ResourceRules } from './kind.ts';
@@ -18,6 +19,7 @@ export const RULES: ReadonlyMap<string, ResourceRules> = new Map([
   ['Config', configRules as ResourceRules],
   ['Namespace', namespaceRules as ResourceRules],
   ['Secret', secretRules as ResourceRules],
+  ['Site', siteRules as ResourceRules],
   ['User', userRules as ResourceRules],
   ['Role', roleRules as ResourceRules],
   ['RoleBinding', roleBindingRules as ResourceRules],

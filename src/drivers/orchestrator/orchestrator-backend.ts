@@ -349,7 +349,8 @@ export class OrchestratorBackend {
    */
   #changeOf({ kind, name }: ChangedView): ViewChange | null {
     if (kind === 'resource') {
-      const [written = '', resource = ''] = name.split('/');
+      const [written = '', ...path] = name.split('/');
+      const resource = path.join('/');
       const known = must(kindNamed(written), `a kind ${written}`);
       const view = this.resource(known, resource);
       return { kind, resource: known.singular, name: resource, view };

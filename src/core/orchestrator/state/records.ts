@@ -3,6 +3,7 @@
  * renamed.
  */
 
+import type { SiteStatus } from '../../../services/sites/core/overview.ts';
 import type { LabelChanges } from '../../model/labels.ts';
 import type { MigrationOrder, MigrationReport } from '../../model/messages/live-migration.ts';
 import type { ChildRecord } from '../../model/messages/membership.ts';
@@ -295,6 +296,11 @@ export interface ChildState {
   drainedBy?: string | undefined;
   /** The label changes that operators have made for this child (see node-labels.ts). */
   labels?: LabelChanges | undefined;
+  /**
+   * The last stored status of this cluster and of the clusters below it, by their path relative to
+   * it (site-store.ts).
+   */
+  sites?: Record<string, SiteStatus> | undefined;
   /** Set by a restore: the child may have volumes that this log has not recorded. */
   awaitsVolumeReport?: true | undefined;
   /** The version of the child's desired state, which increases with each change. */

@@ -116,8 +116,8 @@ export class OrchestratorState {
   parentImageRetentionMs: number | null = null;
   readonly services = new Map<string, ServiceRecord>();
   readonly instances = new Map<string, InstanceRecord>();
-  /** The declared resources, keyed by kind and name. */
-  readonly #resources = new Map<string, ResourceRecord>();
+  /** The declared resources, by kind and then by name. */
+  readonly #resources = new Map<string, Map<string, ResourceRecord>>();
   /** Configs and secrets of the parent that nodes here get as files, by id. */
   readonly parentContents = new Map<string, NodeContents>();
   /** The ports that the parent wants this orchestrator, or the clusters below it, to open. */
@@ -167,19 +167,24 @@ export class OrchestratorState {
   }
 
   resource(kind: string, name: string): ResourceRecord | undefined {
-    return this.#resources.get(`${kind}/${name}`);
+    return this.#resources.get(kind)?.get(name);
   }
 
   resourcesOf(kind: string): ResourceRecord[] {
-    return [...this.#resources.values()].filter((record) => record.kind === kind);
+    return [...(this.#resources.get(kind)?.values() ?? [])];
+  }
+
+  countResources(kind: string): number {
+    return this.#resources.get(kind)?.size ?? 0;
   }
 
   putResource(record: ResourceRecord): void {
-    this.#resources.set(`${record.kind}/${record.name}`, record);
+    const ofKind = this.#resources.get(record.kind) ?? new Map<string, ResourceRecord>();
+    this.#resources.set(record.kind, ofKind.set(record.name, record));
   }
 
   removeResource(kind: string, name: string): void {
-    this.#resources.delete(`${kind}/${name}`);
+    this.#resources.get(kind)?.delete(name);
   }
 
   /** Instances of a service, oldest first. */
@@ -340,7 +345,7 @@ export class OrchestratorState {
           declared: version.declared && writeSpec(version.declared),
         })),
       })),
-      resources: [...this.#resources.values()],
+      resources: [...this.#resources.keys()].sort().flatMap((kind) => this.resourcesOf(kind)),
       parentContents: [...this.parentContents.values()],
       parentPublished: this.parentPublished,
       parentAccess: this.access.inherited,

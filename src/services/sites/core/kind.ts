@@ -1,0 +1,32 @@
+import type { ResourceKind } from '../../../core/kinds/kind.ts';
+import { siteColumns } from './columns.ts';
+import { SITE_KIND, type SiteSpec, type SiteView, siteSchema, siteViewSchema } from './schema.ts';
+import { sitePathSchema } from './site-path.ts';
+import { siteView, siteViews, visibleSite } from './site-views.ts';
+
+export const siteKind: ResourceKind<SiteSpec, SiteView> = {
+  kind: SITE_KIND,
+  since: 1,
+  singular: 'site',
+  plural: 'sites',
+  short: [],
+  // Labels and values decide which secrets and settings the services of every namespace get.
+  permissions: { read: 'nodes.read', write: 'system.write' },
+  summary: 'the labels, time zone, position and values of a site, and its last known state',
+  schema: siteSchema,
+  nameSchema: sitePathSchema,
+  viewSchema: siteViewSchema,
+  columns: siteColumns,
+  applyRequest: ({ labels, name, spec }) => ({
+    type: 'applyResource',
+    kind: SITE_KIND,
+    name,
+    labels,
+    spec,
+  }),
+  deleteRequest: (name) => ({ type: 'deleteResource', kind: SITE_KIND, name }),
+  views: siteViews,
+  view: siteView,
+  visibleView: visibleSite,
+  impact: () => [],
+};

@@ -1,0 +1,89 @@
+/** What a site reports about itself, and what each orchestrator above it keeps (ADR 0067). */
+import * as z from 'zod/mini';
+import { ID_PATTERN } from '../../../core/base/ids.ts';
+import { boundedString, maxItems } from '../../../core/base/length-checks.ts';
+import { fullNameSchema } from '../../../core/model/names.ts';
+import { nameSchema } from '../../../core/model/spec/service.ts';
+import { siteLimits } from './limits.ts';
+
+/** Users read these strings in terminals, where control characters could overwrite other output. */
+export function printableString(maxLength: number) {
+  return boundedString(maxLength).check(
+    z.regex(/^\P{Cc}*$/u, 'must not contain control characters'),
+  );
+}
+
+const count = z.int().check(z.minimum(0));
+const reason = printableString(siteLimits.reasonLength);
+/** Not an enum, so that a newer site can report a state that its parent does not know yet. */
+const state = z.string().check(z.regex(/^[A-Za-z_-]{1,32}$/));
+
+const overviewServiceSchema = z.strictObject({
+  name: fullNameSchema,
+  /** How many levels above the site the service was declared. */
+  level: count,
+  version: z.nullable(count),
+  state,
+  ready: count,
+  wanted: count,
+  reason,
+});
+export type OverviewService = z.output<typeof overviewServiceSchema>;
+
+export const overviewSchema = z.strictObject({
+  counts: z.strictObject({
+    nodes: count,
+    onlineNodes: count,
+    services: count,
+    readyServices: count,
+  }),
+  /** The cluster's own nodes. A region has none. */
+  nodes: z
+    .array(z.strictObject({ name: nameSchema, state }))
+    .check(maxItems(siteLimits.listedItems)),
+  services: z.array(overviewServiceSchema).check(maxItems(siteLimits.listedItems)),
+  failedTasks: z
+    .array(
+      z.strictObject({
+        name: fullNameSchema,
+        run: z.string().check(z.regex(ID_PATTERN)),
+        reason,
+        atMs: z.number().check(z.minimum(0), z.maximum(8.64e15)),
+      }),
+    )
+    .check(maxItems(siteLimits.listedTasks)),
+});
+export type SiteOverview = z.output<typeof overviewSchema>;
+
+export const EMPTY_OVERVIEW: SiteOverview = {
+  counts: { nodes: 0, onlineNodes: 0, services: 0, readyServices: 0 },
+  nodes: [],
+  services: [],
+  failedTasks: [],
+};
+
+/**
+ * `unconfirmed` means that the site was online at its last known contact, but that its orchestrator
+ * has restarted and not heard from it since.
+ */
+export const SITE_CONTACTS = ['online', 'offline', 'unconfirmed'] as const;
+
+/** What an orchestrator knows about a cluster below it. A change creates a new object. */
+export interface SiteStatus {
+  readonly contact: (typeof SITE_CONTACTS)[number];
+  /** On this orchestrator's clock. While the site is online, heartbeats do not update this. */
+  readonly lastContactMs: number;
+  readonly software: string;
+  readonly overview: SiteOverview;
+}
+
+const SIZES = new WeakMap<SiteOverview, number>();
+/** Covers a site's path, its software version, and the names of the fields. */
+const STATUS_BYTES = 640;
+
+/** An upper estimate of the size of a status as JSON, in characters. */
+export function sizeOfStatus({ overview }: Pick<SiteStatus, 'overview'>): number {
+  const size = SIZES.get(overview) ?? JSON.stringify(overview).length + STATUS_BYTES;
+  SIZES.set(overview, size);
+  return size;
+}

@@ -1,0 +1,23 @@
+/** Applies and deletes Sites. Neither touches the cluster, or the status that it has reported. */
+import type { ResourceRules } from '../../../core/kinds/kind.ts';
+import { KindRecords } from '../../../core/kinds/records.ts';
+import { refuseRequest } from '../../../core/orchestrator/requests/request-handler.ts';
+import { siteLimits } from './limits.ts';
+import { SITE_KIND, type SiteSpec } from './schema.ts';
+import { splitSitePath } from './site-path.ts';
+
+const records = new KindRecords(SITE_KIND, siteLimits.declaredSites);
+
+export const siteRules: ResourceRules<SiteSpec> = {
+  apply(state, site, atMs, changes) {
+    const [child] = splitSitePath(site.name);
+    if (state.children.get(child)?.record.kind === 'node')
+      return refuseRequest(
+        'conflict',
+        `${child} is a node of this orchestrator, so it cannot be a site or a region`,
+      );
+    return records.check(state, site) ?? records.store(state, site, atMs, changes);
+  },
+
+  delete: (state, name, _atMs, changes) => records.remove(state, name, changes),
+};

@@ -1,0 +1,154 @@
+/** The Site resource, and the view that combines it with what the site has reported (ADR 0067). */
+import * as z from 'zod/mini';
+import { boundedString } from '../../../core/base/length-checks.ts';
+import { labelsSchema } from '../../../core/model/labels.ts';
+import { API_VERSION, positionSchema } from '../../../core/model/spec/service.ts';
+import { siteLimits } from './limits.ts';
+import { isSitePath, regionOfSite, sitePathSchema } from './site-path.ts';
+
+export const SITE_KIND = 'Site';
+
+function isTimeZone(timeZone: string): boolean {
+  try {
+    new Intl.DateTimeFormat('en', { timeZone });
+    // Newer versions of Node also accept offsets, which would ignore daylight saving time.
+    return /^[A-Za-z]/.test(timeZone);
+  } catch {
+    return false;
+  }
+}
+
+const valuesSchema = z
+  .record(
+    z
+      .string()
+      .check(
+        z.regex(
+          /^[A-Za-z][A-Za-z0-9_-]{0,62}$/,
+          'a key starts with a letter, and has at most 63 letters, digits, "_" and "-"',
+        ),
+      ),
+    boundedString(siteLimits.valuesLength),
+  )
+  .check(
+    z.refine(
+      (values) => Object.keys(values).length <= siteLimits.values,
+      `expected at most ${siteLimits.values} values`,
+    ),
+    z.refine(
+      (values) => Object.entries(values).flat().join('').length <= siteLimits.valuesLength,
+      `expected at most ${siteLimits.valuesLength} characters in all values; put larger data in a Config`,
+    ),
+  );
+
+const siteSpecSchema = z.strictObject({
+  /** The clusters between this orchestrator and the site, such as `south` or `south/east`. */
+  region: z.optional(sitePathSchema),
+  timeZone: z.optional(
+    boundedString(64).check(
+      z.refine(isTimeZone, 'expected an IANA time zone, such as Europe/Berlin or UTC'),
+    ),
+  ),
+  position: z.optional(positionSchema),
+  values: z.optional(valuesSchema),
+});
+export type SiteSpec = z.output<typeof siteSpecSchema>;
+
+function pathOf(name: string, region: string | undefined): string {
+  return region === undefined || name.includes('/') ? name : `${region}/${name}`;
+}
+
+/** After parsing, `metadata.name` is the site's whole path, and `spec.region` agrees with it. */
+export const siteSchema = z
+  .strictObject({
+    apiVersion: z.literal(API_VERSION),
+    kind: z.literal(SITE_KIND),
+    metadata: z.strictObject({ name: sitePathSchema, labels: z._default(labelsSchema, {}) }),
+    spec: z.prefault(siteSpecSchema, {}),
+  })
+  .check(
+    z.refine(
+      ({ metadata: { name }, spec: { region } }) =>
+        region === undefined || regionOfSite(pathOf(name, region)) === region,
+      { path: ['spec', 'region'], error: 'does not match the region at the start of the name' },
+    ),
+    z.refine(
+      ({ metadata: { name }, spec: { region } }) =>
+        !isSitePath(name) || !isSitePath(region ?? '') || isSitePath(pathOf(name, region)),
+      { path: ['spec', 'region'], error: 'is too long together with the name' },
+    ),
+    z.overwrite((site) => {
+      const name = pathOf(site.metadata.name, site.spec.region);
+      const region = regionOfSite(name);
+      const spec = region === '' ? site.spec : { ...site.spec, region };
+      return { ...site, metadata: { ...site.metadata, name }, spec };
+    }),
+  );
+
+const siteServiceViewSchema = z.strictObject({
+  /** The name that the user gave the service, such as `pos` or `pos.shop`. */
+  name: z.string(),
+  /**
+   * Where the service was declared: at the `site` itself, at a `region` in between, `here`, or
+   * `above` this orchestrator.
+   */
+  declaredAt: z.enum(['site', 'region', 'here', 'above']),
+  /** The version that runs at the site, or null if none does. */
+  version: z.nullable(z.int()),
+  /** The phase of the service at the site, such as `RUNNING` or `FAILED`. */
+  state: z.string(),
+  ready: z.int(),
+  wanted: z.int(),
+  reason: z.string(),
+});
+export type SiteServiceView = z.output<typeof siteServiceViewSchema>;
+
+export const siteViewSchema = z.strictObject({
+  /** The site's path: `ulm`, or `south/ulm` below a region. */
+  name: z.string(),
+  /** The labels of the Site. Labels that the site or its nodes claim are never among them. */
+  labels: labelsSchema,
+  /** False for a site that has joined without a Site. */
+  isDeclared: z.boolean(),
+  createdAtMs: z.number(),
+  updatedAtMs: z.number(),
+  /** `values` is omitted unless the user may read the configs of all namespaces. */
+  spec: z.strictObject({
+    region: z.optional(z.string()),
+    timeZone: z.optional(z.string()),
+    position: z.optional(positionSchema),
+    values: z.optional(z.record(z.string(), z.string())),
+  }),
+  state: z.enum(['online', 'offline', 'never-connected']),
+  /** `unknown` unless the site is online. */
+  health: z.enum(['healthy', 'updating', 'degraded', 'failed', 'unknown']),
+  /** Why the site is not healthy, cause first. Empty if it is. */
+  reason: z.string(),
+  /**
+   * Null if the site has never connected. The nodes, services and tasks of an offline site are as of
+   * this time. A change of only this field is not sent to watches.
+   */
+  lastContactMs: z.nullable(z.number()),
+  /**
+   * Since when the site is known to be offline, or null if it is not offline. If this is later than
+   * `lastContactMs`, an orchestrator was down in between, and the last contact may have been later.
+   */
+  offlineSinceMs: z.nullable(z.number()),
+  /** The version of Tendril. Empty if it is unknown. */
+  software: z.string(),
+  /** These also count the nodes and services that a large site leaves out of its lists. */
+  counts: z.strictObject({
+    nodes: z.int(),
+    onlineNodes: z.int(),
+    services: z.int(),
+    readyServices: z.int(),
+  }),
+  /** The state of a node is `ready`, `cordoned`, `draining` or `offline`. */
+  nodes: z.array(z.strictObject({ name: z.string(), state: z.string() })),
+  services: z.array(siteServiceViewSchema),
+  /** Tasks that were declared at the site, and whose last run has failed. */
+  failedTasks: z.array(
+    z.strictObject({ name: z.string(), run: z.string(), reason: z.string(), atMs: z.number() }),
+  ),
+});
+export type SiteView = z.output<typeof siteViewSchema>;

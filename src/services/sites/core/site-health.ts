@@ -1,0 +1,55 @@
+/** Sums up the nodes, services and tasks of a site in one word and one reason. */
+import type { SiteServiceView, SiteView } from './schema.ts';
+
+type ServiceFacts = Pick<SiteServiceView, 'name' | 'state' | 'ready' | 'wanted' | 'reason'>;
+
+interface SiteFacts extends Pick<SiteView, 'counts' | 'nodes' | 'failedTasks'> {
+  readonly services: readonly ServiceFacts[];
+}
+
+const CHANGING: readonly string[] = ['UPDATING', 'MIGRATING', 'STOPPING', 'TERMINATED'];
+
+export function isServiceReady({ ready, state, wanted }: ServiceFacts): boolean {
+  return ready >= wanted && state !== 'FAILED' && state !== 'DEGRADED';
+}
+
+export function healthOfService(service: ServiceFacts): SiteView['health'] {
+  const { reason, state } = service;
+  if (state === 'FAILED') return service.ready > 0 ? 'degraded' : 'failed';
+  if (state === 'DEGRADED') return 'degraded';
+  if (CHANGING.includes(state)) return 'updating';
+  if (isServiceReady(service)) return 'healthy';
+  // An unplaced instance has a reason only if no node can take it.
+  return state === 'REQUESTED' && reason !== '' ? 'degraded' : 'updating';
+}
+
+/** The health of an online site. An offline node is named first, because it explains the rest. */
+export function healthOfSite(site: SiteFacts): Pick<SiteView, 'health' | 'reason'> {
+  const { counts, failedTasks, nodes, services } = site;
+  if (counts.nodes === 0) return { health: 'unknown', reason: 'has reported no nodes of its own' };
+  const having = (health: SiteView['health']) =>
+    services.filter((service) => healthOfService(service) === health).map(describeService);
+  const failed = having('failed');
+  const problems = [
+    ...nodes
+      .filter(({ state }) => state === 'offline')
+      .map(({ name }) => `node ${name} is offline`),
+    ...failed,
+    ...having('degraded'),
+    ...failedTasks.map(({ name, reason }) => `task ${name} failed${reason && `: ${reason}`}`),
+  ];
+  if (problems.length > 0) {
+    const isDown = failed.length > 0 || counts.onlineNodes === 0;
+    return { health: isDown ? 'failed' : 'degraded', reason: firstOf(problems) };
+  }
+  const changes = having('updating');
+  return { health: changes.length > 0 ? 'updating' : 'healthy', reason: firstOf(changes) };
+}
+
+function describeService({ name, ready, reason, wanted }: ServiceFacts): string {
+  return `${name}: ${reason || `${ready} of ${wanted} ready`}`;
+}
+
+function firstOf([first = '', ...others]: readonly string[]): string {
+  return others.length > 0 ? `${first} (and ${others.length} more)` : first;
+}

@@ -1,0 +1,245 @@
+/**
+ * The status of every cluster below this orchestrator. What children have reported to this replica
+ * is kept in memory, and takes precedence over what is stored in the log (site-store.ts).
+ *
+ *  - sites/online-needs-session: A site is online only if it was reported as online in the current
+ *    session of the child that leads to it.
+ */
+import { isEqual } from '../../../core/base/equal.ts';
+import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
+import { siteLimits } from './limits.ts';
+import type { SiteChanges, SiteReport } from './message-fields.ts';
+import {
+  EMPTY_OVERVIEW,
+  type OverviewService,
+  type SiteOverview,
+  type SiteStatus,
+  sizeOfStatus,
+} from './overview.ts';
+import { isSitePath, joinSitePath, splitSitePath } from './site-path.ts';
+
+/** Two times of last contact that are closer than this differ only by delays and clock drift. */
+const SAME_CONTACT_MS = 60_000;
+
+/** What one child has reported. Paths are relative to the child. */
+interface ChildSites {
+  /** Null while the child is offline. */
+  session: string | null;
+  /** Null hides the stored status of a cluster that has been removed. */
+  readonly statuses: Map<string, SiteStatus | null>;
+  /** The paths reported in this session, until the child has sent all of them. */
+  mentioned: Set<string> | null;
+  bytesBelow: number;
+  hasWarned: boolean;
+}
+
+export class SiteIndex {
+  readonly #context: OrchestratorContext;
+  readonly #children = new Map<string, ChildSites>();
+  /** The latest entry of each service, which all sites share while theirs is equal. */
+  readonly #shared = new Map<string, OverviewService>();
+  /** When a region first reported a site as unconfirmed. */
+  readonly #unconfirmedSince = new WeakMap<SiteStatus, number>();
+  #changed = new Set<string>();
+
+  constructor(context: OrchestratorContext) {
+    this.#context = context;
+  }
+
+  /** Returns null if no cluster is known at this path. */
+  statusOf(path: string): SiteStatus | null {
+    const [child, below] = splitSitePath(path);
+    const member = this.#context.state.children.get(child);
+    if (member?.record.kind !== 'cluster') return null;
+    const reported = this.#children.get(child)?.statuses.get(below);
+    if (reported !== undefined) return reported;
+    if (member.sites && Object.hasOwn(member.sites, below)) return member.sites[below] ?? null;
+    if (below !== '') return null;
+    const lastContactMs = member.record.joinedAtMs;
+    return { contact: 'unconfirmed', lastContactMs, software: '', overview: EMPTY_OVERVIEW };
+  }
+
+  /** The clusters that have reported at any time, including regions, by path. */
+  statuses(): Map<string, SiteStatus> {
+    const all = new Map<string, SiteStatus>();
+    for (const [child, { record }] of this.#context.state.children)
+      if (record.kind === 'cluster')
+        for (const [below, status] of this.statusesOf(child))
+          all.set(joinSitePath(child, below), status);
+    return all;
+  }
+
+  /** Like `statuses` for one child, with paths relative to that child. */
+  statusesOf(child: string): Map<string, SiteStatus> {
+    const all = new Map(Object.entries(this.#context.state.children.get(child)?.sites ?? {}));
+    for (const [below, status] of this.#children.get(child)?.statuses ?? [])
+      if (status) all.set(below, status);
+      else all.delete(below);
+    return all;
+  }
+
+  /** Since when this replica has known that an `unconfirmed` site is not connected. */
+  unconfirmedSinceMs(path: string): number {
+    const status = this.statusOf(path);
+    return (status && this.#unconfirmedSince.get(status)) ?? this.#context.observingSinceMs;
+  }
+
+  /** Returns the paths whose status has changed since the last call. */
+  takeChanged(): ReadonlySet<string> {
+    const changed = this.#changed;
+    if (changed.size > 0) this.#changed = new Set();
+    return changed;
+  }
+
+  /** Follows the start and the end of a child's session (sites/online-needs-session). */
+  followSession(child: string): void {
+    const { nowMs, observations, state } = this.#context;
+    if (state.children.get(child)?.record.kind !== 'cluster') {
+      this.#forget(child);
+      return;
+    }
+    const link = observations.children.get(child);
+    const known = this.#children.get(child);
+    if (!link || link.session === (known?.session ?? null)) return;
+    const sites = known ?? this.#add(child);
+    for (const [below, status] of sites.statuses) {
+      if (status?.contact !== 'online') continue;
+      this.#set(child, sites, below, {
+        ...status,
+        contact: 'offline',
+        lastContactMs: link.lastHeardMs,
+      });
+    }
+    sites.session = link.session;
+    sites.mentioned = link.session === null ? null : new Set(['']);
+    sites.hasWarned = false;
+    if (link.session === null) return;
+    const overview = this.statusOf(child)?.overview ?? EMPTY_OVERVIEW;
+    const { software } = link;
+    this.#set(child, sites, '', { contact: 'online', lastContactMs: nowMs, software, overview });
+  }
+
+  /** Records what a child has reported in its current session. Reports of nodes are ignored. */
+  reported(child: string, { changed, gone, isComplete }: SiteChanges): void {
+    const sites = this.#children.get(child);
+    if (!sites?.session) return;
+    for (const below of gone) this.#remove(child, sites, below);
+    for (const report of changed) {
+      if (report.path === '') this.#ownReported(child, sites, report.overview);
+      else this.#reportedBelow(child, sites, report);
+    }
+    const { mentioned } = sites;
+    if (!isComplete || !mentioned) return;
+    sites.mentioned = null;
+    for (const below of this.statusesOf(child).keys())
+      if (!mentioned.has(below)) this.#remove(child, sites, below);
+  }
+
+  /** Drops the marker for a removed cluster, once the log no longer has its status. */
+  removalStored(path: string): void {
+    const [child, below] = splitSitePath(path);
+    const statuses = this.#children.get(child)?.statuses;
+    if (statuses?.get(below) === null) statuses.delete(below);
+  }
+
+  reset(): void {
+    for (const child of [...this.#children.keys()]) this.#forget(child);
+  }
+
+  #add(child: string): ChildSites {
+    let bytesBelow = 0;
+    for (const [below, status] of this.statusesOf(child))
+      if (below !== '') bytesBelow += sizeOfStatus(status);
+    const statuses = new Map<string, SiteStatus | null>();
+    const sites = { session: null, statuses, mentioned: null, bytesBelow, hasWarned: false };
+    this.#children.set(child, sites);
+    return sites;
+  }
+
+  #forget(child: string): void {
+    for (const below of this.#children.get(child)?.statuses.keys() ?? [])
+      this.#changed.add(joinSitePath(child, below));
+    this.#children.delete(child);
+  }
+
+  /** Only the overview counts, because the session itself shows that the child is online. */
+  #ownReported(child: string, sites: ChildSites, overview: SiteOverview): void {
+    const before = sites.statuses.get('');
+    if (before && !isEqual(before.overview, overview))
+      this.#set(child, sites, '', { ...before, overview: this.#share(overview) });
+  }
+
+  #reportedBelow(child: string, sites: ChildSites, report: SiteReport): void {
+    const { nowMs } = this.#context;
+    const { contact, overview, path: below, silentMs, software } = report;
+    const path = joinSitePath(child, below); // sites/own-subtree-only
+    if (!isSitePath(path)) return;
+    const before = this.statusOf(path);
+    const lastContactMs = Math.max(0, nowMs - silentMs);
+    const status = { contact, lastContactMs, software, overview: this.#share(overview) };
+    const growth = sizeOfStatus(status) - (before ? sizeOfStatus(before) : 0);
+    if (growth > 0 && !this.#hasCapacity(child, sites, growth)) {
+      this.#remove(child, sites, below);
+      return;
+    }
+    sites.mentioned?.add(below);
+    if (before && isSameStatus(before, status)) return;
+    sites.bytesBelow += growth;
+    if (contact === 'unconfirmed') this.#unconfirmedSince.set(status, nowMs);
+    this.#set(child, sites, below, status);
+  }
+
+  #hasCapacity(child: string, sites: ChildSites, bytes: number): boolean {
+    let total = bytes;
+    for (const { bytesBelow } of this.#children.values()) total += bytesBelow;
+    const { bytesBelowChild, bytesBelowChildren } = siteLimits;
+    if (sites.bytesBelow + bytes <= bytesBelowChild && total <= bytesBelowChildren) return true;
+    if (!sites.hasWarned)
+      this.#context.addEvent({
+        level: 'warning',
+        subject: `cluster/${child}`,
+        message: 'reports more sites than this orchestrator can keep, so some are not listed',
+      });
+    sites.hasWarned = true;
+    return false;
+  }
+
+  #remove(child: string, sites: ChildSites, below: string): void {
+    const before = this.statusOf(joinSitePath(child, below));
+    if (!before) return;
+    sites.bytesBelow -= sizeOfStatus(before);
+    sites.mentioned?.delete(below);
+    this.#set(child, sites, below, null);
+    const stored = this.#context.state.children.get(child)?.sites ?? {};
+    if (!Object.hasOwn(stored, below)) sites.statuses.delete(below);
+  }
+
+  #set(child: string, sites: ChildSites, below: string, status: SiteStatus | null): void {
+    sites.statuses.set(below, status);
+    this.#changed.add(joinSitePath(child, below));
+  }
+
+  /** Most sites run the same services in the same state, so they can use the same objects. */
+  #share(overview: SiteOverview): SiteOverview {
+    if (this.#shared.size > siteLimits.sharedServices) this.#shared.clear();
+    const services = overview.services.map((service) => {
+      const key = `${service.name} ${service.level} ${service.version} ${service.state}`;
+      const shared = this.#shared.get(key);
+      if (shared && isEqual(shared, service)) return shared;
+      this.#shared.set(key, service);
+      return service;
+    });
+    return { ...overview, services };
+  }
+}
+
+export function isSameStatus(a: SiteStatus, b: SiteStatus): boolean {
+  const isSameContact =
+    a.contact === 'online' || Math.abs(a.lastContactMs - b.lastContactMs) < SAME_CONTACT_MS;
+  return (
+    a.contact === b.contact &&
+    isSameContact &&
+    a.software === b.software &&
+    isEqual(a.overview, b.overview)
+  );
+}

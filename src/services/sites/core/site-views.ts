@@ -1,0 +1,135 @@
+/**
+ * What the API shows of sites: each declaration together with the last known status. Building a view
+ * never involves a request to a site.
+ *
+ *  - sites/no-namespace-leak: The view that a user gets says nothing about services that the user
+ *    may not read, not even in its health, reason and counts.
+ */
+import { isAllowed, type Principal } from '../../../core/access/principal.ts';
+import { namespaceOf } from '../../../core/base/namespaces.ts';
+import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
+import { declaredSite, declaredSites } from './declared-sites.ts';
+import { EMPTY_OVERVIEW, type OverviewService, type SiteStatus } from './overview.ts';
+import type { SiteServiceView, SiteView } from './schema.ts';
+import { healthOfSite, isServiceReady } from './site-health.ts';
+import { SiteIndex } from './site-index.ts';
+import { regionOfSite, splitSitePath } from './site-path.ts';
+
+/** The views of all sites, declared or not, sorted by path. */
+export function siteViews(context: ViewContext): SiteView[] {
+  const paths = new Set(declaredSites(context.state).map(({ name }) => name));
+  for (const path of context.local(SiteIndex).statuses().keys()) paths.add(path);
+  return [...paths].sort().flatMap((path) => siteView(path, context) ?? []);
+}
+
+/** Returns null unless the path is that of a declared Site, or of a cluster with its own nodes. */
+export function siteView(path: string, context: ViewContext): SiteView | null {
+  const declared = declaredSite(context.state, path);
+  const status = context.local(SiteIndex).statusOf(path);
+  const { counts, failedTasks, nodes, services } = status?.overview ?? EMPTY_OVERVIEW;
+  if (!declared && counts.nodes === 0) return null;
+  const joinedAtMs = context.state.children.get(splitSitePath(path)[0])?.record.joinedAtMs ?? 0;
+  const region = regionOfSite(path);
+  const depth = path.split('/').length;
+  const { health, lastContactMs, offlineSinceMs, reason, state } = contactOf(path, status, context);
+  return {
+    name: path,
+    labels: declared?.labels ?? {}, // sites/declared-labels-only
+    isDeclared: declared !== undefined,
+    createdAtMs: declared?.createdAtMs ?? joinedAtMs,
+    updatedAtMs: declared?.updatedAtMs ?? joinedAtMs,
+    spec: declared?.spec ?? (region === '' ? {} : { region }),
+    state,
+    health,
+    reason,
+    lastContactMs,
+    offlineSinceMs,
+    software: status?.software ?? '',
+    counts,
+    nodes,
+    services: services.map((service) => serviceAtSite(service, depth)),
+    failedTasks,
+  };
+}
+
+type SiteContact = Pick<
+  SiteView,
+  'state' | 'health' | 'reason' | 'lastContactMs' | 'offlineSinceMs'
+>;
+
+function contactOf(path: string, status: SiteStatus | null, context: ViewContext): SiteContact {
+  const index = context.local(SiteIndex);
+  if (status?.contact === 'online') {
+    const { health, reason } = healthOfSite(status.overview);
+    const link = context.observations.children.get(splitSitePath(path)[0]);
+    const lastContactMs = link?.lastHeardMs ?? status.lastContactMs;
+    return { state: 'online', health, reason, lastContactMs, offlineSinceMs: null };
+  }
+  const health = 'unknown';
+  if (!status) {
+    const reason = explainAbsence(path, index);
+    return { state: 'never-connected', health, reason, lastContactMs: null, offlineSinceMs: null };
+  }
+  const { contact, lastContactMs } = status;
+  const isExact = contact === 'offline';
+  const region = findOfflineRegion(path, index);
+  const ownReason = isExact ? '' : 'no contact since its orchestrator restarted';
+  return {
+    state: 'offline',
+    health,
+    reason: region === null ? ownReason : `region ${region} is offline`,
+    lastContactMs,
+    offlineSinceMs: Math.max(lastContactMs, isExact ? 0 : index.unconfirmedSinceMs(path)),
+  };
+}
+
+function explainAbsence(path: string, index: SiteIndex): string {
+  const region = regionOfSite(path);
+  if (region === '') return 'has not joined';
+  return index.statusOf(region) ? `has not joined ${region}` : `region ${region} has not joined`;
+}
+
+/** The highest region above the site that is offline, or null if there is none. */
+function findOfflineRegion(path: string, index: SiteIndex): string | null {
+  let highest: string | null = null;
+  for (let region = regionOfSite(path); region !== ''; region = regionOfSite(region))
+    if (index.statusOf(region)?.contact !== 'online') highest = region;
+  return highest;
+}
+
+/** `depth` is the number of levels between this orchestrator and the site. */
+function serviceAtSite(service: OverviewService, depth: number): SiteServiceView {
+  const { level, name, ready, reason, state, version, wanted } = service;
+  const declaredAt =
+    level === 0 ? 'site' : level < depth ? 'region' : level === depth ? 'here' : 'above';
+  return { name, declaredAt, version, state, ready, wanted, reason };
+}
+
+/**
+ * Removes what the user may not read (sites/no-namespace-leak). A binding for a namespace covers
+ * only what was declared here, because a site's own `shop` is another namespace than ours.
+ */
+export function visibleSite(site: SiteView, principal: Principal): SiteView {
+  const seesValues = isAllowed(principal, 'configs.read') || isAllowed(principal, 'system.write');
+  const seesServices = isAllowed(principal, 'services.read');
+  const seesTasks = isAllowed(principal, 'tasks.read');
+  if (seesValues && seesServices && seesTasks) return site;
+  const { values: _, ...withoutValues } = site.spec;
+  const services = site.services.filter(
+    ({ declaredAt, name }) =>
+      seesServices ||
+      (declaredAt === 'here' &&
+        isAllowed(principal, 'services.read', { namespace: namespaceOf(name), level: 0 })),
+  );
+  const readyServices = services.filter(isServiceReady).length;
+  const visible = {
+    ...site,
+    spec: seesValues ? site.spec : withoutValues,
+    counts: seesServices
+      ? site.counts
+      : { ...site.counts, services: services.length, readyServices },
+    services,
+    failedTasks: seesTasks ? site.failedTasks : [],
+  };
+  return site.state === 'online' ? { ...visible, ...healthOfSite(visible) } : visible;
+}
