@@ -39,6 +39,23 @@ test('scale --wait writes each reason once to a log', async () => {
   expect({ code, stdout }).toEqual({ code: 0, stdout: 'service/web scaled to 1\n' });
 });
 
+test('--wait succeeds without an offline site, and names it', async () => {
+  const skipped = { count: 1, reasons: ['ulm has been offline for 3h'] };
+  rig.backend.putService(serviceView({ phase: 'DEGRADED', wanted: 2, running: 1, skipped }));
+  rig.backend.stageInstance(instanceView());
+  expect(await rig.run('restart web --wait --timeout 5s')).toMatchObject({
+    code: 0,
+    stdout: expect.stringContaining('1 of 2 up to date\n  skipped: ulm has been offline for 3h\n'),
+  });
+});
+
+test('--wait fails at once when the rollout has halted', async () => {
+  const halted = 'ulm rolled back version 2: exited with code 1';
+  rig.backend.putService(serviceView({ phase: 'DEGRADED', halted }));
+  const { code, stderr } = await rig.run('scale web 2 --wait');
+  expect([code, stderr]).toEqual([1, expect.stringContaining(halted)]);
+});
+
 test.each([
   [{ state: 'STARTING', reason: 'nothing listens on port 80' }, 'STARTING'],
   [{ ready: false, reason: 'readiness: GET / returned status 503' }, 'not ready'],

@@ -20,8 +20,18 @@ const SHOWN_MAX = 8;
 
 /** Returns the message to print for a service once `waitForServices` has succeeded. */
 export async function runningMessage(client: ApiClient, name: string): Promise<string> {
-  const { isCanaryReady, reason, wanted } = await client.service(name);
+  const { isCanaryReady, reason, skipped, wanted } = await client.service(name);
   if (isCanaryReady) return `service/${name} ${reason}`;
+  if (skipped) {
+    const { count, reasons } = skipped;
+    const more = count > reasons.length ? [`${count - reasons.length} more`] : [];
+    const outcome =
+      count < wanted
+        ? `is running, with ${wanted - count} of ${wanted} up to date`
+        : 'is not up to date everywhere yet';
+    const lines = [...reasons, ...more].map((one) => `\n  skipped: ${printable(one)}`);
+    return `service/${name} ${outcome}${lines.join('')}`;
+  }
   return wanted === 0
     ? `service/${name} has no instances, so its program has not been tested`
     : `service/${name} is running`;
@@ -62,8 +72,8 @@ async function unknownUses(client: ApiClient, name: string): Promise<readonly st
 }
 
 /**
- * Waits until the services are ready. Throws `timed_out` with the reasons if they are not ready in
- * time.
+ * Waits until the services are ready at all online sites. Throws `update_failed` after a rollback,
+ * `rollout_halted`, or `timed_out` with the reasons if the services are not ready in time.
  */
 export async function waitForServices(
   client: ApiClient,
@@ -106,6 +116,7 @@ export async function waitForServices(
       // would be set.
       const openMs = names.map(remainingMs).filter((ms) => ms > 0);
       if (synced) throwFailedUpdate(names, services, failedBefore);
+      if (synced) throwHalted(names, services);
       if (synced && openMs.length === 0) return;
       if (synced) progress.changed();
       const proving = new Promise<'proven'>((resolve) => {
@@ -159,9 +170,19 @@ function throwFailedUpdate(
   if (first) throw new CodedError('update_failed', first.field, details);
 }
 
+function throwHalted(names: readonly string[], services: ReadonlyMap<string, ServiceView>): void {
+  const details = names.flatMap((name) => {
+    const message = services.get(name)?.halted;
+    return message ? { field: `service/${name}`, message } : [];
+  });
+  const [first] = details;
+  if (first) throw new CodedError('rollout_halted', first.field, details);
+}
+
 function runs(service: ServiceView | undefined): boolean {
   if (!service) return false;
   if (service.isCanaryReady) return true; // the next step is the user's
+  if (service.skipped) return true; // the remaining sites catch up when they return
   const settled =
     service.phase === 'RUNNING' || (service.wanted === 0 && service.phase !== 'REQUESTED');
   return service.running === service.wanted && settled;
@@ -198,7 +219,8 @@ class ReadySince {
     const running = instancesOf(service.name, instances).flatMap(
       ({ id }) => this.#runs.get(id) ?? [],
     );
-    if (running.length < service.wanted) return Number.POSITIVE_INFINITY;
+    if (running.length < service.wanted - (service.skipped?.count ?? 0))
+      return Number.POSITIVE_INFINITY;
     const oldestMs = performance.now() - STABLE_AFTER_MS;
     return Math.max(0, ...running.map(({ sinceMs }) => Math.ceil(sinceMs - oldestMs)));
   }
@@ -243,7 +265,7 @@ function waitingFor(
 }
 
 /**
- * Formats a service's progress, such as `web 1/3 ready, SCALING (web-3 REQUESTED: no node has 4
+ * Formats a service's progress, such as `web 1/3 ready, DEGRADED (web-3 REQUESTED: no node has 4
  * cores free)`. `trouble` is the instance to describe in the parentheses.
  */
 function outline(

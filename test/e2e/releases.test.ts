@@ -56,7 +56,7 @@ test('a service runs at every site, and its updates pass over a site that is cut
   await deployment.until(
     'the service says which site is missing',
     async () =>
-      (await deployment.api('root').service('shop')).reason.endsWith('garching is not connected'),
+      (await deployment.api('root').service('shop')).reason.startsWith('garching is offline'),
     10_000,
   );
   deployment.wire('garching').heal();

@@ -31,7 +31,7 @@ it('limits the heartbeats of many nodes, and takes only the lost node for silent
   }
   await s.world.run(5 * SECOND);
   expect(await heartbeatsPerSecond()).toBeGreaterThan(0.9 * s.world.nodes.length);
-  expect(silent()).toEqual(['child/n1']);
+  expect(silent()).toEqual(['node/n1']);
 }, 120_000);
 
 it.each([6, 12, 20])('moves nothing when the orchestrator is cut off for %i s', async (seconds) => {

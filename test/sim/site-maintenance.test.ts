@@ -77,7 +77,7 @@ describe.each([
     await s.world.run(400 * SECOND);
     expect(commands()).toEqual(['1', '2']);
     expect(view()).toMatchObject({ phase: 'UPDATING', running: 2, failedUpdate: null });
-    expect(view().reason).toBe('1 of 2 have the new version; not yet: c1; c1: n1 is cordoned');
+    expect(view().reason).toBe('c1: n1 is cordoned; 1 of 2 have the new version; not yet: c1');
     s.cutOff('c1');
     await cordon(false);
     await s.world.run(60 * SECOND);

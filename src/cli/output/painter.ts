@@ -54,6 +54,7 @@ const STATE_TONES: Readonly<Record<string, Tone>> = {
   free: 'good',
   used: 'good',
   SUCCEEDED: 'good',
+  DEGRADED: 'warn',
   FAILED: 'bad',
   TIMED_OUT: 'bad',
   LOST: 'bad',

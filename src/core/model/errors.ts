@@ -67,6 +67,11 @@ const table = {
     message: 'The update failed and the service was rolled back',
     hint: 'List its versions: tendril history SERVICE. Correct the manifest and apply it again.',
   },
+  rollout_halted: {
+    status: 409,
+    message: 'The update failed and the rollout has halted',
+    hint: 'Apply a corrected version, or return to the previous one: tendril rollback SERVICE',
+  },
   // Authentication errors.
   unauthenticated: {
     status: 401,

@@ -84,6 +84,7 @@ export class OrchestratorContext {
       serviceChanged: (key) => this.#viewChanged('service', key),
       serviceRemoved: (key) => {
         this.users.forgetService(key);
+        this.observations.halts.delete(key);
         this.#viewChanged('service', key);
       },
       refusalsChanged: (service, instance) => {

@@ -69,10 +69,12 @@ export function instanceCondition({ state, ready }: InstanceView): HealthConditi
 
 const SERVICES: Readonly<Record<ServiceView['phase'], HealthLevel>> = {
   REQUESTED: 'warning',
+  STARTING: 'busy',
   SCALING: 'busy',
   MIGRATING: 'busy',
   UPDATING: 'busy',
   RUNNING: 'good',
+  DEGRADED: 'warning',
   FAILED: 'bad',
   STOPPING: 'busy',
   TERMINATED: 'idle',

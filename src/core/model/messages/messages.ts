@@ -141,6 +141,17 @@ export const instanceReportSchema = z.strictObject({
    * Set while a site runs an earlier program, because this version of the assignment has failed.
    */
   rolledBack: z.optional(z.strictObject({ version, reason })),
+  /**
+   * Set by a cluster if an instance that it runs for this assignment does not serve. `isPartial`
+   * means that another one does.
+   */
+  problem: z.optional(
+    z.strictObject({
+      kind: z.enum(['down', 'unplaced', 'offline']),
+      reason,
+      isPartial: z.boolean(),
+    }),
+  ),
   /** Present while the instance's assignment orders a live migration. */
   migration: z.optional(migrationReportSchema),
 });

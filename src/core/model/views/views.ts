@@ -15,14 +15,16 @@ import { nameSchema, serviceSpecSchema, variantsSpecSchema } from '../spec/servi
 import { TOKEN_ROLES } from '../token.ts';
 import { groupViewSchema } from './replicas.ts';
 
-/** The phases of a service. Its phase is determined by the instance in the least stable state. */
+/** The phases of a service (ADR 0071). */
 export const SERVICE_PHASES = [
-  'REQUESTED',
-  'SCALING',
+  'REQUESTED', // no instance has been placed
+  'STARTING', // instances are starting, and none has failed
+  'SCALING', // the number of instances is changing
   'MIGRATING',
   'UPDATING',
   'RUNNING',
-  'FAILED',
+  'DEGRADED', // some instances or sites are down or offline, or the rollout has halted
+  'FAILED', // an instance has failed, and none serves
   'STOPPING',
   'TERMINATED',
 ] as const;
@@ -57,6 +59,13 @@ export const serviceViewSchema = z.strictObject({
   isCanaryReady: z.boolean(),
   /** Set if the service was deleted, and is listed only until its instances have stopped. */
   isDeleted: z.optional(z.boolean()),
+  /** Why the rollout has halted: a site has rolled back, or `update.rollback` is `manual`. */
+  halted: z.optional(z.string()),
+  /**
+   * Present once the current version runs everywhere except at places that are offline or
+   * cordoned: the number of instances there, and the reasons for the first few.
+   */
+  skipped: z.optional(z.strictObject({ count: z.int(), reasons: z.array(z.string()) })),
   /** Where orchestrators have opened the service's published ports. Absent if it publishes none. */
   openPorts: z.optional(z.array(openPortSchema)),
 });

@@ -35,6 +35,7 @@ import { HelloParts } from './hello-parts.ts';
 import { noteFailure, noteReport } from './instance-events.ts';
 import { NodeContentsSender } from './node-contents.ts';
 import { endSession, type ObservedChild } from './observed-child.ts';
+import { describeOffline, roundAgeMs } from './offline.ts';
 import { findOutage, OUTAGE_GRACE_MS, OUTAGE_NODES_MIN } from './outages.ts';
 
 export class ChildSessions {
@@ -44,8 +45,8 @@ export class ChildSessions {
   readonly contents: NodeContentsSender;
   readonly #access: AccessSender;
   readonly #hellos: HelloParts;
-  /** Children whose heartbeat is overdue. */
-  readonly #late = new Set<string>();
+  /** Children whose heartbeat is overdue, with the age of their silence that views show. */
+  readonly #late = new Map<string, number>();
   /** Whether the last tick detected an outage, so that each outage produces only one event. */
   #isOutageSpreading = false;
   /** The heartbeat interval, except for children whose services need a shorter one. */
@@ -126,10 +127,7 @@ export class ChildSessions {
     this.contents.send(name); // first, because a new cluster waits for the answer
     this.#sendDesired(name, hello.session, link.version, { isGreeting: true });
     for (const feature of this.#features) feature.helloReceived?.(name, hello);
-    for (const instance of state.instancesOn(name)) {
-      feed.serviceChanged(instance.service);
-      feed.instanceChanged(instance.id);
-    }
+    this.#instancesChanged(name);
     observations.capacityChanged(name, nowMs);
     feed.capacityFreed();
     this.#context.addEvent({ level: 'info', subject: `${kind}/${name}`, message: 'connected' });
@@ -235,13 +233,7 @@ export class ChildSessions {
     this.#context.emit({ type: 'reportToLeader' });
     this.#context.feed.childChanged(child);
     this.#context.feed.sessionsChanged();
-    this.#noteDelayedStops(child);
-  }
-
-  /** Updates the views of the instances that cannot stop, now that their child is offline. */
-  #noteDelayedStops(child: string): void {
-    for (const { id, leaving } of this.#context.state.instancesOn(child))
-      if (leaving !== null) this.#instanceHeardOf(child, id);
+    this.#instancesChanged(child);
   }
 
   /** The desired state of a child has changed, or the child was removed. */
@@ -366,18 +358,45 @@ export class ChildSessions {
       const late = isLate(link, nowMs);
       if (!late && link.session !== null) link.isInOutage = false;
       if (!late && !this.#late.delete(child)) continue;
-      if (late) this.#late.add(child);
+      if (late) this.#noteSilence(child, link);
       if (isSilent(link, nowMs) && link.session !== null && link.via === null) {
         // The connection may be half-open, so the child's next message has to be a hello.
         link.session = null;
         this.#disconnect(child);
-        this.#context.addEvent({ level: 'warning', subject: `child/${child}`, message: 'silent' });
+        const subject = this.#subjectOf(child);
+        this.#context.addEvent({ level: 'warning', subject, message: 'silent' });
         feed.childChanged(child);
-        this.#noteDelayedStops(child);
+        this.#instancesChanged(child);
       }
       for (const { service } of state.instancesOn(child)) feed.serviceDue(service);
     }
     this.#noticeOutage();
+  }
+
+  /** Keeps the age in the views current, and adds one event after the first minute of silence. */
+  #noteSilence(child: string, link: ObservedChild): void {
+    const { nowMs, state } = this.#context;
+    const shownMs = this.#late.get(child) ?? 0;
+    const ageMs = roundAgeMs(nowMs - link.lastHeardMs);
+    this.#late.set(child, ageMs);
+    if (ageMs === shownMs) return;
+    this.#instancesChanged(child);
+    // A free node has no session while it works in a formed cluster.
+    if (shownMs > 0 || state.children.get(child)?.record.isFree) return;
+    const message = `lost: ${describeOffline(child, this.#context)}`;
+    this.#context.addEvent({ level: 'warning', subject: this.#subjectOf(child), message });
+  }
+
+  #instancesChanged(child: string): void {
+    const { feed, state } = this.#context;
+    for (const instance of state.instancesOn(child)) {
+      feed.serviceChanged(instance.service);
+      feed.instanceChanged(instance.id);
+    }
+  }
+
+  #subjectOf(child: string): string {
+    return `${this.#context.state.children.get(child)?.record.kind ?? 'node'}/${child}`;
   }
 
   #noticeOutage(): void {

@@ -15,6 +15,7 @@
  *    leader may have been connected to a replica that has failed, so its silence counts from when
  *    the connection to a peer was last lost.
  */
+import type { RolloutHalt } from '../../../services/rollouts/core/halts.ts';
 import { backOffMs } from '../../base/back-off.ts';
 import { limits } from '../../base/limits/limits.ts';
 import { observedFieldsOf } from '../../model/messages/feature-fields.ts';
@@ -55,6 +56,8 @@ export class Observations {
   readonly children = new Map<string, ObservedChild>();
   /** The names of the voting replicas, or null if they are unknown. */
   voters: ReadonlySet<string> | null = null;
+  /** The halted rollouts by service, as the reconciler last found them. */
+  readonly halts = new Map<string, RolloutHalt>();
   /** Refusals by instance, then by child. */
   readonly #refusals = new Map<string, Map<string, AssignmentRefusal>>();
   /** The load that each replica has reported. */
@@ -77,6 +80,7 @@ export class Observations {
 
   reset(): void {
     this.children.clear();
+    this.halts.clear();
     this.#refusals.clear();
     this.#loads.clear();
     this.#unproven.clear();

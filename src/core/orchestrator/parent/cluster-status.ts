@@ -7,6 +7,7 @@
 import type { FeatureStatus } from '../../../features/messages.ts';
 import { copiesForParent } from '../../../services/connections/core/used-services.ts';
 import { explainNoPlace } from '../../../services/reconcile/core/places.ts';
+import { reportProblem } from '../../../services/reconcile/core/service-health.ts';
 import { assignmentOf } from '../../../services/reconcile/core/services.ts';
 import {
   canProgress,
@@ -208,6 +209,7 @@ export class ClusterStatus {
     const readyCopies = copiesForParent(context, service);
     const fresh = {
       ...report,
+      ...reportProblem(context.state.instancesOf(key), context),
       ...(usage ? { usage } : {}),
       ...(readyCopies ? { readyCopies } : {}),
       ...(isUnheard(service, context) ? { isUnheard: true as const } : {}),

@@ -17,6 +17,7 @@ import { accessIndexOf } from '../access/access-state.ts';
 import { isSilent } from '../children/failure-detection.ts';
 import { summaryOf } from '../children/node-labels.ts';
 import type { Observations } from '../children/observations.ts';
+import { describeSilence } from '../children/offline.ts';
 import type { OrchestratorContext } from '../context.ts';
 import { claimOn } from '../state/queries.ts';
 import type { InstanceRecord } from '../state/records.ts';
@@ -79,7 +80,7 @@ export function stateOf(
   instance: InstanceRecord,
   context: InstanceContext,
 ): { state: InstanceState; reason: string } {
-  const { state, observations, nowMs } = context;
+  const { state, observations } = context;
   const report = observations.reportOf(instance);
   if (instance.leaving !== null) {
     const awaited = findAwaitedChild(instance, context);
@@ -93,14 +94,13 @@ export function stateOf(
   if (instance.child === null)
     return { state: 'REQUESTED', reason: waitingReason(instance, context) };
   const link = observations.children.get(instance.child);
-  const silentMs = link ? nowMs - link.lastHeardMs : 0;
   if (instance.lost) {
-    const silent = `has been offline for ${Math.round(silentMs / 1000)} s`;
+    const silent = describeSilence(instance.child, context);
     const volumes = isBoundToData(state, instance) && describeVolumes(state.specOf(instance));
     const reason = volumes
       ? `waiting for ${instance.child}, which has its ${volumes}, but ${silent}`
       : `${instance.child} ${silent}`;
-    return { state: 'LOST', reason };
+    return { state: 'LOST', reason: `${reason}${describeLastReport(instance, report, state)}` };
   }
   // The instance was assigned to the same child again, which is still stopping it for the earlier
   // assignment.
@@ -123,6 +123,18 @@ export function stateOf(
     state: isUpdate ? 'RUNNING' : 'MIGRATING',
     reason: `${next} takes over${waits === '' ? '' : `, but cannot be placed: ${waits}`}`,
   };
+}
+
+/** What an offline site last reported. The site keeps running, so that is probably still true. */
+function describeLastReport(
+  { child }: InstanceRecord,
+  report: InstanceReport | null,
+  state: OrchestratorState,
+): string {
+  if (!report || state.children.get(child ?? '')?.record.kind !== 'cluster') return '';
+  const isReady = report.state === 'RUNNING' && report.ready !== false;
+  const last = report.problem?.reason ?? (isReady ? 'ready' : report.reason);
+  return ` (last report: ${last || report.state})`;
 }
 
 /** Why the instance is waiting, in one line. `tendril describe` lists the reason for each child. */

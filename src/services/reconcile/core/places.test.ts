@@ -156,7 +156,7 @@ describe('an update of clusters', () => {
   test('goes from one to the next, and waits until each is ready', () => {
     const site = updating();
     expect(versionsOf(site)).toEqual(['2', '1', '1']);
-    expect(viewOf(site).reason).toBe('0 of 3 have the new version; not yet: a, b, c; a: no answer');
+    expect(viewOf(site).reason).toBe('a: no answer; 0 of 3 have the new version; not yet: a, b, c');
     site.pass(11_000, ...clusters);
     expect(versionsOf(site)).toEqual(['2', '1', '1']);
     site.converge('a');
@@ -190,7 +190,7 @@ describe('an update of clusters', () => {
     site.pass(11_000, 'a', 'c');
     expect(viewOf(site)).toMatchObject({
       phase: 'UPDATING',
-      reason: '2 of 3 have the new version; not yet: b; b is not connected',
+      reason: 'b is offline; 2 of 3 have the new version; not yet: b',
     });
     const id = site.on('b')[0] ?? '';
     site.cluster('b', ['x']);
@@ -203,7 +203,7 @@ describe('an update of clusters', () => {
     const site = updating();
     site.pass(20_000, 'b', 'c');
     expect(versionsOf(site)).toEqual(['2', '2', '2']);
-    expect(viewOf(site).reason).toBe('not ready: a; a is not connected');
+    expect(viewOf(site).reason).toBe('a is offline');
   });
 
   test('leaves the addresses of instances that are ready', () => {
@@ -336,5 +336,5 @@ test('a reason that starts with the name of its site does not repeat the name', 
   site.cluster('ulm', ['x']);
   site.request(web({ replicas: 'per-site' }));
   site.report('ulm', [reportOf('web-1', 'STARTING', 'ulm is cordoned')]);
-  expect(viewOf(site).reason).toBe('not ready: ulm; ulm is cordoned');
+  expect(viewOf(site).reason).toBe('ulm is cordoned');
 });

@@ -34,7 +34,7 @@ test('an instance has an address only while it is ready', () => {
   const site = siteWith(ready('web-1'), notReady('web-2'));
   expect(site.view('web-1')).toMatchObject({ ready: true, endpoints: ENDPOINTS });
   expect(site.view('web-2')).toMatchObject({ state: 'RUNNING', ready: false, endpoints: [] });
-  expect(serviceOf(site)).toEqual({ phase: 'RUNNING', reason: 'readiness: no', running: 1 });
+  expect(serviceOf(site)).toEqual({ phase: 'DEGRADED', reason: 'readiness: no', running: 1 });
   site.report('n1', [ready('web-2')]);
   expect(site.view('web-2')).toMatchObject({ ready: true, endpoints: ENDPOINTS });
   expect(serviceOf(site)).toEqual({ phase: 'RUNNING', reason: '', running: 2 });

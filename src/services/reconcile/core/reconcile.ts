@@ -44,6 +44,7 @@ import {
   type ServiceRecord,
 } from '../../../core/orchestrator/state/records.ts';
 import { advanceLiveMoves } from '../../live-migration/core/live-moves.ts';
+import { findHalt } from '../../rollouts/core/halts.ts';
 import { advanceStaging, placeInstance } from '../../rollouts/core/staging.ts';
 import {
   adoptSameProgram,
@@ -74,6 +75,7 @@ export function reconcileService(service: ServiceRecord, context: ReconcileConte
   markLost(plan);
   unplaceRefused(plan);
   keepUsedVolumes(plan);
+  context.noteHalt(findHalt(plan));
   // A failed version changes the desired state of every instance, so all other decisions wait for
   // it.
   if (judgeVersion(plan) || refusePlacelessVersion(plan)) return plan.decisions;

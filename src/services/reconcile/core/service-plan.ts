@@ -20,6 +20,7 @@ import type {
 } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { canProgress } from '../../rollouts/core/availability.ts';
+import type { RolloutHalt } from '../../rollouts/core/halts.ts';
 import { versionOf } from '../../rollouts/core/versions.ts';
 import type { PlacementRequest, PlacementResult } from '../../scheduling/core/placer.ts';
 import { positionOfInstance } from '../../self-organising/core/destinations.ts';
@@ -61,6 +62,8 @@ export interface ReconcileContext {
   readonly placesOf: (spec: ServiceSpec) => Places;
   /** Records that these places cannot get an instance until the quota allows it. */
   readonly waitForQuota: (places: readonly string[]) => void;
+  /** Records the failure that halts the service's rollout, or that there is none. */
+  readonly noteHalt: (halt: RolloutHalt | undefined) => void;
   /** What is known about the users of self-organising services. */
   readonly users: UserContext;
   readonly isParentConnected: boolean;

@@ -155,7 +155,8 @@ describe('the root', () => {
     rollBack(root, 'ulm');
     expect(viewOf(root)).toMatchObject({
       generation: 2,
-      reason: 'ulm rolled back version 2: it crashed',
+      phase: 'DEGRADED',
+      halted: 'ulm rolled back version 2: it crashed',
     });
   });
 });

@@ -52,7 +52,7 @@ test('a lost node is waited for', () => {
   expect(places(site)).toEqual({ 'db-1': home });
   expect(site.view('db-1')).toMatchObject({
     state: 'LOST',
-    reason: `waiting for ${home}, which has its volume data, but has been offline for 120 s`,
+    reason: `waiting for ${home}, which has its volume data, but has been offline for 2m`,
   });
   site.request(db({ env: { VERSION: '2' } }));
   site.pass(5_000, ...others);

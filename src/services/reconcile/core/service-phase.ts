@@ -1,0 +1,230 @@
+/** The phase of a service and the reason for it (ADR 0071). A reason starts with its cause. */
+
+import { must } from '../../../core/base/assert.ts';
+import { isForEachPlace } from '../../../core/model/spec/replica-count.ts';
+import type { ServiceView } from '../../../core/model/views/views.ts';
+import { describeOffline, isLongOffline } from '../../../core/orchestrator/children/offline.ts';
+import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
+import { stateOf, type ViewContext } from '../../../core/orchestrator/views/views.ts';
+import { explainWaitingCopies } from '../../../core/quotas/allowed-copies.ts';
+import { canProgress, explainUnavailable } from '../../rollouts/core/availability.ts';
+import { explainHalt, isOnTrial } from '../../rollouts/core/halts.ts';
+import { isUpdatingCopies } from '../../self-organising/core/copy-updates.ts';
+import { explainDeletion } from './deletion-reasons.ts';
+import { explainNoPlace } from './places.ts';
+import {
+  assessHealth,
+  describeProblem,
+  describeProblems,
+  findProblem,
+  type InstanceProblem,
+  listNames,
+  type ServiceHealth,
+} from './service-health.ts';
+
+type PhaseView = Pick<ServiceView, 'phase' | 'reason' | 'halted' | 'skipped'>;
+
+interface PhaseFacts extends ServiceHealth {
+  readonly service: ServiceRecord;
+  /** The instances that are not stopping. */
+  readonly kept: readonly InstanceRecord[];
+  readonly wanted: number;
+  readonly isEverywhere: boolean;
+  readonly context: ViewContext;
+}
+
+const NO_USERS = 'has no users; the next DNS query starts an instance';
+/** The number of skipped places whose reasons a view contains. */
+const SKIPPED_SHOWN = 20;
+
+export function phaseOf(
+  service: ServiceRecord,
+  instances: readonly InstanceRecord[],
+  wanted: number,
+  context: ViewContext,
+): PhaseView {
+  if (service.deleting) return { phase: 'STOPPING', reason: explainDeletion(instances, context) };
+  const kept = instances.filter((instance) => instance.leaving === null);
+  const spec = must(service.specs.get(service.generation), 'current spec');
+  const isEverywhere = isForEachPlace(spec);
+  if (spec.selfOrganising && wanted === 0 && kept.length === 0)
+    return { phase: 'RUNNING', reason: NO_USERS };
+  if (isEverywhere && wanted === 0) {
+    const reason = explainWaitingCopies(service, context) || explainNoPlace(spec);
+    return { phase: 'REQUESTED', reason };
+  }
+  const facts = { ...assessHealth(kept, context), service, kept, wanted, isEverywhere, context };
+  const halted = explainHalt(service, kept, context);
+  if (hasFailed(facts)) return { phase: 'FAILED', reason: causeOf(facts), halted };
+  if (halted !== '')
+    return { phase: 'DEGRADED', reason: `${halted}; the rollout is halted`, halted };
+  const skipped = findSkipped(facts);
+  const view = phaseOfUpdate(facts, skipped !== undefined) ?? phaseWithoutUpdate(facts, instances);
+  return { ...view, skipped };
+}
+
+/**
+ * Whether nothing serves because something has failed. A lost node counts as a failure, but a site
+ * keeps running while it is offline (health/offline-is-not-down).
+ */
+function hasFailed({ context, problems, serving }: PhaseFacts): boolean {
+  const { observations, state } = context;
+  const isNodeLost = ({ instance, place }: InstanceProblem) =>
+    state.children.get(place)?.record.kind === 'node'
+      ? instance.lost
+      : observations.hasSession(place) && observations.reportOf(instance)?.state === 'LOST';
+  return serving === 0 && problems.some((one) => one.kind === 'down' || isNodeLost(one));
+}
+
+function causeOf({ context, isEverywhere, problems }: PhaseFacts): string {
+  return describeProblems(problems, context, isEverywhere);
+}
+
+function isOutdated(instance: InstanceRecord, { context, service }: PhaseFacts): boolean {
+  return (
+    instance.generation !== service.generation || isUpdatingCopies(instance, context.observations)
+  );
+}
+
+/** Null if no update is under way. `isDone` means that only skipped places lack the version. */
+function phaseOfUpdate(facts: PhaseFacts, isDone: boolean): PhaseView | null {
+  const { context, isEverywhere, kept, problems, service } = facts;
+  if (!kept.some((one) => isOutdated(one, facts))) {
+    // `apply --wait` must not report success while the version can still be rolled back.
+    if (isDone || !isOnTrial(service)) return null;
+    if (!isEverywhere)
+      return problems[0]?.kind === 'starting'
+        ? { phase: 'UPDATING', reason: causeOf(facts) }
+        : null;
+    const reason = causeOf(facts) || 'waiting for the new version to stay ready everywhere';
+    return { phase: 'UPDATING', reason };
+  }
+  const obstacle = findObstacle(facts);
+  const phase = isDone && problems.length > 0 ? 'DEGRADED' : 'UPDATING';
+  const canary = obstacle === undefined && !isDone ? canaryReason(service) : '';
+  const site = kept.find((instance) => isUpdatingCopies(instance, context.observations));
+  if (canary !== '' && !site) return { phase, reason: canary };
+  if (isEverywhere) return { phase, reason: reasonOfUpdate(facts, obstacle) };
+  if (obstacle) return { phase, reason: describeProblem(obstacle, context, false) };
+  return { phase, reason: site ? reasonOfCopies(site, context) : causeOf(facts) };
+}
+
+/** The problem that an update is waiting for. An offline place is none, because it is skipped. */
+function findObstacle({ context, kept, service }: PhaseFacts): InstanceProblem | undefined {
+  const problems = kept
+    .flatMap((instance) => findProblem(instance, context) ?? [])
+    .filter(({ kind, reason }) => kind !== 'offline' && reason !== '');
+  const ofUpdate = problems.filter(({ instance }) => instance.generation === service.generation);
+  return ofUpdate.find(({ kind }) => kind !== 'starting') ?? ofUpdate[0] ?? problems[0];
+}
+
+function reasonOfCopies(site: InstanceRecord, context: ViewContext): string {
+  const { reason } = stateOf(site, context);
+  return `${site.child} replaces its instances${reason === '' ? '' : `; ${reason}`}`;
+}
+
+/** For a service with one instance per place: the cause of a delay, and the progress. */
+function reasonOfUpdate(facts: PhaseFacts, obstacle: InstanceProblem | undefined): string {
+  const { context, kept } = facts;
+  const places = kept.filter(({ id }) => context.state.successorOf(id) === null);
+  const missing = places.filter(
+    (one) => isOutdated(one, facts) || !context.observations.isReady(one),
+  );
+  const deferred = missing.find((one) => isSkipped(one, facts));
+  const cause = obstacle
+    ? describeProblem(obstacle, context, true)
+    : causeOf(facts) || (deferred ? explainSkipped(deferred, context) : '');
+  const names = missing.map(({ child, place }) => child || place || 'its own nodes');
+  const parts = [
+    cause,
+    `${places.length - missing.length} of ${places.length} have the new version`,
+    names.length > 0 ? `not yet: ${listNames(names)}` : '',
+  ];
+  return parts.filter((part) => part !== '').join('; ');
+}
+
+function phaseWithoutUpdate(facts: PhaseFacts, instances: readonly InstanceRecord[]): PhaseView {
+  const { context, isEverywhere, kept, problems, serving, wanted } = facts;
+  const reason = causeOf(facts);
+  // A move has no successor yet while the policy module is being queried.
+  const isMoving = (one: InstanceRecord) =>
+    (one.move !== null && !one.lost) ||
+    (context.state.successorOf(one.id) !== null && stateOf(one, context).state === 'MIGRATING');
+  if (kept.some(isMoving))
+    return { phase: 'MIGRATING', reason: findObstacle(facts)?.reason ?? reason };
+  const isUnplaced = ({ instance, kind }: InstanceProblem) =>
+    kind === 'unplaced' || (kind === 'starting' && instance.child === null);
+  if (wanted > 0 && serving === 0 && problems.every(isUnplaced))
+    return { phase: 'REQUESTED', reason };
+  if (problems.some(({ kind }) => kind !== 'starting')) return { phase: 'DEGRADED', reason };
+  if (serving >= wanted) {
+    const isShrinking = (one: InstanceRecord) =>
+      !isEverywhere && one.leaving !== null && stateOf(one, context).state === 'SCALING';
+    return { phase: instances.some(isShrinking) ? 'SCALING' : 'RUNNING', reason: '' };
+  }
+  const isAdded = ({ instance: { createdAtMs, replaces } }: InstanceProblem) =>
+    replaces === null && createdAtMs > (kept[0]?.createdAtMs ?? createdAtMs);
+  const isGrowing = !isEverywhere && serving > 0 && problems.every(isAdded);
+  return { phase: isGrowing ? 'SCALING' : 'STARTING', reason };
+}
+
+/** The places that lack the current version, if the rollout has skipped every one of them. */
+function findSkipped(facts: PhaseFacts): ServiceView['skipped'] {
+  const { context, isEverywhere, kept, service, wanted } = facts;
+  const { observations, state } = context;
+  const places = kept.filter(({ id }) => state.successorOf(id) === null);
+  const missing = places.filter(
+    (one) =>
+      isOutdated(one, facts) ||
+      !observations.isReady(one) ||
+      observations.reportOf(one)?.problem !== undefined ||
+      state.instances.get(one.replaces ?? '')?.leaving === null,
+  );
+  if (missing.length === 0 || places.length < wanted) return undefined;
+  if (!missing.every((one) => isSkipped(one, facts))) return undefined;
+  const isUpdated = (one: InstanceRecord) =>
+    !isOutdated(one, facts) &&
+    observations.isReady(one) &&
+    observations.hasSession(one.child ?? '');
+  // Without any result, wait until the sites count as lost: they may just be reconnecting.
+  const isFinal = places.some(isUpdated)
+    ? !isEverywhere || !isOnTrial(service)
+    : missing.every((one) => isLongOffline(one.child ?? one.place ?? '', context));
+  if (!isFinal) return undefined;
+  const reasons = missing.slice(0, SKIPPED_SHOWN).map((one) => explainSkipped(one, context));
+  return { count: missing.length, reasons };
+}
+
+/** Whether the instance cannot make progress until its place, or a node there, is available. */
+function isSkipped(instance: InstanceRecord, facts: PhaseFacts): boolean {
+  const { context, isEverywhere, service } = facts;
+  const { observations, state } = context;
+  const kind = findProblem(instance, context)?.kind;
+  if (kind === 'down') return false;
+  const isAtSite = state.children.get(instance.child ?? '')?.record.kind === 'cluster';
+  if (!isEverywhere && !isAtSite) return false;
+  const isCurrent = instance.generation === service.generation;
+  const isRestReady = observations.isReady(instance) && !isOutdated(instance, facts);
+  // With a fixed count, only an instance that its data ties to the site stays there.
+  if (kind === 'offline' && (isRestReady || !canProgress(context, instance, false))) return true;
+  return !canProgress(context, instance, isCurrent);
+}
+
+function explainSkipped(instance: InstanceRecord, context: ViewContext): string {
+  const place = instance.child ?? instance.place ?? '';
+  const isOnline = context.observations.hasSession(place);
+  if (!isOnline && !instance.lost && place !== '') return describeOffline(place, context);
+  const reason = findProblem(instance, context)?.reason || stateOf(instance, context).reason;
+  return describeProblem(
+    { place, reason: reason || explainUnavailable(context, place) },
+    context,
+    true,
+  );
+}
+
+export function canaryReason({ generation, key, promoted, specs }: ServiceRecord): string {
+  const isCanary = specs.get(generation)?.update.strategy === 'canary' && promoted !== generation;
+  return isCanary
+    ? `paused after its canary instance: tendril promote ${key}, or tendril rollback ${key}`
+    : '';
+}
