@@ -13,8 +13,8 @@
  *    runs once at a time, unless its node was given up.
  *  - group-sim/apply-once: A request is applied once, however often it is sent, and always has the
  *    same answer.
- *  - group-sim/no-stale-reads: With standing leadership, a read sees every entry that was committed
- *    before the read was sent.
+ *  - group-sim/no-stale-reads: With standing leadership, a read sees every entry that a leader had
+ *    applied before the read was sent. No client or child learns of an entry earlier than that.
  */
 import type { DesiredMessage } from '../../core/model/messages/messages.ts';
 import { apply } from '../../core/orchestrator/state/apply.ts';
@@ -52,6 +52,8 @@ export class GroupCheckers {
   /** The state after all committed entries. */
   readonly state = new OrchestratorState(sha256);
   index = 0;
+  /** The last entry that a replica has applied while it led. */
+  leaderIndex = 0;
   /** How many instances were declared lost. */
   losses = 0;
   readonly #trace: Trace;
@@ -204,6 +206,7 @@ export class GroupCheckers {
       const { core } = process.driver;
       const { index } = core.logPosition;
       if (this.#events % EVENTS_PER_PLACER_CHECK === 0) core.assertPlacer();
+      if (core.leads) this.leaderIndex = Math.max(this.leaderIndex, index);
       if (index === checkedIndex) continue;
       this.#processes.set(process, index);
       assertState(core.state);

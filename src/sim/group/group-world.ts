@@ -174,7 +174,7 @@ export class GroupWorld extends NodeWorld<GroupKnobs> {
 
   /** Sends a read to a replica, and checks group-sim/no-stale-reads where it is served. */
   read(to: GroupReplicaMachine, answered: (answer: RequestResult) => void): void {
-    this.ask(to, { committedIndex: this.checkers.index, by: [] }, answered);
+    this.ask(to, { committedIndex: this.checkers.leaderIndex, by: [] }, answered);
   }
 
   /** Forwards a request over the link between two replicas. */

@@ -14,7 +14,9 @@ export type GroupRequest = {
   readonly by: readonly string[];
 } & (
   | { readonly request: ClientRequest; readonly key: string }
-  /** A read. `committedIndex` is the last entry that was committed when the read was sent. */
+  /**
+   * A read. `committedIndex` is the last entry that a leader had applied when the read was sent.
+   */
   | { readonly committedIndex: number }
 );
 
