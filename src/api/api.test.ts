@@ -110,7 +110,7 @@ describe('access', () => {
 
 describe('services', () => {
   test('one of the parent can be read, and is changed at the parent', async () => {
-    const path = '/v1/services/parent:web-3.1';
+    const path = '/v1/services/parent:web.2';
     for (const read of [path, `${path}/users`])
       expect((await call(rig, read)).json.error.code).toBe('not_found');
     expect((await call(rig, path, { method: 'DELETE' })).json.error.code).toBe('conflict');

@@ -47,13 +47,13 @@ test('a service is described with the reasons of waiting instances', async () =>
 
 test('a service is described with the events of its instances, also of those that are gone', async () => {
   rig.backend.putService(serviceView());
-  rig.backend.putService(assignedServiceView('web-1'));
+  rig.backend.putService(assignedServiceView('web'));
   for (const subject of ['service/web', 'instance/web-1', 'instance/web-1.2', 'instance/web-1-2'])
     rig.backend.stageEvent(eventView({ subject, message: 'has ended' }));
   const told = async (name: string) =>
     (await ok(`describe service ${name}`)).match(/\S+(?= +has ended)/g);
   expect(await told('web')).toEqual(['service/web', 'instance/web-1']);
-  expect(await told('parent:web-1')).toEqual(['instance/web-1.2']);
+  expect(await told('parent:web')).toEqual(['instance/web-1.2']);
 });
 
 test('instances, nodes and clusters are described', async () => {

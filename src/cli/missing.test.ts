@@ -14,7 +14,7 @@ beforeAll(async () => {
   rig = await CliRig.open();
   const { backend } = rig;
   for (const name of ['web', 'api']) backend.putService(serviceView({ name }));
-  for (const id of ['fixed-8', 'api-10']) backend.putService(assignedServiceView(id));
+  for (const id of ['fixed', 'till']) backend.putService(assignedServiceView(id));
   backend.stageInstance(instanceView({ id: 'web-7' }));
   backend.stageChild(childView({ name: 'garching', kind: 'cluster' }));
   backend.stageChild(childView({ name: 'shop-12' }));
@@ -36,8 +36,8 @@ it.each([
   ['logs web-1', 'instance web-1', 'web-1 was replaced by web-7'],
   ['describe instance web-2', 'instance web-2', 'web-2 no longer exists'],
   ['logs ap', 'service ap', 'did you mean api?'],
-  ['delete svc api-10', 'service api-10', 'did you mean parent:api-10?'],
-  ['logs fixed', 'service fixed', 'did you mean parent:fixed-8?'],
+  ['delete svc till-10', 'service till-10', 'did you mean parent:till?'],
+  ['logs fixed', 'service fixed', 'did you mean parent:fixed?'],
   ['describe cluster shop-12', 'cluster shop-12', 'shop-12 is a node'],
   ['scale wbe 3', 'service wbe', 'did you mean web?'],
   [

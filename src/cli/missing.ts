@@ -7,6 +7,7 @@ import { serviceOfId } from '../core/base/ids.ts';
 import { limits } from '../core/base/limits/limits.ts';
 import { namespaceOf, shortName } from '../core/base/namespaces.ts';
 import { nearest } from '../core/base/nearest.ts';
+import { splitServiceKey } from '../core/base/parent-key.ts';
 import { CodedError } from '../core/model/errors.ts';
 import type { ApiClient } from './api/api-client.ts';
 import { inCluster } from './api/in-cluster.ts';
@@ -60,10 +61,8 @@ async function explanation(client: ApiClient, kind: string, name: string): Promi
     return `${shortName(name)} exists in another namespace. Add: -n ${namespaceOf(namesake)}`;
   const gone = await fateOf(client, name);
   if (gone !== null) return gone;
-  // In a cluster, each instance that the parent assigns is a separate service, so suggest
-  // `parent:web-1` to a user who asks for `web`.
   const ofParent = views.find(
-    ({ assignment }) => assignment && [assignment, serviceOfId(assignment)].includes(name),
+    (one) => one.owner === 'parent' && splitServiceKey(one.name).name === serviceOfId(name),
   );
   if (kind === 'service' && ofParent) return `did you mean ${ofParent.name}?`;
   const below = await findInClusters(client, name);

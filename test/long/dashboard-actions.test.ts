@@ -181,7 +181,7 @@ test('migrates an instance from the root, and shows its end and the decision', a
 });
 
 test('opens a terminal through the root, but a viewer changes nothing', async () => {
-  const [instance] = await site.running('city', 'parent:db-3', 1);
+  const [instance] = await site.running('city', 'parent:db', 1);
   const address = `#/@city/instances/${instance?.id}`;
   await goTo(page, address);
   const dialog = await openDialog(page, 'Terminal');

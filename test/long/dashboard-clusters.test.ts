@@ -45,7 +45,7 @@ function refusal(status: number, code: string, message: string) {
 test('each view opens in a cluster of the next release', async () => {
   const page = await openPage();
   const lists = ['', 'nodes', 'services', 'instances', 'events', 'tasks', 'decisions'];
-  const pages = ['nodes/newer-1', 'services/parent:web-1', 'instances/web-1.1', 'decisions/1'];
+  const pages = ['nodes/newer-1', 'services/parent:web', 'instances/web-1.1', 'decisions/1'];
   for (const view of [...lists, ...pages, 'micro-clouds']) {
     await showView(page, `#/@newer/${view}`);
     expect.soft(await page.locator('h1').textContent(), view).not.toMatch(/Not found|has failed/);

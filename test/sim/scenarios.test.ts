@@ -222,14 +222,11 @@ it('updates start-first one instance after the other, and always has all replica
   await s.world.until(
     () => {
       fewest = Math.min(fewest, s.places('web').length);
-      most = Math.max(
-        most,
-        s.views('web').filter(({ state }) => state !== 'STOPPING' && state !== 'TERMINATED').length,
+      const copies = s.world.orchestrators.flatMap(
+        ({ driver }) => driver?.core.state.instancesOf('parent:web') ?? [],
       );
-      return (
-        s.views('web').length === 3 &&
-        s.views('web').every(({ generation, state }) => generation === 2 && state === 'RUNNING')
-      );
+      most = Math.max(most, copies.filter(({ leaving }) => leaving === null).length);
+      return copies.length === 3 && copies.every(({ generation }) => generation === 2);
     },
     2 * MINUTE,
     'all are of the new generation',
@@ -320,7 +317,7 @@ it('accepts an instance that was taken back and assigned again while its cluster
   const assignedTo = () => s.root.driver?.core.state.instances.get('two-2')?.child;
   const cluster = s.world.orchestrator('c1');
   await s.world.until(
-    () => cluster.driver?.core.state.services.has('parent:two-2') ?? false,
+    () => cluster.driver?.core.state.serviceOfAssignment('two-2') !== undefined,
     MINUTE,
     'c1 gets the instance',
   );

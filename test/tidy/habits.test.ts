@@ -99,8 +99,6 @@ test('the owner of a service is read from its fields, not from its key', () => {
       .filter(({ text }) => pattern.test(text.replace(/\/\*[\s\S]*?\*\/|\/\/ .*/g, '')))
       .map(({ path }) => path);
   expect(pathsWith(/['`^|>]parent:(?!\s)/)).toEqual(['src/core/base/parent-key.ts']);
-  // Access checks have only a name.
-  expect(pathsWith(/parentKey\(''\)/)).toEqual(['src/core/access/scopes.ts']);
 });
 
 const ERROR_TABLE = /^src\/(core\/model|features\/[^/]+\/core)\/errors\.ts$/;

@@ -152,7 +152,7 @@ describe('requests that go down', () => {
   });
 
   test("a site's own user does not see the parent's namespace of the same name (access/no-upward-grant)", async () => {
-    teams.site.backend.putInstance('team-a_upper-1.1', 'parent:team-a_upper-1', 'team-a_upper-1');
+    teams.site.backend.putInstance('team-a_upper-1.1', 'parent:upper.team-a', 'team-a_upper-1');
     const list = get('/v1/instances');
     expect((await teams.as('local', [], teams.site)(list)).text).not.toContain('upper');
     expect((await teams.as('developer', TO_SITE)(list)).text).toContain('upper');
@@ -171,7 +171,7 @@ describe('requests that go down', () => {
     'services/walnut%2Eteam-b',
     'services/walnut.team-b.team-a',
     'services/walnut.team-b%00.team-a',
-    'services/parent:team-b_walnut-1',
+    'services/parent:walnut.team-b',
     '../v1/services/walnut.team-b',
     '%2e%2e/v1/services/walnut.team-b',
     'instances/team-a_team-b_walnut-1/logs',

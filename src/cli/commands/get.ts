@@ -178,7 +178,14 @@ async function loadEverywhere(
   return answers.flatMap(({ answer, cluster }) =>
     answer
       // Skip entries that a cluster runs for its parent, because the parent already lists them.
-      .filter(({ view }) => cluster === '' || !('assignment' in view && view.assignment))
+      .filter(
+        ({ view }) =>
+          cluster === '' ||
+          !(
+            ('assignment' in view && view.assignment) ||
+            ('owner' in view && view.owner === 'parent')
+          ),
+      )
       .map((entry) => ({ entry, cluster })),
   );
 }

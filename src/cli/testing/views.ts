@@ -17,8 +17,8 @@ export const NOW_MS = Date.UTC(2026, 0, 2, 12);
 const MINUTE_MS = 60_000;
 
 /** The service with which a cluster runs this instance of its parent. */
-export function assignedServiceView(assignment: string): ServiceView {
-  return serviceView({ name: parentKey(assignment), owner: 'parent', assignment });
+export function assignedServiceView(service: string): ServiceView {
+  return serviceView({ name: parentKey(service), owner: 'parent' });
 }
 
 export function serviceView(view: Partial<ServiceView> = {}): ServiceView {

@@ -1,6 +1,8 @@
 /** Describes services in words. Shared by the command line and the dashboard. */
 
+import { levelOf } from '../../core/base/ids.ts';
 import { idPrefixOf } from '../../core/base/namespaces.ts';
+import { splitServiceKey } from '../../core/base/parent-key.ts';
 import type { ChildKind } from '../../core/model/messages/membership.ts';
 import type { InstanceView, ServiceView, VersionView } from '../../core/model/views/views.ts';
 
@@ -8,16 +10,11 @@ import type { InstanceView, ServiceView, VersionView } from '../../core/model/vi
  * Whether an event's subject is the service or one of its instances. Instances that no longer exist
  * are included, because their last events explain why they terminated.
  */
-export function isOfService(
-  subject: string,
-  { assignment, name }: Pick<ServiceView, 'name' | 'assignment'>,
-): boolean {
-  const instances =
-    assignment === undefined ? `instance/${idPrefixOf(name)}-` : `instance/${assignment}.`;
-  return (
-    subject === `service/${name}` ||
-    (subject.startsWith(instances) && /^\d+$/.test(subject.slice(instances.length)))
-  );
+export function isOfService(subject: string, { name: key }: Pick<ServiceView, 'name'>): boolean {
+  const { level, name } = splitServiceKey(key);
+  const instances = `instance/${idPrefixOf(name)}-`;
+  const numbers = subject.startsWith(instances) ? subject.slice(instances.length) : '';
+  return subject === `service/${key}` || (/^[\d.]+$/.test(numbers) && levelOf(numbers) === level);
 }
 
 /**

@@ -4,8 +4,8 @@ import { scopeOfEvent, scopeOfObject, scopeOfRun } from './scopes.ts';
 test.each<[string, string, number]>([
   ['service/web', 'default', 0],
   ['service/web.shop', 'shop', 0],
-  ['service/parent:web-3', 'default', 1],
-  ['service/parent:shop_web-3.5', 'shop', 2],
+  ['service/parent:web', 'default', 1],
+  ['service/parent:web.shop.2', 'shop', 2],
   ['service/../web.shop', 'shop', 1],
   ['instance/shop_web-3', 'shop', 0],
   ['instance/shop_web-3.5', 'shop', 1],

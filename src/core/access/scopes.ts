@@ -5,25 +5,17 @@
 
 import { levelOf, splitLevel } from '../base/ids.ts';
 import { namespaceOf, namespaceOfId, namespaceOfKey } from '../base/namespaces.ts';
-import { parentKey } from '../base/parent-key.ts';
+import { splitServiceKey } from '../base/parent-key.ts';
 import { ABOVE } from '../model/messages/connections.ts';
 import type { Scope } from './principal.ts';
 
 /**
- * The prefix of the key of a service that the parent has assigned. Only this module parses such
- * keys, because access is checked before a lookup and after a deletion, when there is no record
- * whose `owner` could be read.
- */
-const OF_PARENT = parentKey('');
-
-/**
  * Returns the scope of a namespaced resource from its full name. For a service, pass the `key` of
- * its record or the `name` of its view, such as `db.shop` or `parent:shop_db-3`.
+ * its record or the `name` of its view, such as `db.shop` or `parent:db.shop`.
  */
-export function scopeOfName(name: string): Scope {
-  if (!name.startsWith(OF_PARENT)) return { namespace: namespaceOf(name), level: 0 };
-  const { level, namespace } = scopeOfInstance(name.slice(OF_PARENT.length));
-  return { namespace, level: level + 1 };
+export function scopeOfName(key: string): Scope {
+  const { level, name } = splitServiceKey(key);
+  return { namespace: namespaceOf(name), level };
 }
 
 export function scopeOfInstance(id: string): Scope {
@@ -92,7 +84,7 @@ export function isSystemEvent({ subject }: { readonly subject: string }): boolea
 
 /** Returns the namespace of an instance or service, given as a user writes it for `exec`. */
 export function namespaceOfTarget(target: string): string {
-  const name = target.replace(/^(?:instance|service)\//, '').replace(OF_PARENT, '');
+  const { name } = splitServiceKey(target.replace(/^(?:instance|service)\//, ''));
   if (name.includes('_')) return namespaceOfId(name);
   const parts = name.split('.');
   while (parts.length > 1 && /^\d+$/.test(parts.at(-1) ?? '')) parts.pop();

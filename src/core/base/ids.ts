@@ -46,6 +46,15 @@ export function levelOf(instance: string): number {
   return instance.split('.').length - 1;
 }
 
+/**
+ * Returns the id of the parent's instance that this instance runs: `web-3` for `web-3.1`. Undefined
+ * if the instance's service was declared here.
+ */
+export function assignmentIdOf(instance: string): string | undefined {
+  const dot = instance.lastIndexOf('.');
+  return dot < 0 ? undefined : instance.slice(0, dot);
+}
+
 /** The id of an instance without its numbers: `shop_db` for `shop_db-3.1`. */
 export function serviceOfId(instance: string): string {
   return instance.replace(/-[\d.]+$/, '');

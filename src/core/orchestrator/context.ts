@@ -82,6 +82,9 @@ export class OrchestratorContext {
     }
     this.feed.subscribe({
       serviceChanged: (key) => this.#viewChanged('service', key),
+      assignmentChanged: (id) => {
+        if (!this.state.serviceOfAssignment(id)) this.users.forgetAssignment(id);
+      },
       serviceRemoved: (key) => {
         this.users.forgetService(key);
         this.observations.halts.delete(key);

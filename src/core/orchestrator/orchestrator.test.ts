@@ -181,7 +181,7 @@ describe('an orchestrator', () => {
     site.converge('n1', 'n2');
     site.request(web({ env: { VERSION: 'broken' } }));
     const child = site.on('n1').includes('web-3') ? 'n1' : 'n2';
-    for (let restarts = 0; restarts < 5; restarts++) {
+    for (let restarts = 0; restarts < 4; restarts++) {
       site.report(child, [{ ...reportOf('web-3', 'RUNNING'), restarts }]);
       site.pass(1_000, 'n1', 'n2');
       site.report(child, [{ ...reportOf('web-3', 'FAILED'), restarts }]);

@@ -382,6 +382,7 @@ export class Orchestrator {
       context.emit({ type: 'changed', kind: 'resource', name });
     for (const key of changes.changedServices) feed.serviceChanged(key);
     for (const id of changes.changedInstances) feed.instanceChanged(id);
+    for (const id of changes.changedAssignments) feed.assignmentChanged(id);
     for (const child of changes.reassignedChildren) children.desiredChanged(child);
     if (changes.hasNewNodeContents) children.contents.changed();
     if (changes.capacityFreed) feed.capacityFreed();

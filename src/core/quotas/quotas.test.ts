@@ -224,7 +224,7 @@ describe('instances for each node', () => {
     site.pass(500, 'n1', 'n2', 'n3');
     site.converge('n2');
     expect(['n1', 'n2', 'n3'].map((node) => site.on(node).length)).toEqual([1, 1, 0]);
-    expect(site.reasonOf(`parent:${assignment.id}`)).toBe(
+    expect(site.reasonOf(`parent:${assignment.service}`)).toBe(
       '1 instance is waiting for the quota at the parent',
     );
     expect(site.use.instances).toBe(0);

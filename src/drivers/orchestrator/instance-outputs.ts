@@ -4,8 +4,8 @@ import { Readable } from 'node:stream';
 import { sleep } from '../../async/sleep.ts';
 import type { Scope } from '../../core/access/principal.ts';
 import { scopeOfInstance } from '../../core/access/scopes.ts';
+import { assignmentIdOf } from '../../core/base/ids.ts';
 import { limits } from '../../core/base/limits/limits.ts';
-import { parentKey } from '../../core/base/parent-key.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { READ_LOGS } from '../../core/model/messages/logs-call.ts';
 import type { InstanceRecord } from '../../core/orchestrator/state/records.ts';
@@ -107,10 +107,11 @@ export class InstanceOutputs {
     const { clock, driver } = this.#components;
     while (!signal.aborted) {
       const { observations, state } = driver.core.viewContext(clock.nowMs());
-      if (state.services.get(ended.service)?.deleting !== false) break;
+      const assignment = state.assignmentOf(ended);
+      if (!assignment || assignment.removal) break;
       // If there is a copy on each node, keep following the same node.
       const copy = state
-        .instancesOf(ended.service)
+        .instancesOfAssignment(assignment.id)
         .find(({ leaving, lost, place }) => leaving === null && !lost && place === ended.place);
       if (copy?.id === ended.id) break;
       if (copy && observations.reportOf(copy)) return copy;
@@ -141,7 +142,7 @@ export class InstanceOutputs {
   ): Promise<Readable> {
     const placed = this.#components.driver.core.state.decisions
       .list(limits.decisionRecords)
-      .filter(({ instance, service }) => instance === id || service === parentKey(id))
+      .filter(({ instance }) => instance === id || assignmentIdOf(instance) === id)
       .findLast(({ instance }) => isReadable(scopeOfInstance(instance)));
     try {
       if (placed) return await this.#logsOf(placed.choice, placed.instance, options);

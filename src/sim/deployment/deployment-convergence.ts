@@ -15,7 +15,6 @@ import type {
   ServiceRecord,
 } from '../../core/orchestrator/state/records.ts';
 import { instanceView, type ViewContext } from '../../core/orchestrator/views/views.ts';
-import { assignmentOf } from '../../services/reconcile/core/services.ts';
 import { currentVersion, lastWorking, versionOf } from '../../services/rollouts/core/versions.ts';
 import { hasVolumes, volumePlaces } from '../../services/volumes/core/volumes.ts';
 import type { NodeMachine, OrchestratorMachine } from '../node-machine.ts';
@@ -144,9 +143,9 @@ function checkDelegation(world: DeploymentWorld, cluster: OrchestratorMachine): 
   const { parent } = cluster;
   if (parent === null) return [];
   const assigned = coreOf(world.orchestrator(parent.machine)).state.instancesOn(parent.child);
-  const services = [...coreOf(cluster).state.services.values()]
-    .filter(({ owner }) => owner === 'parent')
-    .map(assignmentOf);
+  const services = [...coreOf(cluster).state.services.values()].flatMap(({ assignments }) => [
+    ...(assignments?.keys() ?? []),
+  ]);
   return compare(cluster.name, assigned, { has: services });
 }
 

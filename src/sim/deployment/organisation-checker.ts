@@ -1,8 +1,3 @@
-/**
- * Checks the `self-organising/` invariants (services/self-organising/core/self-organisation.ts)
- * on the state of all orchestrators, whenever one of them has applied an entry of its log.
- */
-import { parentKey } from '../../core/base/parent-key.ts';
 import type { SelfOrganising } from '../../core/model/spec/self-organising.ts';
 import {
   type InstanceRecord,
@@ -60,7 +55,7 @@ export class OrganisationChecker {
       const cluster = this.#orchestrators.find(({ name }) => name === instance.child);
       const state = cluster?.driver?.core.state;
       if (!state || cluster === machine || instance.leaving !== null) continue;
-      const used = usedCopies(state, state.instancesOf(parentKey(instance.id)));
+      const used = usedCopies(state, state.instancesOfAssignment(instance.id));
       if (used > copiesOf(instance))
         throw new SimulationFailure(
           `self-organising/at-most-max: ${cluster.name} may run ${used} copies of ${instance.id}, and its parent counts ${copiesOf(instance)}`,

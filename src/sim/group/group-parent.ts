@@ -107,7 +107,7 @@ export class GroupParent {
     });
     const assigned = state.instancesOn(CHILD).map(({ id }) => id);
     const services = [...this.#world.checkers.state.services.values()];
-    const accepted = services.flatMap(({ assignment }) => assignment ?? []);
+    const accepted = services.flatMap(({ assignments }) => [...(assignments?.keys() ?? [])]);
     const [expected, found] = [assigned.sort().join(), accepted.sort().join()];
     if (expected !== found)
       problems.push(`the group was assigned [${expected}], but has [${found}]`);

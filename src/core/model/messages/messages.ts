@@ -35,6 +35,7 @@ import {
 } from '../spec/publish.ts';
 import { capacityGridSchema, instanceUsageSchema } from '../spec/self-organising.ts';
 import type { PlainSpec, PortSpec } from '../spec/service.ts';
+import { nameSchema, positionSchema } from '../spec/service.ts';
 import { storedSpecSchema, writeSpec } from '../spec/stored-spec.ts';
 import { variantNameSchema } from '../spec/variant-schema.ts';
 import { diskQuotasSchema } from './disk-quotas.ts';
@@ -119,17 +120,20 @@ export const instanceReportSchema = z.strictObject({
   /** The users and the load of the instance, if its service is self-organising. */
   usage: z.optional(instanceUsageSchema),
   /**
-   * Set while a cluster is updating its instances of a self-organising service: the number of times
-   * that a new instance has failed.
+   * Set while a cluster still runs an earlier version for this assignment: the number of times that
+   * a new instance has failed.
    */
   updateFailures: z.optional(z.int().check(z.minimum(0))),
+  /** The cluster updates other instances of the service first, so no deadline runs for this one. */
+  isQueued: z.optional(z.literal(true)),
   /**
-   * For a `per-node` or `per-site` service: the cluster's remaining work is waiting for offline
-   * or cordoned nodes, so a rollout skips the cluster.
+   * The cluster's remaining work is waiting for offline or cordoned nodes, so a rollout skips the
+   * assignment.
    */
   isDeferred: z.optional(z.literal(true)),
   /**
-   * Set if only offline children keep a cluster from stopping the instance: the path of one of them.
+   * Set if only offline children keep a cluster from stopping the instance: the path of one of
+   * them.
    */
   awaitedChild: z.optional(z.string().check(z.maxLength(limits.nodePathLength))),
   /**
@@ -187,12 +191,16 @@ export const assignmentSchema = z.strictObject({
   service: fullNameSchema,
   spec: storedSpecSchema,
   /**
-   * If the assignment stands for several instances in a cluster: the number of the last restart
-   * that the user requested. When the number changes, the cluster replaces the instances.
+   * For a cluster: the number of the last restart that the user requested. When the number changes,
+   * the cluster replaces the instances.
    */
   restart: z.optional(z.int()),
-  /** For a cluster that runs a `per-node` or `per-site` service: the version of the service. */
+  /** For a cluster: the version of the service. */
   version: z.optional(version),
+  /** For a cluster: the node to which a user is moving the instance. */
+  node: z.optional(nameSchema),
+  /** For a cluster: where the users are for whom a self-organising service added the instance. */
+  near: z.optional(positionSchema),
   /**
    * The instance on this child that the new one replaces. A cluster runs the successor near the
    * same users. With `isStaging`, the successor may also take over the place of that instance.
@@ -201,8 +209,8 @@ export const assignmentSchema = z.strictObject({
   /** The node downloads the image and the artifacts, but does not start the instance yet. */
   isStaging: z.optional(z.literal(true)),
   /**
-   * For a `per-node` or `per-site` service: how many instances the quota allows in the receiving
-   * cluster.
+   * How many instances the receiving cluster may run for this assignment: its share of the quota of
+   * a `per-node` or `per-site` service, or of the `max` of a self-organising one.
    */
   allowedCopies: z.optional(copyCount),
   /** The instance's role in a live migration. Present only while one is in progress. */
@@ -387,31 +395,10 @@ export type DownMessage = z.output<typeof downMessageSchema>;
  */
 export function encodeMessage(message: UpMessage | DownMessage): string {
   if (message.type !== 'desired') return JSON.stringify(message);
-  const set = message.set.map(
-    ({
-      allowedCopies,
-      id,
-      isStaging,
-      knownVolumes,
-      migration,
-      replaces,
-      restart,
-      service,
-      spec,
-      version,
-    }) => ({
-      id,
-      service,
-      spec: writeSpec(spec),
-      allowedCopies,
-      isStaging,
-      knownVolumes,
-      migration,
-      replaces,
-      restart,
-      version,
-    }),
-  );
+  const set = message.set.map((assignment) => ({
+    ...assignment,
+    spec: writeSpec(assignment.spec),
+  }));
   const encoded = { ...message, set };
   for (const feature of MESSAGE_FEATURES) Object.assign(encoded, feature.encode?.(message));
   return JSON.stringify(encoded);

@@ -60,7 +60,7 @@ describe('the spec of a virtual machine', () => {
     const cluster = new TestOrchestrator();
     cluster.fromParent({ id: 'vm-1', service: 'vm', spec });
     const context = cluster.core.viewContext(cluster.nowMs);
-    const view = serviceView(must(context.state.services.get('parent:vm-1'), 'vm-1'), context);
+    const view = serviceView(must(context.state.services.get('parent:vm'), 'vm-1'), context);
     const read = (sent: unknown) => validate(tolerant(serviceViewSchema), sent);
     expect(read(view)).toMatchObject({ value: { spec: { kernel: 'linux' } } });
     expect(problemsOf(read({ ...view, spec: { ...spec, ...WITHOUT_BOOT_FILES } }))).toEqual([]);

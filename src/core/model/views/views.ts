@@ -36,12 +36,10 @@ export const serviceViewSchema = z.strictObject({
   name: z.string(),
   labels: labelsSchema,
   /**
-   * Who owns the service: `user` if it was declared here, or `parent` if it runs an instance that
-   * the parent has assigned to this cluster.
+   * Who owns the service: `user` if it was declared here, or `parent` if it was
+   * declared above this cluster.
    */
   owner: z.enum(['user', 'parent']),
-  /** With the owner `parent`: the id of that instance at the parent. */
-  assignment: z.optional(z.string()),
   /** A counter that increases with each change of the spec. */
   generation: z.int(),
   phase: z.enum(SERVICE_PHASES),

@@ -127,6 +127,6 @@ test('host-access/allowed-or-permitted: entering an instance needs the access of
     service: 'gpio.shop',
     spec: serviceSpecSchema.parse(AS_PI),
   });
-  const [copy] = site.core.state.instancesOf('parent:shop_gpio-7');
+  const [copy] = site.core.state.instancesOf('parent:gpio.shop');
   expect(enter(copy?.id ?? '')).toMatchObject({ code: 'forbidden' });
 });

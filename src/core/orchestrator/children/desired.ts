@@ -4,6 +4,7 @@
  * (state/unique-versions), so a long list can be split at any version.
  */
 
+import { placementHintsOf } from '../../../services/reconcile/core/assignments.ts';
 import { specOfAssignment } from '../../../services/reconcile/core/services.ts';
 import { replacedInstances } from '../../../services/rollouts/core/versions.ts';
 import { knownVolumesOf } from '../../../services/volumes/core/volume-ids.ts';
@@ -11,10 +12,10 @@ import { must } from '../../base/assert.ts';
 import { limits } from '../../base/limits/limits.ts';
 import type { FeatureFields } from '../../model/messages/feature-fields.ts';
 import type { DesiredMessage, SentAssignment } from '../../model/messages/messages.ts';
-import { isForEachPlace } from '../../model/spec/replica-count.ts';
 import type { ServiceSpec } from '../../model/spec/service.ts';
 import { type PlaceValues, withClusterValues } from '../../model/spec/templates.ts';
 import { hasLimitedCopies } from '../../quotas/allowed-copies.ts';
+import type { ServiceRecord } from '../state/records.ts';
 import { assignedVersion, type ChildState, type InstanceRecord } from '../state/records.ts';
 import type { OrchestratorState } from '../state/state.ts';
 import { stampedEpoch } from '../state/version-stamps.ts';
@@ -35,42 +36,36 @@ export function assignmentFor(
   const spec = isCluster ? toCluster : toNode;
   const old = replacedInstances(state, instance).find(({ child }) => child === instance.child);
   const isNear = isCluster && instance.avoid === null && old?.id === instance.replaces;
-  const isLimited = isCluster && hasLimitedCopies(state, service);
   const knownVolumes = knownVolumesOf(state, instance);
-  const assignment = {
+  return {
     id: instance.id,
     service: service.service,
-    spec: isCluster ? specForCluster(instance, spec) : spec,
+    spec,
     ...(old && (isNear || instance.isStaging) ? { replaces: old.id } : {}),
     ...(instance.isStaging && { isStaging: true as const }),
-    ...(isCluster && isForEachPlace(spec) && { version: instance.generation }),
-    ...(isLimited && { allowedCopies: instance.share ?? 1 }),
     ...(knownVolumes && { knownVolumes }),
     ...(instance.migration && { migration: instance.migration }),
+    ...(isCluster && fieldsForCluster(state, service, instance)),
   };
-  const { restartedAt: restart = Number.POSITIVE_INFINITY } = service;
-  // Pass the restart on to a cluster only once the rollout has reached it. The cluster then
-  // restarts its own instances.
-  const isRestarted = isCluster && instance.generation >= restart;
-  return isRestarted && (isForEachPlace(spec) || spec.selfOrganising)
-    ? { ...assignment, restart }
-    : assignment;
 }
 
-/** Restricts the cluster's choice to the nodes where this instance is useful. */
-function specForCluster({ addition, share = 1, target }: InstanceRecord, spec: ServiceSpec) {
-  const node = target?.node;
-  const { placement, selfOrganising } = spec;
-  if (!node && !selfOrganising) return spec;
-  const near = addition?.near;
+/** What a cluster needs in order to place and update the instance by itself. */
+function fieldsForCluster(
+  state: OrchestratorState,
+  service: ServiceRecord,
+  instance: InstanceRecord,
+): Partial<SentAssignment> {
+  const { generation: version, share = 1 } = instance;
+  const { restartedAt: restart = Number.POSITIVE_INFINITY } = service;
+  const { addition, target } = placementHintsOf(state, instance);
+  const { selfOrganising } = state.specOf(instance);
   return {
-    ...spec,
-    placement: {
-      ...placement,
-      ...(node ? { node } : {}),
-      ...(near ? { near, policy: 'nearest' as const } : {}),
-    },
-    ...(selfOrganising ? { selfOrganising: { ...selfOrganising, min: 1, max: share } } : {}),
+    version,
+    // Pass a restart on only once the rollout has reached this instance.
+    ...(version >= restart && { restart }),
+    ...(target?.node && { node: target.node }),
+    ...(selfOrganising && addition?.near && { near: addition.near }),
+    ...((selfOrganising || hasLimitedCopies(state, service)) && { allowedCopies: share }),
   };
 }
 

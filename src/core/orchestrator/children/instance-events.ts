@@ -35,10 +35,8 @@ function stopCause(
 ): string {
   const service = must(state.services.get(instance.service), `service ${instance.service}`);
   if (leaving === 'idle') return 'it had no users';
-  if (service.deleting)
-    return service.owner === 'parent'
-      ? 'the parent stopped it'
-      : withActor('the service was deleted', service.deletedBy);
+  if (state.assignmentOf(instance)?.removal) return 'the parent stopped it';
+  if (service.deleting) return withActor('the service was deleted', service.deletedBy);
   const child = state.children.get(instance.child ?? '');
   const drain = child?.draining && withActor(`${instance.child} is drained`, child.drainedBy);
   switch (leaving) {

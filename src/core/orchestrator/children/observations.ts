@@ -223,12 +223,14 @@ export class Observations {
 
   /**
    * Since when the instance has been unproven, that is, has not stayed ready for `provenAfterMs`.
-   * Returns `nowMs` if it is proven. Time without a connection to its child does not count.
+   * Returns `nowMs` if it is proven. Time without a connection to its child does not count, nor
+   * does time in its cluster's queue.
    */
   unprovenSinceMs(instance: InstanceRecord, provenAfterMs: number, nowMs: number): number {
     const { child, generation, id } = instance;
     const isAway = child !== null && !this.hasSession(child);
-    if (isAway || this.isProven(instance, provenAfterMs, nowMs)) {
+    const isWaiting = isAway || this.reportOf(instance)?.isQueued;
+    if (isWaiting || this.isProven(instance, provenAfterMs, nowMs)) {
       this.#unproven.delete(id);
       return nowMs;
     }

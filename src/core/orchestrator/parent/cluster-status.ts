@@ -6,9 +6,9 @@
 
 import type { FeatureStatus } from '../../../features/messages.ts';
 import { copiesForParent } from '../../../services/connections/core/used-services.ts';
+import { wantedGeneration, wantedSpec } from '../../../services/reconcile/core/assignments.ts';
 import { explainNoPlace } from '../../../services/reconcile/core/places.ts';
 import { reportProblem } from '../../../services/reconcile/core/service-health.ts';
-import { assignmentOf } from '../../../services/reconcile/core/services.ts';
 import {
   canProgress,
   explainUnavailable,
@@ -22,8 +22,8 @@ import {
 } from '../../../services/self-organising/core/copy-updates.ts';
 import type { UserContext } from '../../../services/self-organising/core/user-context.ts';
 import { WAITS_FOR_VOLUMES } from '../../../services/volumes/core/volumes.ts';
-import { must } from '../../base/assert.ts';
 import { isEqual } from '../../base/equal.ts';
+import { assignmentIdOf } from '../../base/ids.ts';
 import { limits } from '../../base/limits/limits.ts';
 import type { InstanceState } from '../../model/instance-state.ts';
 import { type InstanceReport, NO_CAPACITY, reportedReason } from '../../model/messages/messages.ts';
@@ -37,7 +37,7 @@ import type { ChildStatus } from '../../uplink/uplink-session.ts';
 import { progressOf } from '../children/node-contents.ts';
 import type { FeatureController } from '../feature.ts';
 import type { ChangeFeed } from '../state/change-feed.ts';
-import type { InstanceRecord, ServiceRecord } from '../state/records.ts';
+import type { AssignmentRecord, InstanceRecord, ServiceRecord } from '../state/records.ts';
 import type { OrchestratorState } from '../state/state.ts';
 import {
   endpointsOf,
@@ -54,17 +54,21 @@ export interface ClusterStatusComponents {
   readonly users: UserContext;
 }
 
+const LARGE_SERVICE_ASSIGNMENTS = 16;
+
 export class ClusterStatus {
   readonly #reports = new Map<string, InstanceReport>();
-  /** The ids in `#reports` by service key, to find the report of a service that is gone. */
-  readonly #assignments = new Map<string, string>();
+  /** The assignments whose reports may have changed. */
   readonly #touched = new Set<string>();
+  /** The services whose reports may all have changed. */
+  readonly #touchedServices = new Set<string>();
+  readonly #generations = new WeakMap<ServiceRecord, number>();
   readonly #users: UserContext;
   readonly #features: readonly FeatureController[];
   readonly #featureStatus: FeatureStatus = {};
   readonly #summary = new ClusterSummary();
   /**
-   * The `per-node` and `per-site` services whose progress a large cluster is holding back for a
+   * The `per-node` and `per-site` assignments whose progress a large cluster is holding back for a
    * later report.
    */
   readonly #collected = new Set<string>();
@@ -85,20 +89,28 @@ export class ClusterStatus {
     this.#features = features;
     feed.subscribe({
       serviceChanged: (key) => {
-        this.#touched.add(key);
+        this.#touchedServices.add(key);
         this.#summary.capacityChanged();
       },
       // Rebuild the report, because the instances in sibling clusters to which the service's users
       // were moved may have changed.
-      serviceDue: (key) => this.#touched.add(key),
-      refusalsChanged: (service) => this.#touched.add(service),
-      serviceRemoved: (key) => this.#touched.add(key),
+      serviceDue: (key) => this.#touchedServices.add(key),
+      refusalsChanged: (service, instance) => {
+        if (instance === undefined) this.#touchedServices.add(service);
+        else this.#touchInstance(instance);
+      },
+      assignmentChanged: (id) => this.#touched.add(id),
+      instanceChanged: (id) => this.#touchInstance(id),
+      instanceRemoved: (id) => this.#touchInstance(id),
       childChanged: (name) => {
         this.#summary.capacityChanged();
-        // Rebuild the reports of the child's `per-node` and `per-site` services, because a
-        // cordon or a lost link can defer their update.
-        for (const instance of state.instancesOn(name))
-          if (isForEachPlace(state.specOf(instance))) this.#touched.add(instance.service);
+        // A cordon or a lost link can defer the update of the child's instances.
+        for (const instance of state.instancesOn(name)) {
+          const isOutdated =
+            instance.generation !== state.services.get(instance.service)?.generation;
+          if (isOutdated || isForEachPlace(state.specOf(instance)))
+            this.#touchInstance(instance.id);
+        }
       },
       sessionsChanged: () => {
         this.#hasNewContents = true;
@@ -111,8 +123,30 @@ export class ClusterStatus {
   }
 
   touchAll(state: OrchestratorState): void {
-    for (const service of state.services.values())
-      if (service.owner === 'parent') this.#touched.add(service.key);
+    for (const id of this.#reports.keys()) this.#touched.add(id);
+    for (const { assignments } of state.services.values())
+      for (const id of assignments?.keys() ?? []) this.#touched.add(id);
+  }
+
+  #touchInstance(instance: string): void {
+    const id = assignmentIdOf(instance);
+    if (id !== undefined) this.#touched.add(id);
+  }
+
+  /**
+   * Marks the assignments of the changed services. A large service changes with every report of its
+   * nodes, so all of its reports are only rebuilt for a new generation.
+   */
+  #touchAssignmentsOfServices({ services }: OrchestratorState): void {
+    for (const key of this.#touchedServices) {
+      const service = services.get(key);
+      if (!service?.assignments) continue;
+      const isKnown = this.#generations.get(service) === service.generation;
+      if (isKnown && service.assignments.size > LARGE_SERVICE_ASSIGNMENTS) continue;
+      this.#generations.set(service, service.generation);
+      for (const id of service.assignments.keys()) this.#touched.add(id);
+    }
+    this.#touchedServices.clear();
   }
 
   sessionOpened(): void {
@@ -162,17 +196,16 @@ export class ClusterStatus {
     // mistake an old report for one about the new program (reports/ignore-stale).
     const isCollecting = !hasNewVersion && this.#summary.hasToWait(this.#progressAtMs, nowMs);
     if (!isCollecting && this.#collected.size > 0) {
-      for (const key of this.#collected) this.#touched.add(key);
+      for (const id of this.#collected) this.#touched.add(id);
       this.#collected.clear();
     }
+    if (this.#touchedServices.size > 0) this.#touchAssignmentsOfServices(state);
     if (this.#touched.size === 0) return;
-    for (const key of this.#touched) {
-      const service = state.services.get(key);
-      if (service?.owner === 'user') continue;
-      const spec = service?.specs.get(service.generation);
-      const isProgress = spec !== undefined && isForEachPlace(spec);
-      if (isProgress && isCollecting) this.#collected.add(key);
-      else this.#refresh(key, context, settled);
+    for (const id of this.#touched) {
+      const service = state.serviceOfAssignment(id);
+      const isProgress = service !== undefined && isForEachPlace(wantedSpec(service));
+      if (isProgress && isCollecting) this.#collected.add(id);
+      else this.#refresh(id, context, settled);
       if (isProgress && !isCollecting) this.#progressAtMs = nowMs;
     }
     this.#touched.clear();
@@ -191,28 +224,24 @@ export class ClusterStatus {
     return this.#contents;
   }
 
-  #refresh(key: string, context: ViewContext, settled: boolean): void {
-    const service = context.state.services.get(key);
-    if (!service) {
-      const id = this.#assignments.get(key);
-      if (id === undefined) return;
-      this.#assignments.delete(key);
-      this.#reports.delete(id);
-      this.#revision += 1;
+  #refresh(id: string, context: ViewContext, settled: boolean): void {
+    const service = context.state.serviceOfAssignment(id);
+    const assignment = service?.assignments?.get(id);
+    if (!service || !assignment) {
+      if (this.#reports.delete(id)) this.#revision += 1;
       return;
     }
-    const id = assignmentOf(service);
-    this.#assignments.set(key, id);
     const before = this.#reports.get(id);
-    const report = upwardReport(service, context, settled);
-    const usage = clusterUsage(service, context, this.#users);
-    const readyCopies = copiesForParent(context, service);
+    const report = upwardReport(service, assignment, context, settled);
+    const usage = clusterUsage(service, id, context, this.#users);
+    const readyCopies = copiesForParent(context, id, wantedSpec(service, assignment));
     const fresh = {
       ...report,
-      ...reportProblem(context.state.instancesOf(key), context),
+      ...reportProblem(context.state.instancesOfAssignment(id), context),
+      ...reportRollback(service, assignment),
       ...(usage ? { usage } : {}),
       ...(readyCopies ? { readyCopies } : {}),
-      ...(isUnheard(service, context) ? { isUnheard: true as const } : {}),
+      ...(isUnheard(id, context) ? { isUnheard: true as const } : {}),
     };
     const isSame = before?.state === fresh.state && before.ready === fresh.ready;
     const sinceMs = isSame ? before.sinceMs : context.nowMs;
@@ -233,11 +262,13 @@ function sameReport(a: InstanceReport, b: Omit<InstanceReport, 'sinceMs'>): bool
 }
 
 /**
- * Whether an instance of the service may be running on a child that has not connected since this
- * orchestrator started.
+ * Whether an instance for the assignment may be running on a child that has not connected since
+ * this orchestrator started.
  */
-function isUnheard({ key }: ServiceRecord, { observations, state }: ViewContext): boolean {
-  const kept = state.instancesOf(key).filter(({ leaving, lost }) => leaving === null && !lost);
+function isUnheard(assignment: string, { observations, state }: ViewContext): boolean {
+  const kept = state
+    .instancesOfAssignment(assignment)
+    .filter(({ leaving, lost }) => leaving === null && !lost);
   const hasConnected = (child: string) => observations.children.get(child)?.hasConnected ?? false;
   return (
     kept.some(({ child }) => child !== null && !hasConnected(child)) &&
@@ -271,12 +302,14 @@ type PlacesReport = Pick<
  * children are ignored, because a rollout must not wait for them.
  */
 function stateOfPlaces(
-  { generation, key, specs }: ServiceRecord,
+  service: ServiceRecord,
+  assignment: AssignmentRecord,
   context: ViewContext,
 ): PlacesReport {
   const { observations, state } = context;
-  const kept = state.instancesOf(key).filter(({ leaving }) => leaving === null);
-  if (kept.length === 0) return stateWithoutInstances(must(specs.get(generation), 'spec'), context);
+  const generation = wantedGeneration(service, assignment);
+  const kept = state.instancesOfAssignment(assignment.id).filter(({ leaving }) => leaving === null);
+  if (kept.length === 0) return stateWithoutInstances(wantedSpec(service, assignment), context);
   const isPresent = (instance: InstanceRecord) => instance.generation === generation;
   const isDone = (one: InstanceRecord) =>
     isPresent(one) && observations.isReady(one) && !observations.reportOf(one)?.isDeferred;
@@ -364,11 +397,11 @@ function stateOfDeferred(
  * reason names the instance and its node.
  */
 function newestFailure(
-  { key }: ServiceRecord,
+  copies: readonly InstanceRecord[],
   context: ViewContext,
 ): Pick<InstanceReport, 'lastFailure'> {
   let lastFailure: InstanceReport['lastFailure'];
-  for (const copy of context.state.instancesOf(key)) {
+  for (const copy of copies) {
     const { atMs = 0, reason } = context.observations.reportOf(copy)?.lastFailure ?? {};
     if (atMs > (lastFailure?.atMs ?? 0))
       lastFailure = { atMs, reason: reportedReason(`${copy.id} on ${copy.child}: ${reason}`) };
@@ -383,25 +416,28 @@ function newestFailure(
  */
 function upwardReport(
   service: ServiceRecord,
+  assignment: AssignmentRecord,
   context: ViewContext,
   settled: boolean,
 ): Omit<InstanceReport, 'sinceMs'> {
-  const blank = { id: assignmentOf(service), node: '', endpoints: [], restarts: 0, exitCode: null };
-  if (service.deleting) {
-    const awaitedChild = reportAwaitedChild(context.state.instancesOf(service.key), context);
-    return { ...blank, state: 'STOPPING', reason: '', awaitedChild };
-  }
-  const spec = must(service.specs.get(service.generation), 'present spec');
-  if (isForEachPlace(spec))
+  const blank = { id: assignment.id, node: '', endpoints: [], restarts: 0, exitCode: null };
+  const copies = context.state.instancesOfAssignment(assignment.id);
+  if (assignment.removal)
     return {
       ...blank,
-      ...stateOfPlaces(service, context),
-      ...newestFailure(service, context),
-      ...reportRollback(service),
+      state: 'STOPPING',
+      reason: '',
+      awaitedChild: reportAwaitedChild(copies, context),
+    };
+  const generation = wantedGeneration(service, assignment);
+  if (isForEachPlace(wantedSpec(service, assignment)))
+    return {
+      ...blank,
+      ...stateOfPlaces(service, assignment, context),
+      ...newestFailure(copies, context),
       copies: copiesOf(service, context),
     };
-  const best = context.state
-    .instancesOf(service.key)
+  const best = copies
     .filter((instance) => instance.leaving === null)
     .map((instance) => ({
       instance,
@@ -411,6 +447,9 @@ function upwardReport(
     .sort(
       (a, b) =>
         Number(b.isReady) - Number(a.isReady) ||
+        // The new version takes over as soon as it is ready.
+        Number(b.isReady && b.instance.generation === generation) -
+          Number(a.isReady && a.instance.generation === generation) ||
         UPWARD_RANK.indexOf(a.state) - UPWARD_RANK.indexOf(b.state),
     )[0];
   if (!best || best.state === 'LOST')
@@ -435,11 +474,11 @@ function upwardReport(
     endpoints: report?.endpoints ?? [],
     restarts: report?.restarts ?? 0,
     exitCode: report?.exitCode ?? null,
-    lastFailure: report?.lastFailure,
+    lastFailure: report?.lastFailure ?? newestFailure(copies, context).lastFailure,
     variant: report?.variant,
     ready: report?.ready,
     isStaged: report?.isStaged,
-    ...(service.migration && { migration: report?.migration }),
-    ...(spec.selfOrganising ? progressOfCopies(service, context) : {}),
+    ...(assignment.migration && { migration: report?.migration }),
+    ...progressOfCopies(copies, generation, context),
   };
 }

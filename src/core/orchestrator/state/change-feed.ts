@@ -12,6 +12,8 @@ export interface ChangeListener {
   serviceRemoved(key: string): void;
   instanceChanged(id: string): void;
   instanceRemoved(id: string): void;
+  /** One of the parent's instances was assigned, changed or removed. */
+  assignmentChanged(id: string): void;
   /** The record, the session or the resources of a child have changed. */
   childChanged(name: string): void;
   /**
@@ -59,6 +61,10 @@ export class ChangeFeed implements ChangeListener {
 
   instanceRemoved(id: string): void {
     for (const listener of this.#listeners) listener.instanceRemoved?.(id);
+  }
+
+  assignmentChanged(id: string): void {
+    for (const listener of this.#listeners) listener.assignmentChanged?.(id);
   }
 
   childChanged(name: string): void {

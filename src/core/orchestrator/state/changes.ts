@@ -14,6 +14,8 @@ export interface AppliedChanges {
   readonly changedServices: ReadonlySet<string>;
   /** Instances whose views may have changed. */
   readonly changedInstances: ReadonlySet<string>;
+  /** The parent's instances that were assigned, changed or removed. */
+  readonly changedAssignments: ReadonlySet<string>;
   /** Children whose desired state has changed. */
   readonly reassignedChildren: ReadonlySet<string>;
   /** Children of which something other than the desired state has changed. */
@@ -42,6 +44,7 @@ export class Changes {
   answer: RequestResult | null = null;
   readonly changedServices = new Set<string>();
   readonly changedInstances = new Set<string>();
+  readonly changedAssignments = new Set<string>();
   readonly reassignedChildren = new Set<string>();
   readonly changedChildren = new Set<string>();
   readonly removedInstances: string[] = [];

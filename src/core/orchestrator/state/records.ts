@@ -36,15 +36,15 @@ export interface VersionRecord {
 
 export interface ServiceRecord {
   /**
-   * The service's unique key in this orchestrator: its full name, or the `parentKey` of an
-   * assignment.
+   * The service's unique key in this orchestrator: its full name or, if it was declared above,
+   * its `parentKey`.
    */
   readonly key: string;
   /** The name that the user gave the service, at whatever level. */
   readonly service: string;
   readonly owner: 'user' | 'parent';
-  /** For a service of the parent: the id of the parent's instance that it runs. */
-  readonly assignment?: string | undefined;
+  /** For a service of the parent: the parent's instances that this cluster runs, by id. */
+  readonly assignments?: Map<string, AssignmentRecord> | undefined;
   labels: Readonly<Record<string, string>>;
   generation: number;
   /**
@@ -63,10 +63,6 @@ export interface ServiceRecord {
   readonly createdAtMs: number;
   updatedAtMs: number;
   deleting: boolean;
-  /** Set if the service is being deleted while its instances may still have clients. */
-  isWithdrawn?: boolean | undefined;
-  /** Set if the service is being deleted because it has no users. */
-  isUnused?: boolean | undefined;
   /** The idempotency key of the request that last changed the service. */
   request?: string | undefined;
   /**
@@ -76,20 +72,13 @@ export interface ServiceRecord {
   scaledBy?: string | undefined;
   updatedBy?: string | undefined;
   deletedBy?: string | undefined;
-  /**
-   * The latest versions, oldest first. A service of the parent has them only if it runs in each
-   * place (site-versions.ts).
-   */
+  /** The latest versions, oldest first. A cluster numbers the versions of its parent itself. */
   versions?: VersionRecord[] | undefined;
   /**
    * The generation of the last restart. Instances of earlier generations are replaced even if they
    * run the same program.
    */
   restartedAt?: number | undefined;
-  /** For a service of the parent: the key of the service that it replaces here. */
-  replaces?: string | undefined;
-  /** For a service of the parent: its instances are staged until the parent activates it. */
-  isStaging?: true | undefined;
   /**
    * For a service of the parent: how many instances the quota allows in this cluster (see
    * `SentAssignment.allowedCopies`).
@@ -102,10 +91,10 @@ export interface ServiceRecord {
   reservedPlaces?: readonly string[] | undefined;
   /** For a service of the parent: the restart number from its latest assignment. */
   parentRestart?: number | undefined;
-  /** For a service of the parent: the last version in its assignment. */
+  /** For a service of the parent: the highest version among its assignments. */
   parentVersion?: number | undefined;
-  /** For a service of the parent: its role in a live migration that the parent has ordered. */
-  migration?: MigrationOrder | undefined;
+  /** Set while this site has rolled back from the generation that the parent has assigned. */
+  rejected?: { readonly generation: number; readonly reason: string } | undefined;
   /**
    * For a service of the parent: the volumes that the parent has recorded for this cluster (see
    * `SentAssignment.knownVolumes`).
@@ -130,6 +119,37 @@ export interface ServiceRecord {
   additions?: PlaceOfAdditions[] | undefined;
   /** Set if a user has requested the service while it had no instance. */
   awaited?: Addition | undefined;
+}
+
+/** One of the parent's instances that this cluster runs (ADR 0003). */
+export interface AssignmentRecord {
+  readonly id: string;
+  /** The version of the service that the parent has assigned. */
+  version: number;
+  /**
+   * The generation that the assignment stays on because the parent has not released the current one
+   * to it, for example during a canary. Undefined if it follows the service.
+   */
+  generation?: number | undefined;
+  /** How many instances run it. Only a self-organising service has more than one. */
+  copies: number;
+  /** For a self-organising service: the most that `copies` may be. */
+  allowedCopies?: number | undefined;
+  /** The node to which a user of the parent is moving the instance. */
+  node?: string | undefined;
+  /** For a self-organising service: where the users are for whom the parent added the instance. */
+  near?: Position | undefined;
+  /** The id of the assignment that this one replaces here. */
+  replaces?: string | undefined;
+  /** Its instances are staged until the parent activates it. */
+  isStaging?: true | undefined;
+  /** Its role in a live migration that the parent has ordered. */
+  migration?: MigrationOrder | undefined;
+  /**
+   * Set once the parent has removed it. With `withdrawn` its instances may still have clients, and
+   * with `unused` they stop because they have no users.
+   */
+  removal?: 'deleted' | 'withdrawn' | 'unused' | undefined;
 }
 
 /** For this long, users are not moved back to an instance that could not serve them. */

@@ -5,7 +5,7 @@
  *
  * Invariants (`assertState` checks them in simulation):
  *  - state/service-exists: The service of every instance exists, and has the spec of its
- *    generation.
+ *    generation. If the service is the parent's, the instance's assignment exists too.
  *  - state/child-index: An instance that is assigned to a child is in the index of that child, and
  *    the child exists.
  *  - state/unique-versions: `since` and `revised` of an assigned instance lie in (0, version of its
@@ -26,6 +26,7 @@ import type { StoredVolumeIds } from '../../../services/volumes/core/volume-id-t
 import { assertVolumes, VolumeTable } from '../../../services/volumes/core/volumes.ts';
 import { AccessTable } from '../../access/access-table.ts';
 import { assert, must } from '../../base/assert.ts';
+import { assignmentIdOf } from '../../base/ids.ts';
 import { convertLazily } from '../../base/json-texts.ts';
 import type { AccessEntry } from '../../model/access.ts';
 import type { TokenRecord } from '../../model/messages/membership.ts';
@@ -37,6 +38,7 @@ import type { ReplicaRecord } from '../../model/views/replicas.ts';
 import { AuditTrail, type StoredAudit } from '../audit/audit-trail.ts';
 import type { Hash } from './hash-chain.ts';
 import type { StateQueries } from './queries.ts';
+import type { AssignmentRecord } from './records.ts';
 import {
   assignedVersion,
   type ChildState,
@@ -76,7 +78,8 @@ interface StoredState {
   nextNumber: number;
   upstream: ParentVersion | null;
   parentImageRetentionMs: number | null;
-  services: (Omit<ServiceRecord, 'specs' | 'declared' | 'versions'> & {
+  services: (Omit<ServiceRecord, 'specs' | 'declared' | 'versions' | 'assignments'> & {
+    assignments?: AssignmentRecord[];
     specs: [number, unknown][];
     declared?: unknown;
     versions?: (Omit<VersionRecord, 'declared'> & { declared?: unknown })[];
@@ -142,10 +145,9 @@ export class OrchestratorState {
   // Indexes, which `restore` rebuilds.
   readonly #moving = new Set<InstanceRecord>();
   readonly #byService = new Map<string, Set<InstanceRecord>>();
-  /**
-   * Service keys, indexed by `nameWithOwner`. A name can have several keys, because a cluster
-   * stores each instance of its parent as a separate service.
-   */
+  readonly #byAssignment = new Map<string, Set<InstanceRecord>>();
+  readonly #serviceOfAssignment = new Map<string, ServiceRecord>();
+  /** Service keys by `nameWithOwner`. A region and the root can both declare the same name. */
   readonly #byNameWithOwner = new Map<string, Set<string>>();
   readonly #successors = new Map<string, Set<string>>();
   readonly #byChild = new Map<string, Set<InstanceRecord>>();
@@ -209,20 +211,25 @@ export class OrchestratorState {
     return [...(this.#successors.get(id) ?? [])].flatMap((one) => this.instances.get(one) ?? []);
   }
 
-  /**
-   * Returns the instances of all services with the same name and owner as this one, which users see
-   * as a single service. The `spread` policy distributes this set.
-   */
-  instancesAlike(serviceKey: string): InstanceRecord[] {
-    const service = this.services.get(serviceKey);
-    const keys = service ? this.#byNameWithOwner.get(nameWithOwner(service)) : undefined;
-    return [...(keys ?? [])].flatMap((key) => this.instancesOf(key));
+  /** The instances that run the parent's instance `id`, oldest first. */
+  instancesOfAssignment(id: string): InstanceRecord[] {
+    return [...(this.#byAssignment.get(id) ?? [])];
   }
 
-  /**
-   * Returns the services that represent, in this cluster, the instances of the parent's service
-   * `name`.
-   */
+  /** The service that runs the parent's instance `id`, if it is assigned to this cluster. */
+  serviceOfAssignment(id: string): ServiceRecord | undefined {
+    return this.#serviceOfAssignment.get(id);
+  }
+
+  /** The parent's instance that this instance runs. Undefined if its service was declared here. */
+  assignmentOf({
+    id,
+    service,
+  }: Pick<InstanceRecord, 'id' | 'service'>): AssignmentRecord | undefined {
+    return this.services.get(service)?.assignments?.get(assignmentIdOf(id) ?? '');
+  }
+
+  /** Returns the services with this name that were declared above, at most one for each level. */
   servicesOfParent(name: string): ServiceRecord[] {
     return this.servicesAlike(`parent/${name}`);
   }
@@ -266,12 +273,27 @@ export class OrchestratorState {
   addService(service: ServiceRecord): void {
     this.services.set(service.key, service);
     addTo(this.#byNameWithOwner, nameWithOwner(service), service.key);
+    for (const id of service.assignments?.keys() ?? []) this.#serviceOfAssignment.set(id, service);
+  }
+
+  addAssignment(service: ServiceRecord, assignment: AssignmentRecord): void {
+    must(service.assignments, `assignments of ${service.key}`).set(assignment.id, assignment);
+    this.#serviceOfAssignment.set(assignment.id, service);
+  }
+
+  removeAssignment(id: string): void {
+    assert(this.instancesOfAssignment(id).length === 0, `assignment ${id} still has instances`);
+    this.#serviceOfAssignment.get(id)?.assignments?.delete(id);
+    this.#serviceOfAssignment.delete(id);
+    this.#byAssignment.delete(id);
   }
 
   addInstance(instance: InstanceRecord): void {
     assert(!this.instances.has(instance.id), `instance ${instance.id} is there already`);
     this.instances.set(instance.id, instance);
     addTo(this.#byService, instance.service, instance);
+    const assignment = assignmentIdOf(instance.id);
+    if (assignment !== undefined) addTo(this.#byAssignment, assignment, instance);
     if (instance.replaces !== null) addTo(this.#successors, instance.replaces, instance.id);
     if (instance.child !== null) addTo(this.#byChild, instance.child, instance);
     if (instance.move !== null) this.#moving.add(instance);
@@ -301,6 +323,7 @@ export class OrchestratorState {
     this.#moving.delete(instance);
     this.instances.delete(instance.id);
     this.#byService.get(instance.service)?.delete(instance);
+    this.#byAssignment.get(assignmentIdOf(instance.id) ?? '')?.delete(instance);
     this.#successors.delete(instance.id);
     if (instance.replaces !== null) this.#successors.get(instance.replaces)?.delete(instance.id);
   }
@@ -339,6 +362,7 @@ export class OrchestratorState {
       services: convertLazily(this.services.values(), (service) => ({
         ...service,
         specs: [...service.specs].map(([generation, spec]) => [generation, writeSpec(spec)]),
+        assignments: service.assignments && [...service.assignments.values()],
         declared: service.declared && writeSpec(service.declared),
         versions: service.versions?.map((version) => ({
           ...version,
@@ -393,6 +417,8 @@ export class OrchestratorState {
       this.addService({
         ...service,
         specs: new Map(specs),
+        assignments:
+          service.assignments && new Map(service.assignments.map((one) => [one.id, one])),
         declared: read(service.declared),
         versions: service.versions?.map((version) => ({
           ...version,
@@ -421,6 +447,8 @@ export class OrchestratorState {
     const maps = [children, instances, parentContents, replicas, services, tokens];
     const indexes = [this.#byService, this.#byNameWithOwner, this.#successors, this.#byChild];
     for (const map of [...maps, ...indexes, this.remembered, this.#resources]) map.clear();
+    this.#byAssignment.clear();
+    this.#serviceOfAssignment.clear();
     this.#moving.clear();
     this.decisions = new DecisionChain(this.hash);
   }
@@ -442,6 +470,10 @@ export function assertState(state: OrchestratorState): void {
       `state/service-exists: service of ${instance.id}`,
     );
     assert(service.specs.has(instance.generation), `state/service-exists: spec of ${instance.id}`);
+    assert(
+      service.owner === 'user' || state.assignmentOf(instance) !== undefined,
+      `state/service-exists: assignment of ${instance.id}`,
+    );
     assert(
       Number(/\D(\d+)$/.exec(instance.id)?.[1]) < state.nextNumber,
       `state/unique-instance-numbers: number of ${instance.id}`,

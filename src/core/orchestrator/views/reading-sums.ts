@@ -4,7 +4,7 @@
  * offline. As in node-uses.ts, a new leader starts without history.
  */
 
-import { assignmentOf } from '../../../services/reconcile/core/services.ts';
+import { activeAssignments } from '../../../services/reconcile/core/assignments.ts';
 import { limits } from '../../base/limits/limits.ts';
 import {
   addReadings,
@@ -122,7 +122,9 @@ export class ReadingSums {
     for (const [key, reading] of services) this.#record('service', key, reading, nowMs);
     const instances = [...services].flatMap(([key, reading]) => {
       const service = this.#components.state.services.get(key);
-      return service?.owner === 'parent' ? { ...reading, id: assignmentOf(service) } : [];
+      // The parent adds up the readings by service, so one assignment can carry the whole sum.
+      const [first] = service ? activeAssignments(service) : [];
+      return first ? { ...reading, id: first.id } : [];
     });
     this.forParent = { total: all, instances: instances.slice(0, limits.instanceReadings) };
   }

@@ -5,8 +5,8 @@ import { isBoundToData } from '../../../services/volumes/core/shared-folders.ts'
 import { describeVolumes, WAITS_FOR_VOLUMES } from '../../../services/volumes/core/volumes.ts';
 import { nameOfUser } from '../../access/access-index.ts';
 import { must } from '../../base/assert.ts';
+import { assignmentIdOf } from '../../base/ids.ts';
 import { limits } from '../../base/limits/limits.ts';
-import { parentKey } from '../../base/parent-key.ts';
 import type { ResourceRules } from '../../kinds/kind.ts';
 import type { InstanceState } from '../../model/instance-state.ts';
 import type { InstanceReport } from '../../model/messages/messages.ts';
@@ -160,11 +160,10 @@ export function instanceView(instance: InstanceRecord, context: ViewContext): In
   const report = context.observations.reportOf(instance);
   const { state, reason } = stateOf(instance, context);
   const ready = context.observations.isReady(instance);
-  const { assignment, key } = must(context.state.services.get(instance.service), 'service');
   return {
     id: instance.id,
-    service: key,
-    assignment,
+    service: instance.service,
+    assignment: assignmentIdOf(instance.id),
     generation: instance.generation,
     state,
     reason,
@@ -238,7 +237,7 @@ export function instanceToRead(
 ): InstanceRecord | undefined {
   const own = state.instances.get(id);
   if (own) return own;
-  const copies = state.instancesOf(parentKey(id)).toReversed();
+  const copies = state.instancesOfAssignment(id).toReversed();
   const kept = copies.filter(({ leaving, lost }) => leaving === null && !lost);
   const running = kept.find((one) => observations.reportOf(one)?.state === 'RUNNING');
   return running ?? kept[0] ?? copies[0];

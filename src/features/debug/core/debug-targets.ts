@@ -7,7 +7,6 @@ import {
 } from '../../../core/access/host-access.ts';
 import type { Scope } from '../../../core/access/principal.ts';
 import { scopeOfInstance, scopeOfName } from '../../../core/access/scopes.ts';
-import { parentKey } from '../../../core/base/parent-key.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts';
 import { instanceView, type ViewContext } from '../../../core/orchestrator/views/views.ts';
@@ -53,7 +52,7 @@ export function targetOfParent(
   { hostAccess, instance }: Pick<DebugOrder, 'hostAccess' | 'instance'>,
 ): DebugTarget {
   const { state } = context;
-  const copies = state.instancesOf(parentKey(instance));
+  const copies = state.instancesOfAssignment(instance);
   const isChecked = (access: HostAccess) =>
     hostAccess?.includes(describeHostAccess(access)) ?? true;
   const allowed = copies.filter((copy) => hostAccessOf(state.specOf(copy)).every(isChecked));

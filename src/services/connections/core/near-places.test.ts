@@ -181,21 +181,22 @@ const assignment = (id: string, service: string, more: Record<string, unknown>) 
   spec: serviceSpecSchema.parse({ runtime: 'process', command: ['x'], ...more }),
 });
 
-it('tells a cluster what an instance replaces, so that it starts near the same users', () => {
+it('lets a cluster update an instance near the same users', () => {
   const root = new TestOrchestrator();
   root.cluster('site', ['n1', 'n2']);
   apply(root, web(near('db', 'node'), 'shop'), web(alone(), 'db'));
   root.converge('site');
-  apply(root, web(alone({ env: { LEVEL: '2' } }), 'db'));
-  const [old, shop, successor] = root.told.get('site')?.values() ?? [];
-  expect([old?.service, shop?.service, successor?.replaces]).toEqual(['db', 'shop', old?.id]);
-
   const site = siteWith('n1', 'n2', 'n3');
-  site.fromParent(...[shop, old].flatMap((one) => one ?? []));
+  site.fromParent(...(root.told.get('site')?.values() ?? []));
   site.converge('n1', 'n2', 'n3');
-  site.fromParent(...[shop, old, successor].flatMap((one) => one ?? []));
-  const [place] = placesOf(site, `parent:${shop?.id}`);
-  expect(placesOf(site, `parent:${successor?.id}`)).toEqual([place]);
+
+  apply(root, web(alone({ env: { LEVEL: '2' } }), 'db'));
+  site.fromParent(...(root.told.get('site')?.values() ?? []));
+  const [child] = placesOf(site, 'parent:shop');
+  expect(site.core.state.instancesOf('parent:db')).toMatchObject([
+    { generation: 1, child },
+    { generation: 2, child },
+  ]);
 });
 
 it('does the same in a cluster, with the services of the parent', () => {
@@ -204,7 +205,7 @@ it('does the same in a cluster, with the services of the parent', () => {
     assignment('shop-1', 'shop', near('db', 'node', cpu(0.4))),
     assignment('db-2', 'db', cpu(0.4)),
   );
-  const [place] = placesOf(site, 'parent:db-2');
+  const [place] = placesOf(site, 'parent:db');
   expect(place).toBeDefined();
-  expect(placesOf(site, 'parent:shop-1')).toEqual([place]);
+  expect(placesOf(site, 'parent:shop')).toEqual([place]);
 });

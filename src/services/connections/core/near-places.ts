@@ -9,6 +9,7 @@
  */
 
 import { must } from '../../../core/base/assert.ts';
+import { assignmentIdOf } from '../../../core/base/ids.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { ok, type Result, refused } from '../../../core/base/result.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
@@ -170,8 +171,9 @@ export class NearPlaces {
   ): Omit<NearPlace, 'child' | 'distant'> {
     const name = nameWithOwner(service);
     if (avoid !== null || target !== null || !this.#usedServices().has(name)) return {};
-    const isReplaced = (one: InstanceRecord) =>
-      one.id === replaces || one.service === service.replaces;
+    const replaced = this.#state.assignmentOf({ id: instance, service: service.key })?.replaces;
+    const isReplaced = ({ id }: InstanceRecord) =>
+      id === replaces || (replaced !== undefined && assignmentIdOf(id) === replaced);
     const others = this.#uses.childrenWith(name, (one) => !isReplaced(one));
     const distantFromUsers = this.#uses.distantFromUsers(
       name,
@@ -179,10 +181,8 @@ export class NearPlaces {
       this.#usingServices(),
       candidates,
     );
-    const isReplacement = (replaces ?? service.replaces) !== undefined;
-    const isLost = this.#state
-      .instancesAlike(service.key)
-      .some((one) => isReplaced(one) && one.lost);
+    const isReplacement = (replaces ?? replaced) !== undefined;
+    const isLost = this.#state.instancesOf(service.key).some((one) => isReplaced(one) && one.lost);
     const { createdAtMs = this.#nowMs } = this.#state.instances.get(instance) ?? {};
     const waitsForCapacity =
       isReplacement &&

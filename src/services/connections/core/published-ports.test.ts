@@ -125,9 +125,9 @@ test('users at the site of an instance need no parent', () => {
     serviceSpecSchema.parse({ runtime: 'process', command: ['x'], publish: [{ port }] });
   cluster.fromParent(
     { id: 'shop-1', service: 'shop', spec: spec(80) },
-    { id: 'other-2', service: 'shop', spec: spec(90) },
+    { id: 'shop-2.7', service: 'shop', spec: spec(90) },
   );
-  expect(publishedBy(cluster).runningHere('../shop')).toEqual(['parent:shop-1']);
+  expect(publishedBy(cluster).runningHere('../shop')).toEqual(['parent:shop']);
 });
 
 test('a port is open at the addresses that its cluster reports, while that is connected', () => {

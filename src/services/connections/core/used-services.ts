@@ -8,10 +8,10 @@
  *    sites, or what runs there.
  */
 
-import { levelOf } from '../../../core/base/ids.ts';
+import { assignmentIdOf, levelOf } from '../../../core/base/ids.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { DEFAULT_NAMESPACE, namespaceOf, namespaceOfId } from '../../../core/base/namespaces.ts';
-import { parentKey } from '../../../core/base/parent-key.ts';
+import { splitServiceKey } from '../../../core/base/parent-key.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import {
   ABOVE,
@@ -19,13 +19,14 @@ import {
   type ServiceTarget,
 } from '../../../core/model/messages/connections.ts';
 import { isForEachPlace } from '../../../core/model/spec/replica-count.ts';
+import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import { isSharedWithSites, SITES } from '../../../core/model/spec/sharing.ts';
 import { isSharedWith } from '../../../core/orchestrator/access/namespace-borders.ts';
 import { isSilent } from '../../../core/orchestrator/children/failure-detection.ts';
 import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
-import { assignmentOf } from '../../reconcile/core/services.ts';
+import { activeAssignments } from '../../reconcile/core/assignments.ts';
 import { instancesOfOwnSite, isAtSiteOf, isNode, staysInSite } from './site-scope.ts';
 
 /** A request by an instance or a cluster to use a service. */
@@ -63,7 +64,8 @@ export function findUsedService(context: ViewContext, use: ServiceUse): UsedServ
   const { child, instance, service } = use;
   const { owner, scope } =
     instance === undefined ? { owner: null, scope: use.scope } : findDeclaration(context, use);
-  if (owner?.owner === 'parent') return findAbove(context, { ...use, scope }, assignmentOf(owner));
+  if (owner?.owner === 'parent')
+    return findAbove(context, { ...use, scope }, assignmentIdOf(instance ?? ''));
   if (instance === undefined && state.children.get(child)?.record.kind !== 'cluster')
     throw new CodedError(
       'not_found',
@@ -129,16 +131,16 @@ function reachableInstances(
   context: ViewContext,
   use: ServiceUse,
   service: ServiceRecord,
+  among = context.state.instancesOf(service.key),
 ): readonly InstanceRecord[] {
   const { state } = context;
   const { child, scope } = use;
-  if (!staysInSite(service, scope) && !isWithheld(use, service))
-    return readyInstances(context, service.key);
+  if (!staysInSite(service, scope) && !isWithheld(use, service)) return readyAmong(context, among);
   // Do not filter by readiness for a cluster: its report only says whether all of its copies are
   // ready, and it knows itself which ones are.
   const instances = isNode(state, child)
-    ? readyInstances(context, service.key)
-    : state.instancesOf(service.key).filter(({ leaving }) => leaving === null);
+    ? readyAmong(context, among)
+    : among.filter(({ leaving }) => leaving === null);
   return instances.filter((one) => isAtSiteOf(state, child, one));
 }
 
@@ -157,8 +159,9 @@ export function targetsFor(
   if (instances !== null) return here(instances);
   return above.flatMap((one) => {
     if (!one.isHere) return { ...one, id: ABOVE + one.id };
-    const assigned = context.state.services.get(parentKey(one.id));
-    return assigned ? here(reachableInstances(context, { ...use, scope }, assigned)) : [];
+    const assigned = context.state.serviceOfAssignment(one.id);
+    const copies = context.state.instancesOfAssignment(one.id);
+    return assigned ? here(reachableInstances(context, { ...use, scope }, assigned, copies)) : [];
   });
 }
 
@@ -230,16 +233,15 @@ export function findInstance(state: OrchestratorState, target: string): Instance
 }
 
 /**
- * Lists the ready copies to report to the parent (`readyCopies` in `InstanceReport`). `service` is
- * the local service that runs the parent's instance.
+ * Lists the ready copies to report to the parent (`readyCopies` in `InstanceReport`).
  */
 export function copiesForParent(
   context: ViewContext,
-  service: ServiceRecord,
+  assignment: string,
+  spec: ServiceSpec,
 ): string[] | undefined {
-  const spec = service.specs.get(service.generation);
-  if (!spec?.ports.length || !(isForEachPlace(spec) || spec.selfOrganising)) return undefined;
-  const copies = readyInstances(context, service.key).flatMap((one) => copiesOf(context, one));
+  if (!spec.ports.length || !(isForEachPlace(spec) || spec.selfOrganising)) return undefined;
+  const copies = readyCopies(context, assignment).flatMap((one) => copiesOf(context, one));
   return copies.length > 1 ? copies.slice(0, limits.listedCopies) : undefined;
 }
 
@@ -259,7 +261,7 @@ export function assignedTargets(
   service: string,
 ): readonly ServiceTarget[] {
   const assigned = assignedServices(state, assignment, service);
-  return assigned.map((one) => ({ id: assignmentOf(one), isHere: true }));
+  return assigned.flatMap((one) => activeAssignments(one).map(({ id }) => ({ id, isHere: true })));
 }
 
 /**
@@ -271,11 +273,12 @@ function assignedServices(
   assignment: string | undefined,
   service: string,
 ): readonly ServiceRecord[] {
-  const isMeant = (id: string) => assignment === undefined || levelOf(id) === levelOf(assignment);
+  const isMeant = (key: string) =>
+    assignment === undefined || splitServiceKey(key).level === levelOf(assignment) + 1;
   const user = namespaceOfId(assignment ?? '');
   return state
     .servicesOfParent(service)
-    .filter((one) => isSharedWith(one, user) && isMeant(assignmentOf(one)));
+    .filter((one) => isSharedWith(one, user) && isMeant(one.key));
 }
 
 /** Whether the service scales to zero when it has no users. */
@@ -286,7 +289,7 @@ export function runsOnDemand({ services }: OrchestratorState, name: string): boo
 
 /** The ready copies of a parent's instance. `assignment` is its id at the parent. */
 export function readyCopies(context: ViewContext, assignment: string): readonly InstanceRecord[] {
-  return readyInstances(context, parentKey(assignment));
+  return readyAmong(context, context.state.instancesOfAssignment(assignment));
 }
 
 function findDeclaration(
@@ -305,11 +308,15 @@ function findDeclaration(
   return { owner: service, scope: use.scope };
 }
 
-export function readyInstances(
-  { observations, state }: ViewContext,
-  key: string,
+export function readyInstances(context: ViewContext, key: string): InstanceRecord[] {
+  return readyAmong(context, context.state.instancesOf(key));
+}
+
+function readyAmong(
+  { observations }: ViewContext,
+  instances: readonly InstanceRecord[],
 ): InstanceRecord[] {
-  return state.instancesOf(key).filter((instance) => {
+  return instances.filter((instance) => {
     const report = observations.reportOf(instance);
     const isReady = report?.state === 'RUNNING' && report.ready !== false;
     return instance.leaving === null && isReady && report.endpoints.length > 0;

@@ -1,13 +1,11 @@
 /** How requests, decisions and the parent change the state of live migrations (ADR 0038). */
+
 import { isEqual } from '../../../core/base/equal.ts';
 import type { MigrationOrder } from '../../../core/model/messages/live-migration.ts';
 import { reportedReason } from '../../../core/model/messages/messages.ts';
 import type { Changes } from '../../../core/orchestrator/state/changes.ts';
-import {
-  type InstanceRecord,
-  MOVE_TIMEOUT_MS,
-  type ServiceRecord,
-} from '../../../core/orchestrator/state/records.ts';
+import type { AssignmentRecord } from '../../../core/orchestrator/state/records.ts';
+import { type InstanceRecord, MOVE_TIMEOUT_MS } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { reviseAssignment } from '../../reconcile/core/services.ts';
 
@@ -38,7 +36,7 @@ export function liveMoveObstacle(
 export function awaitMachine(
   state: OrchestratorState,
   instance: InstanceRecord,
-  { migration: ofParent }: ServiceRecord,
+  ofParent: MigrationOrder | undefined,
 ): void {
   if (ofParent) {
     if (ofParent.role === 'target') instance.migration = ofParent;
@@ -105,20 +103,20 @@ export function endLiveMove(
 }
 
 /**
- * Forwards the parent's migration order to the service's current instances. An instance created
+ * Forwards the parent's migration order to the assignment's current instances. An instance created
  * later never becomes the source, because it would report the departure of a machine that it never
  * had (migration/release-after-source).
  */
 export function passOrderOn(
   state: OrchestratorState,
-  service: ServiceRecord,
+  assignment: AssignmentRecord,
   order: MigrationOrder | undefined,
   changes: Changes,
 ): void {
-  const before = service.migration;
+  const before = assignment.migration;
   if (isEqual(before, order)) return;
-  service.migration = order;
-  const kept = state.instancesOf(service.key).filter(({ leaving }) => leaving === null);
+  assignment.migration = order;
+  const kept = state.instancesOfAssignment(assignment.id).filter(({ leaving }) => leaving === null);
   const isNew = order !== undefined && order.id !== before?.id;
   const isSettled = kept.length === 1 && kept[0]?.move === null;
   for (const instance of kept) {

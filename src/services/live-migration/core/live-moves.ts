@@ -33,7 +33,8 @@ export function advanceLiveMoves(plan: ServicePlan): void {
       plan.decisions.push({ do: 'giveUpMove', instance: instance.id, problem });
       plan.dropSuccessorOf(instance);
     }
-    if (migration?.role !== 'target' || plan.service.migration) continue;
+    if (migration?.role !== 'target' || plan.context.state.assignmentOf(instance)?.migration)
+      continue;
     // Stop a target whose source is gone, because it would otherwise wait forever.
     const old = plan.find(replaces ?? '');
     if (!old) plan.stop(instance, 'surplus');
@@ -46,7 +47,7 @@ function advance(plan: ServicePlan, old: InstanceRecord, move: RequestedMove): s
   const successor = plan.successors.get(old.id);
   if (move.live === 'requested') {
     if (!plan.isHere(old)) return `${old.child} is offline`;
-    if (plan.service.migration) return 'the parent is moving it';
+    if (plan.context.state.assignmentOf(old)?.migration) return 'the parent is moving it';
     if (!successor && plan.mayPlaceMore) {
       const { child: avoid, generation } = old;
       plan.create(old, { target: move.target, avoid, generation, isLive: true });

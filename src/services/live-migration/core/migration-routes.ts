@@ -1,13 +1,6 @@
-/**
- * Where an orchestrator passes the stream of a live migration (ADR 0038).
- *
- *  - migration/only-source-connects: Only the source reaches the target of a migration.
- */
-import { parentKey } from '../../../core/base/parent-key.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
-import { assignmentOf } from '../../reconcile/core/services.ts';
 
 /**
  * Finds the next hop for a stream from a migration's source: the successor instance or, if the
@@ -20,8 +13,8 @@ export function routeFromSource(
 ): InstanceRecord | string {
   const instance = state.instances.get(source);
   if (instance?.child === child && instance.migration?.role === 'source') {
-    const service = state.services.get(instance.service);
-    if (service?.migration?.id === instance.migration.id) return assignmentOf(service);
+    const assignment = state.assignmentOf(instance);
+    if (assignment?.migration?.id === instance.migration.id) return assignment.id;
     const successor = state.successorOf(source);
     if (successor && isTarget(successor)) return successor;
   }
@@ -33,7 +26,7 @@ export function routeFromSource(
  * target. Throws `not_found`.
  */
 export function routeFromParent(state: OrchestratorState, assignment: string): InstanceRecord {
-  const target = state.instancesOf(parentKey(assignment)).find(isTarget);
+  const target = state.instancesOfAssignment(assignment).find(isTarget);
   if (target) return target;
   throw new CodedError('not_found', `no live migration to ${assignment} is in progress`);
 }

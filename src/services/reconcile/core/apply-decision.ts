@@ -4,6 +4,7 @@
  */
 
 import { must, unreachable } from '../../../core/base/assert.ts';
+import { assignmentIdOf } from '../../../core/base/ids.ts';
 import type {
   DecidedBy,
   DecisionCause,
@@ -43,7 +44,7 @@ import {
   ownerOf,
   volumePlaces,
 } from '../../volumes/core/volumes.ts';
-import { adoptInstance, finishService, reviseAssignment } from './services.ts';
+import { adoptInstance, finishAssignment, finishService, reviseAssignment } from './services.ts';
 
 /**
  * How many stopped instances are remembered for each child. A child that has missed more gets its
@@ -239,7 +240,10 @@ function isHurried({ leaving }: InstanceRecord, decision: Decision): boolean {
 /** Scales the service down by one when an idle instance ends. */
 function endIdle(state: OrchestratorState, instance: InstanceRecord): void {
   const service = must(state.services.get(instance.service), `service ${instance.service}`);
-  if (!service.deleting) service.replicas -= 1;
+  const assignment = state.assignmentOf(instance);
+  if (service.deleting || assignment?.removal) return;
+  service.replicas -= 1;
+  if (assignment) assignment.copies -= 1;
 }
 
 /**
@@ -281,6 +285,7 @@ function forgetInstance(
   for (const other of successors)
     if (other.service === instance.service && other.child === null)
       forgetFinishedMove(state, other);
+  finishAssignment(state, assignmentIdOf(instance.id) ?? '', changes);
   finishService(state, instance.service, changes);
 }
 
@@ -303,12 +308,14 @@ function createInstance(
 ): void {
   const { atMs } = decider;
   const service = state.services.get(decision.service);
+  const assignment = state.assignmentOf(decision);
   if (
     !service?.specs.has(decision.generation) ||
     service.deleting ||
     decision.generation < (service.firstGeneration ?? 0) ||
+    (service.owner === 'parent' && (!assignment || assignment.removal)) ||
     decision.number < state.nextNumber ||
-    (decision.replaces === null && exceedsMax(service, decision.addition))
+    (decision.replaces === null && exceedsMax(service, assignment, decision.addition))
   ) {
     if (decision.child !== null) changes.capacityFreed = true;
     return;
@@ -333,10 +340,11 @@ function createInstance(
     move: null,
     changedAtMs: atMs,
   };
-  if (decision.isLive || service.migration) awaitMachine(state, instance, service);
+  if (decision.isLive || assignment?.migration)
+    awaitMachine(state, instance, assignment?.migration);
   state.addInstance(instance);
   if (decision.addition && decision.replaces === null)
-    countAddition(service, decision.addition, atMs);
+    countAddition(service, assignment, decision.addition, atMs);
   changes.changedServices.add(decision.service);
   changes.changedInstances.add(instance.id);
   // The replaced instance now has a successor.

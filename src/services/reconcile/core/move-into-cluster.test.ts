@@ -9,7 +9,7 @@ function moveIntoCluster(site: TestOrchestrator): void {
   site.cluster('milan', ['a', 'b']);
   site.pass(20_000, 'n1', 'milan');
   site.request({ type: 'migrateInstance', instance: 'web-1', cluster: 'milan', node: 'a' });
-  expect(site.told.get('milan')?.get('web-2')?.spec.placement.node).toBe('a');
+  expect(site.told.get('milan')?.get('web-2')?.node).toBe('a');
   site.converge('milan');
   expect(site.on('n1')).toEqual([]);
 }

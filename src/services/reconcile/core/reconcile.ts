@@ -43,6 +43,7 @@ import {
   type RequestedMove,
   type ServiceRecord,
 } from '../../../core/orchestrator/state/records.ts';
+import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { advanceLiveMoves } from '../../live-migration/core/live-moves.ts';
 import { findHalt } from '../../rollouts/core/halts.ts';
 import { advanceStaging, placeInstance } from '../../rollouts/core/staging.ts';
@@ -57,61 +58,98 @@ import {
 } from '../../rollouts/core/update-progress.ts';
 import { organiseForUsers } from '../../self-organising/core/self-organisation.ts';
 import { hasVolumes, isStateful, unusedVolumes } from '../../volumes/core/volumes.ts';
+import {
+  activeAssignments,
+  selfOrganisingRules,
+  wantedCopies,
+  wantedGeneration,
+} from './assignments.ts';
 import { matchPlaces } from './places.ts';
+import type { InstanceGroup } from './service-plan.ts';
 import { type ReconcileContext, ServicePlan } from './service-plan.ts';
 
 export function reconcileService(service: ServiceRecord, context: ReconcileContext): Decision[] {
-  const plan = new ServicePlan(service, context);
-  forgetStopped(plan);
+  const { generation, key, replicas } = service;
+  const decisions: Decision[] = [];
+  const instances = context.state.instancesOf(key);
+  const all = new ServicePlan(service, context, { generation, replicas, instances }, decisions);
+  forgetStopped(all);
+  stopRemoved(all);
+  if (service.deleting) return decisions;
+  if (service.owner === 'user') reconcileGroup(all);
+  for (const group of groupAssignments(service, context.state))
+    reconcileGroup(new ServicePlan(service, context, group, decisions));
+  return decisions;
+}
+
+/** Groups the assignments of a parent's service by the generation that they should run. */
+function groupAssignments(service: ServiceRecord, state: OrchestratorState): InstanceGroup[] {
+  const active = activeAssignments(service);
+  const generations = new Set(active.map((one) => wantedGeneration(service, one)));
+  return [...generations].map((generation) => {
+    const assignments = active.filter((one) => wantedGeneration(service, one) === generation);
+    const replicas = assignments.reduce((sum, one) => sum + wantedCopies(service, one), 0);
+    const instances = assignments.flatMap(({ id }) => state.instancesOfAssignment(id));
+    return { generation, replicas, instances, assignments };
+  });
+}
+
+function reconcileGroup(plan: ServicePlan): void {
   endWaiting(plan);
-  if (service.deleting) {
-    for (const instance of plan.kept) {
-      if (plan.isFull) break;
-      if (service.isWithdrawn) plan.withdraw(instance, service.isUnused ? 'idle' : 'migrating');
-      else plan.stop(instance, 'deleting');
-    }
-    return plan.decisions;
-  }
   markLost(plan);
   unplaceRefused(plan);
   keepUsedVolumes(plan);
-  context.noteHalt(findHalt(plan));
+  if (plan.generation === plan.service.generation) plan.context.noteHalt(findHalt(plan));
   // A failed version changes the desired state of every instance, so all other decisions wait for
   // it.
-  if (judgeVersion(plan) || refusePlacelessVersion(plan)) return plan.decisions;
+  if (judgeVersion(plan) || refusePlacelessVersion(plan)) return;
   adoptSameProgram(plan);
   advanceLiveMoves(plan);
   dropSuccessorsWithoutData(plan);
   finishReplacements(plan);
   forgetTargets(plan);
   beginMoves(plan);
-  if (isForEachPlace(plan.spec)) matchPlaces(plan);
-  else matchCount(plan);
+  const { parts } = plan;
+  for (const part of parts) (isForEachPlace(plan.spec) ? matchPlaces : matchCount)(part);
   updateOutdated(plan);
   advanceStaging(plan);
   placeWaiting(plan);
-  organiseForUsers(plan);
-  return plan.decisions;
+  for (const part of parts) organiseForUsers(part);
 }
 
 function forgetStopped(plan: ServicePlan): void {
-  const { context, decisions, service } = plan;
-  for (const instance of context.state.instancesOf(service.key)) {
+  const { context, decisions, group } = plan;
+  for (const instance of group.instances) {
     if (plan.isFull) return;
     if (instance.leaving !== null && context.observations.isGone(instance))
       decisions.push({ do: 'forget', instance: instance.id });
   }
 }
 
+/** Stops the instances of a deleted service, and of assignments that the parent has removed. */
+function stopRemoved(plan: ServicePlan): void {
+  const { context, group, service } = plan;
+  if (service.owner === 'user' && !service.deleting) return;
+  for (const instance of group.instances) {
+    if (plan.isFull) return;
+    const { leaving } = instance;
+    const { removal } = context.state.assignmentOf(instance) ?? { removal: 'deleted' };
+    if (removal === undefined) continue;
+    if (leaving === null && removal !== 'deleted')
+      plan.withdraw(instance, removal === 'unused' ? 'idle' : 'migrating');
+    else if (leaving === null || (leaving === 'idle' && removal !== 'unused'))
+      plan.stop(instance, 'deleting');
+    else if (leaving === 'idle' && plan.isDraining(instance)) plan.stop(instance, 'migrating');
+  }
+}
+
 /**
- * Stops instances that are waiting for their last user to leave, if their service or node requires
- * it or they run an outdated program.
+ * Stops instances that are waiting for their last user to leave, if their node requires it or they
+ * run an outdated program.
  */
 function endWaiting(plan: ServicePlan): void {
-  const { service } = plan;
   for (const instance of plan.waitingForUsers) {
-    if (service.deleting && !service.isUnused) plan.stop(instance, 'deleting');
-    else if (plan.isDraining(instance)) plan.stop(instance, 'migrating');
+    if (plan.isDraining(instance)) plan.stop(instance, 'migrating');
     else if (!plan.hasCurrentVersion(instance)) plan.stop(instance, 'updating');
   }
 }
@@ -195,7 +233,7 @@ function keepUsedVolumes(plan: ServicePlan): void {
 function dropSuccessorsWithoutData(plan: ServicePlan): void {
   if (hasState(plan.spec) || !plan.isStateful) return;
   const { state } = plan.context;
-  for (const instance of state.instancesOf(plan.service.key)) {
+  for (const instance of plan.group.instances) {
     const old = plan.find(instance.replaces ?? '');
     if (!old || instance.isStaging || !plan.isHere(old) || !hasVolumes(state, old)) continue;
     if (instance.leaving === null) {
@@ -220,7 +258,7 @@ function forgetTargets(plan: ServicePlan): void {
 }
 
 function beginMoves(plan: ServicePlan): void {
-  const { generation } = plan.service;
+  const { generation } = plan;
   for (const instance of plan.kept) {
     if (!plan.isHere(instance) || instance.move?.live) continue;
     const successor = plan.successors.get(instance.id);
@@ -259,7 +297,7 @@ function hasMoveFailed(
 }
 
 function matchCount(plan: ServicePlan): void {
-  const wanted = plan.service.replicas;
+  const wanted = plan.group.replicas;
   const counted = plan.kept.filter((instance) => doesCount(plan, instance));
   const have = counted.length;
   if (have < wanted && isRecreating(plan)) return;
@@ -289,7 +327,8 @@ function matchCount(plan: ServicePlan): void {
  * `max` (self-organising/at-most-max).
  */
 function enforceMaximum(plan: ServicePlan, wanted: number): void {
-  const { max = Number.POSITIVE_INFINITY } = plan.spec.selfOrganising ?? {};
+  const { max = Number.POSITIVE_INFINITY } =
+    selfOrganisingRules(plan.service, plan.assignment) ?? {};
   while (wanted + plan.waitingForUsers.length > max) if (!plan.endWaiting('surplus')) return;
 }
 
@@ -299,8 +338,8 @@ function enforceMaximum(plan: ServicePlan, wanted: number): void {
  */
 function stillStopping(plan: ServicePlan): number {
   if (!plan.isStopFirst) return 0;
-  const all = plan.context.state.instancesOf(plan.service.key);
-  return all.filter((one) => one.leaving === 'updating' && plan.mayReport(one)).length;
+  return plan.group.instances.filter((one) => one.leaving === 'updating' && plan.mayReport(one))
+    .length;
 }
 
 /**

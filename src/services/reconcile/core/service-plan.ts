@@ -4,6 +4,7 @@
  */
 
 import { must } from '../../../core/base/assert.ts';
+import { assignmentIdOf } from '../../../core/base/ids.ts';
 import { idPrefixOf } from '../../../core/base/namespaces.ts';
 import { OWN_NODES } from '../../../core/model/spec/replica-count.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
@@ -13,6 +14,7 @@ import type { Observations } from '../../../core/orchestrator/children/observati
 import type { Decision } from '../../../core/orchestrator/state/commands.ts';
 import type {
   Addition,
+  AssignmentRecord,
   InstanceRecord,
   MigrationTarget,
   ServiceRecord,
@@ -23,10 +25,12 @@ import { canProgress } from '../../rollouts/core/availability.ts';
 import type { RolloutHalt } from '../../rollouts/core/halts.ts';
 import { versionOf } from '../../rollouts/core/versions.ts';
 import type { PlacementRequest, PlacementResult } from '../../scheduling/core/placer.ts';
+import { isUpdatingCopies } from '../../self-organising/core/copy-updates.ts';
 import { positionOfInstance } from '../../self-organising/core/destinations.ts';
 import type { UserContext } from '../../self-organising/core/user-context.ts';
 import { isBoundToData } from '../../volumes/core/shared-folders.ts';
 import { isStateful } from '../../volumes/core/volumes.ts';
+import { placementHintsOf, wantedCopies } from './assignments.ts';
 import { type Places, placeOfInstance } from './places.ts';
 
 export interface ReconcileContext {
@@ -99,43 +103,99 @@ interface NewInstance {
  */
 const WITHDRAWING: readonly StopReason[] = ['updating', 'migrating', 'scaling', 'surplus', 'idle'];
 
+/**
+ * The instances of a service that should run the same generation. That is all of them, except in a
+ * cluster whose parent has released a version to only some of its assignments.
+ */
+export interface InstanceGroup {
+  readonly generation: number;
+  /** How many instances there should be, or 0 if there is one for each place. */
+  readonly replicas: number;
+  /** Including the instances that are stopping. */
+  readonly instances: readonly InstanceRecord[];
+  /** For a service of the parent: the assignments that the instances run. */
+  readonly assignments?: readonly AssignmentRecord[];
+}
+
 export class ServicePlan {
-  readonly decisions: Decision[] = [];
+  readonly decisions: Decision[];
   readonly service: ServiceRecord;
   readonly context: ReconcileContext;
+  readonly group: InstanceGroup;
+  /** The plan that this one is a part of (see `parts`), or else this plan. */
+  readonly whole: ServicePlan;
+  /** In a part of a plan: its assignment. */
+  readonly assignment: AssignmentRecord | undefined;
   readonly spec: ServiceSpec;
   /**
    * The instances that were meant to be running at the start of the round. Those stopped during the
    * round are also in `stopped`.
    */
   readonly kept: readonly InstanceRecord[];
-  readonly lost = new Set<string>();
-  readonly unplaced = new Set<string>();
-  readonly stopped = new Set<string>();
-  readonly adopted = new Set<string>();
+  readonly lost: Set<string>;
+  readonly unplaced: Set<string>;
+  readonly stopped: Set<string>;
+  readonly adopted: Set<string>;
   /** Keyed by the instance that each successor replaces. */
-  readonly successors = new Map<string, InstanceRecord>();
+  readonly successors: Map<string, InstanceRecord>;
   /** Instances that get a successor in this round (reconcile/one-successor). */
-  readonly replacedNow = new Set<string>();
+  readonly replacedNow: Set<string>;
   /**
    * Whether an instance of each generation has been ready for long enough
    * (reconcile/prove-version-first).
    */
-  readonly #provenGenerations = new Map<number, boolean>();
+  readonly #provenGenerations: Map<number, boolean>;
+  /** How many instances this round creates. Only `whole` counts them. */
   created = 0;
 
-  constructor(service: ServiceRecord, context: ReconcileContext) {
+  /** `decisions` are the decisions so far, to which this plan adds its own. */
+  constructor(
+    service: ServiceRecord,
+    context: ReconcileContext,
+    group: InstanceGroup,
+    decisions: Decision[],
+    whole?: ServicePlan,
+  ) {
     this.service = service;
     this.context = context;
-    this.spec = must(service.specs.get(service.generation), 'present spec');
-    this.kept = context.state
-      .instancesOf(service.key)
-      .filter((instance) => instance.leaving === null);
-    for (const instance of this.kept) {
+    this.group = group;
+    this.decisions = decisions;
+    this.whole = whole ?? this;
+    this.assignment = whole && group.assignments?.[0];
+    this.spec = must(service.specs.get(group.generation), 'present spec');
+    this.kept = group.instances.filter((instance) => instance.leaving === null);
+    this.lost = whole?.lost ?? new Set();
+    this.unplaced = whole?.unplaced ?? new Set();
+    this.stopped = whole?.stopped ?? new Set();
+    this.adopted = whole?.adopted ?? new Set();
+    this.successors = whole?.successors ?? new Map();
+    this.replacedNow = whole?.replacedNow ?? new Set();
+    this.#provenGenerations = whole ? whole.#provenGenerations : new Map();
+    for (const instance of whole ? [] : this.kept) {
       if (instance.lost) this.lost.add(instance.id);
       if (instance.replaces !== null && this.find(instance.replaces))
         this.successors.set(instance.replaces, instance);
     }
+  }
+
+  /**
+   * The parts whose instances are counted separately: one for each of the parent's assignments, or
+   * the plan itself for a service that was declared here. All parts share the plan's decisions.
+   */
+  get parts(): readonly ServicePlan[] {
+    const { context, decisions, group, service } = this;
+    const partOf = (assignment: AssignmentRecord) => {
+      const replicas = wantedCopies(service, assignment);
+      const instances = context.state.instancesOfAssignment(assignment.id);
+      const own = { generation: group.generation, replicas, instances, assignments: [assignment] };
+      return new ServicePlan(service, context, own, decisions, this);
+    };
+    return group.assignments?.map(partOf) ?? [this];
+  }
+
+  /** The generation that the instances should run. */
+  get generation(): number {
+    return this.group.generation;
   }
 
   /** Looks up one of this service's instances that is meant to be running. */
@@ -187,8 +247,9 @@ export class ServicePlan {
 
   /** Whether a canary update is waiting to be promoted by the user. */
   get isCanaryWaiting(): boolean {
-    const { generation, promoted } = this.service;
-    return this.spec.update.strategy === 'canary' && promoted !== generation;
+    const { generation, owner, promoted } = this.service;
+    // A cluster needs no promotion, because its parent chooses the canary.
+    return owner === 'user' && this.spec.update.strategy === 'canary' && promoted !== generation;
   }
 
   isReady(instance: InstanceRecord): boolean {
@@ -197,7 +258,7 @@ export class ServicePlan {
 
   /** Whether the instance has the current version, or will have it after this round. */
   hasCurrentVersion({ id, generation }: InstanceRecord): boolean {
-    return generation === this.service.generation || this.adopted.has(id);
+    return generation === this.generation || this.adopted.has(id);
   }
 
   /**
@@ -205,14 +266,15 @@ export class ServicePlan {
    * (reconcile/prove-version-first).
    */
   isProven(instance: InstanceRecord): boolean {
-    if (!this.isReady(instance)) return false;
+    if (!this.isReady(instance) || isUpdatingCopies(instance, this.context.observations))
+      return false;
     const { generation } = instance;
     const known = this.#provenGenerations.get(generation);
     if (known !== undefined) return known;
     if (versionOf(this.service, generation)?.outcome === 'worked') return true;
     const { nowMs, observations, state } = this.context;
     const { provenAfter } = state.specOf(instance).update;
-    const isProven = this.kept.some(
+    const isProven = this.whole.kept.some(
       (other) =>
         other.generation === generation && observations.isProven(other, provenAfter, nowMs),
     );
@@ -267,9 +329,9 @@ export class ServicePlan {
 
   /** Instances that are stopping for lack of users, but may have gained some in the meantime. */
   get waitingForUsers(): readonly InstanceRecord[] {
-    return this.context.state
-      .instancesOf(this.service.key)
-      .filter(({ id, leaving }) => leaving === 'idle' && !this.stopped.has(id));
+    return this.group.instances.filter(
+      ({ id, leaving }) => leaving === 'idle' && !this.stopped.has(id),
+    );
   }
 
   /**
@@ -309,7 +371,7 @@ export class ServicePlan {
     }: NewInstance = {},
   ): void {
     const { key, specs } = this.service;
-    const { id, number } = this.#nextInstance();
+    const { id, number } = this.#nextInstance(replaces);
     // Ignore `avoid` if there is an explicit target, because that may be another node in the
     // instance's current cluster.
     const effectiveAvoid =
@@ -325,16 +387,20 @@ export class ServicePlan {
     };
     const isUpdate =
       replaces !== null && this.isHere(replaces) && replaces.generation !== generation;
-    const isStaging = this.service.isStaging || (isUpdate && this.isStopFirst) || undefined;
+    const { state } = this.context;
+    const instance = { id, service: key, target, addition };
+    const isStaging =
+      state.assignmentOf(instance)?.isStaging || (isUpdate && this.isStopFirst) || undefined;
     // A staging instance is created unplaced. The next round places it, possibly where the old
     // instance runs.
     const spec = must(specs.get(generation), 'spec');
-    const found = isStaging ? null : this.context.findPlace(spec, request);
+    const hints = placementHintsOf(state, instance);
+    const found = isStaging ? null : this.context.findPlace(spec, { ...request, ...hints });
     if (!found && this.context.isAwaitingScores()) return;
     const numbers = { number, generation, replaces: replaces?.id ?? null };
     this.#decideCreation(request, found, numbers, { isLive, isStaging });
     if (replaces) this.replacedNow.add(replaces.id);
-    this.created += 1;
+    this.whole.created += 1;
   }
 
   /**
@@ -344,7 +410,7 @@ export class ServicePlan {
   add(addition: Addition, avoid: string | null): boolean {
     const { key, specs } = this.service;
     const generation = this.#generationFor(null);
-    const { id, number } = this.#nextInstance();
+    const { id, number } = this.#nextInstance(null);
     const request = { service: key, instance: id, target: null, avoid, addition };
     const found = this.context.tryPlace(must(specs.get(generation), 'spec'), request);
     if (!found) return this.context.isAwaitingScores();
@@ -390,8 +456,9 @@ export class ServicePlan {
     return near ? { ...addition, near, withinKm: null } : replaces.addition;
   }
 
-  #nextInstance(): { readonly id: string; readonly number: number } {
-    const { assignment, key } = this.service;
+  #nextInstance(replaces: InstanceRecord | null): { readonly id: string; readonly number: number } {
+    const { key } = this.service;
+    const assignment = replaces ? assignmentIdOf(replaces.id) : this.assignment?.id;
     const number = this.context.nextNumber();
     const prefix = assignment === undefined ? `${idPrefixOf(key)}-` : `${assignment}.`;
     return { id: `${prefix}${number}`, number };
@@ -402,7 +469,7 @@ export class ServicePlan {
    * gets the new version.
    */
   #generationFor(replaces: InstanceRecord | null): number {
-    const { generation } = this.service;
+    const { generation } = this;
     if (!this.isCanaryWaiting) return generation;
     const old = replaces ?? this.kept.find((one) => !this.hasCurrentVersion(one));
     return old?.generation ?? generation;
@@ -414,7 +481,7 @@ export class ServicePlan {
    */
   adopt({ id }: InstanceRecord): void {
     this.adopted.add(id);
-    this.decisions.push({ do: 'adopt', instance: id, generation: this.service.generation });
+    this.decisions.push({ do: 'adopt', instance: id, generation: this.generation });
   }
 
   /** Stops the instance immediately, without first withdrawing its address. */

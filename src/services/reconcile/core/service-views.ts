@@ -32,7 +32,6 @@ export function serviceView(service: ServiceRecord, context: ViewContext): Servi
     name: service.key,
     labels: service.labels,
     owner: service.owner,
-    assignment: service.assignment,
     generation: service.generation,
     phase,
     reason:

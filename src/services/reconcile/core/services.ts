@@ -19,19 +19,11 @@ import { addVersion, currentVersion, dropUnusedSpecs } from '../../rollouts/core
 import { withContents } from './contents.ts';
 
 /**
- * Adapts a parent's spec for this cluster, which runs one instance per assignment unless the
- * service is per-node or per-site.
+ * Adapts a parent's spec for a cluster. The number of instances follows from the assignments, so
+ * scaling the service does not change this spec.
  */
 export function specOfAssignment(spec: ServiceSpec): ServiceSpec {
   return typeof spec.replicas === 'string' ? spec : { ...spec, replicas: 1 };
-}
-
-/**
- * Returns the parent's instance id for a service that the parent has assigned. Throws for a locally
- * declared service.
- */
-export function assignmentOf(service: ServiceRecord): string {
-  return must(service.assignment, `the assignment of ${service.key}`);
 }
 
 /**
@@ -49,12 +41,12 @@ export function findOwnService(state: OrchestratorState, name: string): ServiceR
  */
 export function addService(
   state: OrchestratorState,
-  init: Pick<ServiceRecord, 'key' | 'service' | 'owner' | 'assignment' | 'labels'> & {
+  init: Pick<ServiceRecord, 'key' | 'service' | 'owner' | 'labels'> & {
     spec: ServiceSpec;
     atMs: number;
   },
 ): ServiceRecord {
-  const { key, service, owner, assignment, labels, spec: declared, atMs } = init;
+  const { key, service, owner, labels, spec: declared, atMs } = init;
   const spec = withContents(state, declared, namespaceOf(service));
   const deleted = state.services.get(key);
   const generation = (deleted?.generation ?? 0) + 1;
@@ -62,7 +54,7 @@ export function addService(
     key,
     service,
     owner,
-    assignment,
+    assignments: owner === 'parent' ? new Map() : undefined,
     labels,
     generation,
     firstGeneration: deleted && generation,
@@ -155,11 +147,11 @@ export function adoptInstance(
   instance.generation = generation;
   // A site that has rolled back needs the new number to try the same program again.
   const isOnCluster = state.children.get(instance.child ?? '')?.record.kind === 'cluster';
-  if (change === 'none' && !(isOnCluster && isForEachPlace(spec))) return;
+  if (change === 'none' && !isOnCluster) return;
   reviseAssignment(state, instance, changes);
   if (change !== 'instances' || instance.child === null) return;
   // The instance's copies keep serving users while the cluster replaces them one by one.
-  if (spec.selfOrganising) instance.updatedSince = assignedVersion(instance);
+  if (!isForEachPlace(spec)) instance.updatedSince = assignedVersion(instance);
   // Ignore the cluster's earlier reports, because they describe the previous program
   // (reports/ignore-stale).
   else instance.since = assignedVersion(instance);
@@ -170,6 +162,14 @@ export function markDeleting(service: ServiceRecord, changes: Changes): void {
   service.deletedBy = changes.actor;
   changes.changedServices.add(service.key);
   changes.event(`service/${service.key}`, 'is being deleted');
+}
+
+/** Removes an assignment that the parent has removed, once its last instance is gone. */
+export function finishAssignment(state: OrchestratorState, id: string, changes: Changes): void {
+  const assignment = state.serviceOfAssignment(id)?.assignments?.get(id);
+  if (!assignment?.removal || state.instancesOfAssignment(id).length > 0) return;
+  state.removeAssignment(id);
+  changes.changedAssignments.add(id);
 }
 
 /** Removes a deleted service once its last instance is gone. */

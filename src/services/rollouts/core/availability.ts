@@ -8,6 +8,7 @@ import { OWN_NODES } from '../../../core/model/spec/replica-count.ts';
 import { mayHaveWork } from '../../../core/orchestrator/children/children.ts';
 import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
+import { wantedSpec } from '../../reconcile/core/assignments.ts';
 import { placeOfInstance } from '../../reconcile/core/places.ts';
 import { isBoundToData } from '../../volumes/core/shared-folders.ts';
 
@@ -35,12 +36,16 @@ export function canProgress(
 ): boolean {
   const { observations, state } = context;
   if (hasCurrentVersion && observations.reportOf(instance)?.isDeferred) return false;
-  const { generation, specs } = must(state.services.get(instance.service), 'service');
+  const service = must(state.services.get(instance.service), 'service');
   const isBound = !hasCurrentVersion && isBoundToData(state, instance);
   const place = isBound
     ? instance.child
-    : placeOfInstance(state, must(specs.get(generation), 'spec'), instance);
-  if (place === undefined || place === null) return true;
+    : placeOfInstance(state, wantedSpec(service, state.assignmentOf(instance)), instance);
+  if (place === undefined || place === null) {
+    // An offline cluster still runs the instance, and updates it when it returns.
+    const isOnCluster = state.children.get(instance.child ?? '')?.record.kind === 'cluster';
+    return hasCurrentVersion || !isOnCluster || observations.hasSession(instance.child ?? '');
+  }
   if (place !== OWN_NODES) return isAvailable(context, place);
   if (hasCurrentVersion && instance.child !== null) return true;
   for (const [name, { record }] of state.children)

@@ -32,6 +32,10 @@ test.each(['node', 'cluster'].flatMap((kind) => CHANGES.map((row) => [kind, ...r
 
     site.request(web({ replicas: 1, resources: { devices }, ...change }));
     site.stage('child');
-    expect(site.on('child')).toEqual(endsFirst ? ['web-2'] : ['web-1']);
+    // A cluster replaces the instance itself, so it gets the new version under the same id.
+    const { version } = site.told.get('child')?.get('web-1') ?? {};
+    if (kind === 'cluster')
+      expect([site.on('child'), version]).toEqual([['web-1'], endsFirst ? 2 : 1]);
+    else expect(site.on('child')).toEqual(endsFirst ? ['web-2'] : ['web-1']);
   },
 );

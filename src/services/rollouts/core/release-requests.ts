@@ -1,4 +1,5 @@
 /** Requests that start, continue or roll back an update of a service. */
+
 import { must } from '../../../core/base/assert.ts';
 import { ok } from '../../../core/base/result.ts';
 import { changeOf } from '../../../core/model/spec/spec-change.ts';
@@ -6,8 +7,10 @@ import {
   type RequestHandler,
   refuseRequest,
 } from '../../../core/orchestrator/requests/request-handler.ts';
+import { withActor } from '../../../core/orchestrator/state/changes.ts';
 import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { forgetUndoneRollback } from './site-versions.ts';
 import { addVersion, dropUnusedSpecs, returnTo, rollbackTarget, specOf } from './versions.ts';
 
 export const rollbackService: RequestHandler<'rollbackService'> = (
@@ -16,8 +19,9 @@ export const rollbackService: RequestHandler<'rollbackService'> = (
   changes,
   atMs,
 ) => {
-  const service = userServiceNamed(state, name);
-  if (!service) return refuseRequest('not_found', `service ${name}`);
+  // A site may also roll back a service of its parent (site-versions/rollback-holds).
+  const service = state.services.get(name);
+  if (!service || service.deleting) return refuseRequest('not_found', `service ${name}`);
   const target = rollbackTarget(service, to);
   if (!target)
     return refuseRequest(
@@ -29,7 +33,9 @@ export const rollbackService: RequestHandler<'rollbackService'> = (
   const present = must(service.specs.get(service.generation), 'present spec');
   if (changeOf(present, specOf(service, target)) === 'none')
     return ok({ effect: 'unchanged', name });
-  returnTo(state, service, { target, cause: 'rollback', atMs }, changes);
+  const reason = withActor('an operator rolled it back', changes.actor);
+  returnTo(state, service, { target, cause: 'rollback', reason, atMs }, changes);
+  forgetUndoneRollback(service);
   changes.event(`service/${name}`, `rolling back to version ${target.generation}`);
   return ok({ effect: 'changed', name });
 };

@@ -1,5 +1,5 @@
 /**
- * The versions that a site keeps of its parent's `per-node` and `per-site` services (ADR 0066).
+ * The versions that a site keeps of its parent's services (ADR 0066).
  * The parent decides which version a site should have. The site judges that version itself, and
  * rolls back without its uplink.
  *
@@ -9,52 +9,156 @@
  *  - site-versions/offline-is-no-failure: A version never fails at a site merely because its
  *    downloads cannot finish.
  */
+
 import { must } from '../../../core/base/assert.ts';
 import {
   type InstanceReport,
   reportedReason,
   type SentAssignment,
 } from '../../../core/model/messages/messages.ts';
-import { isForEachPlace } from '../../../core/model/spec/replica-count.ts';
-import { isSameProgram } from '../../../core/model/spec/spec-change.ts';
-import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
+import { changeOf, isSameProgram } from '../../../core/model/spec/spec-change.ts';
+import type { Changes } from '../../../core/orchestrator/state/changes.ts';
+import type {
+  AssignmentRecord,
+  InstanceRecord,
+  ServiceRecord,
+} from '../../../core/orchestrator/state/records.ts';
+import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { activeAssignments, wantedSpec } from '../../reconcile/core/assignments.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
-import { currentVersion, noteVersion, specOf } from './versions.ts';
+import { changeSettings, specOfAssignment } from '../../reconcile/core/services.ts';
+import {
+  addVersion,
+  currentVersion,
+  lastWorking,
+  noteVersion,
+  specOf,
+  unusedGeneration,
+  versionOf,
+} from './versions.ts';
 
-/** Whether the assignment only repeats the version that this site has rolled back. */
-export function isRejectedVersion(service: ServiceRecord, assignment: SentAssignment): boolean {
-  const failed = findRejectedVersion(service);
-  // A parent that was restored from a backup reuses its numbers for other programs.
-  return (
-    failed !== undefined &&
-    assignment.version === service.parentVersion &&
-    isSameProgram(specOf(service, failed), assignment.spec)
+type AssignedVersion = Pick<SentAssignment, 'spec' | 'version' | 'restart'>;
+
+/**
+ * Makes the highest version among the service's assignments its current version. Assignments with
+ * an earlier one stay on their program. `received` are the assignments that have just arrived.
+ */
+export function followParentVersions(
+  state: OrchestratorState,
+  service: ServiceRecord,
+  received: readonly SentAssignment[],
+  atMs: number,
+  changes: Changes,
+): void {
+  const sentById = new Map(received.map((sent) => [sent.id, sent]));
+  const active = activeAssignments(service);
+  const assignedVersion = ({ id, version }: AssignmentRecord) =>
+    sentById.get(id)?.version ?? version;
+  const highest = active.reduce((most, one) => Math.max(most, assignedVersion(one)), 0);
+  const newest = received.findLast(({ version = 0 }) => version === highest);
+  const before = service.generation;
+  if (newest) acceptVersion(state, service, newest, atMs, changes);
+  for (const assignment of active) {
+    if (service.generation !== before) assignment.generation ??= before;
+    const sent = sentById.get(assignment.id);
+    if (!sent) continue;
+    const isCurrent = assignedVersion(assignment) === highest || isAssignedProgram(service, sent);
+    assignment.generation = isCurrent ? undefined : keepEarlierSpec(service, assignment, sent);
+    assignment.version = assignedVersion(assignment);
+  }
+  if (active.some(({ generation }) => generation === undefined)) return;
+  // The parent has removed the only assignments with the current version, such as a canary.
+  const latest = must(
+    active.find(({ version }) => version === highest),
+    'an assignment',
   );
+  const { generation } = latest;
+  const spec = wantedSpec(service, latest);
+  acceptVersion(state, service, { spec, version: highest }, atMs, changes);
+  for (const one of active) if (one.generation === generation) one.generation = undefined;
 }
 
-/** Records the version of an assignment that the service has just accepted. */
-export function recordAssignedVersion(
+function acceptVersion(
+  state: OrchestratorState,
   service: ServiceRecord,
-  { version }: SentAssignment,
+  assigned: AssignedVersion,
   atMs: number,
+  changes: Changes,
 ): void {
+  const { restart, version = 0 } = assigned;
+  // Compare the program too, because a parent that was restored from a backup reuses its numbers.
+  if (service.rejected && version === service.parentVersion && isAssignedProgram(service, assigned))
+    return; // site-versions/rollback-holds
+  const spec = specOfAssignment(assigned.spec);
+  const isRestart = restart !== undefined && restart !== service.parentRestart;
+  const change = isRestart ? 'instances' : changeOf(wantedSpec(service), spec);
+  const current = currentVersion(service);
+  service.rejected = undefined;
   service.parentVersion = version;
-  if (!isForEachPlace(must(service.specs.get(service.generation), 'current spec'))) {
-    service.versions = undefined;
+  service.parentRestart = restart;
+  if (change === 'instances') {
+    // If the parent abandons an unfinished update, the program that worked needs no second trial.
+    const working = current?.outcome === 'open' ? lastWorking(service) : undefined;
+    const isReturn = working && !isRestart && isSameProgram(specOf(service, working), spec);
+    const sameAs = isReturn ? working.generation : undefined;
+    const cause = isRestart ? 'restart' : 'apply';
+    addVersion(service, { spec, declared: undefined, cause, sameAs, atMs }, changes);
+    service.updatedAtMs = atMs;
+    if (isRestart) service.restartedAt = service.generation;
     return;
   }
-  const current = currentVersion(service);
   // The parent may have rolled back too, in which case it now wants the program that runs.
-  if (current) current.cause = 'apply';
-  else noteVersion(service, { cause: 'apply', declared: undefined, atMs });
+  if (current?.cause === 'failure') current.cause = 'apply';
+  if (!current) noteVersion(service, { cause: 'apply', declared: undefined, atMs });
+  if (change === 'settings') changeSettings(state, service, spec, changes);
+  else service.specs.set(service.generation, spec);
+}
+
+/**
+ * Whether the version differs only in its settings from the newest one that the parent assigned.
+ */
+function isAssignedProgram(service: ServiceRecord, { restart, spec }: AssignedVersion): boolean {
+  const assigned = must(
+    service.specs.get(service.rejected?.generation ?? service.generation),
+    'spec',
+  );
+  return restart === service.parentRestart && changeOf(assigned, spec) !== 'instances';
+}
+
+/**
+ * Returns the generation for an assignment with an earlier version, and stores its spec if needed.
+ */
+function keepEarlierSpec(
+  service: ServiceRecord,
+  { generation, version }: AssignmentRecord,
+  sent: SentAssignment,
+): number {
+  if (generation !== undefined && version === sent.version && service.specs.has(generation)) {
+    const isRolledBack = versionOf(service, generation)?.sameAs !== undefined;
+    if (isRolledBack || isSameProgram(must(service.specs.get(generation), 'spec'), sent.spec))
+      return generation;
+  }
+  const spec = specOfAssignment(sent.spec);
+  for (const [known, stored] of service.specs)
+    if (known !== service.generation && changeOf(stored, spec) === 'none') return known;
+  const added = unusedGeneration(service);
+  service.specs.set(added, spec);
+  return added;
+}
+
+/** Ends a site's rollback if an operator has returned to the program that the parent assigned. */
+export function forgetUndoneRollback(service: ServiceRecord): void {
+  const rejected = service.specs.get(service.rejected?.generation ?? 0);
+  if (rejected && isSameProgram(rejected, wantedSpec(service))) service.rejected = undefined;
 }
 
 /** The part of a site's report that says which of the parent's versions it has rolled back. */
-export function reportRollback(service: ServiceRecord): Pick<InstanceReport, 'rolledBack'> {
-  const failed = findRejectedVersion(service);
-  if (!failed || service.parentVersion === undefined) return {};
-  const reason = reportedReason(failed.reason ?? '');
-  return { rolledBack: { version: service.parentVersion, reason } };
+export function reportRollback(
+  { rejected }: ServiceRecord,
+  { generation, version }: AssignmentRecord,
+): Pick<InstanceReport, 'rolledBack'> {
+  if (!rejected || generation !== undefined) return {};
+  return { rolledBack: { version, reason: reportedReason(rejected.reason) } };
 }
 
 /**
@@ -67,9 +171,4 @@ export function isJudgedAtSite(plan: ServicePlan, instance: InstanceRecord): boo
   const { exitCode = null, rolledBack } = plan.context.observations.reportOf(instance) ?? {};
   const hasTakenOver = instance.replaces !== null && !plan.find(instance.replaces);
   return exitCode !== null || rolledBack !== undefined || hasTakenOver;
-}
-
-function findRejectedVersion(service: ServiceRecord) {
-  if (currentVersion(service)?.cause !== 'failure') return undefined;
-  return service.versions?.findLast(({ outcome }) => outcome === 'failed');
 }

@@ -9,7 +9,9 @@
  */
 
 import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts';
+import { placementHintsOf } from '../../reconcile/core/assignments.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
+import { mayStayAtCluster } from '../../self-organising/core/copy-updates.ts';
 import { isStateful } from '../../volumes/core/volumes.ts';
 import { isRecreating, recreatedInstances } from './update-progress.ts';
 import { replacedInstances } from './versions.ts';
@@ -17,7 +19,8 @@ import { replacedInstances } from './versions.ts';
 /** Places an unplaced instance, if necessary on the child of the instance that it replaces. */
 export function placeInstance(plan: ServicePlan, instance: InstanceRecord): void {
   const { context, decisions } = plan;
-  const { addition, avoid, id, replaces, service, target } = instance;
+  const { avoid, id, replaces, service } = instance;
+  const { addition, target } = placementHintsOf(context.state, instance);
   const spec = context.state.specOf(instance);
   const old = replacedInstances(context.state, instance).find(
     (one) => one.child !== null && one.leaving === null && !plan.stopped.has(one.id),
@@ -31,12 +34,48 @@ export function placeInstance(plan: ServicePlan, instance: InstanceRecord): void
     const place = plan.placeOf(instance);
     const request = { service, instance: id, replaces, target, avoid, place, addition };
     const found = context.findPlace(spec, request);
+    if (found && old?.child === found.child && leaveToCluster(plan, instance, old)) return;
     if (found) decisions.push({ do: 'place', instance: id, child: found.child, seen: found.facts });
     if (found || !plan.mayPlaceMore) return;
   }
   if (!old?.child || !(instance.isStaging || mayStopFirst(plan, instance, old))) return;
   const { facts: seen, fits } = context.tryPlaceOf(instance, old, isBound === true);
-  if (fits) decisions.push({ do: 'place', instance: id, child: old.child, seen, isStaging: true });
+  if (!fits || leaveToCluster(plan, instance, old)) return;
+  decisions.push({ do: 'place', instance: id, child: old.child, seen, isStaging: true });
+}
+
+/**
+ * Drops a successor that would run at the same cluster as the instance that it updates, and lets
+ * the cluster do the update, which then needs no uplink. Returns false if that is not possible.
+ */
+function leaveToCluster(
+  plan: ServicePlan,
+  successor: InstanceRecord,
+  old: InstanceRecord,
+): boolean {
+  const isUpdate = old.id === successor.replaces && !plan.hasCurrentVersion(old);
+  if (!isUpdate || old.lost || !plan.hasCurrentVersion(successor) || !mayStayAtCluster(plan, old))
+    return false;
+  plan.dropSuccessorOf(old);
+  const together = plan.isCanaryWaiting
+    ? []
+    : plan.kept.filter((one) => isOutdatedBeside(plan, one, old));
+  for (const one of [old, ...together]) plan.adopt(one);
+  return true;
+}
+
+/** Whether the instance is at the cluster of `old`, and needs the same update. */
+function isOutdatedBeside(plan: ServicePlan, one: InstanceRecord, old: InstanceRecord): boolean {
+  return (
+    one !== old &&
+    one.child === old.child &&
+    plan.isHere(one) &&
+    !plan.hasCurrentVersion(one) &&
+    !plan.isSuccessor(one) &&
+    !plan.successors.has(one.id) &&
+    !plan.replacedNow.has(one.id) &&
+    mayStayAtCluster(plan, one)
+  );
 }
 
 /**
@@ -50,7 +89,7 @@ function mayStopFirst(plan: ServicePlan, successor: InstanceRecord, old: Instanc
   if (!isUpdate || old.lost || state.specOf(successor).update.order !== undefined) return false;
   // Wait if another instance is already stopping and will free enough room, because the update then
   // needs no downtime.
-  return !state.instancesAlike(plan.service.key).some(
+  return !state.instancesOf(plan.service.key).some(
     (one) =>
       one.leaving !== null &&
       !(one.leaving === 'idle' && plan.hasCurrentVersion(one)) && // it may wait long for its users
@@ -69,7 +108,7 @@ export function advanceStaging(plan: ServicePlan): void {
   const isRecreateDue = recreatedInstances(plan).every(
     ({ id, leaving }) => leaving !== null || isStaged(plan, plan.successors.get(id)),
   );
-  const mayActivate = !plan.service.isStaging && !isRecreating(plan);
+  const mayActivate = !isRecreating(plan);
   for (const instance of staging) {
     if (plan.stopped.has(instance.id)) continue;
     const old = plan.find(instance.replaces ?? '');
@@ -98,11 +137,12 @@ function stopPredecessor(plan: ServicePlan, old: InstanceRecord): void {
 }
 
 /**
- * Whether the instance must wait for its predecessors to stop. A predecessor on another child that
- * is offline is ignored, because it cannot confirm that it has stopped.
+ * Whether the instance must wait for the parent, or for its predecessors to stop. A predecessor on
+ * another child that is offline is ignored, because it cannot confirm that it has stopped.
  */
 function mustWait(plan: ServicePlan, instance: InstanceRecord): boolean {
   const { observations, state } = plan.context;
+  if (state.assignmentOf(instance)?.isStaging) return true;
   return replacedInstances(state, instance).some((old) => {
     if (old.child === null || (old.leaving !== null && observations.isGone(old))) return false;
     if (old.child === instance.child || plan.isBound(old)) return true;

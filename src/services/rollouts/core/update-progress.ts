@@ -12,7 +12,12 @@ import type {
 } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
-import { canUpdateCopies } from '../../self-organising/core/copy-updates.ts';
+import {
+  canClusterUpdate,
+  hasReceivedUpdate,
+  isOnCluster,
+  runsAtOneChild,
+} from '../../self-organising/core/copy-updates.ts';
 import { isJudgedAtSite } from './site-versions.ts';
 import { currentVersion, lastWorking, versionOf } from './versions.ts';
 
@@ -22,8 +27,10 @@ import { currentVersion, lastWorking, versionOf } from './versions.ts';
  */
 export function judgeVersion(plan: ServicePlan): boolean {
   const { decisions, kept, service } = plan;
-  if (currentVersion(service)?.outcome !== 'open') return false;
-  const { generation, key, replicas } = service;
+  const { generation, replicas } = plan.group;
+  if (generation !== service.generation || currentVersion(service)?.outcome !== 'open')
+    return false;
+  const { key } = service;
   const present = kept.filter((one) => one.generation === generation && plan.isUpdatable(one));
   const isDeferred = (one: InstanceRecord) => plan.context.observations.reportOf(one)?.isDeferred;
   const isComplete =
@@ -39,6 +46,8 @@ export function judgeVersion(plan: ServicePlan): boolean {
   const to = returnTarget(plan);
   if (to === undefined || plan.spec.update.rollback === 'manual') return false;
   for (const instance of present) {
+    // The replacement for an offline site may have no place, which says nothing about the version.
+    if (instance.child === null && plan.lost.has(instance.replaces ?? '')) continue;
     if (service.owner === 'parent' && !isJudgedAtSite(plan, instance)) continue;
     const reason = rollbackAtSite(plan, instance) ?? failureOf(plan, instance);
     if (reason === null) continue;
@@ -97,7 +106,7 @@ function returnTarget(plan: ServicePlan): number | undefined {
 /** Why the instance's site has rolled back the current version, or null if it has not. */
 function rollbackAtSite(plan: ServicePlan, instance: InstanceRecord): string | null {
   const { rolledBack } = plan.context.observations.reportOf(instance) ?? {};
-  if (rolledBack?.version !== plan.service.generation) return null;
+  if (rolledBack?.version !== plan.generation) return null;
   return `${instance.child} rolled back: ${rolledBack.reason}`;
 }
 
@@ -118,7 +127,8 @@ export function failureOf(plan: ServicePlan, instance: InstanceRecord): string |
   const limitMs = plan.isReady(instance) ? deadline + provenAfter : deadline;
   const { restarts = 0, state, updateFailures } = observations.reportOf(instance) ?? {};
   const failures = updateFailures ?? (state === 'FAILED' ? restarts + 1 : 0);
-  const isCrashing = failures >= maxFailures;
+  // Until a cluster has received the update, its report counts the failures of the old program.
+  const isCrashing = failures >= maxFailures && hasReceivedUpdate(instance, observations);
   if (!isCrashing && (waitsMs <= limitMs || plan.isProven(instance))) return null;
   const problem = problemOf(instance);
   const subject = instance.place
@@ -136,11 +146,10 @@ export function failureOf(plan: ServicePlan, instance: InstanceRecord): string |
  */
 export function adoptSameProgram(plan: ServicePlan): void {
   const { context, service, spec } = plan;
-  if (service.versions === undefined && !isForEachPlace(spec) && !spec.selfOrganising) return;
   const isSameByGeneration = new Map<number, boolean>();
   for (const instance of plan.kept) {
     const { generation } = instance;
-    if (generation === service.generation || generation < (service.restartedAt ?? 0)) continue;
+    if (generation === plan.generation || generation < (service.restartedAt ?? 0)) continue;
     const own = context.state.specOf(instance);
     // Skip the placement comparison for per-node and per-site services, because matchPlaces
     // checks their placement.
@@ -184,17 +193,24 @@ export function isRecreating(plan: ServicePlan): boolean {
   return recreatedInstances(plan).length > 0;
 }
 
-/** The old instances that `recreate` stops together. Clusters recreate their own instances. */
+/**
+ * The old instances that `recreate` stops together. A cluster recreates its own, unless a counted
+ * service also runs elsewhere.
+ */
 export function recreatedInstances(plan: ServicePlan): readonly InstanceRecord[] {
   if (plan.spec.update.strategy !== 'recreate') return [];
-  return plan.context.state
-    .instancesOf(plan.service.key)
+  const { instances } = plan.whole.group;
+  const isAtOneChild = runsAtOneChild(plan);
+  return instances
     .filter((one) => !plan.hasCurrentVersion(one) && plan.mayReport(one))
-    .filter((one) => !one.isStaging && !isOfCluster(plan, one));
+    .filter(
+      (one) =>
+        !one.isStaging && !(isOnCluster(plan, one) && (isAtOneChild || isForEachPlace(plan.spec))),
+    );
 }
 
 export function updateOutdated(plan: ServicePlan): void {
-  const { service, spec, successors } = plan;
+  const { spec, successors } = plan;
   // Instances without users come first, for example those left by an incomplete update. A successor
   // is replaced together with its predecessor.
   const turnOf = (one: InstanceRecord) =>
@@ -206,10 +222,14 @@ export function updateOutdated(plan: ServicePlan): void {
   if (outdated.length === 0) return;
   let slots = slotsOf(plan);
   for (const instance of outdated) {
-    if (plan.stopped.has(instance.id)) continue; // as the successor of an instance before it
-    if (isOfCluster(plan, instance)) {
-      if (slots > 0) plan.adopt(instance);
-      slots -= 1;
+    // It was the successor of an earlier instance in this list, or is at the same cluster.
+    if (plan.stopped.has(instance.id) || plan.adopted.has(instance.id)) continue;
+    if (
+      isOnCluster(plan, instance) &&
+      (slots > 0 || isForEachPlace(spec)) &&
+      canClusterUpdate(plan, instance)
+    ) {
+      slots -= releaseToCluster(plan, instance, outdated, slots);
       continue;
     }
     if (instance.child === null && !plan.isCanaryWaiting) {
@@ -225,7 +245,7 @@ export function updateOutdated(plan: ServicePlan): void {
     if (keepsSuccessor || plan.replacedNow.has(instance.id)) continue;
     if (slots <= 0 && spec.update.strategy !== 'recreate') continue;
     if (!plan.mayPlaceMore) return;
-    plan.create(instance, { generation: service.generation });
+    plan.create(instance, { generation: plan.generation });
     slots -= 1;
   }
 }
@@ -239,11 +259,26 @@ function isInLiveMove(plan: ServicePlan, { move, replaces }: InstanceRecord): bo
   return (move?.live ?? plan.find(replaces ?? '')?.move?.live) !== undefined;
 }
 
-/** Whether the instance stands for several instances in a cluster, which updates them by itself. */
-function isOfCluster(plan: ServicePlan, instance: InstanceRecord): boolean {
-  const child = plan.context.state.children.get(instance.child ?? '');
-  if (child?.record.kind !== 'cluster') return false;
-  return isForEachPlace(plan.spec) || canUpdateCopies(plan, instance);
+/**
+ * Releases the current version to the instance's cluster, for all of the outdated instances there
+ * at once, so that the cluster can finish without its uplink. Returns how many slots that uses up.
+ */
+function releaseToCluster(
+  plan: ServicePlan,
+  instance: InstanceRecord,
+  outdated: readonly InstanceRecord[],
+  slots: number,
+): number {
+  const isAlone = plan.isCanaryWaiting || isForEachPlace(plan.spec);
+  const together = isAlone
+    ? [instance]
+    : outdated.filter(
+        (one) => one.child === instance.child && plan.isHere(one) && canClusterUpdate(plan, one),
+      );
+  // The cluster keeps to `maxParallel` among its own instances.
+  if (slots >= Math.min(together.length, plan.spec.update.maxParallel))
+    for (const one of together) plan.adopt(one);
+  return together.length;
 }
 
 /** How many more instances may be replaced now. */

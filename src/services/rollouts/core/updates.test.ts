@@ -1,7 +1,6 @@
 /** What a changed service does to the instances that run, and what ends a move. */
 import { describe, expect, test } from 'vitest';
 import { must } from '../../../core/base/assert.ts';
-import { NO_CAPACITY } from '../../../core/model/messages/messages.ts';
 import { reportOf, TestOrchestrator, web } from '../../../core/orchestrator/testing/site.ts';
 import { instanceView } from '../../../core/orchestrator/views/views.ts';
 import { serviceView } from '../../reconcile/core/service-views.ts';
@@ -164,23 +163,18 @@ describe('an update whose new instance has room only where the old one is', () =
     expect(site.on('n1')).toContain('web-1');
   });
 
-  test('in a cluster stops the old one only for want of room', () => {
-    for (const [reason, kept] of [
-      ['n1 has port 8080 in use', false],
-      ['n1: refused: wbe: not found', true],
-    ] as const) {
-      const site = new TestOrchestrator();
-      site.cluster('site', ['a']);
-      site.request(web({ replicas: 1, ...port }));
-      site.converge('site');
-      site.request(web({ replicas: 1, ...port, env: { VERSION: '2' } }));
-      site.report('site', [
-        reportOf('web-2', 'REFUSED', kept ? reason : `${NO_CAPACITY}: ${reason}`),
-      ]);
-      site.stage('site');
-      site.pass(500, 'site');
-      expect(site.on('site').includes('web-1')).toBe(kept);
+  test('is left to the cluster, which stops the old one only for want of room', () => {
+    const root = new TestOrchestrator();
+    root.cluster('site', ['a']);
+    const site = new TestOrchestrator();
+    site.node('a');
+    for (const VERSION of ['1', '2']) {
+      root.request(web({ replicas: 1, ...port, env: { VERSION } }));
+      root.converge('site');
+      site.fromParent(...(root.told.get('site')?.values() ?? []));
+      site.converge('a');
     }
+    expect([root.on('site'), site.on('a')]).toEqual([['web-1'], ['web-1.2']]);
   });
 
   test('also for want of memory or CPU', () => {

@@ -24,6 +24,7 @@ import type {
   VersionRecord,
 } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { recountReplicas } from '../../reconcile/core/assignments.ts';
 import { missingContents, withoutUnshared } from '../../reconcile/core/contents.ts';
 
 interface NewVersion {
@@ -39,11 +40,16 @@ interface NewVersion {
  * earlier versions.
  */
 export function addVersion(service: ServiceRecord, version: NewVersion, changes: Changes): void {
-  service.generation += 1;
+  service.generation = unusedGeneration(service);
   service.updatedBy = changes.actor;
   service.specs.set(service.generation, version.spec);
   service.declared = version.declared;
   noteVersion(service, version);
+}
+
+/** A number for a new spec. A cluster can hold a spec with a higher number than the current one. */
+export function unusedGeneration({ specs }: ServiceRecord): number {
+  return Math.max(...specs.keys()) + 1;
 }
 
 /** Adds the current generation to the version history, and drops the oldest entries. */
@@ -88,6 +94,8 @@ export function specOf({ specs }: ServiceRecord, { generation }: VersionRecord):
 interface Return {
   readonly target: VersionRecord;
   readonly cause: 'rollback' | 'failure';
+  /** What a site reports to its parent as the cause. */
+  readonly reason: string;
   readonly atMs: number;
 }
 
@@ -95,19 +103,23 @@ interface Return {
 export function returnTo(
   state: OrchestratorState,
   service: ServiceRecord,
-  { target, cause, atMs }: Return,
+  { target, cause, reason, atMs }: Return,
   changes: Changes,
 ): void {
   const sameAs = target.generation;
   const present = must(service.specs.get(service.generation), 'present spec');
   // A rollback does not restore access that has been revoked (namespaces/owner-shares).
   const declared = target.declared && withSharingOf(present, target.declared);
-  // The namespaces of a parent's service are declared at the parent, so only it can check them.
   const earlier = specOf(service, target);
-  const allowed = service.owner === 'parent' ? earlier : withoutUnshared(state, earlier);
+  // A site leaves namespaces and the kind of `replicas` to the parent, which has declared them.
+  const allowed =
+    service.owner === 'parent'
+      ? { ...earlier, replicas: present.replicas }
+      : withoutUnshared(state, earlier);
   const spec = withSharingOf(present, allowed);
+  if (service.owner === 'parent') service.rejected ??= { generation: service.generation, reason };
   // A numeric replica count is not rolled back.
-  if (isForEachPlace(present) || isForEachPlace(spec)) service.replicas = replicasOf(spec);
+  else if (isForEachPlace(present) || isForEachPlace(spec)) service.replicas = replicasOf(spec);
   else if (spec.selfOrganising)
     service.replicas = clampReplicas(spec.selfOrganising, service.replicas);
   const version = {
@@ -123,6 +135,7 @@ export function returnTo(
     atMs,
   };
   addVersion(service, version, changes);
+  if (service.owner === 'parent') recountReplicas(service);
   service.restartedAt = undefined; // instances of the earlier version may continue
   service.promoted = service.generation; // this version needs no trial
   service.updatedAtMs = atMs;
@@ -159,7 +172,7 @@ export function applyVerdict(
     `${said}; rolling back to version ${target.generation}`,
     'warning',
   );
-  returnTo(state, service, { target, cause: 'failure', atMs }, changes);
+  returnTo(state, service, { target, cause: 'failure', reason: decision.reason, atMs }, changes);
 }
 
 /** The version to which a failed update rolls back. */
@@ -186,7 +199,8 @@ export function rollbackTarget(service: ServiceRecord, to?: number): VersionReco
 /** Removes specs that no version or instance refers to any more. */
 export function dropUnusedSpecs(state: OrchestratorState, service: ServiceRecord): void {
   if (service.specs.size === 1) return;
-  const used = new Set([service.generation]);
+  const used = new Set([service.generation, service.rejected?.generation]);
+  for (const { generation } of service.assignments?.values() ?? []) used.add(generation);
   for (const { generation } of state.instancesOf(service.key)) used.add(generation);
   for (const { generation } of service.versions ?? []) used.add(generation);
   for (const generation of service.specs.keys())
@@ -195,15 +209,14 @@ export function dropUnusedSpecs(state: OrchestratorState, service: ServiceRecord
 
 /**
  * Returns the instances that this one replaces, including stopping ones. In a cluster, these can
- * belong to another service, which runs the parent's replaced instance and has two instances while
- * it moves.
+ * belong to another assignment, which has two instances while it moves.
  */
 export function replacedInstances(
   state: OrchestratorState,
-  { replaces, service }: InstanceRecord,
+  instance: InstanceRecord,
 ): readonly InstanceRecord[] {
-  const old = state.instances.get(replaces ?? '');
+  const old = state.instances.get(instance.replaces ?? '');
   if (old) return [old];
-  const key = state.services.get(service)?.replaces;
-  return key === undefined ? [] : state.instancesOf(key);
+  const assignment = state.assignmentOf(instance)?.replaces;
+  return assignment === undefined ? [] : state.instancesOfAssignment(assignment);
 }

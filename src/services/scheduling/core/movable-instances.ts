@@ -9,7 +9,6 @@ import type { RebalancePlan, RebalanceRequest } from '../../../core/model/views/
 import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
 import { refuseRequest } from '../../../core/orchestrator/requests/request-handler.ts';
 import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
-import { nameWithOwner } from '../../../core/orchestrator/state/records.ts';
 import type { MovableInstances, RebalanceInput } from '../../../core/placement/rebalance.ts';
 import { currentVersion } from '../../rollouts/core/versions.ts';
 import { isBoundToData } from '../../volumes/core/shared-folders.ts';
@@ -43,39 +42,33 @@ export function surveyForRebalance(
   const candidates = placer.candidatesAt(nowMs);
   const movable: MovableInstances[] = [];
   const skipped: RebalancePlan['skipped'] = [];
-  for (const name of new Set(services.map(nameWithOwner))) {
-    const alike = state.servicesAlike(name);
-    const reason = reasonToStay(context, placer, alike);
-    if (reason === null) movable.push(...groupByDemand(context, placer, alike));
-    else skipped.push({ service: must(alike[0], name).service, reason });
+  for (const service of services) {
+    const reason = reasonToStay(context, placer, service);
+    if (reason === null) movable.push(movableInstancesOf(context, placer, service));
+    else skipped.push({ service: service.service, reason });
   }
   return ok({ candidates, movable, skipped, maxMoves, hasModule: placer.module !== null });
 }
 
-/**
- * Returns why a service's instances cannot move, or null if they can. `alike` is a list because, in
- * a cluster, each instance assigned by the parent is a separate service.
- */
+/** Returns why a service's instances cannot move, or null if they can. */
 function reasonToStay(
   context: OrchestratorContext,
   placer: Placer,
-  alike: readonly ServiceRecord[],
+  service: ServiceRecord,
 ): string | null {
   const isSettled = (instance: InstanceRecord) =>
     instance.leaving === null && context.observations.isReady(instance);
-  for (const service of alike) {
-    const instances = presentInstances(context, service);
-    const reason = reasonOfSpec(specOf(service));
-    if (reason !== null) return reason;
-    if (placer.isBoundByNear(service)) return 'has to stay near another service';
-    if (instances.some((one) => isBoundToData(context.state, one)))
-      return `has ${describeStateKind(specOf(service))}`;
-    if (instances.some(({ generation }) => generation !== service.generation))
-      return 'is being updated';
-    if (instances.length !== service.replicas || !instances.every(isSettled))
-      return 'has instances that are not ready';
-    if (currentVersion(service)?.outcome === 'open') return 'has a version that is not yet stable';
-  }
+  const instances = presentInstances(context, service);
+  const reason = reasonOfSpec(specOf(service));
+  if (reason !== null) return reason;
+  if (placer.isBoundByNear(service)) return 'has to stay near another service';
+  if (instances.some((one) => isBoundToData(context.state, one)))
+    return `has ${describeStateKind(specOf(service))}`;
+  if (instances.some(({ generation }) => generation !== service.generation))
+    return 'is being updated';
+  if (instances.length !== service.replicas || !instances.every(isSettled))
+    return 'has instances that are not ready';
+  if (currentVersion(service)?.outcome === 'open') return 'has a version that is not yet stable';
   return null;
 }
 
@@ -87,25 +80,18 @@ function reasonOfSpec({ replicas, selfOrganising, update }: ServiceSpec): string
   return isExclusive ? 'stops an old instance before it starts a new one' : null;
 }
 
-function groupByDemand(
+function movableInstancesOf(
   context: OrchestratorContext,
   placer: Placer,
-  alike: readonly ServiceRecord[],
-): Iterable<MovableInstances> {
-  const groups = new Map<string, MovableInstances>();
-  for (const service of alike) {
-    const demanded = placer.demandOf(specOf(service));
-    const { demand, policy, text } = demanded;
-    const instances = [
-      ...(groups.get(text)?.instances ?? []),
-      ...presentInstances(context, service).map(({ id, child }) => ({
-        id,
-        child: must(child, id),
-      })),
-    ];
-    groups.set(text, { service: describeService(service, demanded), demand, policy, instances });
-  }
-  return groups.values();
+  service: ServiceRecord,
+): MovableInstances {
+  const demanded = placer.demandOf(specOf(service));
+  const { demand, policy } = demanded;
+  const instances = presentInstances(context, service).map(({ id, child }) => ({
+    id,
+    child: must(child, id),
+  }));
+  return { service: describeService(service, demanded), demand, policy, instances };
 }
 
 function presentInstances(context: OrchestratorContext, { key }: ServiceRecord): InstanceRecord[] {

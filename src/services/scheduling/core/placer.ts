@@ -21,7 +21,6 @@ import type {
   InstanceRecord,
   ServiceRecord,
 } from '../../../core/orchestrator/state/records.ts';
-import { nameWithOwner } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { StepBudget } from '../../../core/orchestrator/step-budget.ts';
 import { isLackOfCapacity, suitsAvailableNode } from '../../../core/placement/explain.ts';
@@ -32,6 +31,7 @@ import { checkSatisfiable } from '../../../core/placement/satisfiable.ts';
 import { refusalsOf } from '../../../core/placement/scoring.ts';
 import { NearPlaces, type NearRequest } from '../../connections/core/near-places.ts';
 import type { DistantChildren } from '../../connections/core/near-uses.ts';
+import { placementHintsOf } from '../../reconcile/core/assignments.ts';
 import { PlaceFinder, type Places } from '../../reconcile/core/places.ts';
 import { VolumePlacer } from '../../volumes/core/volume-placer.ts';
 import { Candidates } from './candidates.ts';
@@ -65,7 +65,7 @@ export class Placer {
   readonly #candidates: Candidates;
   readonly #near: NearPlaces;
   readonly #rankings: RankingCache;
-  /** Instance counts per child, keyed by `nameWithOwner`, for policies that depend on them. */
+  /** Instance counts per child, keyed by service, for policies that depend on them. */
   readonly #counts = new Map<string, Map<string, number>>();
   readonly #places = new PlaceFinder();
   readonly #volumes: VolumePlacer;
@@ -297,7 +297,10 @@ export class Placer {
     );
     const summary =
       kind === 'node' ? release(candidate.summary, requirementOf(oldSpec)) : candidate.summary;
-    const demanded = this.#demands.of(this.#state.specOf(successor), successor);
+    const demanded = this.#demands.of(
+      this.#state.specOf(successor),
+      placementHintsOf(this.#state, successor),
+    );
     const found = chooseByPolicy(demanded, [{ ...candidate, usedHostPorts, summary }], exclude);
     if (found.ok) return ok(found.value.facts);
     const mayFit =
@@ -353,21 +356,15 @@ export class Placer {
     return exclude;
   }
 
-  #alike(serviceKey: string): string {
-    const service = this.#state.services.get(serviceKey);
-    return service ? nameWithOwner(service) : '';
-  }
-
   #countsOf(serviceKey: string): Map<string, number> {
-    const alike = this.#alike(serviceKey);
-    const ready = this.#counts.get(alike);
+    const ready = this.#counts.get(serviceKey);
     if (ready) return ready;
     const counts = new Map<string, number>();
-    for (const instance of this.#state.instancesAlike(serviceKey)) {
+    for (const instance of this.#state.instancesOf(serviceKey)) {
       if (instance.leaving === null && instance.child !== null)
         counts.set(instance.child, (counts.get(instance.child) ?? 0) + 1);
     }
-    this.#counts.set(alike, counts);
+    this.#counts.set(serviceKey, counts);
     return counts;
   }
 }

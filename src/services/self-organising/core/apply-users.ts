@@ -1,8 +1,10 @@
 /** Applies the decisions about the users of a self-organising service (self-organisation.ts). */
+
 import { must, unreachable } from '../../../core/base/assert.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import type { Changes } from '../../../core/orchestrator/state/changes.ts';
 import type { Decision } from '../../../core/orchestrator/state/commands.ts';
+import type { AssignmentRecord } from '../../../core/orchestrator/state/records.ts';
 import {
   type Addition,
   type InstanceRecord,
@@ -11,6 +13,7 @@ import {
   type UserMove,
 } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { selfOrganisingRules } from '../../reconcile/core/assignments.ts';
 import { reviseAssignment } from '../../reconcile/core/services.ts';
 import { noteAddition } from './additions.ts';
 
@@ -74,28 +77,38 @@ function moveUsers(
  * (self-organising/at-most-max).
  */
 export function exceedsMax(
-  { generation, replicas, specs }: ServiceRecord,
+  service: ServiceRecord,
+  assignment: AssignmentRecord | undefined,
   addition: Addition | undefined,
 ): boolean {
   if (addition === undefined || addition.cause === 'demand') return false;
-  return replicas >= (specs.get(generation)?.selfOrganising?.max ?? Number.POSITIVE_INFINITY);
+  const { max = Number.POSITIVE_INFINITY } = selfOrganisingRules(service, assignment) ?? {};
+  return (assignment?.copies ?? service.replicas) >= max;
 }
 
 /**
  * Whether an idle instance must keep running after all, because the service has been given a larger
  * `min` or a fixed replica count since the decision (self-organising/at-least-min).
  */
-export function isNeeded(state: OrchestratorState, { service: key }: InstanceRecord): boolean {
-  const { deleting, generation, replicas, specs } = must(state.services.get(key), `service ${key}`);
-  const { min = Number.POSITIVE_INFINITY } = specs.get(generation)?.selfOrganising ?? {};
-  return !deleting && replicas <= min;
+export function isNeeded(state: OrchestratorState, instance: InstanceRecord): boolean {
+  const service = must(state.services.get(instance.service), `service ${instance.service}`);
+  const assignment = state.assignmentOf(instance);
+  if (service.deleting || assignment?.removal) return false;
+  const { min = Number.POSITIVE_INFINITY } = selfOrganisingRules(service, assignment) ?? {};
+  return (assignment?.copies ?? service.replicas) <= min;
 }
 
 /** Records an addition, and increases the service's desired instance count by one. */
-export function countAddition(service: ServiceRecord, addition: Addition, atMs: number): void {
+export function countAddition(
+  service: ServiceRecord,
+  assignment: AssignmentRecord | undefined,
+  addition: Addition,
+  atMs: number,
+): void {
   service.awaited = undefined;
   if (addition.cause === 'demand') return; // `wakeService` has counted it already
   service.replicas += 1;
+  if (assignment) assignment.copies += 1;
   if (addition.near) noteAddition(service, addition.near, atMs);
 }
 

@@ -12,17 +12,19 @@ import type { UserContext } from './user-context.ts';
 
 export function clusterUsage(
   service: ServiceRecord,
+  assignment: string,
   context: ViewContext,
   users: UserContext,
 ): InstanceUsage | undefined {
   const { observations, state } = context;
-  const kept = state.instancesOf(service.key).filter(({ leaving }) => leaving === null);
-  const ready = measuredInstances(service.key, context);
+  const copies = state.instancesOfAssignment(assignment);
+  const kept = copies.filter(({ leaving }) => leaving === null);
+  const ready = measuredInstances(copies, context);
   if (ready.length === 0) return undefined;
   const grids = ready.flatMap(({ grid }) => grid ?? []);
   const destinations = [
     ...kept.flatMap((one) => destinationsOf(one, state.specOf(one), observations)),
-    ...destinationsInGrid(users.siblingsOf(service.key)),
+    ...destinationsInGrid(users.siblingsOf(assignment)),
   ];
   const moves = (service.moves ?? []).flatMap(({ network, to }) => {
     const destination = destinations.find(({ instance }) => instance === to);
@@ -34,7 +36,7 @@ export function clusterUsage(
     ? ready[0]?.usage.overload
     : undefined;
   return {
-    users: users.unservedOf(service.key).slice(0, limits.reportedNetworks),
+    users: users.unservedOf(service.key, assignment).slice(0, limits.reportedNetworks),
     resources: meanUse(ready.map(({ usage }) => usage.resources)),
     ...(overload ? { overload } : {}),
     ...(ready.length === kept.length && ready.every(({ usage }) => usage.isIdle)

@@ -59,7 +59,7 @@ describe('a cluster with several copies', () => {
 
   test.each([
     ['another place', { placement: { labels: { gpu: 'yes' } } }],
-    ['more resources', { resources: { cpu: 0.9 } }],
+    ['more resources than its nodes have', { resources: { cpu: 1.5 } }],
     ['a canary', { ...VERSION_2, update: { strategy: 'canary' } }],
   ])('gets a successor for %s', (_, more) => {
     const edge = updating(more);

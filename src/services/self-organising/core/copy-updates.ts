@@ -1,28 +1,58 @@
 /**
- * Updates of a self-organising service at clusters that run several copies of it. Such a cluster
- * replaces its copies one after the other, as with an instance for each place (ADR 0022). One
- * successor for all of them would find no place there while each node has a copy.
+ * Updates that a cluster carries out for its parent (ADR 0066). The parent's instance keeps its id
+ * and gets the new version, and the cluster replaces the copies that run it.
  */
 import { type InstanceReport, reportedReason } from '../../../core/model/messages/messages.ts';
+import { isForEachPlace } from '../../../core/model/spec/replica-count.ts';
 import type { Observations } from '../../../core/orchestrator/children/observations.ts';
-import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
+import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts';
 import { stateOf, type ViewContext } from '../../../core/orchestrator/views/views.ts';
 import { needsNoMore } from '../../../core/placement/requirement.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
+import { canProgress } from '../../rollouts/core/availability.ts';
 
-/** Whether the cluster can update all copies of this instance to the current version. */
-export function canUpdateCopies(plan: ServicePlan, instance: InstanceRecord): boolean {
-  const { context, replacedNow, spec, successors } = plan;
+export function isOnCluster({ context }: ServicePlan, { child }: InstanceRecord): boolean {
+  return context.state.children.get(child ?? '')?.record.kind === 'cluster';
+}
+
+/** Whether all placed instances of the service are at the same child. */
+export function runsAtOneChild({ whole }: ServicePlan): boolean {
+  return new Set(whole.group.instances.flatMap(({ child }) => child ?? [])).size <= 1;
+}
+
+/**
+ * Whether an update may leave the instance at its cluster, provided that the new version fits
+ * there. Otherwise this orchestrator has to order the steps.
+ */
+export function mayStayAtCluster(plan: ServicePlan, instance: InstanceRecord): boolean {
+  if (!isOnCluster(plan, instance) || instance.move !== null || plan.isDraining(instance))
+    return false;
+  // A canary starts beside the old instances, unless it needs their data.
+  if (plan.isCanaryWaiting && !plan.isStopFirst) return false;
+  // Only this orchestrator can tell when the old instances have stopped at all of its children.
+  return plan.spec.update.strategy !== 'recreate' || runsAtOneChild(plan);
+}
+
+/** Whether the instance's cluster should update it, without a search for a better place. */
+export function canClusterUpdate(plan: ServicePlan, instance: InstanceRecord): boolean {
+  const { context, generation, replacedNow, spec, successors } = plan;
+  if (isForEachPlace(spec)) return true;
+  const isInReplacement =
+    successors.has(instance.id) || replacedNow.has(instance.id) || plan.isSuccessor(instance);
+  if (isInReplacement || !mayStayAtCluster(plan, instance)) return false;
+  const { facts, fits } = context.tryPlaceOf({ ...instance, generation }, instance, false);
+  if (!fits || facts !== undefined) return fits;
+  // The cluster only has room once an old copy has stopped, so another child may avoid downtime.
   const copies = context.observations.reportOf(instance)?.usage?.copies ?? 1;
-  return (
-    copies > 1 &&
-    // Canary updates are excluded, because a canary is a single instance and only the parent knows
-    // when it is promoted.
-    spec.update.strategy !== 'canary' &&
-    !successors.has(instance.id) &&
-    !replacedNow.has(instance.id) &&
-    needsNoMore(spec, context.state.specOf(instance))
-  );
+  return (plan.isStopFirst || copies > 1) && needsNoMore(spec, context.state.specOf(instance));
+}
+
+/** Whether the instance's cluster has confirmed the version that was last released to it. */
+export function hasReceivedUpdate(
+  { child, updatedSince = 0 }: InstanceRecord,
+  observations: Pick<Observations, 'children'>,
+): boolean {
+  return (observations.children.get(child ?? '')?.version ?? 0) >= updatedSince;
 }
 
 /** Whether the cluster of this instance still has copies of an earlier version. */
@@ -30,25 +60,42 @@ export function isUpdatingCopies(
   instance: InstanceRecord,
   observations: Pick<Observations, 'children' | 'reportOf'>,
 ): boolean {
-  const { child, updatedSince = 0 } = instance;
-  const { version = 0 } = observations.children.get(child ?? '') ?? {};
-  return version < updatedSince || observations.reportOf(instance)?.updateFailures !== undefined;
+  return (
+    !hasReceivedUpdate(instance, observations) ||
+    observations.reportOf(instance)?.updateFailures !== undefined
+  );
 }
 
-/** What a cluster adds to its report while it replaces its copies. */
+type UpdateReport = Partial<
+  Pick<InstanceReport, 'updateFailures' | 'reason' | 'isQueued' | 'isDeferred'>
+>;
+
+/** What a cluster adds to its report until all copies for an assignment have `generation`. */
 export function progressOfCopies(
-  { generation, key }: ServiceRecord,
+  copies: readonly InstanceRecord[],
+  generation: number,
   context: ViewContext,
-): Pick<InstanceReport, 'updateFailures'> & Partial<Pick<InstanceReport, 'reason'>> {
+): UpdateReport {
   const { observations, state } = context;
-  const kept = state.instancesOf(key).filter(({ leaving, lost }) => leaving === null && !lost);
-  if (kept.every((one) => one.generation === generation)) return {};
-  const first = kept.find((one) => one.generation === generation && !observations.isReady(one));
-  if (!first) return { updateFailures: 0 };
-  const { restarts = 0, state: firstState } = observations.reportOf(first) ?? {};
+  const kept = copies.filter(({ leaving }) => leaving === null);
+  const isCurrent = (one: InstanceRecord) => one.generation === generation;
+  const pending = kept.filter((one) => {
+    const successor = state.successorOf(one.id);
+    if (isCurrent(one) || (one.lost && successor)) return false;
+    return !(successor && isCurrent(successor) && observations.isReady(successor));
+  });
+  if (pending.length === 0) return {};
+  const first = kept.find((one) => isCurrent(one) && !observations.isReady(one));
+  if (!first) {
+    if (pending.some((one) => !one.lost && canProgress(context, one, false)))
+      return { updateFailures: 0, isQueued: true };
+    return { updateFailures: 0, isDeferred: true };
+  }
+  const report = observations.reportOf(first);
+  const { restarts = 0, updateFailures } = report ?? {};
   const { reason } = stateOf(first, context);
   return {
-    updateFailures: firstState === 'FAILED' ? restarts + 1 : restarts,
-    reason: reportedReason(reason === '' ? '' : `${first.id}: ${reason}`),
+    updateFailures: updateFailures ?? (report?.state === 'FAILED' ? restarts + 1 : restarts),
+    reason: reportedReason(reason),
   };
 }

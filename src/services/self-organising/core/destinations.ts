@@ -103,15 +103,15 @@ function userEndpoint(
   return endpoints.find(({ name }) => name === port?.name) ?? endpoints[0];
 }
 
-/** The ready instances of a service that report how they are used. */
+/** The ready instances that report how they are used. */
 export function measuredInstances(
-  service: string,
+  instances: readonly InstanceRecord[],
   {
     observations,
     state,
   }: { readonly observations: Observations; readonly state: OrchestratorState },
 ): readonly MeasuredInstance[] {
-  return state.instancesOf(service).flatMap((instance) => {
+  return instances.flatMap((instance) => {
     const report = observations.isReady(instance) ? observations.reportOf(instance) : null;
     if (!report?.usage) return [];
     const grid = gridOfInstance(instance, report, state.specOf(instance), observations);

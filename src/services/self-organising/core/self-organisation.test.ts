@@ -200,7 +200,7 @@ test('clusters share max, and may use no more than their share (self-organising/
   const shares = () =>
     ['bavaria', 'brandenburg'].map((name) => {
       const [assignment] = edge.told.get(name)?.values() ?? [];
-      return assignment?.spec.selfOrganising?.max;
+      return assignment?.allowedCopies;
     });
   edge.pass(1_000, 'bavaria', 'brandenburg');
   expect(shares().sort()).toEqual([3, 5]);
@@ -267,7 +267,7 @@ test('the parent finds a better instance for users that a cluster reports, but n
   edge.cluster('bavaria', ['m1'], MUNICH);
   edge.report('brandenburg', [running('web-1', usage)]);
   const [added = ''] = edge.on('bavaria');
-  expect(edge.told.get('bavaria')?.get(added)?.spec.placement).toMatchObject({ near: MUNICH });
+  expect(edge.told.get('bavaria')?.get(added)).toMatchObject({ near: MUNICH });
   edge.report('bavaria', [running(added)]);
   expect(movesIn(edge)).toEqual([`${IN_MUNICH}: web-1 -> ${added}`]);
 });

@@ -12,6 +12,7 @@
  *    for `NOT_BACK_MS`. A parent never sends them back to the child that has reported them. So the
  *    search for a better instance ends.
  */
+
 import { minBy } from '../../../core/base/collections/min-by.ts';
 import { distanceKm } from '../../../core/capacity/geo.ts';
 import type {
@@ -26,6 +27,7 @@ import {
   NOT_BACK_MS,
   type UserMove,
 } from '../../../core/orchestrator/state/records.ts';
+import { selfOrganisingRules } from '../../reconcile/core/assignments.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
 import { isAdditionPaused } from './additions.ts';
 import {
@@ -60,9 +62,9 @@ interface InstanceWithUsers {
 type MeasuredDestination = DestinationWithCapacity & LocatedDestination;
 
 export function organiseForUsers(plan: ServicePlan): void {
-  const rules = plan.spec.selfOrganising;
+  const rules = selfOrganisingRules(plan.service, plan.assignment);
   if (!rules) {
-    plan.context.users.noteUnserved(plan.service.key, null);
+    plan.context.users.noteUnserved(plan.service.key, null, plan.assignment?.id);
     return;
   }
   confirmShares(plan);
@@ -106,7 +108,11 @@ class UserPlan {
       // Skip instances without a position, because distances to them cannot be computed.
       if (position) this.#serveUsers({ instance, usage, position });
     }
-    this.#users.noteUnserved(service.key, this.#hasNeeds ? [...this.#unserved.values()] : null);
+    this.#users.noteUnserved(
+      service.key,
+      this.#hasNeeds ? [...this.#unserved.values()] : null,
+      this.#plan.assignment?.id,
+    );
   }
 
   /**
@@ -114,9 +120,9 @@ class UserPlan {
    * (self-organising/at-least-min).
    */
   #endIdle(instance: InstanceRecord): void {
-    const { kept, service, stopped, successors } = this.#plan;
+    const { group, kept, stopped, successors } = this.#plan;
     const isChanging = successors.size > 0 || kept.some((one) => !this.#plan.isReady(one));
-    if (service.replicas <= this.#rules.min || isChanging || stopped.size > 0) return;
+    if (group.replicas <= this.#rules.min || isChanging || stopped.size > 0) return;
     this.#plan.withdraw(instance, 'idle');
   }
 
@@ -256,7 +262,7 @@ class UserPlan {
   }
 
   #allDestinations(): readonly DestinationWithCapacity[] {
-    const { context, kept, service } = this.#plan;
+    const { assignment, context, kept } = this.#plan;
     this.#destinations ??= [
       ...kept
         .filter((instance) => this.#plan.isHere(instance) && !this.#plan.isDraining(instance))
@@ -265,7 +271,9 @@ class UserPlan {
         ),
       // Only consider sibling clusters while the parent is disconnected. Otherwise, the parent
       // decides which users go to another cluster (self-organising/no-bounce-back).
-      ...(context.isParentConnected ? [] : destinationsInGrid(this.#users.siblingsOf(service.key))),
+      ...(context.isParentConnected
+        ? []
+        : destinationsInGrid(this.#users.siblingsOf(assignment?.id))),
     ];
     return this.#destinations;
   }

@@ -2,6 +2,7 @@
  * Where users find a service, for DNS (ADR 0024): its ready instances, those at other sites, and
  * the users that were moved.
  */
+
 import { minBy } from '../../../core/base/collections/min-by.ts';
 import { distanceKm } from '../../../core/capacity/geo.ts';
 import type { InstanceReport } from '../../../core/model/messages/messages.ts';
@@ -9,6 +10,7 @@ import type { Destination, ServiceDirectory } from '../../../core/model/spec/sel
 import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
 import { instancesOfOwnSite, isSite, staysInSite } from '../../connections/core/site-scope.ts';
+import { activeAssignments } from '../../reconcile/core/assignments.ts';
 import {
   type DestinationWithCapacity,
   destinationsInGrid,
@@ -38,7 +40,8 @@ export function serviceDirectory(
   const destinations = instances.flatMap((one) =>
     destinationsOf(one, state.specOf(one), observations),
   );
-  for (const { key } of services) destinations.push(...destinationsInGrid(users.siblingsOf(key)));
+  for (const { id } of services.flatMap(activeAssignments))
+    destinations.push(...destinationsInGrid(users.siblingsOf(id)));
   const reports = instances
     .filter((one) => observations.isReady(one))
     .flatMap((one) => observations.reportOf(one) ?? []);

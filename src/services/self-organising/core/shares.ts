@@ -3,9 +3,13 @@
  * cluster adds and stops copies by itself, even while it is offline, so it gets its share in
  * advance (self-organising/at-most-max in self-organisation.ts).
  */
+
+import { assignmentIdOf } from '../../../core/base/ids.ts';
 import type { SelfOrganising } from '../../../core/model/spec/self-organising.ts';
+import type { Decision } from '../../../core/orchestrator/state/commands.ts';
 import { assignedVersion, type InstanceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
+import { isOnCluster } from './copy-updates.ts';
 
 /** After a cluster's share is reduced, it is not increased for this long. */
 const REDUCED_FOR_MS = 120_000;
@@ -18,12 +22,10 @@ const UNUSED_FOR_MS = 5_000;
  * are waiting for their last user or their cluster is offline.
  */
 export function countFree(plan: ServicePlan, { max }: SelfOrganising): number {
-  const leaving = plan.context.state
-    .instancesOf(plan.service.key)
-    .filter(
-      (one) =>
-        ![null, 'idle'].includes(one.leaving) && isOnCluster(plan, one) && !hasSuccessor(plan, one),
-    );
+  const leaving = plan.group.instances.filter(
+    (one) =>
+      ![null, 'idle'].includes(one.leaving) && isOnCluster(plan, one) && !hasSuccessor(plan, one),
+  );
   const stillRunning = [...leaving, ...plan.waitingForUsers].reduce(
     (sum, one) => sum + mostCopiesOf(one),
     0,
@@ -40,7 +42,7 @@ function countShared(plan: ServicePlan, copiesOf: (instance: InstanceRecord) => 
   let instances = 0;
   for (const decision of plan.decisions)
     if (decision.do === 'setShare') shares.set(decision.instance, decision.share ?? 1);
-    else if (decision.do === 'create' && decision.replaces === null) instances += 1;
+    else if (isAddition(plan, decision)) instances += 1;
   let additional = 0;
   for (const instance of plan.kept) {
     const { id, replaces } = instance;
@@ -50,7 +52,7 @@ function countShared(plan: ServicePlan, copiesOf: (instance: InstanceRecord) => 
     const isSuccessor = replaces !== null && plan.find(replaces) && !plan.stopped.has(replaces);
     if (!isSuccessor) instances += 1;
   }
-  return Math.max(instances, plan.service.replicas) + additional;
+  return Math.max(instances, plan.group.replicas) + additional;
 }
 
 export function mostCopiesOf({ share = 1, unconfirmedShare = 0 }: InstanceRecord): number {
@@ -135,8 +137,12 @@ export function confirmShares(plan: ServicePlan): void {
   }
 }
 
-function isOnCluster({ context }: ServicePlan, { child }: InstanceRecord): boolean {
-  return context.state.children.get(child ?? '')?.record.kind === 'cluster';
+function isAddition({ assignment }: ServicePlan, decision: Decision): boolean {
+  return (
+    decision.do === 'create' &&
+    decision.replaces === null &&
+    assignmentIdOf(decision.id) === assignment?.id
+  );
 }
 
 function hasSuccessor({ context }: ServicePlan, { id }: InstanceRecord): boolean {

@@ -7,7 +7,6 @@
 
 import { isEqual } from '../../../core/base/equal.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
-import { parentKey } from '../../../core/base/parent-key.ts';
 import { mergeGrids } from '../../../core/capacity/grid.ts';
 import type { DesiredMessage } from '../../../core/model/messages/messages.ts';
 import type { CapacityGrid } from '../../../core/model/spec/self-organising.ts';
@@ -57,9 +56,14 @@ export class SiblingGrids {
 
   /** Accepts the sibling grids from this cluster's parent. */
   received(siblings: NonNullable<DesiredMessage['siblings']>): void {
-    const { feed, users } = this.#context;
+    const { feed, state, users } = this.#context;
     users.siblingsReceived(siblings);
-    for (const id of Object.keys(siblings)) feed.serviceDue(parentKey(id));
+    for (const id of Object.keys(siblings)) {
+      const service = state.serviceOfAssignment(id);
+      if (!service) continue;
+      feed.serviceDue(service.key);
+      feed.assignmentChanged(id);
+    }
   }
 
   /**

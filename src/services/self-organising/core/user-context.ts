@@ -1,28 +1,22 @@
-/**
- * What one replica knows about the users of self-organising services, beside the reports of its
- * children: where users are, the instances at sibling clusters, and the users for whom no better
- * instance was found. None of it is written to the log.
- */
-import { parentKey } from '../../../core/base/parent-key.ts';
 import type { CapacityGrid, UsersOfNetwork } from '../../../core/model/spec/self-organising.ts';
 import type { Position } from '../../../core/model/spec/service.ts';
 
 export class UserContext {
   readonly positionOf: (network: string) => Position | null;
   /**
-   * The unserved users of each service. Only services with slow users or overloaded machines have
-   * an entry.
+   * The unserved users by service, and then by assignment. Only services with slow users or
+   * overloaded machines have an entry.
    */
-  readonly #unserved = new Map<string, readonly UsersOfNetwork[]>();
+  readonly #unserved = new Map<string, Map<string | undefined, readonly UsersOfNetwork[]>>();
   readonly #siblings = new Map<string, CapacityGrid>();
 
   constructor(positionOf: (network: string) => Position | null = () => null) {
     this.positionOf = positionOf;
   }
 
-  /** Returns the grid of the service's instances that the parent has placed at other clusters. */
-  siblingsOf(service: string): CapacityGrid | null {
-    return this.#siblings.get(service) ?? null;
+  /** Returns the grid of the parent's other instances of the assignment's service. */
+  siblingsOf(assignment: string | undefined): CapacityGrid | null {
+    return this.#siblings.get(assignment ?? '') ?? null;
   }
 
   /**
@@ -30,12 +24,12 @@ export class UserContext {
    * parent is offline.
    */
   siblingsReceived(siblings: Readonly<Record<string, CapacityGrid>>): void {
-    for (const [id, grid] of Object.entries(siblings)) this.#siblings.set(parentKey(id), grid);
+    for (const [id, grid] of Object.entries(siblings)) this.#siblings.set(id, grid);
   }
 
   /** The users for whom nothing better was found. A cluster reports them to its parent. */
-  unservedOf(service: string): readonly UsersOfNetwork[] {
-    return this.#unserved.get(service) ?? [];
+  unservedOf(service: string, assignment: string): readonly UsersOfNetwork[] {
+    return this.#unserved.get(service)?.get(assignment) ?? [];
   }
 
   /**
@@ -43,9 +37,14 @@ export class UserContext {
    * service with an entry is reconciled again as time passes, because its next step may be waiting
    * for a back-off.
    */
-  noteUnserved(service: string, unserved: readonly UsersOfNetwork[] | null): void {
-    if (unserved) this.#unserved.set(service, unserved);
-    else this.#unserved.delete(service);
+  noteUnserved(
+    service: string,
+    unserved: readonly UsersOfNetwork[] | null,
+    assignment?: string,
+  ): void {
+    const known = this.#unserved.get(service);
+    if (unserved) this.#unserved.set(service, (known ?? new Map()).set(assignment, unserved));
+    else if (known?.delete(assignment) && known.size === 0) this.#unserved.delete(service);
   }
 
   get servicesWithNeeds(): Iterable<string> {
@@ -54,6 +53,10 @@ export class UserContext {
 
   forgetService(service: string): void {
     this.#unserved.delete(service);
-    this.#siblings.delete(service);
+  }
+
+  forgetAssignment(id: string): void {
+    this.#siblings.delete(id);
+    for (const service of this.#unserved.keys()) this.noteUnserved(service, null, id);
   }
 }

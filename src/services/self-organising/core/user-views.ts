@@ -1,8 +1,10 @@
 /** What the API shows of the users of a self-organising service. */
+
 import { mergeGrids } from '../../../core/capacity/grid.ts';
 import type { ServiceUsersView } from '../../../core/model/spec/self-organising.ts';
 import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import { nodePath, type ViewContext } from '../../../core/orchestrator/views/views.ts';
+import { activeAssignments } from '../../reconcile/core/assignments.ts';
 import { measuredInstances, positionOfInstance } from './destinations.ts';
 import { groupUsers } from './groups.ts';
 import type { UserContext } from './user-context.ts';
@@ -17,7 +19,7 @@ export function serviceUsersView(
   users: UserContext,
 ): ServiceUsersView | null {
   if (!service.specs.get(service.generation)?.selfOrganising) return null;
-  const reported = measuredInstances(service.key, context);
+  const reported = measuredInstances(context.state.instancesOf(service.key), context);
   return {
     instances: reported.map(({ instance, report, usage }) => ({
       id: instance.id,
@@ -40,6 +42,6 @@ export function serviceUsersView(
     }),
     moves: (service.moves ?? []).slice(-MOVES_SHOWN),
     grid: mergeGrids(reported.flatMap(({ grid }) => grid ?? [])),
-    siblings: users.siblingsOf(service.key),
+    siblings: users.siblingsOf(activeAssignments(service)[0]?.id),
   };
 }

@@ -18,7 +18,6 @@ import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import { hasState } from '../../../core/model/spec/volume.ts';
 import type { RefusalView } from '../../../core/model/views/views.ts';
 import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
-import { nameWithOwner } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { type GivenPlace, hasVolumes, ownerOf, WAITS_FOR_VOLUMES } from './volumes.ts';
 
@@ -88,7 +87,7 @@ export function findFolderHomes(
 function childrenOfReplicas(state: OrchestratorState, query: FolderQuery): Set<string | null> {
   const owner = ownerOf(state, query);
   const others = state
-    .instancesAlike(query.service)
+    .instancesOf(query.service)
     .filter(({ id, leaving }) => id !== query.id && leaving === null)
     .filter((one) => hasVolumes(state, one));
   const placed = [...others, ...query.given.filter((one) => one.owner === owner)];
@@ -106,8 +105,7 @@ function childrenOfSharers(state: OrchestratorState, query: FolderQuery): string
   for (const service of state.services.values()) {
     const spec = service.specs.get(service.generation);
     if (!spec || spec.replicas === 'per-node' || hostFoldersOf(spec).length === 0) continue;
-    if (!service.deleting && own && nameWithOwner(service) !== nameWithOwner(own))
-      others.set(service, spec);
+    if (!service.deleting && own && service !== own) others.set(service, spec);
   }
   const group = [query.spec];
   const children = new Set<string>();

@@ -24,7 +24,6 @@ import {
   IMAGE_VOLUMES,
   keepsImageVolumes,
   possibleVolumesOf,
-  volumeOwner,
 } from '../../../core/model/spec/volume.ts';
 import type { RefusalView } from '../../../core/model/views/views.ts';
 import {
@@ -40,7 +39,7 @@ import type {
 } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import type { Demand } from '../../../core/placement/requirement.ts';
-import { assignmentOf, reviseAssignment } from '../../reconcile/core/services.ts';
+import { reviseAssignment } from '../../reconcile/core/services.ts';
 import { mergeReports, type VolumeRecord } from './volume-id-table.ts';
 import { servicesOf } from './volume-requests.ts';
 import {
@@ -48,6 +47,7 @@ import {
   claimVolumes,
   describeVolumes,
   ownerOf,
+  ownerOfService,
   WAITS_FOR_VOLUMES,
 } from './volumes.ts';
 
@@ -248,7 +248,7 @@ function describeNotMissing(
 ): string {
   const what = `missing volume ${owner}/${name}${child ? ` on ${child}` : ''}`;
   for (const service of state.servicesOfParent(owner)) {
-    const volume = `${volumeOwner(`${assignmentOf(service)}.0`, service.service)}/${name}`;
+    const volume = `${ownerOfService(service)}/${name}`;
     const isMissing = state.volumes.ids.named(volume).some((one) => one.state === 'missing');
     if (isMissing || findAbsent(state, service).includes(name))
       return `${what}; at this site, use: tendril volume accept-loss ${volume}`;
@@ -298,7 +298,7 @@ export function takeKnownVolumes(
   changes: Changes,
 ): void {
   service.knownVolumes = known;
-  const owner = volumeOwner(`${assignmentOf(service)}.0`, service.service);
+  const owner = ownerOfService(service);
   for (const { id, isLost, name } of known ?? [])
     for (const child of isLost ? state.volumes.ids.children() : [])
       markLost(state, child, (one) => one.id === id && one.name === `${owner}/${name}`, changes);
@@ -310,7 +310,7 @@ export function takeKnownVolumes(
 function findAbsent(state: OrchestratorState, service: ServiceRecord): string[] {
   if (service.owner === 'user') return [];
   const expected = service.knownVolumes?.filter(({ isLost }) => !isLost) ?? [];
-  const owner = volumeOwner(`${assignmentOf(service)}.0`, service.service);
+  const owner = ownerOfService(service);
   return [...new Set(expected.map(({ name }) => name))].filter(
     (name) =>
       !state.volumes.ids

@@ -1,9 +1,11 @@
 /** What operators see of volumes, and how they delete them. */
 
+import { splitLevel } from '../../../core/base/ids.ts';
+import { parentKey } from '../../../core/base/parent-key.ts';
 import { ok, type Result } from '../../../core/base/result.ts';
 import type { RequestRefusal } from '../../../core/model/requests.ts';
 import { isForEachPlace } from '../../../core/model/spec/replica-count.ts';
-import { HOST_FOLDERS, volumeOwner } from '../../../core/model/spec/volume.ts';
+import { HOST_FOLDERS } from '../../../core/model/spec/volume.ts';
 import type { VolumeView } from '../../../core/model/views/views.ts';
 import {
   type RequestHandler,
@@ -16,7 +18,6 @@ import type {
   VolumeSet,
 } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
-import { assignmentOf } from '../../reconcile/core/services.ts';
 import { hasVolumes, ownerOf, usedVolumesOf } from './volumes.ts';
 
 /**
@@ -104,14 +105,11 @@ export function whyKept(
   return null;
 }
 
-/** The services that have volumes of this owner: one, or in a cluster one for each assignment. */
+/** The service that has the volumes of this owner, as a list that is empty if it was deleted. */
 export function servicesOf(state: OrchestratorState, owner: string): readonly ServiceRecord[] {
-  const own = state.services.get(owner);
-  if (own) return [own];
-  const [name = ''] = owner.split('.');
-  return state
-    .servicesOfParent(name)
-    .filter((one) => volumeOwner(`${assignmentOf(one)}.0`, one.service) === owner);
+  const { level, name } = splitLevel(owner);
+  const service = state.services.get(level === 0 ? name : parentKey(name, level));
+  return service ? [service] : [];
 }
 
 /**

@@ -9,6 +9,7 @@
 
 import { assert, must } from '../../../core/base/assert.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
+import { splitServiceKey } from '../../../core/base/parent-key.ts';
 import { hostFoldersOf, writableFoldersOf } from '../../../core/model/spec/host-folders.ts';
 import { OWN_NODES } from '../../../core/model/spec/replica-count.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
@@ -150,8 +151,10 @@ export function usedVolumesOf(
   return hasImageVolumes ? [...names, IMAGE_VOLUMES] : names;
 }
 
-function ownerOfService({ assignment, service }: ServiceRecord): string {
-  return assignment === undefined ? service : volumeOwner(`${assignment}.0`, service);
+/** The name under which the service owns its volumes, such as `db`, or `db.1` for the parent's. */
+export function ownerOfService({ key, service }: ServiceRecord): string {
+  const { level } = splitServiceKey(key);
+  return level === 0 ? service : `${service}.${level}`;
 }
 
 export function ownerOf(
@@ -183,7 +186,7 @@ function instancesOfOwner(
 ): readonly InstanceRecord[] {
   const owner = ownerOf(state, asked);
   return state
-    .instancesAlike(asked.service)
+    .instancesOf(asked.service)
     .filter((one) => hasVolumes(state, one) && ownerOf(state, one) === owner)
     .filter((one) => !inheritsVolumes(state, one));
 }

@@ -1,5 +1,7 @@
 /** One service: its problems first, then its instances, users, versions and events. */
+
 import { namespaceOf } from '../../../../src/core/base/namespaces.ts';
+import { parentKey, splitServiceKey } from '../../../../src/core/base/parent-key.ts';
 import { runtimesOf } from '../../../../src/core/model/spec/runtime-names.ts';
 import './services.css';
 import { readableBytes, readableCpu } from '../../../../src/cli/output/amounts.ts';
@@ -76,13 +78,15 @@ interface ServiceNoticesProps {
 }
 
 function ServiceNotices({ service, instances }: ServiceNoticesProps) {
-  const { assignment = '', owner, reason, failedUpdate } = service;
+  const { owner, reason, failedUpdate } = service;
   const isExplained = instances.some((one) => isUnplaced(one) && one.reason === reason);
   const { health } = serviceCondition(service);
   // For example, the service is running but a published port cannot be opened.
   const isAmiss = health === 'good' && service.wanted > 0;
   const above = clusterPath.value.slice(0, -1);
-  const atParent = { clusters: above, view: 'instances', name: assignment };
+  const { level, name: declared } = splitServiceKey(service.name);
+  const name = level > 1 ? parentKey(declared, level - 1) : declared;
+  const atParent = { clusters: above, view: 'services', name };
   return (
     <>
       {reason !== '' && !isExplained && (

@@ -1,0 +1,126 @@
+/** Applies the desired state that the parent has sent to this cluster (ADR 0003). */
+import { must } from '../../../core/base/assert.ts';
+import { levelOf } from '../../../core/base/ids.ts';
+import { parentKey } from '../../../core/base/parent-key.ts';
+import type { SentAssignment } from '../../../core/model/messages/messages.ts';
+import { isForEachPlace } from '../../../core/model/spec/replica-count.ts';
+import type { Changes } from '../../../core/orchestrator/state/changes.ts';
+import type { Command } from '../../../core/orchestrator/state/commands.ts';
+import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts';
+import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { passOrderOn } from '../../live-migration/core/live-move-requests.ts';
+import { followParentVersions } from '../../rollouts/core/site-versions.ts';
+import { takeKnownVolumes } from '../../volumes/core/volume-ids.ts';
+import { activeAssignments, recountReplicas } from './assignments.ts';
+import {
+  addService,
+  finishAssignment,
+  finishService,
+  markDeleting,
+  reviseAssignment,
+  specOfAssignment,
+} from './services.ts';
+
+type ParentDesired = Extract<Command, { type: 'parentDesired' }>;
+
+export function applyParentDesired(
+  state: OrchestratorState,
+  command: ParentDesired,
+  atMs: number,
+  changes: Changes,
+): void {
+  /** The assignments in this command, for each service that it changes. */
+  const received = new Map<ServiceRecord, SentAssignment[]>();
+  const newIds = new Set(
+    command.set.flatMap(({ id }) => (state.serviceOfAssignment(id) ? [] : id)),
+  );
+  for (const sent of command.set) {
+    const service = findOrAddService(state, sent, atMs);
+    storeAssignment(state, service, sent, changes);
+    if (!received.get(service)?.push(sent)) received.set(service, [sent]);
+  }
+  const withdrawn = new Set(command.withdrawn);
+  const unused = new Set(command.unused);
+  for (const id of removedIds(state, command)) {
+    const service = state.serviceOfAssignment(id);
+    if (!service) continue;
+    const removal = unused.has(id) ? 'unused' : withdrawn.has(id) ? 'withdrawn' : 'deleted';
+    must(service.assignments?.get(id), id).removal = removal;
+    changes.changedAssignments.add(id);
+    finishAssignment(state, id, changes);
+    if (!received.has(service)) received.set(service, []);
+  }
+  for (const [service, assignments] of received) {
+    changes.changedServices.add(service.key);
+    const active = activeAssignments(service);
+    if (active.length > 0) {
+      service.deleting = false;
+      // The parent may have deleted the service and applied another one with the same name
+      // (reconcile/deleted-stays-deleted).
+      if (active.every(({ id }) => newIds.has(id))) service.versions = service.rejected = undefined;
+      followParentVersions(state, service, assignments, atMs, changes);
+    } else if (!service.deleting) markDeleting(service, changes);
+    recountReplicas(service);
+    finishService(state, service.key, changes);
+  }
+  changes.hasNewNodeContents ||= state.upstream === null;
+  state.upstream = { epoch: command.epoch, version: command.version };
+}
+
+function findOrAddService(
+  state: OrchestratorState,
+  sent: SentAssignment,
+  atMs: number,
+): ServiceRecord {
+  const key = parentKey(sent.service, levelOf(sent.id) + 1);
+  const known = state.serviceOfAssignment(sent.id) ?? state.services.get(key);
+  if (known) return known;
+  const spec = specOfAssignment(sent.spec);
+  const added = addService(state, {
+    key,
+    service: sent.service,
+    owner: 'parent',
+    labels: {},
+    spec,
+    atMs,
+  });
+  added.parentRestart = sent.restart;
+  return added;
+}
+
+/** Stores everything but the spec and the version, which `followParentVersions` handles. */
+function storeAssignment(
+  state: OrchestratorState,
+  service: ServiceRecord,
+  sent: SentAssignment,
+  changes: Changes,
+): void {
+  const { allowedCopies, id, isStaging, near, node, replaces, spec, version = 0 } = sent;
+  const assignment = service.assignments?.get(id) ?? { id, version, copies: 1 };
+  state.addAssignment(service, assignment);
+  const hasNewNode = assignment.node !== node;
+  for (const instance of state.instancesOfAssignment(id)) {
+    if (isStaging && instance.child === null) instance.isStaging = true;
+    if (hasNewNode) reviseAssignment(state, instance, changes);
+  }
+  // The parent may want the assignment again before its last instance is gone.
+  assignment.removal = undefined;
+  assignment.isStaging = isStaging;
+  assignment.node = node;
+  assignment.near = near;
+  assignment.replaces = replaces ?? assignment.replaces;
+  assignment.allowedCopies = spec.selfOrganising && allowedCopies;
+  assignment.copies = Math.max(1, Math.min(assignment.copies, assignment.allowedCopies ?? 1));
+  service.allowedCopies = isForEachPlace(spec) ? allowedCopies : undefined;
+  passOrderOn(state, assignment, sent.migration, changes);
+  takeKnownVolumes(state, service, sent.knownVolumes, changes);
+  changes.changedAssignments.add(id);
+}
+
+function removedIds(state: OrchestratorState, { all, set, unset }: ParentDesired): string[] {
+  const wanted = new Set(set.map(({ id }) => id));
+  const ids = all
+    ? [...state.services.values()].flatMap(({ assignments }) => [...(assignments?.keys() ?? [])])
+    : unset;
+  return ids.filter((id) => !wanted.has(id));
+}
