@@ -88,6 +88,7 @@ export class Site {
       },
       keep: unused,
       read: unused,
+      has: unused,
       fetch: unused,
     };
   }

@@ -35,7 +35,8 @@ export interface BlobService {
   /** Like `read`, but only if the whole blob is stored here. */
   readOwn(blob: BlobReference, from: number): Promise<AsyncIterable<Uint8Array>>;
   /**
-   * An object of the parent, or its last copy while the parent is offline. Null if there is none.
+   * An object of the parent, or its last copy while the parent is offline. Null if there is no
+   * such object. Rejects with `unavailable` if the parent is offline and there is no copy.
    */
   parentObject(key: string): Promise<ObjectView | null>;
   /** Resolves when the blob is stored here, including all files if it is a folder. */

@@ -137,7 +137,7 @@ function readRoutes(api: Api, access: ObjectAccess, { objectsOf }: ArtifactRoute
         params: instanceObjectParamsSchema,
         response: { 200: objectViewSchema },
       },
-      config,
+      config: { access: 'certificate', errors: [...errors, 'unavailable'] },
     },
     (request) => access.read(request),
   );

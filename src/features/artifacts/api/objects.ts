@@ -60,7 +60,7 @@ function readRoutes(api: Api, components: ArtifactRouteComponents): void {
         params: objectParamsSchema,
         response: { 200: objectViewSchema },
       },
-      config: { permission: 'objects.read', errors: ['not_found'] },
+      config: { permission: 'objects.read', errors: ['not_found', 'unavailable'] },
     },
     (request) => objectOf(components, request, request.params.key),
   );
@@ -136,7 +136,7 @@ function childRoute(
       },
       config: {
         access: 'certificate',
-        errors: ['not_found', 'certificate_refused', 'not_a_member'],
+        errors: ['not_found', 'unavailable', 'certificate_refused', 'not_a_member'],
       },
     },
     async (request) => {
@@ -152,7 +152,7 @@ function childRoute(
 /**
  * Looks up an object here, and then at the parent. The parent does not say at which level an object
  * was declared, so it is asked only for users who may read all namespaces. Rejects with
- * `not_found`.
+ * `not_found` or `unavailable`.
  */
 async function objectOf(
   { access, blobs, objectsOf }: ArtifactRouteComponents,

@@ -6,6 +6,13 @@ export const artifactLimits = {
   objects: 10_000,
   /** Objects that one request sets. Protects the log, and other requests, which wait for it. */
   objectsPerRequest: 1_000,
+  /** Copies of upstream objects that a cluster or a node saves. Protects its memory and its disk. */
+  objectCopies: 10_000,
+  /**
+   * Total size of the copies of upstream objects that are never evicted. Protects the disk space
+   * that artifacts need.
+   */
+  objectCopyBytes: 2 * 1024 ** 3,
   /** Size of the file list of an artifact. Protects the memory of every process that reads it. */
   artifactListBytes: 4 * 1024 * 1024,
   /**

@@ -1,8 +1,9 @@
 /** Artifacts and objects on a node. Everything but the hooks is loaded on first use. */
-import { join } from 'node:path';
+import { join, relative } from 'node:path';
 import { InstanceSockets } from '../../../adapters/tmpfs/instance-sockets.ts';
 import type { NodeFeature, NodeHooks } from '../../../server/worker/node-feature.ts';
 import { ArtifactLoader } from './artifact-loader.ts';
+import { ObjectCopies } from './object-copies.ts';
 import { type ObjectSocketSupport, ObjectSockets } from './object-sockets.ts';
 
 interface ArtifactNodeHooks extends NodeHooks {
@@ -19,15 +20,22 @@ export const artifactsOnNode: NodeFeature<ArtifactNodeHooks> = {
       const { openNodeArtifacts } = await import('./node-artifacts.ts');
       return openNodeArtifacts({ clock, membership: role.membership, used }, machine.directory);
     });
+    const copies = new ObjectCopies(
+      { clock, logger, has: (blob) => loader.has(blob) },
+      join(machine.directory, 'program-objects'),
+    );
     return {
       loader,
       createInstanceHooks({ assignments, home }) {
+        const usesObjects = () => [...assignments()].some(({ spec }) => spec.objects?.length);
+        loader.retain(() => (usesObjects() ? copies.blobs() : []));
         const support: ObjectSocketSupport = {
+          owner: relative(machine.directory, home.directory),
           sockets: new InstanceSockets(home.uid),
           openServer: async (contents) => {
             const { ObjectServer } = await import('./object-server.ts');
             const uploads = join(home.directory, 'uploads');
-            return new ObjectServer({ clock, contents, logger, request }, uploads);
+            return new ObjectServer({ clock, contents, copies, logger, request }, uploads);
           },
         };
         return [loader.createHook(assignments), new ObjectSockets(support, loader)];

@@ -60,6 +60,10 @@ export class ArtifactFiles implements ArtifactPlacer {
     throw new CodedError('artifact_missing', `blob ${blob.sha256}`);
   }
 
+  has(blob: BlobReference): Promise<boolean> {
+    return this.cache.has(blob);
+  }
+
   fetch(blob: BlobReference): Promise<AsyncIterable<Uint8Array>> {
     return this.cache.read(blob, 0);
   }

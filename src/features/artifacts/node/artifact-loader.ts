@@ -10,6 +10,8 @@ export interface ArtifactPlacer {
   keep(read: () => AsyncIterable<Uint8Array>): Promise<FileBlob>;
   /** The bytes of a stored file from this position on. */
   read(blob: BlobReference, from: number): Promise<AsyncIterable<Uint8Array>>;
+  /** Whether the blob is complete on this machine. */
+  has(blob: BlobReference): Promise<boolean>;
   /** The bytes of any file, which is downloaded first if necessary. */
   fetch(blob: BlobReference): Promise<AsyncIterable<Uint8Array>>;
 }
@@ -52,6 +54,10 @@ export class ArtifactLoader {
 
   async read(blob: BlobReference, from: number): Promise<AsyncIterable<Uint8Array>> {
     return (await this.#opened()).read(blob, from);
+  }
+
+  async has(blob: BlobReference): Promise<boolean> {
+    return (await this.#opened()).has(blob);
   }
 
   /** Fetches the contents of an object that a program reads. */

@@ -65,3 +65,14 @@ test('says that the disk of another voter is full', async () => {
   expect(await service.copyToMajority('a', [blob])).toMatchObject({ code: 'disk_full' });
   await voter.close();
 });
+
+test("a restarted offline site has its copies of the parent's objects", async () => {
+  const object = { key: 'prices', sha256: 'ab'.repeat(32), bytes: 3, version: 7, updatedAtMs: 1 };
+  const download = () => Promise.reject(new Error('not called in this test'));
+  const parent = { url: 'https://root', download, request: async () => object };
+  await serviceWith({ driver: { parentConnected: true }, parent }).parentObject('prices');
+  const restarted = serviceWith({ parent });
+  expect(await restarted.parentObject('prices')).toMatchObject(object);
+  await expect(restarted.parentObject('other')).rejects.toMatchObject({ code: 'unavailable' });
+  expect(await serviceWith({}).parentObject('other')).toBeNull();
+});

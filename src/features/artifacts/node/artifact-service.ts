@@ -6,6 +6,7 @@
  *    voters.
  */
 
+import { join } from 'node:path';
 import { download } from '../../../adapters/tls/download.ts';
 import { Condition } from '../../../async/condition.ts';
 import { SerialQueue } from '../../../async/serial-queue.ts';
@@ -32,7 +33,6 @@ import type { ReplicaEvents } from '../../../server/orchestrator/replica-events.
 import type { ReplicatedGroup } from '../../../server/replica/replicated-group.ts';
 import type { Subsystem } from '../../../server/subsystem.ts';
 import type { BlobService } from '../api/components.ts';
-import { artifactLimits } from '../core/limits.ts';
 import { objectUsesOf } from '../core/object-uses.ts';
 import { namedBlobs, usedBlobs } from '../core/used-blobs.ts';
 import { ArtifactFiles, childBlobPath } from './artifact-files.ts';
@@ -41,6 +41,7 @@ import type { BlobSource } from './blob-cache.ts';
 import { BlobOffer, BlobOffers } from './blob-offers.ts';
 import { ChildReads } from './child-reads.ts';
 import { COPIES_TIMEOUT_MS, copyBlobs } from './copy-blobs.ts';
+import { ObjectCopies, parentOfflineError } from './object-copies.ts';
 
 /**
  * The delay after a change of the log, or after a failure, before the replica looks for blobs that
@@ -73,13 +74,13 @@ export class ArtifactService implements Subsystem, BlobService {
   readonly #held = new Set<string>();
   readonly #checks = new SerialQueue();
   /** The last copies of objects that clients of this cluster have read. */
-  readonly #parentObjects = new Map<string, ObjectView>();
+  readonly #parentObjects: ObjectCopies;
   #cancelCheck: (() => void) | null = null;
   #isStopped = false;
 
   /** `directory` is the machine's data directory. */
   constructor(components: ArtifactServiceComponents, id: string, directory: string) {
-    const { clock, core } = components;
+    const { clock, core, logger } = components;
     this.#components = components;
     this.#id = id;
     this.offers = new BlobOffers({
@@ -91,7 +92,15 @@ export class ArtifactService implements Subsystem, BlobService {
         components.group.membership.some(({ name }) => name === child) ||
         (await this.childReads.mayRead(child, sha256)),
     });
-    const used = () => [...usedBlobs(core.state), ...this.#usedHere()];
+    this.#parentObjects = new ObjectCopies(
+      { clock, logger, has: (blob) => this.#files.has(blob) },
+      join(directory, 'parent-objects'),
+    );
+    const used = () => [
+      ...usedBlobs(core.state),
+      ...this.#usedHere(),
+      ...this.#parentObjects.blobs(),
+    ];
     this.#files = new ArtifactFiles(
       { clock, used, sources: (blob) => this.#sourcesOf(blob) },
       directory,
@@ -144,23 +153,22 @@ export class ArtifactService implements Subsystem, BlobService {
   async parentObject(key: string): Promise<ObjectView | null> {
     const { clock, driver, parent } = this.#components;
     const above = keyAtParent(key);
-    if (above === null) return null;
-    if (!driver.parentConnected) return this.#parentObjects.get(key) ?? null;
+    if (above === null || parent.url === null) return null;
+    const ask = async () => {
+      const path = `/v1/children/objects/${encodeURIComponent(above)}`;
+      const object = tolerant(objectViewSchema).parse(await parent.request('GET', path));
+      // A region that is offline itself sends the time at which it read its own copy.
+      return { ...object, key, readAtMs: object.readAtMs ?? clock.nowMs() };
+    };
     try {
-      const answer = await parent.request(
-        'GET',
-        `/v1/children/objects/${encodeURIComponent(above)}`,
-      );
-      const object = { ...tolerant(objectViewSchema).parse(answer), key, readAtMs: clock.nowMs() };
-      if (this.#parentObjects.size >= artifactLimits.objects) this.#parentObjects.clear();
-      this.#parentObjects.set(key, object);
-      return object;
+      const copies = this.#parentObjects;
+      const object = await (driver.parentConnected ? copies.read(key, ask) : copies.find(key));
+      if (object) return object;
     } catch (error) {
       if (!(error instanceof CodedError)) throw error;
-      if (error.code !== 'not_found') return this.#parentObjects.get(key) ?? null;
-      this.#parentObjects.delete(key);
-      return null;
+      if (error.code === 'not_found') return null;
     }
+    throw parentOfflineError(key);
   }
 
   obtain(blob: BlobReference): Promise<void> {

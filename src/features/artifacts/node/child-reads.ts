@@ -19,8 +19,8 @@ const CACHED_FOLDERS = 8;
 
 export interface ChildReadsComponents {
   readonly core: Pick<Orchestrator, 'state'>;
-  /** The last copies of the parent's objects, by key. */
-  readonly parentObjects: ReadonlyMap<string, ObjectView>;
+  /** The last copies of the parent's objects. */
+  readonly parentObjects: { values(): Iterable<ObjectView> };
   /**
    * Returns the files of a folder. Rejects with a `CodedError` if the file list cannot be fetched.
    */

@@ -1,5 +1,6 @@
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
+import { request } from 'node:http';
 import { connect, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -8,6 +9,7 @@ import { systemClock } from '../../../adapters/system-clock/clock.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import { silentLogger } from '../../../ports/logger.ts';
+import { ObjectCopies } from './object-copies.ts';
 import { ObjectServer } from './object-server.ts';
 
 const SHA256 = 'ab'.repeat(32);
@@ -19,9 +21,12 @@ let close: () => void;
 /** The answer of the orchestrator. */
 let answer: () => Promise<unknown>;
 let asked: unknown[][];
+/** The access of the programs that connect from now on. */
+let access: string;
 beforeEach(async () => {
   directory = mkdtempSync(join(tmpdir(), 'tendril-'));
   asked = [];
+  access = 'shop';
   const server = new ObjectServer(
     {
       clock: systemClock,
@@ -37,6 +42,10 @@ beforeEach(async () => {
             yield Buffer.from('one');
           })(),
       },
+      copies: new ObjectCopies(
+        { clock: systemClock, logger: silentLogger, has: async () => true },
+        join(directory, 'copies'),
+      ),
       request: (...request) => {
         asked.push(request);
         return answer();
@@ -44,7 +53,7 @@ beforeEach(async () => {
     },
     join(directory, 'uploads'),
   );
-  const listener = createServer((connection) => server.serve('web-1', connection));
+  const listener = createServer((connection) => server.serve({ id: 'web-1', access }, connection));
   await new Promise<void>((listening) => listener.listen(0, '127.0.0.1', listening));
   const address = listener.address();
   url = `http://127.0.0.1:${typeof address === 'object' ? address?.port : 0}`;
@@ -63,11 +72,33 @@ test('a program gets the last copy and its age while the orchestrator is away', 
   answer = () => Promise.reject(new CodedError('unreachable', 'root'));
   const second = await fetch(`${url}/objects/models/a`);
   expect([await second.text(), second.headers.get('age')]).toEqual(['one', '0']);
-  expect((await fetch(`${url}/objects/models/b`)).status).toBe(502);
+  expect((await fetch(`${url}/objects/models/b`)).status).toBe(503);
   answer = () => Promise.reject(new CodedError('not_found', 'object models/a'));
   expect((await fetch(`${url}/objects/models/a`)).status).toBe(404);
   answer = () => Promise.reject(new CodedError('unreachable', 'root'));
-  expect((await fetch(`${url}/objects/models/a`)).status).toBe(502);
+  expect((await fetch(`${url}/objects/models/a`)).status).toBe(503);
+});
+
+test('the copy follows the writes of a program, and is not served to others', async () => {
+  const statusOf = (method: string) =>
+    new Promise((resolve) => {
+      const send = request(`${url}/objects/models/a`, { method, agent: false }, (response) =>
+        resolve(response.resume().statusCode),
+      );
+      send.end();
+    });
+  const offline = () => Promise.reject(new CodedError('unreachable', 'root'));
+  answer = async () => VIEW;
+  await statusOf('PUT');
+  answer = offline;
+  access = 'blog';
+  expect(await statusOf('GET')).toBe(503);
+  access = 'shop';
+  expect(await statusOf('GET')).toBe(200);
+  answer = async () => ({});
+  await statusOf('DELETE');
+  answer = offline;
+  expect(await statusOf('GET')).toBe(503);
 });
 
 test('a program sets an object at the version that it has read', async () => {

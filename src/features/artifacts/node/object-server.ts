@@ -13,7 +13,7 @@ import type { Duplex } from 'node:stream';
 import { PipelineLimit } from '../../../adapters/tls/pipeline-limit.ts';
 import { must } from '../../../core/base/assert.ts';
 import { tolerant } from '../../../core/model/compatibility.ts';
-import { CodedError, type ErrorCode } from '../../../core/model/errors.ts';
+import { CodedError } from '../../../core/model/errors.ts';
 import { type ObjectView, objectKeySchema, objectViewSchema } from '../../../core/model/object.ts';
 import { blobOf } from '../../../core/model/spec/artifact.ts';
 import { validate } from '../../../core/model/validation.ts';
@@ -22,24 +22,27 @@ import { sendBytes, sendError } from '../../../io/http-responses.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Logger } from '../../../ports/logger.ts';
 import type { RequestParent } from '../../../server/membership.ts';
-import { artifactLimits } from '../core/limits.ts';
 import { withUpload } from './blob-store/upload.ts';
-import type { ObjectContents } from './object-sockets.ts';
+import type { ObjectCopies } from './object-copies.ts';
+import type { ObjectContents, ObjectProgram } from './object-sockets.ts';
 
 export interface ObjectServerComponents {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly contents: ObjectContents;
+  readonly copies: ObjectCopies;
   readonly request: RequestParent;
+}
+
+interface RequestedObject {
+  /** The object's URL path at the orchestrator. */
+  readonly path: string;
+  /** The name of its copy on this node. */
+  readonly copy: string;
 }
 
 /** The timeout is long, because the orchestrator fetches the contents before it responds. */
 const SET_TIMEOUT_MS = 600_000;
-/**
- * The errors that are passed on to the program. After any other failure, it gets the last copy that
- * it read.
- */
-const FINAL: readonly ErrorCode[] = ['not_found', 'object_not_allowed'];
 const BYTES_TYPE = 'application/octet-stream';
 const TAG = /^"(\d+)-[0-9a-f]+"$/;
 
@@ -47,9 +50,7 @@ export class ObjectServer {
   readonly #components: ObjectServerComponents;
   readonly #uploads: string;
   /** The instance or task at the other end of a connection. */
-  readonly #programs = new WeakMap<object, string>();
-  /** The copies that each program last read. */
-  readonly #copies = new Map<string, ObjectView>();
+  readonly #programs = new WeakMap<object, ObjectProgram>();
   /**
    * Limits pipelined requests. Each one causes a request to the orchestrator, and thousands of them
    * would cut the node off from it.
@@ -70,7 +71,7 @@ export class ObjectServer {
     this.#uploads = uploads;
   }
 
-  serve(program: string, connection: Duplex): void {
+  serve(program: ObjectProgram, connection: Duplex): void {
     this.#programs.set(connection, program);
     connection.on('error', () => connection.destroy());
     this.#server.emit('connection', connection);
@@ -79,30 +80,39 @@ export class ObjectServer {
   async #answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const program = must(this.#programs.get(request.socket), 'a program');
     const { key, query } = parseTarget(request.url ?? '');
-    const path = `/v1/children/instances/${program}/objects`;
+    const path = `/v1/children/instances/${program.id}/objects`;
     if (key === null && request.method === 'GET')
       sendJson(response, await this.#components.request('GET', `${path}${query}`));
     else if (key === null)
       throw new CodedError('not_found', `/objects does not support ${request.method}; use GET`);
-    else await this.#answerFor(`${path}/${encodeURIComponent(key)}`, request, response);
+    else {
+      const target = {
+        path: `${path}/${encodeURIComponent(key)}`,
+        copy: `${program.access} ${key}`,
+      };
+      await this.#answerFor(target, request, response);
+    }
   }
 
   async #answerFor(
-    path: string,
+    target: RequestedObject,
     request: IncomingMessage,
     response: ServerResponse,
   ): Promise<void> {
     switch (request.method) {
       case 'GET':
       case 'HEAD':
-        await this.#read(path, request, response);
+        await this.#read(target, request, response);
         return;
       case 'PUT':
-        await this.#set(path, request, response);
+        await this.#set(target, request, response);
         return;
-      case 'DELETE':
-        sendJson(response, await this.#components.request('DELETE', path));
+      case 'DELETE': {
+        const outcome = await this.#components.request('DELETE', target.path);
+        await this.#components.copies.forget(target.copy);
+        sendJson(response, outcome);
         return;
+      }
       default:
         throw new CodedError(
           'not_found',
@@ -111,9 +121,15 @@ export class ObjectServer {
     }
   }
 
-  async #read(path: string, request: IncomingMessage, response: ServerResponse): Promise<void> {
-    const { contents, clock } = this.#components;
-    const object = await this.#find(path);
+  async #read(
+    { copy, path }: RequestedObject,
+    request: IncomingMessage,
+    response: ServerResponse,
+  ): Promise<void> {
+    const { clock, contents, copies, request: ask } = this.#components;
+    const object = await copies.read(copy, async () =>
+      tolerant(objectViewSchema).parse(await ask('GET', path)),
+    );
     response.setHeader('etag', tagOf(object));
     if (object.readAtMs !== undefined)
       response.setHeader('age', Math.max(0, Math.round((clock.nowMs() - object.readAtMs) / 1_000)));
@@ -121,42 +137,35 @@ export class ObjectServer {
       response.writeHead(304).end();
       return;
     }
+    const isHead = request.method === 'HEAD';
+    const bytes = isHead ? null : await contents.fetch(blobOf(object)).catch(throwAsUnavailable);
     response.setHeader('content-length', object.bytes);
-    if (request.method === 'HEAD') response.end();
-    else await sendBytes(response, BYTES_TYPE, await contents.fetch(blobOf(object)));
+    if (bytes === null) response.end();
+    else await sendBytes(response, BYTES_TYPE, bytes);
   }
 
-  /**
-   * Looks up an object at the orchestrator, and falls back to the last copy if the orchestrator is
-   * unreachable.
-   */
-  async #find(path: string): Promise<ObjectView> {
-    const { clock, request } = this.#components;
-    try {
-      const object = tolerant(objectViewSchema).parse(await request('GET', path));
-      if (this.#copies.size >= artifactLimits.objects) this.#copies.clear();
-      this.#copies.set(path, { readAtMs: clock.nowMs(), ...object });
-      return object;
-    } catch (error) {
-      const copy = this.#copies.get(path);
-      const isFinal = !(error instanceof CodedError) || FINAL.includes(error.code);
-      if (isFinal) this.#copies.delete(path);
-      if (isFinal || !copy) throw error;
-      return copy;
-    }
-  }
-
-  async #set(path: string, request: IncomingMessage, response: ServerResponse): Promise<void> {
-    const { contents, request: ask } = this.#components;
+  async #set(
+    { copy, path }: RequestedObject,
+    request: IncomingMessage,
+    response: ServerResponse,
+  ): Promise<void> {
+    const { contents, copies, request: ask } = this.#components;
     const ifVersion = expectedVersion(request);
     const answer = await withUpload(this.#uploads, request, async (read) => {
       const file = await contents.keep(read);
       return ask('PUT', path, { ...file, ifVersion }, SET_TIMEOUT_MS);
     });
     const object = tolerant(objectViewSchema).parse(answer);
+    await copies.save(copy, object);
     response.setHeader('etag', tagOf(object));
     sendJson(response, object);
   }
+}
+
+/** An object whose contents cannot be fetched now must not look deleted to the program. */
+function throwAsUnavailable(error: unknown): never {
+  if (!(error instanceof CodedError) || error.code === 'disk_full') throw error;
+  throw new CodedError('unavailable', `the object cannot be fetched: ${error.message}`, [], error);
 }
 
 /**

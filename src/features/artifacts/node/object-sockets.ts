@@ -1,7 +1,10 @@
 /** Gives instances and tasks a socket for the objects that their spec names (ADR 0030). */
 
 import type { Duplex } from 'node:stream';
+import { levelOf } from '../../../core/base/ids.ts';
+import { namespaceOfId } from '../../../core/base/namespaces.ts';
 import type { Assignment } from '../../../core/model/messages/messages.ts';
+import type { ObjectUse } from '../../../core/model/object.ts';
 import type { ExistingInstances, InstanceHook } from '../../../drivers/agent/instance-hooks.ts';
 import type { StartRequest } from '../../../ports/runtime.ts';
 import type { ArtifactLoader } from './artifact-loader.ts';
@@ -15,7 +18,19 @@ interface InstanceSocket extends NonNullable<StartRequest['socket']> {
   readonly name: string;
 }
 
+/** An instance or a task that uses objects. */
+export interface ObjectProgram {
+  readonly id: string;
+  /**
+   * Everything that decides which objects the program may read. Only programs with the same
+   * `access` share their copies, so an id that is reused for another program inherits none.
+   */
+  readonly access: string;
+}
+
 export interface ObjectSocketSupport {
+  /** Distinguishes instances from tasks, whose ids encode their level differently. */
+  readonly owner: string;
   /** See src/adapters/tmpfs/instance-sockets.ts. */
   readonly sockets: {
     open(instance: string, accept: (connection: Duplex) => void): Promise<InstanceSocket>;
@@ -26,7 +41,7 @@ export interface ObjectSocketSupport {
   /** Creates the object server when the first connection arrives. */
   readonly openServer: (contents: ObjectContents) => Promise<{
     /** Answers the requests of an instance or a task. */
-    serve(id: string, connection: Duplex): void;
+    serve(program: ObjectProgram, connection: Duplex): void;
   }>;
 }
 
@@ -50,7 +65,7 @@ export class ObjectSockets implements InstanceHook {
       ({ id, spec }) => running.has(id) && (spec?.objects ?? []).length > 0,
     );
     sockets.keepOnly(new Set(restored.map(({ id }) => id)));
-    for (const { id } of restored) await this.#open(id);
+    for (const { id, spec } of restored) await this.#open(id, spec?.objects ?? []);
   }
 
   /** Adds a socket to the start request if the program uses objects. */
@@ -58,7 +73,7 @@ export class ObjectSockets implements InstanceHook {
     const { artifacts = [], assignment } = request;
     const { id, spec } = assignment;
     if (spec.objects.length === 0) return request;
-    const socket = await this.#open(id);
+    const socket = await this.#open(id, spec.objects);
     if (spec.runtime !== 'container')
       return {
         ...request,
@@ -81,12 +96,14 @@ export class ObjectSockets implements InstanceHook {
     this.#support.sockets.close();
   }
 
-  #open(id: string): Promise<InstanceSocket> {
-    const { openServer, sockets } = this.#support;
+  #open(id: string, uses: readonly ObjectUse[]): Promise<InstanceSocket> {
+    const { openServer, owner, sockets } = this.#support;
+    const patterns = uses.map(({ keys }) => keys);
+    const access = JSON.stringify([owner, namespaceOfId(id), levelOf(id), patterns]);
     return sockets.open(id, (connection) => {
       this.#server ??= openServer(this.#contents);
       this.#server.then(
-        (server) => server.serve(id, connection),
+        (server) => server.serve({ id, access }, connection),
         () => connection.destroy(),
       );
     });

@@ -184,7 +184,7 @@ test('a program reads and writes only the objects that its spec names', async ()
   expect(items).toMatchObject([{ key: 'state/uses-n2' }, { key: 'state/uses-n3' }]);
 });
 
-test('a cluster reads shared objects of its root, and the last copy when it is cut off', async () => {
+test('a cluster reads shared objects of its root, and the last copy after an offline restart', async () => {
   const get = (name: string) =>
     site.cli(...['--context', 'garching', 'object', 'get', 'conf/a', join(site.directory, name)]);
   expect((await get('unshared')).stderr).toContain('Not found');
@@ -193,6 +193,10 @@ test('a cluster reads shared objects of its root, and the last copy when it is c
   const report = new RegExp(`^conf/a has version ${version} \\(\\d+s ago\\)\n$`);
   expect((await get('first')).stdout).toMatch(report);
   await Promise.all(group.names.map((name) => site.node(name).kill()));
+  await site.node('garching').kill();
+  await site.node('garching').start();
+  const missing = site.api('garching').objects.get('conf/never-read');
+  await expect(missing).rejects.toMatchObject({ code: 'unavailable' });
   expect((await get('second')).stdout).toMatch(report);
   const [first, second] = ['first', 'second'].map((name) => readFile(join(site.directory, name)));
   expect(await second).toEqual(await first);

@@ -1,0 +1,248 @@
+/**
+ * The last copies of the objects that were read from upstream: from the parent at a cluster, and
+ * from the orchestrator on a node (ADR 0030). Each copy is a small file that names a blob.
+ *
+ *  - artifacts/durable-copies: A copy survives a power cut, and is written only when the object has
+ *    changed.
+ *  - artifacts/keep-complete-copy: A copy whose contents are on this machine is kept until the
+ *    contents of a later version have arrived.
+ */
+import { readdirSync, readFileSync } from 'node:fs';
+import { mkdir, rm } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import * as z from 'zod/mini';
+import { KeyedQueue } from '../../../async/keyed-queue.ts';
+import { sleep } from '../../../async/sleep.ts';
+import { isEqual } from '../../../core/base/equal.ts';
+import { CodedError, type ErrorCode } from '../../../core/model/errors.ts';
+import { type ObjectView, objectViewSchema } from '../../../core/model/object.ts';
+import { type BlobReference, blobOf } from '../../../core/model/spec/artifact.ts';
+import { sha256 } from '../../../drivers/sha256.ts';
+import { replaceFile, syncFolder } from '../../../io/replace-file.ts';
+import { systemCode } from '../../../io/system-code.ts';
+import type { Clock } from '../../../ports/clock.ts';
+import type { Logger } from '../../../ports/logger.ts';
+import { artifactLimits } from '../core/limits.ts';
+
+/** How long a read waits for upstream if there is a copy. */
+const RESPONSE_MS = 3_000;
+/** The same during an outage. This still suffices on a local network that has just recovered. */
+const OUTAGE_RESPONSE_MS = 250;
+/** A failed or overdue request counts as an outage for this long, or until a request succeeds. */
+const OUTAGE_MS = 60_000;
+
+/** The responses that say that the reader may not have the object. They remove its copy. */
+const REFUSALS: readonly ErrorCode[] = ['not_found', 'object_not_allowed'];
+const PARENT_OFFLINE = { field: 'parent', message: 'is offline' } as const;
+const FILE_NAME = /^[0-9a-f]{64}$/;
+
+const copySchema = z.object({
+  /** As upstream has sent it. It has its own `readAtMs` if it comes from further up. */
+  object: objectViewSchema,
+  /** An earlier version, while the contents of `object` are not on this machine. */
+  earlier: z.optional(objectViewSchema),
+  readAtMs: z.number(),
+});
+type ObjectCopy = z.output<typeof copySchema>;
+
+export interface ObjectCopiesComponents {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  /** Whether the blob is complete on this machine. */
+  readonly has: (blob: BlobReference) => Promise<boolean>;
+}
+
+type CopyLimits = Readonly<Record<'objectCopies' | 'objectCopyBytes', number>>;
+
+/** The error of a cluster that has neither an object with this key, nor a copy, nor its parent. */
+export function parentOfflineError(key: string): CodedError {
+  return new CodedError('unavailable', `there is no copy of object ${key}`, [PARENT_OFFLINE]);
+}
+
+export class ObjectCopies {
+  readonly #components: ObjectCopiesComponents;
+  readonly #directory: string;
+  readonly #limits: CopyLimits;
+  /** Keyed by file name, least recently read first. Null until first use. */
+  #loaded: Map<string, ObjectCopy> | null = null;
+  readonly #changes = new KeyedQueue();
+  /** The requests that a read has stopped waiting for. Later reads share them. */
+  readonly #overdue = new Map<string, Promise<ObjectView>>();
+  #outageEndsMs = Number.NEGATIVE_INFINITY;
+
+  constructor(
+    components: ObjectCopiesComponents,
+    directory: string,
+    copyLimits: CopyLimits = artifactLimits,
+  ) {
+    this.#components = components;
+    this.#directory = directory;
+    this.#limits = copyLimits;
+  }
+
+  /**
+   * Returns the object that `ask` gets from upstream, and saves it under `name`. Returns the last
+   * copy instead if upstream fails or is slow. Rejects with upstream's refusal, or with
+   * `unavailable` if there is no copy.
+   */
+  async read(name: string, ask: () => Promise<ObjectView>): Promise<ObjectView> {
+    const { clock } = this.#components;
+    const response = this.#overdue.get(name) ?? this.#refresh(name, ask);
+    const done = new AbortController();
+    const waitMs = clock.elapsedMs() < this.#outageEndsMs ? OUTAGE_RESPONSE_MS : RESPONSE_MS;
+    try {
+      const fresh = await Promise.race([response, sleep(clock, waitMs, done.signal)]);
+      if (fresh) return fresh;
+      const copy = await this.find(name);
+      if (!copy) return await response;
+      this.#outageEndsMs = clock.elapsedMs() + OUTAGE_MS;
+      if (!this.#overdue.has(name)) {
+        const end = () => this.#overdue.delete(name);
+        this.#overdue.set(name, response);
+        response.then(end, end);
+      }
+      return copy;
+    } catch (error) {
+      if (!(error instanceof CodedError) || REFUSALS.includes(error.code)) throw error;
+      const copy = await this.find(name);
+      if (copy) return copy;
+      if (error.code === 'unavailable') throw error;
+      throw new CodedError('unavailable', `there is no copy of the object: ${error.message}`);
+    } finally {
+      done.abort();
+    }
+  }
+
+  /** The last copy, with the time at which it was read. Null if there is none. */
+  async find(name: string): Promise<ObjectView | null> {
+    const file = sha256(name);
+    const copy = this.#copies.get(file);
+    if (!copy) return null;
+    this.#markUsed(file, copy);
+    const { earlier, object, readAtMs } = copy;
+    if (earlier && !(await this.#components.has(blobOf(object)))) return earlier;
+    return { ...object, readAtMs: object.readAtMs ?? readAtMs };
+  }
+
+  /** Saves the current version of an object. A failure to write is only logged. */
+  save(name: string, object: ObjectView): Promise<void> {
+    const file = sha256(name);
+    return this.#changes.run(file, async () => {
+      const before = this.#copies.get(file);
+      const earlier = before && (await this.#findComplete(before, object));
+      const copy = { object, earlier, readAtMs: this.#components.clock.nowMs() };
+      this.#markUsed(file, copy);
+      if (before && isEqual(withoutTime(before.object), withoutTime(object))) return;
+      await this.#changeFiles(async () => {
+        if (await mkdir(this.#directory, { recursive: true, mode: 0o700 }))
+          await syncFolder(dirname(this.#directory));
+        await replaceFile(join(this.#directory, file), JSON.stringify(copy));
+      });
+      const [oldest = ''] = this.#copies.keys();
+      if (this.#copies.size > this.#limits.objectCopies) await this.#remove(oldest);
+    });
+  }
+
+  forget(name: string): Promise<void> {
+    const file = sha256(name);
+    return this.#changes.run(file, () => this.#remove(file));
+  }
+
+  /** All versions that `find` may return, most recently read first. */
+  values(): ObjectView[] {
+    return [...this.#copies.values()]
+      .reverse()
+      .flatMap(({ earlier, object }) => (earlier ? [earlier, object] : object));
+  }
+
+  /** The blobs that must not be evicted: the most recently read ones, up to a total size. */
+  blobs(): BlobReference[] {
+    const kept = new Map<string, BlobReference>();
+    let leftBytes = this.#limits.objectCopyBytes;
+    for (const object of this.values()) {
+      if (kept.has(object.sha256) || object.bytes > leftBytes) continue;
+      leftBytes -= object.bytes;
+      kept.set(object.sha256, blobOf(object));
+    }
+    return [...kept.values()];
+  }
+
+  async #refresh(name: string, ask: () => Promise<ObjectView>): Promise<ObjectView> {
+    try {
+      const object = await ask();
+      this.#outageEndsMs = Number.NEGATIVE_INFINITY;
+      await this.save(name, object);
+      return object;
+    } catch (error) {
+      if (!(error instanceof CodedError)) throw error;
+      // A cluster turns to its parent only for an object that it does not have itself. If the copy
+      // is of the cluster's own object, that object has therefore been deleted.
+      const isDeleted =
+        error.details.some((detail) => isEqual(detail, PARENT_OFFLINE)) &&
+        this.#copies.get(sha256(name))?.object.readAtMs === undefined;
+      if (isDeleted || REFUSALS.includes(error.code)) await this.forget(name);
+      else this.#outageEndsMs = this.#components.clock.elapsedMs() + OUTAGE_MS;
+      throw error;
+    }
+  }
+
+  /** The version to fall back to while `next` has no contents here (artifacts/keep-complete-copy). */
+  async #findComplete(before: ObjectCopy, next: ObjectView): Promise<ObjectView | undefined> {
+    const { has } = this.#components;
+    const { earlier, object, readAtMs } = before;
+    if ((!earlier && object.sha256 === next.sha256) || (await has(blobOf(next)))) return undefined;
+    const complete = (await has(blobOf(object))) ? { readAtMs, ...object } : earlier;
+    // The current version decides who may read the earlier one.
+    return complete && { ...complete, sharedWith: next.sharedWith };
+  }
+
+  #markUsed(file: string, copy: ObjectCopy): void {
+    this.#copies.delete(file);
+    this.#copies.set(file, copy);
+  }
+
+  async #remove(file: string): Promise<void> {
+    if (!this.#copies.delete(file)) return;
+    await this.#changeFiles(async () => {
+      await rm(join(this.#directory, file), { force: true });
+      await syncFolder(this.#directory);
+    });
+  }
+
+  /** A full or failing disk must not fail the read that has caused the change. */
+  async #changeFiles(change: () => Promise<void>): Promise<void> {
+    await change().catch((error: unknown) =>
+      this.#components.logger.warn({ problem: String(error) }, 'cannot save the copy of an object'),
+    );
+  }
+
+  /** Loads synchronously, because the blob cache asks synchronously which blobs are in use. */
+  get #copies(): Map<string, ObjectCopy> {
+    this.#loaded ??= new Map(this.#load().sort(([, a], [, b]) => a.readAtMs - b.readAtMs));
+    return this.#loaded;
+  }
+
+  #load(): [string, ObjectCopy][] {
+    const attempt = <T>(read: () => T[]): T[] => {
+      try {
+        return read();
+      } catch (error) {
+        if (systemCode(error) !== 'ENOENT')
+          this.#components.logger.warn({ problem: String(error) }, 'cannot read a saved object');
+        return [];
+      }
+    };
+    const files = attempt(() => readdirSync(this.#directory)).filter((one) => FILE_NAME.test(one));
+    return files.flatMap((file) =>
+      attempt<[string, ObjectCopy]>(() => {
+        const text = readFileSync(join(this.#directory, file), 'utf8');
+        return [[file, copySchema.parse(JSON.parse(text))]];
+      }),
+    );
+  }
+}
+
+/** Keeps only whether the object has a `readAtMs`, because its value changes with every read. */
+function withoutTime(object: ObjectView): ObjectView {
+  return object.readAtMs === undefined ? object : { ...object, readAtMs: 0 };
+}
