@@ -91,7 +91,7 @@ export function seesEvent(principal: Principal, event: EventView): boolean {
 }
 
 /**
- * Hides the services that the user may not see, because services of other namespaces can use a
+ * Hides the services and tasks that the user may not see, because those in other namespaces can use a
  * shared artifact.
  */
 export function visibleResource(
@@ -101,8 +101,16 @@ export function visibleResource(
 ): ResourceView {
   if (kind.visibleView) return kind.visibleView(view, principal);
   if (!('usedBy' in view) || !Array.isArray(view.usedBy)) return view;
-  const visible = { ...view, usedBy: view.usedBy.filter((name) => seesService(principal, name)) };
+  const visible = { ...view, usedBy: view.usedBy.filter((user) => seesUser(principal, user)) };
   return visible;
+}
+
+/** `user` is the name of a service, or a reference such as `task/backup`. */
+function seesUser(principal: Principal, user: string): boolean {
+  const [singular = '', name] = user.split('/');
+  if (name === undefined) return seesService(principal, user);
+  const kind = KIND_BY_SINGULAR.get(singular);
+  return kind !== undefined && seesResource(principal, kind, name);
 }
 
 /** Filters a child's view, in which each device names the instance that holds it. */

@@ -4,7 +4,7 @@ import type { ViewContext } from '../../orchestrator/views/views.ts';
 import { impactOnUsers } from '../impact.ts';
 import type { ResourceKind } from '../kind.ts';
 import { configColumns } from './columns.ts';
-import { usersOf } from './rules.ts';
+import { listUsers } from './rules.ts';
 import { type ConfigSpec, type ConfigView, configSchema, configViewSchema } from './schema.ts';
 
 export const configKind: ResourceKind<ConfigSpec, ConfigView> = {
@@ -39,7 +39,7 @@ export const configKind: ResourceKind<ConfigSpec, ConfigView> = {
 function configView(record: ResourceRecord, context: ViewContext): ConfigView {
   const { name, labels, spec, createdAtMs, updatedAtMs } = record;
   const progress = progressForNodes(record, context);
-  const usedBy = usersOf(context.state, `Config/${name}`).map(({ key }) => key);
+  const usedBy = listUsers(context.state, `Config/${name}`);
   // The cast is safe: the spec was parsed when it was applied.
   return { name, labels, createdAtMs, updatedAtMs, usedBy, progress, spec: spec as ConfigSpec };
 }

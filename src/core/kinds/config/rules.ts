@@ -116,6 +116,14 @@ function countForNodes(state: OrchestratorState): number {
     .filter(({ spec }) => (spec as ForNodes).nodes !== undefined).length;
 }
 
+/** Names the users of a resource for its view: services as `web`, and others as `task/backup`. */
+export function listUsers(state: OrchestratorState, resource: string): string[] {
+  return [
+    ...usersOf(state, resource).map(({ key }) => key),
+    ...programsThatUse(state, resource).map(({ name, singular }) => `${singular}/${name}`),
+  ];
+}
+
 /** The declared programs, other than services, that will use `resource` when they next start. */
 export function programsThatUse(state: OrchestratorState, resource: string): DeclaredProgram[] {
   return declaredPrograms(state).filter(({ resources }) => resources.includes(resource));

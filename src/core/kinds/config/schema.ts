@@ -44,7 +44,7 @@ export const configViewSchema = z.strictObject({
   labels: labelsSchema,
   createdAtMs: z.number(),
   updatedAtMs: z.number(),
-  /** The services that use this config. */
+  /** The services that use this config, and the tasks, as `task/NAME`. */
   usedBy: z.array(z.string()),
   /** How many nodes have the config, if nodes receive it as files. */
   progress: z.optional(contentsProgressSchema),

@@ -2,7 +2,7 @@ import { secretNamed } from '../../../services/reconcile/core/contents.ts';
 import { progressForNodes } from '../../orchestrator/children/node-contents.ts';
 import type { ResourceRecord } from '../../orchestrator/state/records.ts';
 import type { ViewContext } from '../../orchestrator/views/views.ts';
-import { usersOf } from '../config/rules.ts';
+import { listUsers } from '../config/rules.ts';
 import { impactOnUsers } from '../impact.ts';
 import type { ResourceKind } from '../kind.ts';
 import { secretColumns } from './columns.ts';
@@ -60,7 +60,7 @@ export const secretKind: ResourceKind<SecretSpec, SecretView, SealedSecretSpec> 
 function secretView(record: ResourceRecord, context: ViewContext): SecretView {
   const { name, labels, spec, createdAtMs, updatedAtMs } = record;
   const progress = progressForNodes(record, context);
-  const usedBy = usersOf(context.state, `Secret/${name}`).map(({ key }) => key);
+  const usedBy = listUsers(context.state, `Secret/${name}`);
   // The cast is safe: the spec was sealed when it was applied.
   const { digests, nodes } = spec as SealedSecretSpec;
   const data = Object.fromEntries(Object.keys(digests).map((key) => [key, null]));

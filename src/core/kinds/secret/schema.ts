@@ -60,7 +60,7 @@ export const secretViewSchema = z.strictObject({
   labels: labelsSchema,
   createdAtMs: z.number(),
   updatedAtMs: z.number(),
-  /** The services that use this secret. */
+  /** The services that use this secret, and the tasks, as `task/NAME`. */
   usedBy: z.array(z.string()),
   /** How many nodes have the secret, if nodes receive it as files. */
   progress: z.optional(contentsProgressSchema),

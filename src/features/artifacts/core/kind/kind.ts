@@ -1,4 +1,4 @@
-import { usersOf } from '../../../../core/kinds/config/rules.ts';
+import { listUsers } from '../../../../core/kinds/config/rules.ts';
 import { impactOnUsers } from '../../../../core/kinds/impact.ts';
 import type { ResourceKind } from '../../../../core/kinds/kind.ts';
 import type { ResourceRecord } from '../../../../core/orchestrator/state/records.ts';
@@ -43,7 +43,7 @@ function artifactView(
   { name, labels, spec, createdAtMs, updatedAtMs }: ResourceRecord,
   state: OrchestratorState,
 ): ArtifactView {
-  const usedBy = usersOf(state, `Artifact/${name}`).map(({ key }) => key);
+  const usedBy = listUsers(state, `Artifact/${name}`);
   // The cast is safe: the spec was parsed when it was applied.
   return { name, labels, createdAtMs, updatedAtMs, usedBy, spec: spec as ArtifactSpec };
 }

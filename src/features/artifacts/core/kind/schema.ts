@@ -23,7 +23,7 @@ export const artifactViewSchema = z.strictObject({
   labels: labelsSchema,
   createdAtMs: z.number(),
   updatedAtMs: z.number(),
-  /** The services that use the artifact. */
+  /** The services that use the artifact, and the tasks, as `task/NAME`. */
   usedBy: z.array(z.string()),
   spec: artifactSpecSchema,
 });
