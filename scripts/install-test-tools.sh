@@ -13,6 +13,7 @@ pg_ctlcluster:postgresql
 etcd:etcd-server
 etcdctl:etcd-client
 openssl:openssl
+journalctl:systemd
 python3:python3
 redis-server:redis-server
 iptables:iptables

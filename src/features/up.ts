@@ -3,7 +3,12 @@
  * this list imports, so each feature loads the rest on first use.
  */
 import type { UpFeature } from '../server/up/up-feature.ts';
+import { debugInProcess } from './debug/node/up.ts';
 import { microCloudsInProcess } from './micro-clouds/node/up.ts';
 import { upgradesInProcess } from './upgrades/node/up.ts';
 
-export const UP_FEATURES: readonly UpFeature[] = [microCloudsInProcess, upgradesInProcess];
+export const UP_FEATURES: readonly UpFeature[] = [
+  debugInProcess,
+  microCloudsInProcess,
+  upgradesInProcess,
+];

@@ -122,7 +122,8 @@ test('a viewer token reads all but users and the audit trail, and changes nothin
     if (permission === undefined || (permission === 'any' && method !== 'GET')) continue;
     // A WebSocket begins with GET.
     const reads =
-      method === 'GET' && !['instances.exec', 'users.read', 'audit.read'].includes(permission);
+      method === 'GET' &&
+      !['instances.exec', 'users.read', 'audit.read', 'system.logs'].includes(permission);
     const answer = await rawRequest(`${context.server}${path}`, {
       method,
       caPem: context.caPem,

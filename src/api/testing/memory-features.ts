@@ -25,7 +25,7 @@ export function memoryFeatures(backend: MemoryBackend, options: FeatureOptions =
   const { blobs = memoryBlobs(), clock = systemClock } = options;
   return [
     createArtifactApi({ blobs, clock, objects: () => backend.objects }),
-    createDebugApi(fail),
+    createDebugApi(fail, { name: '', read: fail }),
     createMicroCloudApi({
       formations: { formationOf: fail, found: fail, reportProblem: fail },
       pool: () => backend.pool(),

@@ -17,6 +17,9 @@ export interface FollowLogsOptions
   readonly missing: () => void;
 }
 
+/** The part of a client that opens a log. */
+type LogReader = Pick<ApiClient, 'logs' | 'transport'>;
+
 const REMEMBERED_BYTES = 64 * 1024;
 /**
  * How many lines are reread after a reconnect, which is more than most programs write in a few
@@ -26,7 +29,7 @@ const TAIL_LINES = 1_000;
 const NEWLINE = 0x0a;
 
 export async function* followLogs(
-  client: ApiClient,
+  client: LogReader,
   id: string,
   options: FollowLogsOptions,
 ): AsyncGenerator<Uint8Array> {
@@ -54,7 +57,7 @@ export async function* followLogs(
 
 /** Yields the output after `shown`: first the stored part, then new output. */
 async function* continueAfter(
-  client: ApiClient,
+  client: LogReader,
   id: string,
   shown: LastShownBytes,
   options: FollowLogsOptions,

@@ -1,4 +1,4 @@
-/** `tendril logs INSTANCE | SERVICE` */
+/** `tendril logs INSTANCE | SERVICE | --node NODE` */
 
 import { once } from 'node:events';
 import { type Command, InvalidArgumentError, Option } from 'commander';
@@ -7,10 +7,12 @@ import { ID_PATTERN } from '../../core/base/ids.ts';
 import { FULL_NAME_PATTERN } from '../../core/base/namespaces.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type { InstanceState } from '../../core/model/instance-state.ts';
-import type { LogOptions } from '../../core/model/views/log-options.ts';
+import { type LogOptions, nodeLogsPath } from '../../core/model/views/log-options.ts';
 import type { ApiClient } from '../api/api-client.ts';
 import { follow } from '../api/follow.ts';
 import { followLogs } from '../api/follow-logs.ts';
+import { inCluster } from '../api/in-cluster.ts';
+import type { StreamOptions } from '../api/transport.ts';
 import { withClient } from '../connect.ts';
 import { Exit } from '../exit-codes.ts';
 import { HintedError } from '../hinted-error.ts';
@@ -29,6 +31,7 @@ interface LogsFlags {
   readonly since?: number;
   readonly timestamps?: boolean;
   readonly previous?: boolean;
+  readonly node?: string;
 }
 
 type Selection = Omit<LogOptions, 'follow'>;
@@ -39,9 +42,16 @@ export function register(program: Command, shell: Shell): void {
     .description(
       'Shows the output of an instance, or of all instances of a service. ' +
         'A node keeps the last output of a stopped instance for a day. ' +
-        'For a service, each line begins with the name of the instance, and -f includes new instances.',
+        'For a service, each line begins with the name of the instance, and -f includes new instances. ' +
+        "With --node, shows Tendril's own log on that node instead.",
     )
-    .argument('<name>', 'instance or service; if both exist: instance/NAME or service/NAME')
+    .argument('[name]', 'instance or service; if both exist: instance/NAME or service/NAME')
+    .addOption(
+      new Option(
+        '--node <node>',
+        "show Tendril's own log on this node: n1, or SITE/NODE",
+      ).conflicts('previous'),
+    )
     .option('-f, --follow', 'print new output until Ctrl-C')
     .option('--tail <n>', 'start with the last N lines; also -n N', wholeNumber)
     .option('--since <time>', 'only newer lines: 10m, or 2026-03-01T22:00', (text) =>
@@ -60,10 +70,17 @@ export function register(program: Command, shell: Shell): void {
     'tendril logs web -f',
     'tendril logs web --since 10m --timestamps',
     'tendril logs web --previous -n 20',
-  ).action((name: string, { follow, since, ...flags }: LogsFlags, called: Command) => {
-    checkPrefix(name, ['instance', 'service']);
-    const { previous, tail, timestamps } = flags;
+    'tendril logs --node ulm/ulm --since 1h',
+  ).action((name: string | undefined, flags: LogsFlags, called: Command) => {
+    const { follow = false, node, previous, since, tail, timestamps } = flags;
     const selection = { previous, sinceMs: since, tail, timestamps };
+    if (node !== undefined && name === undefined)
+      return withClient(shell, called, (client) =>
+        showNode(client, shell, node, { ...selection, follow }),
+      );
+    if (name === undefined || node !== undefined)
+      throw new InvalidArgumentError('expected either an instance or a service, or --node');
+    checkPrefix(name, ['instance', 'service']);
     return withClient(shell, called, async (client) => {
       const id = await findInstance(client, name);
       if (id !== null) await (follow ? followInstance : showInstance)(client, shell, id, selection);
@@ -92,6 +109,36 @@ function parseSince(text: string, nowMs: number): number {
   throw new InvalidArgumentError(
     'Expected a duration such as 10m, or a time such as 2026-03-01T22:00.',
   );
+}
+
+/** Prints Tendril's own log on a node. `written` is a name or a path, such as `ulm/till-1`. */
+function showNode(
+  client: ApiClient,
+  shell: Shell,
+  written: string,
+  options: LogOptions,
+): Promise<void> {
+  const path = [...client.transport.cluster, ...nameOf('node', written).split('/')];
+  const name = path.at(-1) ?? '';
+  const warn = (text: string) => void shell.stderr.write(`warning: ${path.join('/')}: ${text}\n`);
+  return inCluster(client, path.slice(0, -1), async ({ transport }) => {
+    const logs = (node: string, query: LogOptions & StreamOptions) =>
+      transport.stream(nodeLogsPath(node, query), 'text/plain', query);
+    let hasConnected = false;
+    const lines = options.follow
+      ? followLogs({ logs, transport }, name, {
+          ...options,
+          // Wait for a node that restarts, but fail at once if it is offline from the start.
+          isPatient: () => hasConnected,
+          lost: () => {
+            hasConnected = true;
+            warn('connection lost; retrying');
+          },
+          missing: () => warn('some lines may be missing here'),
+        })
+      : logs(name, options);
+    for await (const bytes of lines) await write(shell.stdout, bytes);
+  });
 }
 
 /** Resolves the user's argument to an instance id. Returns null if it names a service instead. */

@@ -31,6 +31,7 @@ export const SYSTEM_PERMISSIONS = [
   'nodes.write',
   'system.read',
   'system.write',
+  'system.logs',
   'namespaces.write',
   'users.read',
   'users.write',

@@ -2,7 +2,13 @@
 
 import type { Command } from 'commander';
 import { chooseDataDirectory } from '../../adapters/file-store/choose-directory.ts';
-import { jsonLogger, LOG_LEVELS, textLogger } from '../../adapters/log-lines/logger.ts';
+import {
+  jsonLogger,
+  LOG_LEVELS,
+  recordingLogger,
+  textLogger,
+} from '../../adapters/log-lines/logger.ts';
+import { RecentLines } from '../../adapters/log-lines/recent-lines.ts';
 import { takeLaunch } from '../../adapters/versions/launch.ts';
 import { Exit } from '../../cli/exit-codes.ts';
 import { addExamples } from '../../cli/options.ts';
@@ -41,7 +47,8 @@ export function register(program: Command, shell: Shell): void {
 
 async function runUp(flags: UpFlags, token: string | undefined, shell: Shell): Promise<void> {
   const directory = await chooseDataDirectory({ option: flags.dataDir, environment: shell.env });
-  const loggerOf = createLoggers(flags, shell);
+  const recentLines = new RecentLines();
+  const loggerOf = createLoggers(flags, shell, recentLines);
   const environmentToken = shell.env.TENDRIL_TOKEN;
   // Child processes must not inherit the token. It remains visible in /proc/PID/environ.
   delete process.env.TENDRIL_TOKEN;
@@ -71,7 +78,7 @@ async function runUp(flags: UpFlags, token: string | undefined, shell: Shell): P
         PROTOCOL_VERSION,
         Number(previous ?? PROTOCOL_VERSION) || FIRST_PROTOCOL_VERSION,
       ),
-      control: { launch, restart, untilStarted: () => starting },
+      control: { launch, recentLines, restart, untilStarted: () => starting },
       onFailure: (error) => {
         failure ??= error;
         stopped.abort();
@@ -118,13 +125,18 @@ function stopWithLauncher(stop: () => void): void {
   process.channel?.unref();
 }
 
-function createLoggers(flags: UpFlags, shell: Shell): (node: string) => Logger {
+function createLoggers(
+  flags: UpFlags,
+  shell: Shell,
+  recent: RecentLines,
+): (node: string) => Logger {
   const level = oneOf(LOG_LEVELS, flags.logLevel, '--log-level');
   const format = flags.logFormat ?? (shell.stderr.isTTY ? 'text' : 'json');
-  return (node) =>
-    format === 'text'
-      ? textLogger(level, (line) => void shell.stderr.write(line))
-      : jsonLogger(level, { node });
+  const write = (line: string) => void shell.stderr.write(line);
+  return (node) => {
+    const logger = format === 'text' ? textLogger(level, write) : jsonLogger(level, { node });
+    return recordingLogger(logger, level, recent);
+  };
 }
 
 /**

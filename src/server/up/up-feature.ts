@@ -1,4 +1,5 @@
 /** What a feature adds to the process of `tendril up` (`src/features/up.ts`). */
+import type { RecentLines } from '../../adapters/log-lines/recent-lines.ts';
 import type { LaunchVariables } from '../../adapters/versions/launch.ts';
 import type { CommandEntry } from '../../cli/command-list.ts';
 import type { Clock } from '../../ports/clock.ts';
@@ -20,6 +21,8 @@ export interface UpFeature<Service = unknown> {
 export interface ProcessControl {
   /** What the launcher has passed to this process. */
   readonly launch: LaunchVariables;
+  /** The latest lines of this process's log. */
+  readonly recentLines: RecentLines;
   /** Resolves once all parts of the node have started. */
   readonly untilStarted: () => Promise<unknown>;
   /** Stops the node, and then calls `replace`. */

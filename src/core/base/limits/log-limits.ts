@@ -1,4 +1,4 @@
-/** Limits on events and on the output of instances. They are part of `limits`. */
+/** Limits on events, logs and the output of instances. They are part of `limits`. */
 export const logLimits = {
   /** Events that an orchestrator keeps for `tendril events`. Protects its memory. */
   events: 2_000,
@@ -39,4 +39,10 @@ export const logLimits = {
    * node's memory.
    */
   outputTailBytes: 64 * 1024,
+  /** Lines of its own log that a node keeps in memory for `logs --node`. Protects its memory. */
+  ownLogLinesInMemory: 1_000,
+  /** Characters of one such line. Protects the node's memory. */
+  ownLogLineLength: 1_000,
+  /** Lines that `logs --node` reads from the systemd journal. Protects the node's uplink. */
+  ownLogLinesFromJournal: 10_000,
 } as const;

@@ -12,10 +12,19 @@ export interface LogOptions {
 
 /** Builds the URL path and query for reading an instance's logs, leaving out unused options. */
 export function logsPath(id: string, options: LogOptions): string {
+  return `/v1/instances/${encodeURIComponent(id)}/logs?${queryOf(options)}`;
+}
+
+/** Like `logsPath`, for Tendril's own log on a node. */
+export function nodeLogsPath(node: string, { follow, sinceMs, tail }: LogOptions): string {
+  return `/v1/nodes/${encodeURIComponent(node)}/logs?${queryOf({ follow, sinceMs, tail })}`;
+}
+
+function queryOf(options: LogOptions): string {
   const query = [`follow=${options.follow}`];
   for (const name of ['tail', 'sinceMs', 'timestamps', 'previous', 'node'] as const) {
     const value = options[name];
     if (value !== undefined && value !== false) query.push(`${name}=${encodeURIComponent(value)}`);
   }
-  return `/v1/instances/${encodeURIComponent(id)}/logs?${query.join('&')}`;
+  return query.join('&');
 }

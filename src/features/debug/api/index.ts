@@ -1,14 +1,16 @@
 import type { ApiFeature } from '../../../api/feature.ts';
 import { DEBUG_PATH } from '../core/schema.ts';
 import { debugRoutes, type ServeDebugSession } from './debug.ts';
+import { nodeLogRoute, type ReplicaLog } from './node-log.ts';
 import { topRoute } from './top.ts';
 
-export function createDebugApi(serveSession: ServeDebugSession): ApiFeature {
+export function createDebugApi(serveSession: ServeDebugSession, ownLog: ReplicaLog): ApiFeature {
   return {
     upgradePath: DEBUG_PATH,
     addRoutes(routes, context) {
       debugRoutes(routes, context, serveSession);
       topRoute(routes, context);
+      nodeLogRoute(routes, context, ownLog);
     },
   };
 }

@@ -1,10 +1,14 @@
 /** Debugging on a node. All of its code is loaded on first use. */
 import type { NodeFeature } from '../../../server/worker/node-feature.ts';
+import { debugInProcess } from './up.ts';
 
 export const debugOnNode: NodeFeature = {
-  create: ({ clock, logger }) => ({
+  create: ({ clock, logger }, { services }) => ({
     loadCallHandlers: async (driver) =>
-      (await import('./call-handlers.ts')).createDebugHandlers({ clock, driver, logger }),
+      (await import('./call-handlers.ts')).createDebugHandlers(
+        { clock, driver, logger },
+        services.get(debugInProcess),
+      ),
     async loadStreamHandler(driver) {
       const { DEBUG_HEADER } = await import('../core/schema.ts');
       return (request) => {

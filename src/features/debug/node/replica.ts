@@ -3,9 +3,10 @@ import type { ReplicaFeature } from '../../../server/orchestrator/replica-featur
 import { createDebugApi } from '../api/index.ts';
 import { DEBUG_HEADER } from '../core/schema.ts';
 import type { DebugRelay } from './debug-relay.ts';
+import { debugInProcess } from './up.ts';
 
 export const debugOnReplica: ReplicaFeature = {
-  create(components) {
+  create(components, { profile, services }) {
     let relay: Promise<DebugRelay> | undefined;
     // Loads the relay on demand, because most orchestrators never have a debug session.
     const openRelay = () => {
@@ -13,7 +14,10 @@ export const debugOnReplica: ReplicaFeature = {
       return relay;
     };
     return {
-      api: createDebugApi(async (...session) => (await openRelay()).serveUser(...session)),
+      api: createDebugApi(async (...session) => (await openRelay()).serveUser(...session), {
+        name: profile.name,
+        read: services.get(debugInProcess),
+      }),
       serveParentStream(request) {
         if (!(DEBUG_HEADER in request.headers)) return false;
         void openRelay().then((opened) => opened.serveParent(request));

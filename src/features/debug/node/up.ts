@@ -1,0 +1,12 @@
+/** The reader of the process's own log, which is loaded for the first request. */
+import type { UpFeature } from '../../../server/up/up-feature.ts';
+import type { ReplicaLog } from '../api/node-log.ts';
+
+export const debugInProcess: UpFeature<ReplicaLog['read']> = {
+  createService:
+    ({ recentLines }) =>
+    async ({ follow = false, sinceMs, tail }, signal) => {
+      const { readOwnLog } = await import('../../../adapters/log-lines/own-log.ts');
+      return readOwnLog(recentLines, { follow, sinceMs, tailLines: tail, signal });
+    },
+};
