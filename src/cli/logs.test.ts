@@ -45,8 +45,10 @@ test('logs SERVICE -f includes the instances of an update, and ends when the ser
       }
     },
   });
-  expect(stdout).toBe('web-1 | one\nweb-2 | two\nweb-1 | last words\nweb-2 | three\n');
-  expect(stderr).toBe('web-2 has started.\nweb was deleted.\n');
+  expect(stdout).toBe(
+    'garching/web-1 | one\ngarching/web-2 | two\ngarching/web-1 | last words\ngarching/web-2 | three\n',
+  );
+  expect(stderr).toBe('garching/web-2 has started.\nweb was deleted.\n');
   expect(code).toBe(0);
 });
 
@@ -61,8 +63,8 @@ test('logs SERVICE -f waits for the first instance', async () => {
     },
     onStdout: () => interrupt.abort(),
   });
-  expect({ code, stdout }).toEqual({ code: 130, stdout: 'web-1 | one\n' });
-  expect(stderr).toBe('No instance of web has started yet.\nweb-1 has started.\n');
+  expect({ code, stdout }).toEqual({ code: 130, stdout: 'garching/web-1 | one\n' });
+  expect(stderr).toBe('No instance of web has started yet.\ngarching/web-1 has started.\n');
 });
 
 test('logs SERVICE explains that the service is scaled to 0', async () => {
@@ -103,7 +105,7 @@ test('logs --previous shows the ended runs, or else the instance that was replac
   });
   crashed = ['crashed\n'];
   expect((await rig.run('logs web-2 --previous')).stdout).toBe('crashed\n');
-  expect((await rig.run('logs web --previous')).stdout).toBe('web-2 | crashed\n');
+  expect((await rig.run('logs web --previous')).stdout).toBe('garching/web-2 | crashed\n');
 });
 
 test('logs --previous says that nothing has ended, and cannot be followed', async () => {
@@ -125,16 +127,19 @@ test('logs SERVICE fails only if it can read no instance', async () => {
   rig.backend.stageInstance(instanceView());
   expect(await rig.run('logs web')).toMatchObject({
     code: 1,
-    stderr: expect.stringContaining('warning: web-1: '),
+    stderr: expect.stringContaining('warning: garching/web-1: '),
   });
   rig.backend.stageInstance(instanceView({ id: 'web-2' }));
   writing('web-2').end('two\n');
-  expect(await rig.run('logs web')).toMatchObject({ code: 0, stdout: 'web-2 | two\n' });
+  expect(await rig.run('logs web')).toMatchObject({ code: 0, stdout: 'garching/web-2 | two\n' });
 });
 
 test('logs takes a service of the parent by the name that get shows', async () => {
   rig.backend.putService(assignedServiceView('db-9'));
   rig.backend.stageInstance(instanceView({ id: 'db-9.8', service: 'parent:db-9' }));
   writing('db-9.8').end('ready\n');
-  expect(await rig.run('logs parent:db-9')).toMatchObject({ code: 0, stdout: 'db-9.8 | ready\n' });
+  expect(await rig.run('logs parent:db-9')).toMatchObject({
+    code: 0,
+    stdout: 'garching/db-9.8 | ready\n',
+  });
 });

@@ -198,9 +198,9 @@ test('logs come up through three levels, are followed while they grow, and end w
   expect(followed.said.stdout).toContain('error 1\n');
   await site.remove('root', 'talker');
   expect([await followed.ended, followed.said.stderr]).toEqual([0, 'talker was deleted.\n']);
-  const numbers = [...followed.said.stdout.matchAll(/^talker-\d+ \| line (\d+) of talker$/gm)].map(
-    ([, number]) => Number(number),
-  );
+  const numbers = [
+    ...followed.said.stdout.matchAll(/^garching\/talker-\d+ \| line (\d+) of talker$/gm),
+  ].map(([, number]) => Number(number));
   expect(numbers.length).toBeGreaterThanOrEqual(20);
   expect(numbers).toEqual(numbers.map((_, index) => index + 1));
   const gone = await root('logs', 'talker');

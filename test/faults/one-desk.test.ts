@@ -35,7 +35,7 @@ test('a service with an artifact is applied, watched, read and listed through th
   expect(applied.stdout, applied.stderr).toContain('service/pos is running');
   expect(task).toMatchObject({ exitCode: 0, stdout: 'counted\n' });
   const [logs, all] = await Promise.all([atSite('logs', 'pos'), atDesk('get', 'services', '-A')]);
-  expect(logs.stdout).toMatch(/^pos-\d \| open$/m);
+  expect(logs.stdout).toMatch(/^garching\/pos-\d \| open$/m);
   expect(all.stdout).toMatch(/^garching +pos +RUNNING +1\/1/m);
   expect(await site.api('root').services()).toEqual([]);
 });

@@ -41,7 +41,11 @@ test('all four commands work in a container', async () => {
   expect((await site.cli('cp', 'large', 'web:/small')).stderr).toMatch(/The disk is full/);
   const script = 'cat; rm $(which tar); echo no >&2; exit 3';
   const run = await site.cliWithInput('in', 'exec', 'web', '-i', '--', 'sh', '-c', script);
-  expect(run).toEqual({ exitCode: 3, stdout: 'in', stderr: 'no\n' });
+  expect(run).toEqual({
+    exitCode: 3,
+    stdout: 'in',
+    stderr: expect.stringMatching(/^Using .*\nno\n$/),
+  });
   expect((await site.cli('exec', 'web', '-t', '--', 'tty')).stdout).toMatch(
     /^\/dev\/pts\/\d+\r\n$/,
   );

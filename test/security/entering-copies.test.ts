@@ -42,7 +42,7 @@ test('host-access/allowed-or-permitted: a developer cannot enter an instance by 
 
   expect(await cli(...asAda, ...exec)).toMatchObject({
     stdout: '',
-    stderr: expect.stringContaining('still runs an earlier version with different host access'),
+    stderr: expect.stringContaining('the user nobody needs host.user'),
   });
   expect(await succeed(...exec)).toBe('nobody');
 

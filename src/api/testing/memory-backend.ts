@@ -200,7 +200,12 @@ export class MemoryBackend implements Backend {
     this.#services.set(view.name, view);
   }
 
-  putInstance(id: string, service: string, assignment?: string): void {
+  putInstance(
+    id: string,
+    service: string,
+    assignment?: string,
+    more: Partial<InstanceView> = {},
+  ): void {
     const view: InstanceView = {
       id,
       service,
@@ -218,6 +223,7 @@ export class MemoryBackend implements Backend {
       sinceMs: 0,
       replaces: null,
       refusals: [],
+      ...more,
     };
     this.#instances.set(id, view);
     this.#tell({ kind: 'instance', name: id, view });

@@ -18,15 +18,15 @@ const FAILURES_MAX = 60;
 const AWAY: readonly ErrorCode[] = ['no_quorum', 'unavailable', 'unreachable'];
 
 export interface ReopeningOptions {
-  /** Called once for each lost connection. */
-  readonly lost: () => void;
+  /** Called once for each lost connection, with the error that ended it, or null. */
+  readonly lost: (cause: unknown) => void;
   /** While this returns true, the stream waits indefinitely for a server that is offline. */
   readonly isPatient?: (() => boolean) | undefined;
 }
 
 export class Reopening {
   readonly #ended: AbortSignal;
-  readonly #lost: () => void;
+  readonly #lost: ReopeningOptions['lost'];
   readonly #isPatient: () => boolean;
   #failures = 0;
 
@@ -52,7 +52,7 @@ export class Reopening {
     if (this.#ended.aborted) throw new Exit('interrupted');
     this.#failures += 1;
     if (this.#failures > FAILURES_MAX && !mayWait) throw end;
-    if (this.#failures === 1) this.#lost();
+    if (this.#failures === 1) this.#lost(end);
     const pauseMs = this.#failures === 1 ? PAUSE_MS : NEXT_PAUSE_MS;
     await delay(pauseMs, undefined, { signal: this.#ended }).catch(() => {
       throw new Exit('interrupted');

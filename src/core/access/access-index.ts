@@ -5,11 +5,12 @@
  *    declared it.
  *  - access/binding-stays-below: A binding to a cluster gives no grant above that cluster.
  *  - access/relevant-bindings-only: A cluster gets only the bindings that apply in it or below it,
- *    and the users of those bindings.
+ *    with the users of those bindings and the allowances of their namespaces.
  */
-import type { AccessEntry, BindingEntry, UserEntry } from '../model/access.ts';
+import type { AccessEntry, AllowanceEntry, BindingEntry, UserEntry } from '../model/access.ts';
+import type { HostAllowance } from '../model/host-allowance.ts';
 import { PERMISSIONS } from './permissions.ts';
-import type { Grant, Identity, Principal } from './principal.ts';
+import type { Grant, Identity, Principal, Scope } from './principal.ts';
 
 export type UserToken = UserEntry['tokens'][number] & { readonly owner: Identity };
 
@@ -18,6 +19,7 @@ export class AccessIndex {
   readonly tokens = new Map<string, UserToken>();
   readonly #users: UserEntry[] = [];
   readonly #bindings: BindingEntry[] = [];
+  readonly #allowances: AllowanceEntry[] = [];
   /**
    * The child clusters that at least one binding names. All other clusters share the same entries.
    */
@@ -27,7 +29,8 @@ export class AccessIndex {
   constructor(entries: Iterable<AccessEntry>) {
     for (const entry of entries)
       if (entry.type === 'user') this.#users.push(entry);
-      else this.#bindings.push(entry);
+      else if (entry.type === 'binding') this.#bindings.push(entry);
+      else this.#allowances.push(entry);
     for (const { level, name, tokens } of this.#users)
       for (const token of tokens) this.tokens.set(token.id, { ...token, owner: { name, level } });
     for (const { clusters } of this.#bindings)
@@ -45,6 +48,13 @@ export class AccessIndex {
         : binding.groups.some((group) => groups.includes(group));
     // Only bindings from the user's own level apply (access/binding-per-level).
     return this.#bindings.filter((binding) => binding.level === level && isSubject(binding));
+  }
+
+  /** Returns the host access that a namespace allows, whether it was declared here or above. */
+  allowanceOf({ level, namespace }: Scope): HostAllowance {
+    return (
+      this.#allowances.find((one) => one.level === level && one.name === namespace)?.allow ?? {}
+    );
   }
 
   principalOf(identity: Identity): Principal {
@@ -75,7 +85,10 @@ export class AccessIndex {
     const users = this.#users
       .map((user) => ({ ...user, level: user.level + 1 }))
       .filter(({ level, name }) => bound.has(`${level}/${name}`));
-    const entries = [...users, ...bindings];
+    const allowances = this.#allowances
+      .map((allowance) => ({ ...allowance, level: allowance.level + 1 }))
+      .filter((allowance) => bindings.some((binding) => covers(binding, allowance)));
+    const entries = [...users, ...bindings, ...allowances];
     this.#forClusters.set(key, entries);
     return entries;
   }
@@ -100,6 +113,12 @@ export function grantOf({ level, namespaces, permissions }: BindingEntry): Grant
 /** Returns the first segment of a cluster path, such as `region` for `region/munich`. */
 export function firstOf(path: string): string {
   return path.split('/', 1)[0] ?? '';
+}
+
+/** Whether the binding applies in the allowance's namespace, by the rule of `isAllowed`. */
+function covers({ level, namespaces }: BindingEntry, allowance: AllowanceEntry): boolean {
+  if (namespaces.length === 0) return true;
+  return allowance.level <= level && namespaces.includes(allowance.name);
 }
 
 /**

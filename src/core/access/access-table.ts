@@ -8,7 +8,8 @@ export class AccessTable {
   #index: AccessIndex | null = null;
 
   /**
-   * Invalidates the cached index. Call this when a user, a role, a binding or a token has changed.
+   * Invalidates the cached index. Call this when a user, a role, a binding, a token or a namespace
+   * has changed.
    */
   changed(): void {
     this.#index = null;

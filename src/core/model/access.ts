@@ -5,6 +5,7 @@
 import * as z from 'zod/mini';
 import { boundedString, maxItems } from '../base/length-checks.ts';
 import { limits } from '../base/limits/limits.ts';
+import { hostAllowanceSchema } from './host-allowance.ts';
 
 const text = boundedString(limits.bindingNameLength);
 const names = z.array(text).check(maxItems(limits.bindingNames));
@@ -51,7 +52,20 @@ const bindingEntrySchema = z.strictObject({
 });
 export type BindingEntry = z.output<typeof bindingEntrySchema>;
 
-const accessEntrySchema = z.discriminatedUnion('type', [userEntrySchema, bindingEntrySchema]);
+/** The host access that a namespace allows its users. `name` is the name of the namespace. */
+const allowanceEntrySchema = z.strictObject({
+  type: z.literal('allowance'),
+  level,
+  name: text,
+  allow: hostAllowanceSchema,
+});
+export type AllowanceEntry = z.output<typeof allowanceEntrySchema>;
+
+const accessEntrySchema = z.discriminatedUnion('type', [
+  userEntrySchema,
+  bindingEntrySchema,
+  allowanceEntrySchema,
+]);
 export type AccessEntry = z.output<typeof accessEntrySchema>;
 
 export const accessOrdersSchema = z.strictObject({

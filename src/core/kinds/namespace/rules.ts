@@ -41,6 +41,7 @@ export const namespaceRules: ResourceRules<NamespaceSpec> = {
     if (early) return early;
     warnOfKeptAccess(state, name, spec, changes);
     const answer = records.store(state, declaration, atMs, changes, present);
+    state.access.changed();
     const excess = explainExcess(state, name, spec.quota);
     if (excess !== null) changes.event(`namespace/${name}`, excess, 'warning');
     // Reconcile the namespace's services, because the quota affects both their limits and their
@@ -60,7 +61,9 @@ export const namespaceRules: ResourceRules<NamespaceSpec> = {
       return refuseRequest('namespace_not_empty', `${name} has ${listed}`);
     }
     const bound = refuseBound(`namespace ${name}`, bindingsOfNamespace(state, name));
-    return bound ?? records.remove(state, name, changes);
+    if (bound) return bound;
+    state.access.changed();
+    return records.remove(state, name, changes);
   },
 };
 

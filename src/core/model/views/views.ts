@@ -122,6 +122,8 @@ export const instanceViewSchema = z.strictObject({
   node: z.string(),
   /** The path of the offline site or node that keeps the instance from stopping, if any. */
   awaitedChild: z.optional(z.string()),
+  /** Set if the instance is assigned to a cluster that runs several copies for it. */
+  copies: z.optional(z.int()),
   /** Set if the instance cannot leave its node, because its data is there. */
   isBound: z.optional(z.boolean()),
   /**

@@ -1,6 +1,7 @@
 /** Reads users, roles and role bindings from the replicated state. */
 import type { AccessIndex } from '../../access/access-index.ts';
 import { BUILT_IN_ROLES, type Permission } from '../../access/permissions.ts';
+import type { NamespaceSpec } from '../../kinds/namespace/schema.ts';
 import type { RoleSpec } from '../../kinds/role/schema.ts';
 import type { RoleBindingSpec } from '../../kinds/role-binding/schema.ts';
 import type { AccessEntry, BindingEntry, UserEntry } from '../../model/access.ts';
@@ -49,8 +50,8 @@ export function bindingEntryOf(
 }
 
 /**
- * Builds the access entries for the users and role bindings declared here. Tokens without a user
- * are left out, so they never reach a cluster.
+ * Builds the access entries for the users, role bindings and allowances declared here. Tokens
+ * without a user are left out, so they never reach a cluster.
  */
 function ownEntriesOf(state: OrchestratorState): AccessEntry[] {
   const users = new Map<string | undefined, UserEntry>();
@@ -59,5 +60,9 @@ function ownEntriesOf(state: OrchestratorState): AccessEntry[] {
   for (const { createdAtMs, expiresAtMs, id, siteKey, user } of state.tokens.values())
     users.get(user)?.tokens.push({ id, ...(siteKey && { siteKey }), createdAtMs, expiresAtMs });
   const bindings = bindingsIn(state).map(({ name, spec }) => bindingEntryOf(state, name, spec));
-  return [...users.values(), ...bindings];
+  const allowances = state.resourcesOf('Namespace').flatMap(({ name, spec }) => {
+    const { allow } = spec as NamespaceSpec; // it was parsed when it was applied
+    return allow ? { type: 'allowance' as const, level: 0, name, allow } : [];
+  });
+  return [...users.values(), ...bindings, ...allowances];
 }

@@ -112,7 +112,7 @@ test('host-access/stopping-is-allowed: a developer can stop, replace and delete 
 
 test('host-access/allowed-or-permitted: entering an instance needs the access of that instance', () => {
   const site = startShop();
-  const enter = (id: string) => refuseEntry(site.core.state, developer(), id);
+  const enter = (id: string) => refuseEntry(site.core.state, { name: 'ada', permitted: [] }, id);
   expect(enter('shop_gpio-1')).toEqual({
     code: 'forbidden',
     what: 'instance shop_gpio-1 requests host access that ada may not grant',

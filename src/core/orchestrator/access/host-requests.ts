@@ -18,6 +18,7 @@ import {
   hostAccessOf,
   NODE_ACTION,
 } from '../../access/host-access.ts';
+import type { Permission } from '../../access/permissions.ts';
 import { isAllowed, type Principal, type Scope } from '../../access/principal.ts';
 import { scopeOfInstance, scopeOfName } from '../../access/scopes.ts';
 import { must } from '../../base/assert.ts';
@@ -26,13 +27,15 @@ import { programsThatUse, usersOf } from '../../kinds/config/rules.ts';
 import type { ConfigSpec } from '../../kinds/config/schema.ts';
 import type { NamespaceSpec } from '../../kinds/namespace/schema.ts';
 import { RULES } from '../../kinds/rules.ts';
-import type { HostAllowance } from '../../model/host-allowance.ts';
 import type { ClientRequest, RequestRefusal } from '../../model/requests.ts';
 import type { ServiceSpec } from '../../model/spec/service.ts';
 import type { RequestOf } from '../requests/request-handler.ts';
 import { definitionOf } from '../requests/requests.ts';
 import type { ServiceRecord } from '../state/records.ts';
 import type { OrchestratorState } from '../state/state.ts';
+import { accessIndexOf } from './access-state.ts';
+
+const ALL_HOST_PERMISSIONS = [...new Set(Object.values(HOST_PERMISSIONS))];
 
 /**
  * Returns a refusal if the request involves host access that neither the namespace's allowance nor
@@ -43,64 +46,48 @@ export function refuseHostAccess(
   principal: Principal,
   request: ClientRequest,
 ): RequestRefusal | null {
-  if (mayUseAnyAccess(principal)) return null;
-  return refuseUsers(state, principal, hostUsersOf(state, request));
-}
-
-/** Like `refuseHostAccess`, for running a command in an instance or copying files to or from it. */
-export function refuseEntry(
-  state: OrchestratorState,
-  principal: Principal,
-  instance: string,
-): RequestRefusal | null {
-  return refuseUsers(state, principal, ofInstance(state, instance));
+  if (listHostPermissions(principal).length === ALL_HOST_PERMISSIONS.length) return null;
+  const isPermitted = (one: Permission, scope: Scope) => isAllowed(principal, one, scope);
+  return refuseUsers(state, principal.name, isPermitted, hostUsersOf(state, request));
 }
 
 /**
- * Lists the host access that `refuseEntry` checks for the instance, or returns undefined if the
- * user may use any host access. During an update, a cluster may still run an older version of the
- * instance that has more access than this.
+ * Like `refuseHostAccess`, for running a command in an instance or copying files to or from it.
+ * `permitted` lists the host permissions that the user has in the instance's namespace.
  */
-export function listCheckedAccess(
+export function refuseEntry(
   state: OrchestratorState,
-  principal: Principal,
+  user: { readonly name: string; readonly permitted: readonly string[] },
   instance: string,
-): string[] | undefined {
-  if (mayUseAnyAccess(principal, scopeOfInstance(instance))) return undefined;
-  return ofInstance(state, instance).flatMap(({ access }) => access.map(describeHostAccess));
+): RequestRefusal | null {
+  const isPermitted = (permission: Permission) => user.permitted.includes(permission);
+  return refuseUsers(state, user.name, isPermitted, ofInstance(state, instance));
 }
 
-function mayUseAnyAccess(principal: Principal, scope?: Scope): boolean {
-  return Object.values(HOST_PERMISSIONS).every((one) => isAllowed(principal, one, scope));
+/** Lists the principal's host permissions in the scope. */
+export function listHostPermissions(principal: Principal, scope?: Scope): Permission[] {
+  return ALL_HOST_PERMISSIONS.filter((permission) => isAllowed(principal, permission, scope));
 }
 
 function refuseUsers(
   state: OrchestratorState,
-  principal: Principal,
+  sender: string,
+  isPermitted: (permission: Permission, scope: Scope) => boolean,
   users: readonly HostUser[],
 ): RequestRefusal | null {
   for (const { access, scope, subject } of users) {
-    const lacking = beyondAllowance(access, allowanceOf(state, scope)).filter(
-      ({ kind }) => !isAllowed(principal, HOST_PERMISSIONS[kind], scope),
+    const lacking = beyondAllowance(access, accessIndexOf(state).allowanceOf(scope)).filter(
+      ({ kind }) => !isPermitted(HOST_PERMISSIONS[kind], scope),
     );
     if (lacking.length === 0) continue;
     const details = lacking.slice(0, limits.errorDetails).map((one) => ({
       field: '',
       message: `${describeHostAccess(one)} needs ${HOST_PERMISSIONS[one.kind]}, or allow.${one.kind} in the namespace`,
     }));
-    const what = `${subject} requests host access that ${principal.name} may not grant`;
+    const what = `${subject} requests host access that ${sender} may not grant`;
     return { code: 'forbidden', what, details };
   }
   return null;
-}
-
-/**
- * Returns the host access that a namespace allows. For a namespace of the parent the result is
- * empty, because only the parent knows its allowance.
- */
-function allowanceOf(state: OrchestratorState, { level, namespace }: Scope): HostAllowance {
-  const spec = state.resource('Namespace', namespace)?.spec as NamespaceSpec | undefined;
-  return (level === 0 && spec?.allow) || {};
 }
 
 function hostUsersOf(state: OrchestratorState, request: ClientRequest): readonly HostUser[] {

@@ -175,6 +175,7 @@ export function instanceView(instance: InstanceRecord, context: ViewContext): In
     exitCode: report?.exitCode ?? null,
     lastFailure: report?.lastFailure,
     variant: report?.variant,
+    copies: report?.copies && report.copies.present > 1 ? report.copies.present : undefined,
     awaitedChild: findAwaitedChild(instance, context),
     isBound: isBoundToData(context.state, instance) || undefined,
     createdAtMs: instance.createdAtMs,

@@ -76,7 +76,8 @@ async function download(
     'download',
     new URLSearchParams({ path }),
   );
-  await unpack(readTar(session.output()), target, skipped(shell));
+  const opened = () => session.announce(shell);
+  await unpack(readTar(session.output({ opened })), target, skipped(shell));
 }
 
 async function upload(
@@ -95,6 +96,7 @@ async function upload(
   const session = await DebugClient.open(transport, name, 'upload', query);
   let localFailure: unknown;
   const opened = (chosenName = ownName): void => {
+    session.announce(shell);
     session.sendInput(writeTar(pack(guard, source, chosenName, skipped(shell)))).catch((error) => {
       localFailure = copyFailure(error, written);
       session.close();

@@ -4,6 +4,7 @@ import { isErrorCode } from '../../../cli/api/failures.ts';
 import type { ApiTransport } from '../../../cli/api/transport.ts';
 import { Exit } from '../../../cli/exit-codes.ts';
 import { HintedError } from '../../../cli/hinted-error.ts';
+import { printable, type Shell } from '../../../cli/shell.ts';
 import { ID_PATTERN } from '../../../core/base/ids.ts';
 import { FULL_NAME_PATTERN, fullId, fullName } from '../../../core/base/namespaces.ts';
 import { CodedError } from '../../../core/model/errors.ts';
@@ -25,11 +26,13 @@ export class DebugClient {
   /** The command's exit code, which is valid once `output` has ended. */
   exitCode = 0;
   readonly #socket: DebugSocket;
-  readonly #ended: AbortSignal;
+  readonly #transport: ApiTransport;
+  /** The path to the instance's node, from the orchestrator that chose the instance. */
+  #path = '';
 
-  private constructor(socket: DebugSocket, ended: AbortSignal) {
+  private constructor(socket: DebugSocket, transport: ApiTransport) {
     this.#socket = socket;
-    this.#ended = ended;
+    this.#transport = transport;
   }
 
   /**
@@ -44,7 +47,7 @@ export class DebugClient {
   ): Promise<DebugClient> {
     const path = `/v1/debug/${encodeURIComponent(inNamespace(await withFullKind(target), transport.namespace))}/${route}?${query}`;
     const socket = await transport.openSocket(path, (webSocket) => new DebugSocket(webSocket));
-    return new DebugClient(socket, transport.ended);
+    return new DebugClient(socket, transport);
   }
 
   /**
@@ -57,8 +60,10 @@ export class DebugClient {
         const frame = parseFrame(bytes);
         if (frame?.type === 'output') yield frame.bytes;
         else if (frame?.type === 'errors') await errors?.(frame.bytes);
-        else if (frame?.type === 'chosen') this.instance = frame.instance;
-        else if (frame?.type === 'opened') opened?.(frame.name);
+        else if (frame?.type === 'chosen') {
+          this.instance ||= frame.instance;
+          this.#path = frame.path ?? '';
+        } else if (frame?.type === 'opened') opened?.(frame.name);
         else if (frame?.type === 'failed') throw this.#failure(frame);
         else if (frame?.type === 'exited') {
           this.exitCode = frame.exitCode;
@@ -68,7 +73,7 @@ export class DebugClient {
     } finally {
       this.close();
     }
-    if (this.#ended.aborted) throw new Exit('interrupted');
+    if (this.#transport.ended.aborted) throw new Exit('interrupted');
     throw new CodedError('unreachable', `the connection to ${this.instance} was lost`);
   }
 
@@ -82,6 +87,15 @@ export class DebugClient {
       if (!this.#socket.isOpen) return;
     }
     await this.#socket.send(END_OF_INPUT);
+  }
+
+  /**
+   * Tells the user where the session is, if that is at a site. Call it once the session has opened.
+   * It writes to standard error, so that pipes get only the instance's output.
+   */
+  announce({ stderr }: Shell): void {
+    const node = [...this.#transport.cluster, this.#path].join('/');
+    if (node.includes('/')) stderr.write(`${printable(`Using ${this.instance} on ${node}.`)}\n`);
   }
 
   send(control: DebugControl): void {

@@ -34,6 +34,7 @@ export function register(program: Command, shell: Shell): void {
     command,
     'tendril exec web-3 -- ls -l',
     'tendril exec web -it -- sh',
+    'tendril exec pos --site ulm -- df -h',
     'tendril exec db -i -- psql < dump.sql',
   ).action(async (name: string, words: string[], flags: ExecFlags, called: Command) => {
     const exitCode = await withTransport(shell, called, async (transport) => {
@@ -67,6 +68,7 @@ async function attach(shell: Shell, session: DebugClient, flags: ExecFlags): Pro
     if (rows && columns) session.send({ type: 'resize', rows, columns });
   };
   const opened = (): void => {
+    session.announce(shell);
     setRawMode(true);
     // Reading fails if the command exits first.
     if (flags.stdin) session.sendInput(stdin).catch(() => session.close());

@@ -41,7 +41,9 @@ export function register(program: Command, shell: Shell): void {
               const query = new URLSearchParams({ ...(remote && { port: remote }), ...more });
               return DebugClient.open(transport, name, 'forward', query);
             };
-            for await (const _bytes of (await open({ dryRun: 'true' })).output());
+            const check = await open({ dryRun: 'true' });
+            for await (const _bytes of check.output());
+            if (servers.length === 0) check.announce(shell);
             const server = createServer({ allowHalfOpen: true, noDelay: true });
             servers.push(server.on('connection', (user) => void forward(shell, user, open)));
             const port = await listenOnLoopback(server, local);

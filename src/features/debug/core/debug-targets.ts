@@ -1,88 +1,135 @@
-/** Chooses the instance for a debug session (ADR 0033). */
+/**
+ * Chooses the instance for a debug session (ADR 0033).
+ *
+ *  - debug/no-arbitrary-site: A session never goes to an arbitrary site of a `per-site` or
+ *    `per-node` service, because each site has its own data. Offline sites count too, so that the
+ *    same command does not start to work during an outage.
+ */
 
-import {
-  describeHostAccess,
-  type HostAccess,
-  hostAccessOf,
-} from '../../../core/access/host-access.ts';
 import type { Scope } from '../../../core/access/principal.ts';
 import { scopeOfInstance, scopeOfName } from '../../../core/access/scopes.ts';
 import { CodedError } from '../../../core/model/errors.ts';
+import { isForEachPlace } from '../../../core/model/spec/replica-count.ts';
+import { refuseEntry } from '../../../core/orchestrator/access/host-requests.ts';
 import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts';
+import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { instanceView, type ViewContext } from '../../../core/orchestrator/views/views.ts';
 import type { DebugOrder } from './schema.ts';
+
+/** An error lists at most this many sites. */
+const SITES_LISTED = 20;
 
 export interface DebugTarget {
   readonly instance: string;
   readonly child: string;
+  /** The path to the child, as in `DebugOrder`. */
+  readonly path: string;
+}
+
+/** The instances that a name stands for. */
+export interface DebugCandidates {
+  /** The name in errors, such as `service web`. */
+  readonly what: string;
+  readonly scope: Scope;
+  readonly instances: readonly InstanceRecord[];
 }
 
 /**
- * Resolves `written` to an instance, trying instance names before service names. `instance/NAME`
- * and `service/NAME` select only that kind. Anything that the user may not reach is treated as
+ * Resolves `written` to instances, trying instance names before service names. `instance/NAME` and
+ * `service/NAME` select only that kind. Anything that the user may not reach is treated as
  * nonexistent. Throws a `CodedError`.
  */
-export function targetOfUser(
-  context: ViewContext,
+export function findForUser(
+  state: OrchestratorState,
   written: string,
-  isReachable: (scope: Scope) => boolean = () => true,
-): DebugTarget {
-  const { instances, services } = context.state;
+  isReachable: (scope: Scope) => boolean,
+): DebugCandidates {
   const [, kind, name = written] = /^(instance|service)\/(.*)$/.exec(written) ?? [];
-  const instance = kind === 'service' ? undefined : instances.get(name);
+  const instance = kind === 'service' ? undefined : state.instances.get(name);
   if (instance && isReachable(scopeOfInstance(name)))
-    return choose(context, [instance], `instance ${name}`);
-  // In a cluster, each instance of the parent's service is a service with a different key.
-  const keys = services.has(name)
-    ? [name]
-    : [...services.values()].flatMap(({ key, service }) => (service === name ? key : []));
-  const named = keys.filter((key) => isReachable(scopeOfName(key)));
-  if (kind === 'instance' || named.length === 0)
+    return { what: `instance ${name}`, scope: scopeOfInstance(name), instances: [instance] };
+  const ofParent = state.servicesOfParent(name).map(({ key }) => key);
+  const keys = (state.services.has(name) ? [name] : ofParent)
+    .filter((key) => isReachable(scopeOfName(key)))
+    .sort((a, b) => scopeOfName(a).level - scopeOfName(b).level);
+  if (kind === 'instance' || keys[0] === undefined)
     throw new CodedError('not_found', `${kind ?? guessKind(name)} ${name}`);
-  const candidates = named.flatMap((key) => context.state.instancesOf(key));
-  return choose(context, candidates, `service ${name}`);
+  const scope = scopeOfName(keys[0]);
+  const nearest = keys.filter((key) => scopeOfName(key).level === scope.level);
+  const instances = nearest.flatMap((key) => state.instancesOf(key));
+  return { what: `service ${name}`, scope, instances };
+}
+
+/** Finds the copies of the parent's instance. */
+export function findForParent(
+  state: OrchestratorState,
+  id: string,
+): Omit<DebugCandidates, 'scope'> {
+  return { what: id, instances: state.instancesOfAssignment(id) };
 }
 
 /**
- * Chooses a copy of the parent's instance that the user may enter
- * (host-access/allowed-or-permitted). Throws a `CodedError`.
+ * Chooses one of the candidates that the user may enter (host-access/allowed-or-permitted). Prefers
+ * a ready instance but accepts another, because users often want to see why none is ready. Throws a
+ * `CodedError`.
  */
-export function targetOfParent(
+export function chooseTarget(
   context: ViewContext,
-  { hostAccess, instance }: Pick<DebugOrder, 'hostAccess' | 'instance'>,
+  { instances, what }: Omit<DebugCandidates, 'scope'>,
+  order: DebugOrder,
 ): DebugTarget {
-  const { state } = context;
-  const copies = state.instancesOfAssignment(instance);
-  const isChecked = (access: HostAccess) =>
-    hostAccess?.includes(describeHostAccess(access)) ?? true;
-  const allowed = copies.filter((copy) => hostAccessOf(state.specOf(copy)).every(isChecked));
-  if (allowed.length === 0 && copies.length > 0)
-    throw new CodedError(
-      'forbidden',
-      `${instance} still runs an earlier version with different host access; wait until it has been updated`,
-    );
-  return choose(context, allowed, instance);
+  const { observations, state } = context;
+  const pathTo = (child: string) => (order.path ? `${order.path}/${child}` : child);
+  checkOneSite(state, instances, what, pathTo);
+  const views = instances.map((instance) => instanceView(instance, context));
+  const running = views
+    // A cluster reports the worst state of its copies, so let it decide whether one of them runs.
+    .filter(({ child, copies, state }) => child !== null && (state === 'RUNNING' || copies))
+    .sort((a, b) => Number(b.ready) - Number(a.ready));
+  const online = running.filter(({ child }) => observations.hasSession(child ?? ''));
+  const refusals = online.map(({ child, id }) =>
+    // Port forwarding grants no more than a normal connection to the program. A cluster may run
+    // another version than this orchestrator wants, so the cluster does the check.
+    order.action.type === 'forward' || isCluster(state, child)
+      ? null
+      : refuseEntry(state, { name: order.actor, permitted: order.hostPermissions ?? [] }, id),
+  );
+  const chosen = online[refusals.indexOf(null)];
+  if (chosen?.child)
+    return { instance: chosen.id, child: chosen.child, path: pathTo(chosen.child) };
+  const [refusal] = refusals;
+  if (refusal) throw new CodedError(refusal.code, refusal.what, refusal.details);
+  const children = views.flatMap(({ child }) => child ?? []);
+  if (children[0] !== undefined && !children.some((child) => observations.hasSession(child)))
+    throw new CodedError('unavailable', `${what} is on ${pathTo(children[0])}, which is offline`);
+  const states = [...new Set(views.map((view) => view.state))].join(', ') || 'no instances';
+  throw new CodedError('conflict', `${what} is not running (${states})`);
+}
+
+/** Throws unless the candidates are interchangeable, or all at one site (debug/no-arbitrary-site). */
+function checkOneSite(
+  state: OrchestratorState,
+  instances: readonly InstanceRecord[],
+  what: string,
+  pathTo: (child: string) => string,
+): void {
+  const placed = instances.filter(
+    (one) => one.child !== null && one.leaving === null && isForEachPlace(state.specOf(one)),
+  );
+  const clusters = new Set(placed.flatMap(({ child }) => (isCluster(state, child) && child) || []));
+  const local = placed.find(({ child }) => !isCluster(state, child));
+  if (clusters.size + (local ? 1 : 0) <= 1) return;
+  const listed = [...clusters].sort().slice(0, SITES_LISTED).map(pathTo);
+  if (clusters.size > listed.length) listed.push(`and ${clusters.size - listed.length} more`);
+  const orLocal = local ? `; or name the instance ${local.id} on ${pathTo(local.child ?? '')}` : '';
+  const choice = `choose one with --site: ${listed.join(', ')}${orLocal}`;
+  throw new CodedError('conflict', `${what} runs at several sites; ${choice}`);
+}
+
+function isCluster(state: OrchestratorState, child: string | null): boolean {
+  return state.children.get(child ?? '')?.record.kind === 'cluster';
 }
 
 function guessKind(name: string): string {
   return /-\d+$/.test(name) ? 'instance' : 'service';
-}
-
-/**
- * Prefers a ready instance but accepts another, because users often want to see why none is ready.
- */
-function choose(
-  context: ViewContext,
-  candidates: readonly InstanceRecord[],
-  what: string,
-): DebugTarget {
-  const views = candidates.map((instance) => instanceView(instance, context));
-  const running = views.filter(({ state }) => state === 'RUNNING');
-  const chosen = running.find(({ ready }) => ready) ?? running[0];
-  if (!chosen?.child) {
-    const states = [...new Set(views.map(({ state }) => state))].join(', ') || 'no instances';
-    throw new CodedError('conflict', `${what} is not running (${states})`);
-  }
-  const { id, child } = chosen;
-  return { instance: id, child };
 }

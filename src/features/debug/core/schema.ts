@@ -46,10 +46,12 @@ export const debugOrderSchema = z.object({
   actor: z.string().check(z.regex(/^[ -~]{1,400}$/)),
   action: debugActionSchema,
   /**
-   * The host access that the user was authorised for, as `describeHostAccess` names it. A cluster
-   * refuses to enter a copy with more access. If absent, the user may use any host access.
+   * The user's host permissions in the instance's namespace. The orchestrator of the node checks
+   * them, because only it knows which version runs there.
    */
-  hostAccess: z.optional(z.array(z.string())),
+  hostPermissions: z.optional(z.array(z.string())),
+  /** The path to the child from the orchestrator that the user has addressed, such as `south/ulm`. */
+  path: z.optional(z.string()),
 });
 export type DebugOrder = z.output<typeof debugOrderSchema>;
 
@@ -60,7 +62,8 @@ export const debugControlSchema = z.discriminatedUnion('type', [
   z.object({ type: z.literal('heartbeat') }),
   // The following messages are sent to the client, in this order. A session ends with `exited` or
   // `failed`.
-  z.object({ type: z.literal('chosen'), instance: z.string() }),
+  /** Each orchestrator on the way sends one. The last one has the complete path to the node. */
+  z.object({ type: z.literal('chosen'), instance: z.string(), path: z.optional(z.string()) }),
   /** For an upload, `name` is the first segment of each path in the archive. */
   z.object({ type: z.literal('opened'), name: z.optional(z.string()) }),
   z.object({ type: z.literal('exited'), exitCode: z.int().check(z.minimum(0), z.maximum(255)) }),

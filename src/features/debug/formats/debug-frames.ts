@@ -36,8 +36,9 @@ export function controlFrame(control: DebugControl): Buffer {
   return Buffer.concat([Buffer.of(CHANNELS.indexOf('control')), json]);
 }
 
-export function failureFrame({ code, message }: CodedError): Buffer {
-  return controlFrame({ type: 'failed', code, problem: withoutTitle(code, message) });
+export function failureFrame({ code, details, message }: CodedError): Buffer {
+  const problem = [withoutTitle(code, message), ...details.map((one) => one.message)].join('; ');
+  return controlFrame({ type: 'failed', code, problem });
 }
 
 /**

@@ -11,13 +11,18 @@ import type { StreamRequest } from '../../../adapters/streams/tunnel.ts';
 import { isAllowed, type Principal, type Scope } from '../../../core/access/principal.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { Sender } from '../../../core/model/views/audit.ts';
-import { listCheckedAccess, refuseEntry } from '../../../core/orchestrator/access/host-requests.ts';
+import { listHostPermissions } from '../../../core/orchestrator/access/host-requests.ts';
 import type { Orchestrator } from '../../../core/orchestrator/orchestrator.ts';
 import type { OrchestratorDriver } from '../../../drivers/orchestrator/orchestrator-driver.ts';
 import { DebugSocket, SOCKET_OPTIONS } from '../../../formats/debug-socket.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Relay } from '../../../services/connections/node/relay.ts';
-import { type DebugTarget, targetOfParent, targetOfUser } from '../core/debug-targets.ts';
+import {
+  chooseTarget,
+  type DebugTarget,
+  findForParent,
+  findForUser,
+} from '../core/debug-targets.ts';
 import { auditedAs, DEBUG_HEADER, type DebugOrder, describeAction } from '../core/schema.ts';
 import {
   controlFrame,
@@ -50,31 +55,25 @@ export class DebugRelay {
   }
 
   /**
-   * Upgrades the request, or throws a `CodedError`. `order.instance` is the name as the user wrote
-   * it.
+   * Upgrades the request, or throws a `CodedError`. `written.instance` is the name as the user
+   * wrote it.
    */
   serveUser(
     request: IncomingMessage,
-    order: DebugOrder,
+    written: DebugOrder,
     sender: Sender | undefined,
     principal: Principal,
   ): void {
     const context = this.#context();
     const isReachable = (scope: Scope) => isAllowed(principal, 'instances.exec', scope);
-    const target = targetOfUser(context, order.instance, isReachable);
-    // Port forwarding skips the host access check, because it grants no more than a normal
-    // connection to the program.
-    const isEntry = order.action.type !== 'forward';
-    const refusal = isEntry && refuseEntry(context.state, principal, target.instance);
-    if (refusal) throw new CodedError(refusal.code, refusal.what, refusal.details);
-    const hostAccess = isEntry
-      ? listCheckedAccess(context.state, principal, target.instance)
-      : undefined;
+    const candidates = findForUser(context.state, written.instance, isReachable);
+    const order = { ...written, hostPermissions: listHostPermissions(principal, candidates.scope) };
+    const target = chooseTarget(context, candidates, order);
     this.#webSockets.handleUpgrade(request, request.socket, Buffer.alloc(0), (webSocket) => {
       let stream: Duplex | undefined;
       const user = new DebugSocket(webSocket, () => stream && sendHeartbeat(stream));
-      void user.send(controlFrame({ type: 'chosen', instance: target.instance }));
-      this.#open(target, { ...order, hostAccess }, sender)
+      void user.send(chosenFrame(target));
+      this.#open(target, order, sender)
         .then((opened) => {
           stream = opened;
           if (user.isOpen) webSocket.once('close', () => reset(opened));
@@ -95,7 +94,9 @@ export class DebugRelay {
     const parent = request.accept();
     try {
       const order = parseOrder(request.headers[DEBUG_HEADER]);
-      const target = targetOfParent(this.#context(), order);
+      const context = this.#context();
+      const target = chooseTarget(context, findForParent(context.state, order.instance), order);
+      await writeFrame(parent, chosenFrame(target));
       const child = await this.#open(target, { ...order, actor: `${order.actor} of the parent` });
       if (parent.destroyed) reset(child);
       else join(parent, child);
@@ -106,9 +107,9 @@ export class DebugRelay {
   }
 
   async #open(target: DebugTarget, order: DebugOrder, sender?: Sender): Promise<Duplex> {
-    const { child, instance } = target;
+    const { child, instance, path } = target;
     this.#record({ ...order, instance }, sender ?? { name: order.actor });
-    const headers = { [DEBUG_HEADER]: formatOrder({ ...order, instance }) };
+    const headers = { [DEBUG_HEADER]: formatOrder({ ...order, instance, path }) };
     return (await this.#components.relay.openStream(child, headers)).stream;
   }
 
@@ -133,6 +134,10 @@ export class DebugRelay {
     const { clock, core } = this.#components;
     return core.viewContext(clock.nowMs());
   }
+}
+
+function chosenFrame({ instance, path }: DebugTarget): Buffer {
+  return controlFrame({ type: 'chosen', instance, path });
 }
 
 async function passDown(user: DebugSocket, stream: Duplex): Promise<void> {

@@ -67,7 +67,7 @@ test('a service finds its files on its node, also after a reboot without a link'
   await site.running('n2', 'reader', 1);
   const { stdout } = await tendril('logs', 'reader');
   const lines = ['from a folder', 'settings 1', MODEL_BYTES];
-  expect(stdout).toBe(lines.map((line) => `reader-1 | ${line}\n`).join(''));
+  expect(stdout).toBe(lines.map((line) => `garching/reader-1 | ${line}\n`).join(''));
   const node = site.node('garching-1');
   await site.node('garching').kill();
   await node.powerCut();

@@ -62,7 +62,8 @@ test.each([
     '-c',
     script,
   );
-  expect([run.stderr, run.exitCode, run.stdout === input]).toEqual(['hello\n', 3, true]);
+  expect([run.exitCode, run.stdout === input]).toEqual([3, true]);
+  expect(run.stderr).toMatch(/^Using web-\S+ on garching\/garching-1\.\nhello\n$/);
 });
 
 test('events name the token and the program, but no arguments', async () => {
@@ -129,7 +130,11 @@ test('cp copies folders and files in both directions, as the user of the instanc
   await writeFile(local('site/deep/large'), bytes);
   await writeFile(local('private'), 'key');
   await chmod(local('private'), 0o600);
-  expect(await cli('cp', 'site', 'web:')).toEqual({ exitCode: 0, stdout: '', stderr: '' });
+  expect(await cli('cp', 'site', 'web:')).toEqual({
+    exitCode: 0,
+    stdout: '',
+    stderr: 'Using web-1 on garching/garching-1.\n',
+  });
   const [, , denied, fullThere] = await Promise.all([
     cli('cp', 'web-1:site', 'back'),
     cli('cp', 'web:site/deep/large', '.'),

@@ -1,8 +1,8 @@
 /** Finds the instances whose output `logs --previous` shows. */
-import { limits } from '../core/base/limits/limits.ts';
-import type { InstanceView } from '../core/model/views/views.ts';
-import type { ApiClient } from './api/api-client.ts';
-import { HintedError } from './hinted-error.ts';
+import { limits } from '../../core/base/limits/limits.ts';
+import type { InstanceView } from '../../core/model/views/views.ts';
+import type { ApiClient } from '../api/api-client.ts';
+import { HintedError } from '../hinted-error.ts';
 
 /**
  * Returns the instance itself if it has terminated or has an earlier run, and otherwise its

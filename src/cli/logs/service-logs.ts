@@ -1,0 +1,267 @@
+/**
+ * The logs of all instances of a service, at any depth of the tree. Where one instance stands for
+ * several in a cluster, as for the sites of a region, that cluster is asked for its instances.
+ */
+import { setTimeout as delay } from 'node:timers/promises';
+import { CodedError } from '../../core/model/errors.ts';
+import type { InstanceState } from '../../core/model/instance-state.ts';
+import type { InstanceView } from '../../core/model/views/views.ts';
+import { ApiClient } from '../api/api-client.ts';
+import { follow } from '../api/follow.ts';
+import { Exit } from '../exit-codes.ts';
+import { HintedError } from '../hinted-error.ts';
+import type { Shell } from '../shell.ts';
+import {
+  entriesOf,
+  followOutput,
+  type LogEntry,
+  LogPrinter,
+  type LogSelection,
+  warnOfRetry,
+} from './log-printer.ts';
+import { findPreviousOfService } from './previous-instances.ts';
+
+/** A removed instance has only its id. */
+type LoggedInstance = Pick<InstanceView, 'id'> & Partial<InstanceView>;
+
+/** An instance that does not respond within this time is printed after the others. */
+const TURN_MS = 1_000;
+/** How many instances may be postponed at once. Each of them keeps a stream open. */
+const POSTPONED_MAX = 16;
+
+/** In these states an instance has no output yet, because its node has not begun to start it. */
+const UNSTARTED: ReadonlySet<InstanceState> = new Set([
+  'REQUESTED',
+  'SCHEDULED_CLUSTER',
+  'SCHEDULED_NODE',
+  'REFUSED',
+]);
+/** An instance in one of these states does not run again. */
+const LEAVING: ReadonlySet<InstanceState> = new Set(['STOPPING', 'TERMINATED']);
+
+/** Prints one instance at a time, so that its lines stay together. Fails if none responds. */
+export async function showService(
+  client: ApiClient,
+  shell: Shell,
+  service: string,
+  selection: LogSelection,
+): Promise<void> {
+  const instances = await (selection.previous ? findPrevious : findPlaced)(client, service);
+  const labels = instances.map((instance) => labelOf(client, instance));
+  const printer = new LogPrinter(shell, labels);
+  let hasRead = false;
+  for await (const entry of readInTurn(client, instances, selection)) {
+    await printer.print(entry);
+    hasRead ||= entry.type === 'end';
+  }
+  if (!hasRead) throw new Exit('failed');
+}
+
+async function findPrevious(client: ApiClient, service: string): Promise<LoggedInstance[]> {
+  const ids = await findPreviousOfService(client, service);
+  const current = await client.instances(service);
+  return ids.map((id) => current.find((instance) => instance.id === id) ?? { id });
+}
+
+async function findPlaced(client: ApiClient, service: string): Promise<LoggedInstance[]> {
+  const [instances, { wanted }] = await Promise.all([
+    client.instances(service),
+    client.service(service),
+  ]);
+  const placed = instances.filter((instance) => instance.child !== null);
+  if (placed.length === 0 && wanted === 0)
+    throw new HintedError(
+      'not_found',
+      `service ${service} has no instances: it is scaled to 0`,
+      [],
+      `Start an instance: tendril scale ${service} 1`,
+    );
+  if (placed.length === 0)
+    throw new CodedError('not_found', `service ${service} has no instance on a node yet`);
+  return placed;
+}
+
+/** Reads the instances in order, except that a site whose link has failed delays no other. */
+async function* readInTurn(
+  client: ApiClient,
+  instances: readonly LoggedInstance[],
+  selection: LogSelection,
+): AsyncGenerator<LogEntry> {
+  const postponed = new Set<Promise<AsyncIterable<LogEntry>>>();
+  const takeReady = async () => {
+    const ready = await Promise.race([...postponed].map((one) => one.then(() => ({ one }))));
+    postponed.delete(ready.one);
+    return ready.one;
+  };
+  for (const instance of instances) {
+    if (postponed.size >= POSTPONED_MAX) yield* await takeReady();
+    const opening = untilFirst(readInstance(client, instance, selection));
+    const entries = await Promise.race([opening, delay(TURN_MS, null, { ref: false })]);
+    if (entries === null) postponed.add(opening);
+    else yield* entries;
+  }
+  while (postponed.size > 0) yield* await takeReady();
+}
+
+/** Resolves to all of `entries` once the first one has arrived. */
+async function untilFirst(entries: AsyncGenerator<LogEntry>): Promise<AsyncIterable<LogEntry>> {
+  const first = await entries.next();
+  return (async function* () {
+    if (!first.done) yield first.value;
+    yield* entries;
+  })();
+}
+
+async function* readInstance(
+  client: ApiClient,
+  instance: LoggedInstance,
+  selection: LogSelection,
+): AsyncGenerator<LogEntry> {
+  const label = labelOf(client, instance);
+  const below = connectToCopies(client, instance);
+  if (below === null)
+    return yield* entriesOf(label, client.logs(instance.id, { ...selection, follow: false }));
+  try {
+    const isCopy = ({ assignment, child }: InstanceView) =>
+      assignment === instance.id && child !== null;
+    yield* readInTurn(below, (await below.instances()).filter(isCopy), selection);
+  } catch (error) {
+    if (!(error instanceof CodedError)) throw error;
+    yield { type: 'error', label, error };
+  } finally {
+    await below.close();
+  }
+}
+
+/** Follows all current and future instances. Resolves when the service is deleted. */
+export async function followService(
+  client: ApiClient,
+  shell: Shell,
+  service: string,
+  selection: LogSelection,
+): Promise<void> {
+  const { name: key } = await client.service(service);
+  const followers = new Followers(client, new LogPrinter(shell), selection);
+  const patience = { lost: () => {}, isPatient: () => true };
+  for await (const message of follow(client, ['service', 'instance'], patience)) {
+    if (message.kind === 'synced' && followers.synced() === 0)
+      shell.stderr.write(`No instance of ${service} has started yet.\n`);
+    if (message.kind === 'service' && message.name === key && message.view === null) break;
+    if (message.kind !== 'instance') continue;
+    if (message.view === null) followers.removed(message.name);
+    else if (message.view.service === key) followers.changed(message.view);
+  }
+  await followers.finish();
+  shell.stderr.write(`${service} was deleted.\n`);
+}
+
+/** Follows the output of the instances that one orchestrator's watch reports. */
+class Followers {
+  readonly #client: ApiClient;
+  readonly #printer: LogPrinter;
+  readonly #selection: LogSelection;
+  readonly #open = new Map<string, Promise<void>>();
+  /** The clients of the clusters whose own instances are followed, by the id that they have here. */
+  readonly #below = new Map<string, ApiClient>();
+  readonly #known = new Set<string>();
+  readonly #existing = new Set<string>();
+  readonly #printed = new Set<string>();
+  readonly #ended = new Set<string>();
+  #isSynced = false;
+
+  constructor(client: ApiClient, printer: LogPrinter, selection: LogSelection) {
+    this.#client = client;
+    this.#printer = printer;
+    this.#selection = selection;
+  }
+
+  /** Notes that the watch has listed all current instances. Returns how many are followed. */
+  synced(): number {
+    this.#isSynced = true;
+    return this.#known.size;
+  }
+
+  changed(instance: InstanceView): void {
+    const { id, state } = instance;
+    const isNew = !this.#known.has(id);
+    const isOver = !isNew && (this.#ended.has(id) || LEAVING.has(state));
+    if (this.#open.has(id) || UNSTARTED.has(state) || isOver) return;
+    this.#known.add(id);
+    this.#existing.add(id);
+    const label = labelOf(this.#client, instance);
+    if (isNew && this.#isSynced) this.#printer.shell.stderr.write(`${label} has started.\n`);
+    // The output may be reopened after an error, or if it was empty before. Choose `tail` so that
+    // no line is printed twice.
+    const tailOfLater = this.#printed.has(id) ? 0 : undefined;
+    const selection = { ...this.#selection, ...(this.#isSynced && { tail: tailOfLater }) };
+    const below = connectToCopies(this.#client, instance);
+    const following = (
+      below ? this.#followCopies(below, id, label, selection) : this.#follow(id, label, selection)
+    ).then(() => void this.#open.delete(id));
+    this.#open.set(id, following);
+    // Suppress the unhandled rejection for now. `finish` rethrows the error.
+    following.catch(() => undefined);
+  }
+
+  removed(id: string): void {
+    this.#existing.delete(id);
+    void this.#below.get(id)?.close();
+  }
+
+  /** Resolves once the remaining output has been printed. */
+  async finish(): Promise<void> {
+    for (const id of this.#existing) this.removed(id);
+    await Promise.all(this.#open.values());
+  }
+
+  async #follow(id: string, label: string, selection: LogSelection): Promise<void> {
+    const options = { ...selection, isPatient: () => this.#existing.has(id) };
+    const output = followOutput(this.#client, this.#printer.shell, { id, label }, options);
+    for await (const entry of entriesOf(label, output)) {
+      if (entry.type === 'line') this.#printed.add(id);
+      if (entry.type === 'end' && this.#printed.has(id)) this.#ended.add(id);
+      await this.#printer.print(entry);
+    }
+  }
+
+  async #followCopies(
+    below: ApiClient,
+    id: string,
+    label: string,
+    selection: LogSelection,
+  ): Promise<void> {
+    this.#below.set(id, below);
+    const copies = new Followers(below, this.#printer, selection);
+    const lost = (cause: unknown) => warnOfRetry(this.#printer.shell, label, cause);
+    try {
+      for await (const message of follow(below, ['instance'], { lost, isPatient: () => true })) {
+        if (message.kind === 'synced') copies.synced();
+        if (message.kind !== 'instance') continue;
+        if (message.view === null) copies.removed(message.name);
+        else if (message.view.assignment === id) copies.changed(message.view);
+      }
+    } catch (error) {
+      if (error instanceof CodedError) await this.#printer.print({ type: 'error', label, error });
+      // `removed` ends the watch by closing its client.
+      else if (this.#existing.has(id)) throw error;
+    } finally {
+      this.#below.delete(id);
+      await below.close();
+    }
+  }
+}
+
+/** Returns a client for the instance's cluster if the instance stands for several there. */
+function connectToCopies(
+  { transport }: ApiClient,
+  { child, copies = 1 }: LoggedInstance,
+): ApiClient | null {
+  if (!child || copies <= 1) return null;
+  return new ApiClient(transport.toCluster([...transport.cluster, child]));
+}
+
+/** The instance's id after the path of its site, such as `south/ulm/pos-3`. */
+function labelOf({ transport }: ApiClient, { child, id, node }: LoggedInstance): string {
+  const site = node ? node.split('/').slice(0, -1) : child ? [child] : [];
+  return [...transport.cluster, ...site, id].join('/');
+}
