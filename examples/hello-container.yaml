@@ -24,5 +24,5 @@ spec:
     cpu: 100m
     memory: 32Mi
   placement:
-    location: Garching            # a cluster with this name, or nodes with the label location=Garching
+    location: Garching            # a site with this name, or nodes with the label location=Garching
   stopGrace: 1s                   # busybox's httpd ignores SIGTERM as the first process of a container

@@ -124,7 +124,7 @@ describe('nodes of clusters', () => {
       json: { error: { code: 'not_found', message: 'Not found: node n9' } },
     });
     expect((await call(root, '/v1/nodes/elsewhere%2Fn9')).json.error.message).toContain(
-      'cluster elsewhere',
+      'site elsewhere',
     );
     const refused = await call(root, '/v1/nodes/garching%2Fn1/drain', {
       token: VIEWER,

@@ -153,7 +153,7 @@ async function callWithin(
     cancelTimer = context.clock.startTimer(withinMs, () => {
       abort();
       reject(
-        new CodedError('unreachable', `cluster ${child} did not respond within ${withinMs} ms`),
+        new CodedError('unreachable', `site ${child} did not respond within ${withinMs} ms`),
       );
     });
   });
@@ -189,11 +189,11 @@ async function readJson(answer: IncomingMessage, child: string): Promise<unknown
     if (error instanceof BodyTooLarge)
       throw new CodedError(
         'too_large',
-        `the response from cluster ${child} exceeds the size limit`,
+        `the response from site ${child} exceeds the size limit`,
       );
     throw new CodedError(
       'unreachable',
-      `the response from cluster ${child} is incomplete`,
+      `the response from site ${child} is incomplete`,
       [],
       error,
     );
@@ -228,13 +228,13 @@ export async function forwardBelow(
       refusalOf(body) ??
       new CodedError(
         'unreachable',
-        `cluster ${child} responded with HTTP status ${status}; check its log`,
+        `site ${child} responded with HTTP status ${status}; check its log`,
       )
     );
   if (typeof body !== 'object' || body === null || !('name' in body))
     throw new CodedError(
       'unreachable',
-      `this version cannot parse the response from cluster ${child}`,
+      `this version cannot parse the response from site ${child}`,
     );
   return { ...body, name: `${child}/${String(body.name)}` };
 }

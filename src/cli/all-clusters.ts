@@ -1,6 +1,6 @@
 /**
  * Queries an orchestrator and all clusters below it, at any depth. The command line does this
- * itself, over the route that `--cluster` uses, so it works for every kind and with clusters of any
+ * itself, over the route that `--site` uses, so it works for every kind and with clusters of any
  * release.
  */
 

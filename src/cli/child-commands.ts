@@ -1,4 +1,4 @@
-/** The commands that `tendril node` and `tendril cluster` share. */
+/** The commands that `tendril node`, `tendril site` and `tendril cluster` share. */
 import { type Command, InvalidArgumentError } from 'commander';
 import type { ChildKind } from '../core/model/messages/membership.ts';
 import type { ApiClient } from './api/api-client.ts';
@@ -18,6 +18,8 @@ import { nameBound, waitUntilDrained } from './wait-stopped.ts';
 
 export interface ChildCommands {
   readonly kind: ChildKind;
+  /** The name of the command, and the word for a child in its help and output. */
+  readonly word: ChildKind | 'site';
   readonly description: string;
   readonly example: string;
 }
@@ -29,10 +31,11 @@ interface VerbFlags {
 export function registerChildCommands(
   program: Command,
   shell: Shell,
-  { kind, description, example }: ChildCommands,
+  init: ChildCommands,
 ): void {
-  const group = program.command(kind).description(description);
-  registerList(group, shell, kind);
+  const { kind, word, description, example } = init;
+  const group = program.command(word).description(description);
+  registerList(group, shell, word);
 
   const verb = (
     name: string,
@@ -41,35 +44,35 @@ export function registerChildCommands(
     act: (client: ApiClient, child: string, flags: VerbFlags) => Promise<unknown>,
   ) =>
     addExamples(
-      group.command(name).description(text).argument('<names...>', `names of ${kind}s`),
-      `tendril ${kind} ${name} ${example}`,
+      group.command(name).description(text).argument('<names...>', `names of ${word}s`),
+      `tendril ${word} ${name} ${example}`,
     ).action(async (names: string[], flags: VerbFlags, called: Command) => {
       await withClient(shell, called, async (client) => {
         for (const written of names) {
-          const child = nameOf(kind, written);
+          const child = nameOf(word, written);
           await act(client, child, flags);
-          shell.stdout.write(`${kind}/${child} ${done}\n`);
+          shell.stdout.write(`${word}/${child} ${done}\n`);
         }
       });
     });
 
   verb(
     'cordon',
-    `Stops placing new instances on the ${kind}. Its current instances keep running.`,
+    `Stops placing new instances on the ${word}. Its current instances keep running.`,
     'cordoned',
     (client, child) => client.cordon(kind, child, true),
   );
   verb(
     'uncordon',
-    `Allows new instances on the ${kind} again, after cordon or drain.`,
+    `Allows new instances on the ${word} again, after cordon or drain.`,
     'uncordoned',
     async (client, child) => {
       await client.drain(kind, child, false);
       await client.cordon(kind, child, false);
     },
   );
-  registerDrain(group, shell, kind, example);
-  registerLabel(group, shell, kind, example);
+  registerDrain(group, shell, init);
+  registerLabel(group, shell, init);
   if (kind === 'node') {
     verb(
       'promote',
@@ -86,30 +89,30 @@ export function registerChildCommands(
   }
   verb(
     'remove',
-    `Removes the ${kind} and revokes its certificate. Its instances are replaced elsewhere. To avoid downtime, drain it first. If it has volumes or host folders, the command lists them and fails, unless you add --accept-loss.`,
+    `Removes the ${word} and revokes its certificate. Its instances are replaced elsewhere. To avoid downtime, drain it first. If it has volumes or host folders, the command lists them and fails, unless you add --accept-loss.`,
     'removed',
     (client, child, { acceptLoss }) => client.removeChild(kind, child, acceptLoss),
   ).option('--accept-loss', 'give up its data: services start elsewhere with empty volumes');
 }
 
-function registerDrain(group: Command, shell: Shell, kind: ChildKind, example: string): void {
+function registerDrain(group: Command, shell: Shell, { kind, word, example }: ChildCommands): void {
   const drain = group
     .command('drain')
     .description(
-      `Cordons the ${kind} and moves its instances to other nodes. Instances that cannot move, such as those with volumes, keep running and are listed. Per-node instances stop. If a site would lose a per-site or per-node service, as a site with one node does, the command lists these instances and changes nothing, unless you add --force. To keep them running, use cordon.`,
+      `Cordons the ${word} and moves its instances to other nodes. Instances that cannot move, such as those with volumes, keep running and are listed. Per-node instances stop. If a site would lose a per-site or per-node service, as a site with one node does, the command lists these instances and changes nothing, unless you add --force. To keep them running, use cordon.`,
     )
     .option('--force', 'also stop services that have no other node at their site')
-    .argument('<names...>', `names of ${kind}s`);
-  addWaitOptions(drain, `the ${kind} has no instances; fails if one cannot leave`);
-  addExamples(drain, `tendril ${kind} drain ${example} --wait`).action(
+    .argument('<names...>', `names of ${word}s`);
+  addWaitOptions(drain, `the ${word} has no instances; fails if one cannot leave`);
+  addExamples(drain, `tendril ${word} drain ${example} --wait`).action(
     (names: string[], flags: WaitFlags & { force?: boolean }, called: Command) =>
       withClient(shell, called, async (client) => {
-        const paths = names.map((written) => nameOf(kind, written));
+        const paths = names.map((written) => nameOf(word, written));
         // Cordon all the children before waiting for any, so that no instance moves to one that is
         // drained next.
         for (const path of paths) {
           await client.drain(kind, path, true, flags.force);
-          shell.stdout.write(`${kind}/${path} draining\n`);
+          shell.stdout.write(`${word}/${path} draining\n`);
         }
         for (const path of paths) {
           // Ask the child's own orchestrator, because it also knows the services that were declared
@@ -121,7 +124,7 @@ function registerDrain(group: Command, shell: Shell, kind: ChildKind, example: s
               ? waitUntilDrained(at, shell, child, flags.timeout)
               : nameBound(at, shell, child),
           );
-          if (flags.wait) shell.stdout.write(`${kind}/${path} drained\n`);
+          if (flags.wait) shell.stdout.write(`${word}/${path} drained\n`);
         }
       }),
   );
@@ -130,31 +133,31 @@ function registerDrain(group: Command, shell: Shell, kind: ChildKind, example: s
 const LABEL_HELP = {
   node: {
     text: 'They take precedence over labels from `tendril up --label`. A node cannot claim a label that begins with trusted/.',
-    example: 'site=north old-',
+    example: 'zone=north old-',
   },
   cluster: {
-    text: "They must begin with trusted/. A node's trusted/ label applies here only if its cluster has the same label.",
+    text: "They must begin with trusted/. A node's trusted/ label applies here only if its site has the same label.",
     example: 'trusted/zone=pci',
   },
 };
 
-function registerLabel(group: Command, shell: Shell, kind: ChildKind, example: string): void {
+function registerLabel(group: Command, shell: Shell, { kind, word, example }: ChildCommands): void {
   const help = LABEL_HELP[kind];
   const label = group
     .command('label')
     .description(
-      `Changes the labels of the ${kind} without a restart: KEY=VALUE sets one, KEY- removes one. ${help.text}`,
+      `Changes the labels of the ${word} without a restart: KEY=VALUE sets one, KEY- removes one. ${help.text}`,
     )
-    .argument('<name>', `name of the ${kind}`)
+    .argument('<name>', `name of the ${word}`)
     .argument('<labels...>', 'KEY=VALUE or KEY-');
-  addExamples(label, `tendril ${kind} label ${example} ${help.example}`).action(
+  addExamples(label, `tendril ${word} label ${example} ${help.example}`).action(
     async (written: string, words: string[], _flags: unknown, called: Command) => {
-      const name = nameOf(kind, written);
+      const name = nameOf(word, written);
       const labels = Object.fromEntries(words.map(parseLabelChange));
       const { effect } = await withClient(shell, called, (client) =>
         client.label(kind, name, labels),
       );
-      shell.stdout.write(`${kind}/${name} ${effect === 'unchanged' ? 'unchanged' : 'labelled'}\n`);
+      shell.stdout.write(`${word}/${name} ${effect === 'unchanged' ? 'unchanged' : 'labelled'}\n`);
     },
   );
 }
@@ -166,12 +169,12 @@ function parseLabelChange(text: string): [key: string, value: string | null] {
   throw new InvalidArgumentError(`"${text}" is not a label. Expected KEY=VALUE or KEY-.`);
 }
 
-function registerList(group: Command, shell: Shell, kind: ChildKind): void {
+function registerList(group: Command, shell: Shell, word: ChildCommands['word']): void {
   const list = addOutputOption(group.command('list'))
-    .description(`Lists ${kind}s, like \`tendril get ${kind}s\`.`)
-    .option('-l, --selector <labels>', 'filter by labels, for example site=north', selectorOption)
+    .description(`Lists ${word}s, like \`tendril get ${word}s\`.`)
+    .option('-l, --selector <labels>', 'filter by labels, for example zone=north', selectorOption)
     .option('-w, --watch', 'print each change until Ctrl-C');
-  addExamples(list, `tendril ${kind} list -o wide`).action((flags: GetFlags, called: Command) =>
-    withClient(shell, called, (client) => show(shell, client, kind, [], flags)),
+  addExamples(list, `tendril ${word} list -o wide`).action((flags: GetFlags, called: Command) =>
+    withClient(shell, called, (client) => show(shell, client, word, [], flags)),
   );
 }

@@ -1,4 +1,4 @@
-/** `--cluster`, `--all-clusters` and `context add`, with the tree root > eu > munich. */
+/** `--site`, `--all-sites` and `context add`, with the tree root > eu > munich. */
 
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -60,10 +60,10 @@ describe('--site', () => {
   });
 
   it.each([
-    ['--cluster eu/munic get svc', 'munich?\n  hint: List them: tendril --cluster eu get clusters'],
+    ['--cluster eu/munic get svc', 'munich?\n  hint: List them: tendril --site eu get sites'],
     [
       '--cluster eu/munich get svc poss',
-      'pos?\n  hint: List them: tendril --cluster eu/munich get',
+      'pos?\n  hint: List them: tendril --site eu/munich get',
     ],
   ])('%s suggests a name', async (words, said) => {
     expect((await rig.run(words)).stderr).toContain(`did you mean ${said}`);
@@ -80,7 +80,7 @@ describe('--site', () => {
     expect(await rig.run(words)).toMatchObject({
       code: 3,
       stderr: expect.stringContaining(
-        `${name} exists in a cluster. Begin the command with: tendril --cluster eu/munich`,
+        `${name} exists at a site. Begin the command with: tendril --site eu/munich`,
       ),
     });
   });
@@ -93,7 +93,7 @@ describe('--site', () => {
 describe('get --all-clusters', () => {
   it('lists what clusters have declared, at any depth, and not the work of the parent', async () => {
     const { stdout, stderr } = await rig.run('get svc -A');
-    expect(firstColumns(stdout)).toEqual(['CLUSTER NAME', '- web', 'eu/munich pos']);
+    expect(firstColumns(stdout)).toEqual(['SITE NAME', '- web', 'eu/munich pos']);
     expect(stderr).toBe('');
     expect(JSON.parse((await rig.run('get svc pos -A -o json')).stdout).items).toMatchObject([
       { cluster: 'eu/munich', name: 'pos' },
@@ -106,8 +106,8 @@ describe('get --all-clusters', () => {
     const { code, stdout, stderr } = await rig.run('get svc -A --request-timeout 2s');
     expect(code).toBe(0);
     expect(firstColumns(stdout)).toContain('eu/munich pos');
-    expect(stderr).toContain('warning: cluster eu/paris is not included: it is offline\n');
-    expect(stderr).toContain('warning: cluster mute is not included: no response within 2 s\n');
+    expect(stderr).toContain('warning: site eu/paris is not included: it is offline\n');
+    expect(stderr).toContain('warning: site mute is not included: no response within 2 s\n');
   });
 
   it('asks more clusters than one token may have streams', async () => {

@@ -12,7 +12,7 @@ export interface CommandEntry {
   readonly aliases?: readonly string[];
   readonly group: (typeof GROUPS)[number];
   readonly summary: string;
-  /** The command works only on this machine, so it refuses `--cluster`. */
+  /** The command works only on this machine, so it refuses `--site`. */
   readonly isLocal?: true;
   readonly load: () => Promise<{ readonly register: RegisterCommand }>;
 }
@@ -22,7 +22,7 @@ export const GROUPS = [
   'Deploy:',
   'Inspect:',
   'Change:',
-  'Nodes and clusters:',
+  'Nodes and sites:',
   'Users and tokens:',
   'Recovery and certificates:',
   'Command line:',
@@ -148,7 +148,7 @@ export const COMMANDS: readonly CommandEntry[] = [
   {
     name: 'migrate',
     group: 'Change:',
-    summary: 'move an instance to another node or cluster',
+    summary: 'move an instance to another node or site',
     load: () => import('../services/live-migration/cli/migrate.ts'),
   },
   {
@@ -159,19 +159,25 @@ export const COMMANDS: readonly CommandEntry[] = [
   },
   {
     name: 'node',
-    group: 'Nodes and clusters:',
+    group: 'Nodes and sites:',
     summary: 'list, label, cordon, drain, promote, demote and remove nodes',
     load: () => import('./commands/node.ts'),
   },
   {
+    name: 'site',
+    group: 'Nodes and sites:',
+    summary: 'list, label, cordon, drain and remove sites',
+    load: () => import('./commands/site.ts'),
+  },
+  {
     name: 'cluster',
-    group: 'Nodes and clusters:',
-    summary: 'list, cordon, drain and remove clusters',
+    group: 'Nodes and sites:',
+    summary: 'the same for regions and micro clouds',
     load: () => import('./commands/cluster.ts'),
   },
   {
     name: 'quota',
-    group: 'Nodes and clusters:',
+    group: 'Nodes and sites:',
     summary: 'show or change the quota of a namespace',
     load: () => import('./commands/quota.ts'),
   },

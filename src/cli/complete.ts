@@ -97,6 +97,7 @@ async function ofArgument(
   if (argument.name() === 'namespaces') return names(shell, command, 'namespace');
   if (group === 'namespace' || group === 'node' || group === 'cluster' || group === 'token')
     return names(shell, command, group);
+  if (group === 'site') return names(shell, command, 'cluster');
   if (group === 'context') return (await loadConfig(shell)).contexts.map((context) => context.name);
   switch (argument.name()) {
     case 'kind':

@@ -72,8 +72,8 @@ function explainSilence(cluster: ClusterPath, error: unknown): unknown {
   const [, what = '', name = ''] =
     /: ((\S+) (?:is not connected$|did not respond.*))/.exec(error.message) ?? [];
   if (!cluster.includes(name)) return error;
-  const hint = 'See which clusters are connected: tendril get clusters -A';
-  return new HintedError('unavailable', `cluster ${what}`, [], hint);
+  const hint = 'See which sites are online: tendril get sites';
+  return new HintedError('unavailable', `site ${what}`, [], hint);
 }
 
 /** Saves the replicas, so that the next command starts with the one that responded this time. */

@@ -9,7 +9,7 @@ export const EXIT_CODES = {
     meaning: 'failure; or diff found differences, or a check found a problem',
   },
   usage: { code: 2, meaning: 'the command, a flag or a file is not valid' },
-  notFound: { code: 3, meaning: 'not found: resource, instance, node, cluster or token' },
+  notFound: { code: 3, meaning: 'not found: resource, instance, node, site or token' },
   refused: {
     code: 4,
     meaning: 'refused: by the token, its role, a conflict, a limit or the requirements',

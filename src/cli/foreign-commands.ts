@@ -80,6 +80,7 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
 /** Subcommands of a command such as `node`. */
 const BELOW_COMMAND: Readonly<Record<string, string>> = {
   ...forChildren('node'),
+  ...forChildren('site'),
   ...forChildren('cluster'),
   'context current': CONTEXTS,
   'context get-contexts': CONTEXTS,

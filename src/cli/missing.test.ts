@@ -38,7 +38,7 @@ it.each([
   ['logs ap', 'service ap', 'did you mean api?'],
   ['delete svc till-10', 'service till-10', 'did you mean parent:till?'],
   ['logs fixed', 'service fixed', 'did you mean parent:fixed?'],
-  ['describe cluster shop-12', 'cluster shop-12', 'shop-12 is a node'],
+  ['describe cluster shop-12', 'site shop-12', 'shop-12 is a node'],
   ['scale wbe 3', 'service wbe', 'did you mean web?'],
   [
     'get inst web',
@@ -46,7 +46,7 @@ it.each([
     'web is a service. List its instances: tendril get instances --service web',
   ],
   ['describe node shop-21', 'node shop-21', 'did you mean shop-12?'],
-  ['describe cluster garchin', 'cluster garchin', 'did you mean garching?'],
+  ['describe cluster garchin', 'site garchin', 'did you mean garching?'],
 ])('%s', async (words, what, explanation) => {
   const { code, stderr } = await rig.run(words);
   expect(stderr).toBe(
@@ -58,7 +58,7 @@ it.each([
 it.each([
   ['logs database', 'service database'],
   ['describe node nope', 'node nope'],
-  ['describe cluster nowhere', 'cluster nowhere'],
+  ['describe cluster nowhere', 'site nowhere'],
 ])('%s: no suggestion without a similar name', async (words, what) => {
   const { stderr } = await rig.run(words);
   expect(stderr).toBe(

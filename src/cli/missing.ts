@@ -19,12 +19,12 @@ export async function explainMissing(client: ApiClient, error: unknown): Promise
   if (!(error instanceof CodedError) || error.code !== 'not_found' || error.details.length > 0)
     return error;
   const [, what = '', named = '', name = ''] =
-    /: ((node or cluster|\w+) (\S+))$/.exec(error.message) ?? [];
-  const kind = named === 'node or cluster' ? 'node' : named;
+    /: ((node or site|\w+) (\S+))$/.exec(error.message) ?? [];
+  const kind = named === 'node or site' ? 'node' : named;
   if (!KINDS.includes(kind)) return error;
   const { cluster } = client.transport;
-  // If the missing cluster is part of `--cluster`, ask its parent, which knows the valid names.
-  const level = kind === 'cluster' ? cluster.indexOf(name) : -1;
+  // If the missing cluster is part of `--site`, ask its parent, which knows the valid names.
+  const level = kind === 'site' ? cluster.indexOf(name) : -1;
   const asked = level < 0 ? cluster : cluster.slice(0, level);
   return inCluster(client, asked, async (at) => {
     // If the explanation fails, the user still gets the original error.
@@ -40,7 +40,7 @@ export async function explainMissing(client: ApiClient, error: unknown): Promise
 }
 
 async function explanation(client: ApiClient, kind: string, name: string): Promise<string | null> {
-  if (kind === 'node' || kind === 'cluster') return explainChild(client, kind, name);
+  if (kind === 'node' || kind === 'site') return explainChild(client, kind, name);
   if (kind !== 'service' && kind !== 'instance') {
     const { loadViewSource } = await import('./view-source.ts');
     const source = await loadViewSource(kind);
@@ -84,14 +84,14 @@ async function findInClusters(client: ApiClient, name: string): Promise<string |
   const { answers } = await askAllClusters(client, search);
   const programs = answers.flatMap(({ answer, cluster }) => (cluster === '' ? [] : answer));
   if (programs.length === 0) return null;
-  const where = programs.length === 1 ? 'a cluster' : `${programs.length} clusters`;
-  return `${name} exists in ${where}. Begin the command with: ${programs[0]}`;
+  const where = programs.length === 1 ? 'a site' : `${programs.length} sites`;
+  return `${name} exists at ${where}. Begin the command with: ${programs[0]}`;
 }
 
 /** Searches the nodes and clusters at any depth, starting with those of `kind`. */
 async function explainChild(
   client: ApiClient,
-  kind: 'node' | 'cluster',
+  kind: 'node' | 'site',
   name: string,
 ): Promise<string | null> {
   const [{ items }, children] = await Promise.all([client.nodes(), client.clusters()]);

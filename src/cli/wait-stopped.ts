@@ -1,5 +1,6 @@
 /** Waits until instances have stopped, after `delete` or `drain`, and names those that have not. */
 
+import { wordForUsers } from '../core/base/site-word.ts';
 import { setTimeout as delay } from 'node:timers/promises';
 import { isConnected } from '../core/model/child-state.ts';
 import type { ChildKind } from '../core/model/messages/membership.ts';
@@ -86,16 +87,16 @@ export async function waitUntilDrained(
   );
   const left = visible.length > 0 ? visible : await waitForHidden(client, { kind, name }, late);
   if (left.length === 0) return;
-  const uncordon = `${client.transport.program} ${kind} uncordon ${name}`;
+  const uncordon = `${client.transport.program} ${wordForUsers(kind)} uncordon ${name}`;
   const hint = `The drain continues. To cancel it: ${uncordon}`;
   if (isStuck(left))
     throw new HintedError(
       'conflict',
-      `instances cannot leave ${kind} ${name}`,
+      `instances cannot leave ${wordForUsers(kind)} ${name}`,
       detailsOf(left),
       hint,
     );
-  const what = `${kind} ${name} is not empty after ${timeoutMs / 1000} s`;
+  const what = `${wordForUsers(kind)} ${name} is not empty after ${timeoutMs / 1000} s`;
   throw new HintedError('timed_out', what, detailsOf(left), hint);
 }
 
@@ -113,7 +114,7 @@ async function waitForHidden(
     if (instances === 0) return [];
     if (late.aborted) {
       const reason = `has instances that your role does not show: ${instances}`;
-      return [{ subject: `${kind}/${name}`, reason, obstacle: 'none' }];
+      return [{ subject: `${wordForUsers(kind)}/${name}`, reason, obstacle: 'none' }];
     }
     await delay(COUNT_INTERVAL_MS);
   }

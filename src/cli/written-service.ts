@@ -3,6 +3,7 @@
  * units if that loses nothing, and empty defaults are omitted.
  */
 
+import { wordForUsers } from '../core/base/site-word.ts';
 import {
   DEFAULT_NAMESPACE,
   FULL_NAME_PATTERN,
@@ -68,6 +69,7 @@ export function writtenSpec(spec: ServiceSpec): Record<string, unknown> {
   const { resources, disconnect, restart, update, health, stopGrace, placement, uses, ...rest } =
     spec;
   const { selfOrganising } = spec;
+  const { cluster, ...otherPlacement } = placement;
   const written = {
     ...rest,
     ...(spec.runtime === 'container' && {
@@ -82,7 +84,7 @@ export function writtenSpec(spec: ServiceSpec): Record<string, unknown> {
       disk: writtenBytes(resources.disk),
       ...(resources.devices && { devices: resources.devices }),
     },
-    placement: withoutEmpty(placement),
+    placement: withoutEmpty({ ...otherPlacement, site: cluster }),
     update: {
       ...update,
       provenAfter: writtenDuration(update.provenAfter),
@@ -125,7 +127,7 @@ export function writtenSpec(spec: ServiceSpec): Record<string, unknown> {
     }),
     uses: uses.map(({ near, ...use }) => ({
       ...use,
-      ...(near !== undefined && { near: typeof near === 'number' ? writtenDuration(near) : near }),
+      ...(near !== undefined && { near: typeof near === 'number' ? writtenDuration(near) : wordForUsers(near) }),
     })),
     stopGrace: writtenDuration(stopGrace),
   };

@@ -92,6 +92,6 @@ test('stopping a per-site database and giving up its data both need consent', as
 test('a site without a link is named, and the list does not fail', async () => {
   site.wire('garching').stall();
   const { exitCode, stderr } = await atDesk('get', 'services', '-A', '--request-timeout', '1s');
-  expect(stderr).toContain('warning: cluster garching is not included: ');
+  expect(stderr).toContain('warning: site garching is not included: ');
   expect(exitCode).toBe(0);
 });

@@ -342,7 +342,7 @@ it('shows why an instance waits, and places it when a node has room', async () =
   await s.settled();
   const waiting = s.views('big').find(({ state }) => state === 'REQUESTED');
   expect(waiting?.refusals.map(({ child }) => child).sort()).toEqual(['c1', 'c2']);
-  expect(waiting?.reason).toBe('2 clusters have insufficient free resources');
+  expect(waiting?.reason).toBe('2 sites have insufficient free resources');
   const node = s.world.addNode(s.world.orchestrator('c1'), 'n2', {
     total: { cpuMilli: 2_000, memoryBytes: 2 ** 31, diskBytes: 2 ** 33 },
     runtimes: ['process'],

@@ -45,7 +45,7 @@ export function forwardingHeaders(principal: Principal): Record<string, string> 
   if (role) return { ...actor, [ROLE_HEADER]: role };
   throw new CodedError(
     'forbidden',
-    `${name} needs the viewer role in all namespaces to reach a cluster`,
+    `${name} needs the viewer role in all namespaces to reach a site`,
   );
 }
 

@@ -330,7 +330,7 @@ export class UserBackend implements Omit<Backend, Internal> {
     const mayPass = grants.length > 0 || clusters.includes(child);
     const backend = mayPass ? this.#backend : this.#with('nodes.read');
     if (backend.child(child)?.kind !== 'cluster')
-      throw new CodedError('not_found', `cluster ${child}`);
+      throw new CodedError('not_found', `site ${child}`);
     const headers = {
       ...call.headers,
       ...this.#init.senderHeader(),

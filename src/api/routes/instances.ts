@@ -149,6 +149,6 @@ function migrationTarget(body: { cluster?: string | undefined; node?: string | u
   const below = body.node === undefined ? null : splitBelow(body.node);
   if (below === null) return body;
   if (body.cluster !== undefined && body.cluster !== below.child)
-    throw invalid('node', `${body.node} is not in the cluster ${body.cluster}`);
+    throw invalid('node', `${body.node} is not at the site ${body.cluster}`);
   return { cluster: below.child, node: below.rest };
 }

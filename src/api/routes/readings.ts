@@ -1,4 +1,5 @@
 /** The resource usage of nodes, clusters and services, by the minute (docs/how-to/dashboard.md). */
+import { wordForUsers } from '../../core/base/site-word.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { READINGS_PATH, readingsViewSchema } from '../../core/model/views/readings-view.ts';
 import type { Api } from '../context.ts';
@@ -45,7 +46,7 @@ export function readingRoutes(api: Api): void {
         const key = kind === 'service' ? backend.serviceNames.keyOf(name) : name;
         const exists =
           kind === 'service' ? backend.service(key) : backend.child(name)?.kind === kind;
-        if (!exists) throw new CodedError('not_found', `${kind} ${name}`);
+        if (!exists) throw new CodedError('not_found', `${wordForUsers(kind)} ${name}`);
         return backend.readingsOf({ kind, name: key });
       },
     );

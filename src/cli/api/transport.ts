@@ -148,7 +148,7 @@ export class ApiTransport {
   /** The command prefix that targets this cluster, for use in hints. */
   get program(): string {
     const path = this.cluster.slice(this.#target.contextLevels).join('/');
-    return path === '' ? 'tendril' : `tendril --cluster ${path}`;
+    return path === '' ? 'tendril' : `tendril --site ${path}`;
   }
 
   /** The name to show in messages: the server, or the cluster that it forwards to. */

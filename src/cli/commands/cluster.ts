@@ -6,7 +6,8 @@ import type { Shell } from '../shell.ts';
 export function register(program: Command, shell: Shell): void {
   registerChildCommands(program, shell, {
     kind: 'cluster',
-    description: 'Manages the clusters of this orchestrator.',
-    example: 'garching',
+    word: 'cluster',
+    description: 'Manages regions and micro clouds. The commands are the same as in `tendril site`.',
+    example: 'south',
   });
 }

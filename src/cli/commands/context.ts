@@ -96,9 +96,9 @@ function registerAdd(group: Command, shell: Shell): void {
     .description(
       'Adds a context, and checks that it works.\n\n' +
         'With --server and --token: for this orchestrator.\n\n' +
-        'With --cluster: for a cluster of the current orchestrator. If the cluster is reachable at its own address, ' +
+        'With --site: for a site of the current orchestrator. If the site is reachable at its own address, ' +
         'the context uses that address and keeps working while the current orchestrator is down. ' +
-        'Its token is valid only at that cluster. ' +
+        'Its token is valid only at that site. ' +
         'Otherwise its commands go through the current orchestrator.',
     )
     .argument('[name]', 'name of the context (default: the name of the orchestrator)')
@@ -106,12 +106,12 @@ function registerAdd(group: Command, shell: Shell): void {
   addExamples(
     add,
     'tendril context add hq --server https://hq.example.org:7443 --token "$(cat token)"',
-    'tendril context add --cluster garching',
+    'tendril context add --site garching',
     'tendril --context garching get nodes',
   ).action(async (given: string | undefined, { viewer }: { viewer?: true }, called: Command) => {
     const target = await chooseTarget(shell, called.optsWithGlobals());
     if (target.context !== undefined && target.cluster?.length === 0)
-      throw new InvalidArgumentError('specify --server and --token, or --cluster');
+      throw new InvalidArgumentError('specify --server and --token, or --site');
     // Check the token first: if it has no hash, the error would wrongly blame the orchestrator's
     // certificate.
     if (target.caPem === null && !parseToken(target.token).ok)

@@ -15,7 +15,7 @@ export function register(program: Command, shell: Shell): void {
         'The page has the permissions of your token (docs/how-to/dashboard.md).',
     )
     .option('--port <port>', 'local port (default: any free port)', parsePort);
-  addExamples(command, 'tendril dashboard', 'tendril dashboard --cluster garching --port 8001');
+  addExamples(command, 'tendril dashboard', 'tendril dashboard --site garching --port 8001');
   command.action(({ port = 0 }: { readonly port?: number }, called: Command) =>
     withTransport(shell, called, async (transport) => {
       // Make a request first, so that a wrong address, token or cluster fails the command instead

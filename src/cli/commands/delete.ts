@@ -42,7 +42,7 @@ export function register(program: Command, shell: Shell): void {
     .command('delete')
     .description(
       `Deletes resources, and waits until they are gone. Deleting a service stops its instances but keeps its volumes. The command does not wait for offline sites and nodes, which stop their instances when they reconnect.\n\nKinds: ${kindNames(DELETABLE)}.\n\n` +
-        'For nodes: tendril node remove. For clusters: tendril cluster remove. For tokens: tendril token revoke.',
+        'For nodes: tendril node remove. For sites: tendril site remove. For tokens: tendril token revoke.',
     )
     .argument('[kind]', 'kind, or KIND/NAME')
     .argument('[names...]', 'names of the resources')

@@ -24,11 +24,11 @@ export function register(program: Command, shell: Shell): void {
   const command = program
     .command('describe')
     .description(
-      'Shows the details of a resource, an instance, a node or a cluster, with its recent events. ' +
+      'Shows the details of a resource, an instance, a node or a site, with its recent events. ' +
         `For an instance without a node, it shows why each candidate was rejected.\n\nKinds: ${kindNames(DESCRIBABLE)}.`,
     )
     .argument('<kind>', 'kind, or KIND/NAME')
-    .argument('[names...]', 'names; a node of a cluster is CLUSTER/NODE');
+    .argument('[names...]', 'names; a node at a site is SITE/NODE');
   addExamples(command, 'tendril describe service web', 'tendril describe node garching/n2').action(
     async (kind: string, names: string[], _flags: unknown, called: Command) => {
       const references = parseReferences([kind, ...names], DESCRIBABLE);

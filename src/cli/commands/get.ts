@@ -10,7 +10,7 @@ import { follow } from '../api/follow.ts';
 import { withClient } from '../connect.ts';
 import { KINDS, type KindName, kindNames, parseKind, parseReferences, pluralOf } from '../kinds.ts';
 import { fullNameIn, namesOfKind } from '../namespaces.ts';
-import { addExamples, addOutputOption, type OutputFormat, selectorOption } from '../options.ts';
+import { addExamples, addOutputOption, aliasOption, type OutputFormat, selectorOption } from '../options.ts';
 import type { CellContext, Grid } from '../output/columns.ts';
 import { type NamespaceLayout, withNamespace } from '../output/namespace-rows.ts';
 import { painter } from '../output/painter.ts';
@@ -24,7 +24,7 @@ export interface GetFlags {
   readonly selector?: Selector;
   readonly service?: string | undefined;
   readonly watch?: boolean;
-  readonly allClusters?: boolean;
+  readonly allSites?: boolean;
   readonly allNamespaces?: boolean;
   readonly namespace?: string;
   readonly requestTimeout?: number;
@@ -39,17 +39,18 @@ export function register(program: Command, shell: Shell): void {
         '`-o yaml` prints a service as a file for `tendril apply`. `-o json` prints the API response.',
     )
     .argument('<kind>', 'kind, or KIND/NAME')
-    .argument('[names...]', 'show only these; a node of a cluster is CLUSTER/NODE')
+    .argument('[names...]', 'show only these; a node at a site is SITE/NODE')
     .option(
       '-l, --selector <labels>',
-      'filter by labels, for example app=web,site in (a,b),!old',
+      'filter by labels, for example app=web,zone in (a,b),!old',
       selectorOption,
     )
     .option('--service <name>', 'show only the instances of this service')
     .option(
-      '-A, --all-clusters',
-      'list all namespaces, including resources declared in child clusters',
+      '-A, --all-sites',
+      'list all namespaces, including resources declared at sites',
     )
+    .addOption(aliasOption('--all-clusters', 'allSites'))
     .option('--all-namespaces', 'list all namespaces of this orchestrator only')
     .option('-w, --watch', 'print each change until Ctrl-C')
     .option('--no-headers', 'print the table without its header');
@@ -59,7 +60,7 @@ export function register(program: Command, shell: Shell): void {
     'tendril get services -n shop',
     'tendril get services -A',
     'tendril get instances --service web -w',
-    'tendril get nodes -o wide -l site=north',
+    'tendril get nodes -o wide -l zone=north',
     'tendril get service web -o yaml > web.yaml',
     "tendril get instances -o json | jq -r '.items[].node'",
   ).action(async (kind: string, names: string[], _flags: unknown, called: Command) => {
@@ -106,18 +107,18 @@ export async function show(
   if (flags.selector && (kind === 'token' || kind === 'event'))
     throw new CodedError('invalid_request', `a ${kind} has no labels`);
   const isEverywhere =
-    flags.allNamespaces === true || (flags.allClusters === true && flags.namespace === undefined);
+    flags.allNamespaces === true || (flags.allSites === true && flags.namespace === undefined);
   // Do not filter by namespace if names are given, because each name already determines its
   // namespace.
   const within = isEverywhere || names.length > 0 || service !== undefined ? null : namespace;
   const filterAt = (at: ApiClient) =>
     filterOf(at, kind, { names, service, within, selector: flags.selector });
   // The list of nodes always includes the nodes of all clusters.
-  const isOfAll = flags.allClusters === true && kind !== 'node';
-  if (flags.allClusters && (flags.watch || flags.output === 'yaml' || flags.output === 'name'))
+  const isOfAll = flags.allSites === true && kind !== 'node';
+  if (flags.allSites && (flags.watch || flags.output === 'yaml' || flags.output === 'name'))
     throw new CodedError(
       'invalid_request',
-      '--all-clusters prints only a table or JSON; for -w, -o yaml and -o name, use --cluster NAME',
+      '--all-sites prints only a table or JSON; for -w, -o yaml and -o name, use --site NAME',
     );
   const place = kind === 'event' || namesOfKind(kind) ? within : null;
   if (flags.watch) {
@@ -174,7 +175,7 @@ async function loadEverywhere(
   const { askAllClusters } = await import('../all-clusters.ts');
   const { answers, unanswered } = await askAllClusters(client, load, requestTimeout);
   for (const { cluster, reason } of unanswered)
-    notes.push(`cluster ${cluster} is not included: ${reason}`);
+    notes.push(`site ${cluster} is not included: ${reason}`);
   return answers.flatMap(({ answer, cluster }) =>
     answer
       // Skip entries that a cluster runs for its parent, because the parent already lists them.
@@ -197,7 +198,7 @@ function withCluster(entry: ViewEntry, cluster: string): ViewEntry {
     view: { ...entry.view, cluster },
     grid: (context) => {
       const { head, rows } = entry.grid(context);
-      return { head: ['CLUSTER', ...head], rows: rows.map((row) => [cluster, ...row]) };
+      return { head: ['SITE', ...head], rows: rows.map((row) => [cluster, ...row]) };
     },
   };
 }

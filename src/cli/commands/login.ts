@@ -154,7 +154,7 @@ async function checkAudience(
   const other = users.find((context) => context.name !== name && !isSameCa(context));
   if (!other) return;
   const what = `context ${other.name} uses the client id ${named} for another orchestrator, which would accept the same login`;
-  const hint = 'Give each orchestrator its own --oidc-client-id, or reach a site with --cluster.';
+  const hint = 'Give each orchestrator its own --oidc-client-id, or reach a site with --site.';
   throw new HintedError('conflict', what, [], hint);
 }
 

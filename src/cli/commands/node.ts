@@ -6,7 +6,8 @@ import type { Shell } from '../shell.ts';
 export function register(program: Command, shell: Shell): void {
   registerChildCommands(program, shell, {
     kind: 'node',
-    description: 'Manages the nodes of this orchestrator. A node of a cluster is CLUSTER/NODE.',
+    word: 'node',
+    description: 'Manages the nodes of this orchestrator. A node at a site is SITE/NODE.',
     example: 'garching/n2',
   });
 }

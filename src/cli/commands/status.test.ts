@@ -9,5 +9,5 @@ test('status says that it does not count the nodes of clusters, if there are clu
     return formatStatus(status, 'https://root:7443', 0, painter(false));
   };
   expect(statusWith(0)).toMatch(/^Nodes: +0$/m);
-  expect(statusWith(1)).toMatch(/^Nodes: +0 \(excluding clusters\)$/m);
+  expect(statusWith(1)).toMatch(/^Nodes: +0 \(excluding sites\)$/m);
 });

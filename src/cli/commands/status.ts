@@ -1,4 +1,5 @@
 /** `tendril status` */
+import { wordForUsers } from '../../core/base/site-word.ts';
 import type { Command } from 'commander';
 import { CodedError } from '../../core/model/errors.ts';
 import type { GroupView } from '../../core/model/views/replicas.ts';
@@ -17,7 +18,7 @@ export function register(program: Command, shell: Shell): void {
     .command('status')
     .description('Shows the orchestrator, its replicas, its parent, its nodes and its services.');
   addOutputOption(command, ['text', 'json']);
-  addExamples(command, 'tendril status', 'tendril --cluster garching status -o json').action(
+  addExamples(command, 'tendril status', 'tendril --site garching status -o json').action(
     (flags: { output: string }, called: Command) =>
       withClient(shell, called, async (client) => {
         // Check the replicas first: waiting helps during an election, but not without a quorum.
@@ -90,12 +91,12 @@ export function formatStatus(
     return namespaces.length > 0 ? `${text} (in your namespaces)` : 'hidden by your roles';
   };
   return formatFields([
-    ['Orchestrator', `${paint.strong(status.name)} (${status.level}), ${server}`],
+    ['Orchestrator', `${paint.strong(status.name)} (${wordForUsers(status.level)}), ${server}`],
     ['Version', `${status.software}, up ${formatAge(nowMs - status.startedAtMs)}`],
     ...(status.group ? [['Replicas', groupText(status.group, paint)] as const] : []),
     ['Parent', parent === null ? 'none' : `${parent.url}, ${parentState(parent, nowMs, paint)}`],
-    ['Nodes', `${connected(nodes)}${clusters.known > 0 ? ' (excluding clusters)' : ''}`],
-    ['Clusters', connected(clusters)],
+    ['Nodes', `${connected(nodes)}${clusters.known > 0 ? ' (excluding sites)' : ''}`],
+    ['Sites', connected(clusters)],
     ['Services', counted(String(status.services))],
     ['Instances', counted(`${instances.running}/${instances.wanted} running${waiting}`)],
     ['Log', `entry ${status.log.index}, snapshot at ${status.log.snapshotIndex}`],

@@ -1,5 +1,6 @@
 /** `tendril token create | list | revoke` */
-import { type Command, Option } from 'commander';
+import { wordForUsers } from '../../core/base/site-word.ts';
+import { type Command, InvalidArgumentError, Option } from 'commander';
 import { formatDuration } from '../../core/base/duration.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import {
@@ -37,12 +38,13 @@ export function register(program: Command, shell: Shell): void {
     .description(
       'Creates a token and prints it. It cannot be shown again.\n\n' +
         "Without flags, creates another token for you. A user's token has that user's roles.\n\n" +
-        'Roles: a machine joins as a worker, as a free node, as a cluster, or as a replica (voter or learner). ' +
+        'Roles: a machine joins as a worker, as a free node, as a site, or as a replica (voter or learner). ' +
         'Tokens with the roles admin and viewer have no user, and are valid only at this orchestrator.',
     )
     .addOption(
       new Option('--role <role>', 'what the token allows')
-        .choices([...TOKEN_ROLES])
+        .choices(TOKEN_ROLES.map(wordForUsers))
+        .argParser(roleOption)
         .default('user'),
     )
     .option('--user <name>', 'the user who gets the token (default: you)')
@@ -57,6 +59,7 @@ export function register(program: Command, shell: Shell): void {
     create,
     'tendril token create --role worker > token',
     'tendril token create --role worker --uses 20 --ttl 7d',
+    'tendril token create --role site --uses 20',
     'tendril token create --user alice --ttl 30d',
   ).action(async (flags: CreateFlags, called: Command) => {
     const created = await withClient(shell, called, (client) =>
@@ -98,6 +101,12 @@ export function register(program: Command, shell: Shell): void {
   );
 }
 
+function roleOption(text: string): TokenRole {
+  const role = TOKEN_ROLES.find((one) => one === text || wordForUsers(one) === text);
+  if (role) return role;
+  throw new InvalidArgumentError(`Allowed choices are ${TOKEN_ROLES.map(wordForUsers).join(', ')}.`);
+}
+
 function registerForSite(group: Command, shell: Shell): void {
   const forSite = group
     .command('for-site')
@@ -128,7 +137,7 @@ function registerForSite(group: Command, shell: Shell): void {
       if (credential === null)
         throw new CodedError(
           'wrong_ca',
-          `cluster ${path.join('/')} presented a CA that the token does not trust`,
+          `site ${path.join('/')} presented a CA that the token does not trust`,
         );
       shell.stdout.write(`${credential.token}\n`);
     },

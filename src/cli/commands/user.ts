@@ -8,7 +8,7 @@ import { UserClient } from '../api/user-client.ts';
 import { withClient } from '../connect.ts';
 import { HintedError } from '../hinted-error.ts';
 import { nameOf } from '../kinds.ts';
-import { addExamples, addOutputOption, durationOption } from '../options.ts';
+import { addExamples, addOutputOption, aliasOption, durationOption } from '../options.ts';
 import { formatTime } from '../output/age.ts';
 import { grantRole, type RoleInScope, revokeRole } from '../role-bindings.ts';
 import type { Shell } from '../shell.ts';
@@ -17,7 +17,7 @@ import { type GetFlags, show } from './get.ts';
 interface RoleFlags {
   readonly role: string;
   readonly namespace?: string;
-  readonly inCluster?: string[];
+  readonly inSite?: string[];
 }
 
 interface CreateFlags extends RoleFlags {
@@ -29,7 +29,7 @@ export function register(program: Command, shell: Shell): void {
   const group = program
     .command('user')
     .description(
-      'Creates, lists and deletes users, and gives them roles. A user of an orchestrator is also a user of all clusters below it.',
+      'Creates, lists and deletes users, and gives them roles. A user of an orchestrator is also a user of all sites below it.',
     );
   registerCreate(group, shell);
 
@@ -61,14 +61,14 @@ function registerCreate(group: Command, shell: Shell): void {
   const create = addRoleOptions(group.command('create'))
     .description(
       'Creates a user with a role, and prints a token for the user. The token cannot be shown again.\n\n' +
-        'Without --namespace and --in-cluster, the role applies everywhere.',
+        'Without --namespace and --in-site, the role applies everywhere.',
     )
     .option('--ttl <duration>', 'time until the token expires (default: 90d)', durationOption);
   addOutputOption(create, ['text', 'json']);
   addExamples(
     create,
     'tendril user create alice --role developer --namespace shop',
-    'tendril user create bob --role operator --in-cluster garching > token',
+    'tendril user create bob --role operator --in-site garching > token',
   ).action((name: string, flags: CreateFlags, called: Command) =>
     withClient(shell, called, async (client) => {
       const role = roleOf(called);
@@ -88,7 +88,7 @@ function registerCreate(group: Command, shell: Shell): void {
 
 function registerRoleChanges(group: Command, shell: Shell): void {
   const grant = addRoleOptions(group.command('grant')).description(
-    'Grants a role to a user. Without --namespace and --in-cluster, the role applies everywhere.',
+    'Grants a role to a user. Without --namespace and --in-site, the role applies everywhere.',
   );
   addExamples(grant, 'tendril user grant alice --role viewer --namespace blog').action(
     (name: string, _flags: RoleFlags, called: Command) =>
@@ -100,7 +100,7 @@ function registerRoleChanges(group: Command, shell: Shell): void {
   );
 
   const revoke = addRoleOptions(group.command('revoke')).description(
-    'Revokes a role from a user. Without --namespace and --in-cluster, revokes it everywhere.',
+    'Revokes a role from a user. Without --namespace and --in-site, revokes it everywhere.',
   );
   addExamples(revoke, 'tendril user revoke alice --role viewer --namespace blog').action(
     (name: string, _flags: RoleFlags, called: Command) =>
@@ -112,6 +112,7 @@ function registerRoleChanges(group: Command, shell: Shell): void {
 }
 
 function addRoleOptions(command: Command): Command {
+  const addPath = (path: string, before: readonly string[] = []) => [...before, path];
   return command
     .argument('<name>', 'name of the user')
     .requiredOption(
@@ -120,10 +121,11 @@ function addRoleOptions(command: Command): Command {
     )
     .option('-n, --namespace <name>', 'limit the role to this namespace')
     .option(
-      '--in-cluster <path>',
-      'limit the role to this cluster and the clusters below it; can be repeated',
-      (path: string, before: readonly string[] = []) => [...before, path],
-    );
+      '--in-site <path>',
+      'limit the role to this site, or to this region and its sites; can be repeated',
+      addPath,
+    )
+    .addOption(aliasOption('--in-cluster <path>', 'inSite').argParser(addPath));
 }
 
 /**
@@ -131,8 +133,8 @@ function addRoleOptions(command: Command): Command {
  * means the same on every machine.
  */
 function roleOf(called: Command): RoleInScope {
-  const { inCluster = [], namespace, role } = called.optsWithGlobals<RoleFlags>();
-  return { role, namespaces: namespace === undefined ? [] : [namespace], clusters: inCluster };
+  const { inSite = [], namespace, role } = called.optsWithGlobals<RoleFlags>();
+  return { role, namespaces: namespace === undefined ? [] : [namespace], clusters: inSite };
 }
 
 /**
@@ -163,7 +165,7 @@ async function usageText(client: ApiClient, user: string, role: RoleInScope): Pr
   // address or that of a parent.
   const server = (await client.status()).group?.replicas[0]?.url ?? client.transport.server;
   const scope = [
-    ...(cluster === undefined ? [] : [`--cluster ${cluster}`]),
+    ...(cluster === undefined ? [] : [`--site ${cluster}`]),
     ...(namespace === undefined ? [] : [`--namespace ${namespace}`]),
   ];
   const lines = [`tendril context add --server ${server} --token TOKEN`];

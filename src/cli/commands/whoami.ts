@@ -17,7 +17,7 @@ export function register(program: Command, shell: Shell): void {
     .command('whoami')
     .description('Shows your name, your roles, and what they allow at this orchestrator.');
   addOutputOption(command, ['text', 'json']);
-  addExamples(command, 'tendril whoami', 'tendril --cluster garching whoami').action(
+  addExamples(command, 'tendril whoami', 'tendril --site garching whoami').action(
     async ({ output }: { readonly output: string }, called: Command) => {
       const user = await withTransport(shell, called, (transport) =>
         new UserClient(transport).whoami(),

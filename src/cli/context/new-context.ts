@@ -37,7 +37,7 @@ export async function newContext(
   const { cluster } = client.transport;
   // Two contexts cannot share a refresh token.
   if (target.freshToken) {
-    const hint = `Sign in for the cluster: tendril login NAME --cluster ${cluster.join('/')}`;
+    const hint = `Sign in for the site: tendril login NAME --site ${cluster.join('/')}`;
     throw new HintedError('conflict', 'a login cannot be copied to another context', [], hint);
   }
   const status = await client.status();
@@ -104,7 +104,7 @@ async function answers(
   shell: Shell,
   address: Pick<OrchestratorTarget, 'server' | 'servers' | 'caPem'>,
 ): Promise<boolean> {
-  const target = { ...address, origin: '--cluster', token: '' };
+  const target = { ...address, origin: '--site', token: '' };
   const options = { retryMs: DIRECT_TIMEOUT_MS };
   const client = new ApiClient(new ApiTransport(target, shell.interrupted, options));
   try {

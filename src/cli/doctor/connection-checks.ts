@@ -74,7 +74,7 @@ export async function checkConnection(shell: Shell, flags: ConnectionFlags): Pro
         result: 'warn',
         finding: `${parent.url} has not been connected for ${formatAge(shell.nowMs() - parent.sinceMs)}${parent.problem ? `: ${parent.problem}` : ''}`,
         advice:
-          'Check the network between them. The cluster keeps running and reconnects automatically.',
+          'Check the network between them. The site keeps running and reconnects automatically.',
       });
   } catch (error) {
     checks.push(failed(checks.some((check) => check.name === 'reach') ? 'token' : 'reach', error));

@@ -2,6 +2,7 @@
  * The columns of all tables. `wide` columns need `-o wide`; scripts can rely on the others. A table
  * without wide columns fits into 80 characters.
  */
+import { wordForUsers } from '../../core/base/site-word.ts';
 import {
   type CellValue,
   formatLabels,
@@ -238,7 +239,7 @@ function replicaRole({ leads, role, wanted }: ReplicaView): string {
 
 export const tokenColumns: readonly Column<TokenView>[] = [
   { head: 'ID', cell: (view) => view.id },
-  { head: 'ROLE', cell: (view) => view.role },
+  { head: 'ROLE', cell: (view) => wordForUsers(view.role) },
   { head: 'USER', cell: (view) => view.user ?? '' },
   { head: 'USES LEFT', cell: (view) => String(view.usesLeft ?? (view.user ? '' : 'any')) },
   {

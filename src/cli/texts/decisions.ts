@@ -23,7 +23,7 @@ const REJECTIONS: Readonly<Record<RejectionReason, string>> = {
   cordoned: 'cordoned',
   excluded: 'refused it earlier, or being vacated',
   host_port: 'with the host port in use',
-  not_named: 'not the requested node or cluster',
+  not_named: 'not the requested node or site',
   no_nodes: 'without nodes',
   resources: 'with insufficient free resources',
   unsuitable: 'that do not meet the requirements',

@@ -1,6 +1,7 @@
 /** Describes services in words. Shared by the command line and the dashboard. */
 
 import { levelOf } from '../../core/base/ids.ts';
+import { wordForUsers } from '../../core/base/site-word.ts';
 import { idPrefixOf } from '../../core/base/namespaces.ts';
 import { splitServiceKey } from '../../core/base/parent-key.ts';
 import type { ChildKind } from '../../core/model/messages/membership.ts';
@@ -29,7 +30,7 @@ export function whyBound(
   if (typeof spec.replicas !== 'number') return null;
   if (spec.volumes.length > 0) return `${child} has its volumes`;
   if (isBound) return `${child} has its data`;
-  return spec.placement[kind] === child ? `its service has placement.${kind}: ${child}` : null;
+  return spec.placement[kind] === child ? `its service has placement.${wordForUsers(kind)}: ${child}` : null;
 }
 
 export function versionState({ isPresent, outcome }: VersionView): {

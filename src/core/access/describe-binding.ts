@@ -10,10 +10,10 @@ export function describeBinding(binding: BindingScope & Pick<BindingEntry, 'role
 
 /**
  * Describes where a binding applies, for example `everywhere` or `in namespaces shop, blog of
- * cluster garching`.
+ * site garching`.
  */
 export function describeScope({ clusters, namespaces }: BindingScope): string {
-  const parts = [...listed('namespace', namespaces), ...listed('cluster', clusters)];
+  const parts = [...listed('namespace', namespaces), ...listed('site', clusters)];
   return parts.length === 0 ? 'everywhere' : `in ${parts.join(' of ')}`;
 }
 

@@ -41,7 +41,7 @@ const OTHER_TEXTS = `
   devices.*.source devices.*.target capabilities.add.* capabilities.drop.* ports.*.name
   uses.*.names.* uses.*.port publish.*.at.* publish.*.host sharedWith.* variants.*.runtime
   variants.*.architecture placement.architecture.* placement.labels.* placement.location
-  placement.cluster placement.node select schedule.cron schedule.timeZone nodes.select data.* sha256
+  placement.site placement.cluster placement.node select schedule.cron schedule.timeZone nodes.select data.* sha256
   prefer regions.*.*.nodes.*.name regions.*.*.nodes.*.labels.* regions.*.*.select
   regions.*.*.labels.*
 `

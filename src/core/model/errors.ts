@@ -121,7 +121,7 @@ const table = {
   wrong_role: {
     status: 403,
     message: 'The token has the wrong role',
-    hint: 'Use a token with the role worker for a worker, cluster for a cluster, and voter or learner for a replica.',
+    hint: 'Use a token with the role worker for a worker, site for a site, and voter or learner for a replica.',
   },
   name_taken: {
     status: 409,

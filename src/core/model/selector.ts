@@ -1,5 +1,5 @@
 /**
- * Selects nodes and resources by their labels, as kubectl does: `app=web,site in (a,b),!old`.
+ * Selects nodes and resources by their labels, as kubectl does: `app=web,zone in (a,b),!old`.
  * Labels match if they meet all conditions.
  *
  * In addition, amounts are compared numerically: `memory>=2GB`. `KEY:VALUE` is the syntax of edgeIO

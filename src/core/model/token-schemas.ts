@@ -1,11 +1,14 @@
 /** The request for a new token, and its response. */
+import { wordForUsers } from '../base/site-word.ts';
 import * as z from 'zod/mini';
-import { durationSchema } from './spec/fields.ts';
+import { durationSchema, siteAsClusterSchema } from './spec/fields.ts';
 import { nameSchema } from './spec/service.ts';
 import { TOKEN_ROLES } from './token.ts';
 
+const ROLE_HINT = `expected one of ${TOKEN_ROLES.map(wordForUsers).join(', ')}`;
+
 export const createTokenBodySchema = z.strictObject({
-  role: z._default(z.enum(TOKEN_ROLES), 'user'),
+  role: z._default(z.union([z.enum(TOKEN_ROLES), siteAsClusterSchema], ROLE_HINT), 'user'),
   /** The user of a token with the role `user`. Defaults to the caller. */
   user: z.optional(nameSchema),
   /**

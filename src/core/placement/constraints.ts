@@ -76,7 +76,7 @@ export const CANDIDATE_CONSTRAINTS: readonly CandidateConstraint[] = [
     isTemporary: false,
     isMet: ({ cluster }, { kind, name }) =>
       cluster === null || (kind === 'cluster' && name === cluster),
-    reason: ({ cluster }) => `is not cluster ${cluster}`,
+    reason: ({ cluster }) => `is not site ${cluster}`,
   },
   {
     kind: 'node',
@@ -230,7 +230,7 @@ function labelConstraint(key: string, value: string): GroupConstraint {
       );
       const present = others.length > 0 ? ` (has ${listOf(others)})` : '';
       const rule =
-        kind === 'cluster' && isTrustedLabel(key) ? ', or the cluster itself lacks this label' : '';
+        kind === 'cluster' && isTrustedLabel(key) ? ', or the site itself lacks this label' : '';
       return `has no ${kind === 'node' ? '' : 'node with '}label ${key}=${value}${present}${rule}`;
     },
   };

@@ -219,13 +219,13 @@ describe('filter: each requirement, met and not met', () => {
       'another cluster',
       wanting({ cluster: 'c1' }),
       cluster('c2', { a: {} }),
-      'c2: cluster: is not cluster c1',
+      'c2: cluster: is not site c1',
     ],
     [
       'cluster, a node of the root',
       wanting({ cluster: 'c1' }),
       node('n1'),
-      'n1: cluster: is not cluster c1',
+      'n1: cluster: is not site c1',
     ],
     ['cluster, inside it', wanting({ cluster: 'c1' }, {}, { inside: ['c1'] }), node('n1'), 'n1'],
     [

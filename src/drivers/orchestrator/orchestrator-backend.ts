@@ -311,7 +311,7 @@ export class OrchestratorBackend {
 
   async dialChild(child: string): Promise<Duplex> {
     const view = this.child(child);
-    if (!view) throw new CodedError('not_found', `cluster ${child}`);
+    if (!view) throw new CodedError('not_found', `site ${child}`);
     if (!isConnected(view)) throw new CodedError('unavailable', `${child} is not connected`);
     return this.#components.dialChild(child);
   }

@@ -92,7 +92,7 @@ function addJoinFlags(command: Command): void {
     .option('--join <URL>', 'join this orchestrator as a worker: https://HOST:7443; needs a token')
     .option(
       '--parent <URL>',
-      'join this orchestrator as a cluster: https://HOST:7443; needs a token',
+      'join this orchestrator as a site or region: https://HOST:7443; needs a token',
     )
     .option(
       '--token-file <FILE>',
@@ -119,11 +119,11 @@ function addPortFlags(command: Command): void {
     )
     .option(
       '--public-url <URL>',
-      'address for nodes, clusters and replicas if a router forwards the port: https://HOST:PORT',
+      'address for nodes, sites and replicas if a router forwards the port: https://HOST:PORT',
     )
     .option(
       '--broker <URL>',
-      'let nodes and clusters connect to this MQTT broker: mqtts://HOST:8883',
+      'let nodes and sites connect to this MQTT broker: mqtts://HOST:8883',
     );
 }
 

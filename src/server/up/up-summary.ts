@@ -24,7 +24,7 @@ export function describeNode({
     const role = group
       ? `a replica of ${group.name}`
       : parent
-        ? `a cluster of ${parent.name}`
+        ? `a site of ${parent.name}`
         : 'root';
     lines.push(`  ${name} is up: ${role}${andWorker}.`, `  API         ${api.url}`);
   } else if (isRefused)

@@ -138,7 +138,7 @@ export async function updateProfile(
 /** Why the given token has no effect. Null if it has an effect, or if no token was given. */
 export function tokenProblem({ join, parent, token, tokenFile }: UpOptions): string | null {
   return (token ?? tokenFile) !== undefined && (join ?? parent) === undefined
-    ? 'a token needs an address: --join URL for a worker, or --parent URL for a cluster'
+    ? 'a token needs an address: --join URL for a worker, or --parent URL for a site'
     : null;
 }
 
@@ -146,7 +146,7 @@ function checkOptions(options: UpOptions, stored: Profile | null): void {
   if (options.join !== undefined && options.parent !== undefined)
     throw new CodedError(
       'invalid_request',
-      '--join starts a worker and --parent starts a cluster: use only one of them',
+      '--join starts a worker and --parent starts a site: use only one of them',
     );
   // An unused token is only an error on the first start, when the node would become a root by
   // mistake. An existing node must still be able to start with its old flags.

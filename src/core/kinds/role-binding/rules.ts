@@ -50,6 +50,6 @@ function missingFor(state: OrchestratorState, spec: RoleBindingSpec): string[] {
     ...(permissionsOfRole(state, spec.role) === null ? [`role ${spec.role}`] : []),
     ...spec.users.flatMap((name) => (state.resource('User', name) ? [] : `user ${name}`)),
     ...namespacesHere(spec).flatMap((name) => (isNamespace(name) ? [] : `namespace ${name}`)),
-    ...spec.clusters.map(firstOf).flatMap((name) => (isCluster(name) ? [] : `cluster ${name}`)),
+    ...spec.clusters.map(firstOf).flatMap((name) => (isCluster(name) ? [] : `site ${name}`)),
   ];
 }

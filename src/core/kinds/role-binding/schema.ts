@@ -9,7 +9,7 @@ import { API_VERSION, nameSchema } from '../../model/spec/service.ts';
 const text = boundedString(limits.bindingNameLength).check(z.minLength(1));
 const groupSchema = text.check(z.regex(/^\P{Cc}*$/u, 'must not contain control characters'));
 const clusterPathSchema = text.check(
-  z.refine((path) => path.split('/').every(isName), 'expected a cluster, such as region/munich'),
+  z.refine((path) => path.split('/').every(isName), 'expected a site, such as region/munich'),
 );
 
 function listOf(item: z.ZodMiniString<string>) {
@@ -29,14 +29,25 @@ const roleBindingSpecSchema = z.strictObject({
    */
   clusters: listOf(clusterPathSchema),
 });
+const writtenSpecSchema = z.extend(roleBindingSpecSchema, {
+  /** Sites or regions. Parsing moves them to `clusters`. */
+  sites: z.optional(z.array(clusterPathSchema).check(maxItems(limits.bindingNames))),
+});
 export type RoleBindingSpec = z.output<typeof roleBindingSpecSchema>;
 
 export const roleBindingSchema = z.strictObject({
   apiVersion: z.literal(API_VERSION),
   kind: z.literal('RoleBinding'),
   metadata: z.strictObject({ name: nameSchema, labels: z._default(labelsSchema, {}) }),
-  spec: roleBindingSpecSchema.check(
+  spec: writtenSpecSchema.check(
     z.refine(({ groups, users }) => users.length + groups.length > 0, 'expected users or groups'),
+    z.refine(
+      ({ clusters, sites }) => sites === undefined || clusters.length === 0,
+      'sites and clusters mean the same; use only sites',
+    ),
+    z.overwrite<z.output<typeof writtenSpecSchema>>(({ sites, ...rest }) =>
+      sites === undefined ? rest : { ...rest, clusters: sites },
+    ),
   ),
 });
 

@@ -57,7 +57,7 @@ describe('a role binding', () => {
       refusalOf(putBinding('b', 'constructor', { users: ['eve'], namespaces: ['blog'] })),
     ).toBe('not_found: role constructor, user eve, namespace blog');
     expect(refusalOf(putBinding('b', 'viewer', { users: ['bob'], clusters: ['n1', 'a/b'] }))).toBe(
-      'not_found: cluster n1, cluster a',
+      'not_found: site n1, site a',
     );
   });
 

@@ -38,6 +38,12 @@ export function quantity(
   return either;
 }
 
+/** Accepts the word `site` for a value that is stored as `cluster`. */
+export const siteAsClusterSchema = z.pipe(
+  z.literal('site'),
+  z.transform(() => 'cluster' as const),
+);
+
 export const durationSchema = quantity(
   parseDurationMs,
   DURATION_PATTERN,

@@ -117,7 +117,7 @@ export const PLACEMENT_POLICIES = [
 ] as const;
 export type PlacementPolicyName = (typeof PLACEMENT_POLICIES)[number];
 
-const placementSchema = z.strictObject({
+const placementFields = z.strictObject({
   /** How candidates are ranked. Without it, the default policy of the orchestrator applies. */
   policy: z.optional(z.enum(PLACEMENT_POLICIES)),
   /** The accepted CPU architectures, as `uname` or Docker name them. An empty list accepts all. */
@@ -132,11 +132,17 @@ const placementSchema = z.strictObject({
   near: z.optional(positionSchema),
   /** The name of a cluster, or the value of the nodes' label `location`. Ignores case. */
   location: z.optional(boundedString(128).check(z.minLength(1))),
-  /** Restricts placement to the cluster with this name. */
+  /** Restricts placement to the site or region with this name. Parsing moves it to `cluster`. */
+  site: z.optional(nameSchema),
   cluster: z.optional(nameSchema),
   /** Restricts placement to the node with this name. */
   node: z.optional(nameSchema),
 });
+
+const placementSchema = placementFields.check(
+  z.refine(({ cluster, site }) => site === undefined || cluster === undefined, 'site and cluster mean the same; use only site'),
+  z.overwrite<z.output<typeof placementFields>>(({ site, ...rest }) => (site === undefined ? rest : { ...rest, cluster: site })),
+);
 
 /** What happens to instances of a disconnected child, as in the `disconnect` block of Nomad. */
 const disconnectSchema = z.strictObject({

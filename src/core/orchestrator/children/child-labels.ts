@@ -51,7 +51,7 @@ export function mayMatch(
       (key === 'arch' && architecture === UNCLEAR));
   const known = select.filter(({ key }) => !isUnclear(key));
   return (
-    matches(known, { cluster: child.cluster, arch: architecture, ...labels }) &&
+    matches(known, { cluster: child.cluster, site: child.cluster, arch: architecture, ...labels }) &&
     mayHaveName(select, child.summary)
   );
 }
@@ -63,5 +63,5 @@ function mayHaveName(select: Selector, { nodeNames, namesComplete }: Summary): b
 }
 
 function labelsIn({ cluster, name, summary }: LabelledChild) {
-  return { cluster, ...labelsOfNode(summary), node: name };
+  return { cluster, site: cluster, ...labelsOfNode(summary), node: name };
 }

@@ -28,7 +28,7 @@ export const registerChild: RequestHandler<'registerChild'> = (state, request, c
   if (!member && state.children.size >= limits.children)
     return refuseRequest(
       'limit_reached',
-      `an orchestrator can have at most ${limits.children} nodes and clusters`,
+      `an orchestrator can have at most ${limits.children} nodes and sites`,
     );
   storeToken(state, admission.value.token);
   if (member) {
@@ -41,7 +41,7 @@ export const registerChild: RequestHandler<'registerChild'> = (state, request, c
 
 export const cordonChild: RequestHandler<'cordonChild'> = (state, { child, cordoned }, changes) => {
   const member = state.children.get(child);
-  if (!member) return refuseRequest('not_found', `node or cluster ${child}`);
+  if (!member) return refuseRequest('not_found', `node or site ${child}`);
   if (member.cordoned === cordoned) return ok({ effect: 'unchanged', name: child });
   member.cordoned = cordoned;
   if (!cordoned) member.draining = false;
@@ -52,7 +52,7 @@ export const cordonChild: RequestHandler<'cordonChild'> = (state, { child, cordo
 
 export const drainChild: RequestHandler<'drainChild'> = (state, { child, draining }, changes) => {
   const member = state.children.get(child);
-  if (!member) return refuseRequest('not_found', `node or cluster ${child}`);
+  if (!member) return refuseRequest('not_found', `node or site ${child}`);
   if (member.draining === draining) return ok({ effect: 'unchanged', name: child });
   member.draining = draining;
   member.drainedBy = changes.actor;
@@ -81,7 +81,7 @@ export const labelNode: RequestHandler<'labelNode'> = (state, { node, labels }, 
   if (member.record.kind === 'cluster' && !Object.keys(labels).every(isTrustedLabel))
     return refuseRequest(
       'invalid_request',
-      `cluster labels must begin with ${TRUSTED_PREFIX}; set other labels on its nodes`,
+      `site labels must begin with ${TRUSTED_PREFIX}; set other labels on its nodes`,
     );
   const changed = { ...member.labels, ...labels };
   if (Object.keys(changed).length > limits.labels)
@@ -98,7 +98,7 @@ export const removeChild: RequestHandler<'removeChild'> = (state, { child }, cha
   const member = state.children.get(child);
   const replica = removeReplica(state, child, changes);
   if (replica !== null && !replica.ok) return replica;
-  if (!member) return replica ?? refuseRequest('not_found', `node or cluster ${child}`);
+  if (!member) return replica ?? refuseRequest('not_found', `node or site ${child}`);
   endMembership(state, member, changes);
   forgetVolumesOf(state, child, changes);
   return ok({ effect: 'deleted', name: child });

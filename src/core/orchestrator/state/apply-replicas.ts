@@ -69,7 +69,7 @@ export const registerReplica: RequestHandler<'registerReplica'> = (
   if (works && !member && state.children.size >= limits.children)
     return refuseRequest(
       'limit_reached',
-      `an orchestrator can have at most ${limits.children} nodes and clusters`,
+      `an orchestrator can have at most ${limits.children} nodes and sites`,
     );
   storeToken(state, token);
   if (named && named.id !== id) state.replicas.delete(named.id);

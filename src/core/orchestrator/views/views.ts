@@ -153,7 +153,7 @@ function waitingReason(instance: InstanceRecord, { refusals, state }: InstanceCo
   if (own.length === 1) return `${first.child} ${first.detail}`;
   const isCluster = ({ child }: RefusalView): boolean =>
     state.children.get(child)?.record.kind === 'cluster';
-  return summariseRefusals(own, own.every(isCluster) ? 'cluster' : 'node');
+  return summariseRefusals(own, own.every(isCluster) ? 'site' : 'node');
 }
 
 export function instanceView(instance: InstanceRecord, context: ViewContext): InstanceView {

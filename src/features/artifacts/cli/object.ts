@@ -129,7 +129,7 @@ function registerShare(group: Command, shell: Shell): void {
   const share = group
     .command('share')
     .description(
-      'Sets the other namespaces that may read an object, including later versions. `sites` stands for all clusters below.',
+      'Sets the other namespaces that may read an object, including later versions. `sites` stands for all sites below.',
     )
     .argument('<key>', 'key of the object')
     .argument('[namespaces...]', 'the complete list; omit to stop sharing');

@@ -20,7 +20,7 @@ import { TOP_PATH, type TopView, topViewSchema } from '../core/top.ts';
 
 const KINDS = ['instance', 'node'] as const;
 
-const HISTORY_KINDS = ['service', 'node', 'cluster'] as const;
+const HISTORY_KINDS = ['service', 'node', 'site', 'cluster'] as const;
 
 interface TopFlags {
   readonly output: OutputFormat;
@@ -54,11 +54,11 @@ export function register(program: Command, shell: Shell): void {
         'CPU is in cores, and 250m is a quarter of a core (docs/how-to/debugging.md).',
     )
     .argument('[kind]', 'instances (default) or nodes; can be omitted before a name')
-    .argument('[name]', 'only this instance, service, node or cluster')
+    .argument('[name]', 'only this instance, service, node or site')
     .option('-A, --all-namespaces', 'show the instances of all namespaces')
     .option(
       '--history',
-      'show the last day instead: of all nodes, or of one service, node or cluster',
+      'show the last day instead: of all nodes, or of one service, node or site',
     );
   addOutputOption(command, ['table', 'json']);
   addExamples(
@@ -66,7 +66,7 @@ export function register(program: Command, shell: Shell): void {
     'tendril top',
     'tendril top nodes',
     'tendril top web',
-    'tendril top --history cluster garching',
+    'tendril top --history site garching',
   ).action(
     async (written: string | undefined, second: string | undefined, flags: TopFlags, called) => {
       const namespace = await chooseNamespace(shell, called);
@@ -133,7 +133,7 @@ function historyPathOf(
   const names = (second ?? first).split('/').map(encodeURIComponent);
   const last = names.at(-1) ?? '';
   const name = kind === 'service' ? fullName(last, namespace) : last;
-  return routeInCluster(names.slice(0, -1), `${READINGS_PATH}/${kind}s/${name}`);
+  return routeInCluster(names.slice(0, -1), `${READINGS_PATH}/${kind === 'site' ? 'cluster' : kind}s/${name}`);
 }
 
 async function showHistory(shell: Shell, command: Command, path: string): Promise<void> {

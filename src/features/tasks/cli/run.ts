@@ -54,7 +54,7 @@ export function register(program: Command, shell: Shell): void {
   addExamples(
     command,
     'tendril run -- uname -a',
-    'tendril run --on site=north --parallel per-node -- uptime',
+    'tendril run --on site=garching --parallel per-node -- uptime',
     'tendril run --with data.csv -- python3 train.py',
     'tendril run -- resize.wasm photo.jpg',
   ).action(async (words: string[], flags: RunFlags, called: Command) => {

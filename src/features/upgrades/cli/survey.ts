@@ -21,7 +21,7 @@ export async function survey(
   // clusters.
   const isValid = [...nodes, ...clusters, ...replicas].every(({ name }) => isName(name));
   if (!isValid || !clusters.every(({ name }) => isClusterPath([...path, name].join('/'))))
-    throw new CodedError('unreachable', 'the cluster lists a name that is too long or not valid');
+    throw new CodedError('unreachable', 'the site lists a name that is too long or not valid');
   const isOnline = (name: string, isThere: boolean, reason = 'it is offline'): boolean => {
     if (!isThere) onSkipped([...path, name], reason);
     return isThere;
@@ -35,7 +35,7 @@ export async function survey(
   const online = replicas.filter(({ connected, name }) => isOnline(name, connected !== false));
   const below: OrchestratorTree[] = [];
   for (const cluster of clusters) {
-    if (!isOnline(cluster.name, isConnected(cluster), 'the whole cluster is offline')) continue;
+    if (!isOnline(cluster.name, isConnected(cluster), 'the whole site is offline')) continue;
     try {
       below.push(await survey(client, [...path, cluster.name], onSkipped));
     } catch (error) {

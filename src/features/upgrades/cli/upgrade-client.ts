@@ -1,6 +1,6 @@
 /**
  * A client for the upgrade API (ADR 0035). Cluster paths are relative to the root, not to
- * `--cluster`.
+ * `--site`.
  */
 import type * as z from 'zod/mini';
 import { clusterListSchema, nodeListSchema } from '../../../api/schemas.ts';

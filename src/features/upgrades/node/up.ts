@@ -6,7 +6,7 @@ export const upgradesInProcess: UpFeature<Promise<Upgrader>> = {
   commands: [
     {
       name: 'upgrade',
-      group: 'Nodes and clusters:',
+      group: 'Nodes and sites:',
       summary: 'upgrade tendril on all nodes',
       load: () => import('./upgrade-command.ts'),
     },

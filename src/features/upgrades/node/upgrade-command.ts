@@ -37,7 +37,7 @@ export function register(program: Command, shell: Shell): void {
     .option('--max-parallel <number>', 'number of nodes to upgrade at a time', parallelOption, 1);
   addExamples(
     command,
-    'tendril upgrade --file tendril-0.2.0-linux-x64.tgz --cluster garching',
+    'tendril upgrade --file tendril-0.2.0-linux-x64.tgz --site garching',
     'tendril upgrade --file tendril-0.2.0-linux-x64.tgz --max-parallel 5',
   ).action(async (flags: UpgradeFlags, called: Command) => {
     const bytes = await readPackageFile(resolve(shell.cwd, flags.file));

@@ -83,7 +83,7 @@ async function findNodes(
       .map(({ cluster, reason }) => `${printable(`${cluster}: ${reason}`)}\n`);
     if (found.length > MAX_SITE_NODES)
       problems.push(
-        `only ${MAX_SITE_NODES} of ${found.length} nodes; for one site: --cluster NAME\n`,
+        `only ${MAX_SITE_NODES} of ${found.length} nodes; for one site: --site NAME\n`,
       );
     return { nodes: [...new Set([...named, ...found.slice(0, MAX_SITE_NODES)])], problems };
   } catch (error) {

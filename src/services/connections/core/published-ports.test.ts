@@ -116,7 +116,7 @@ test('a cluster reports the closed ports of its parent', () => {
 test('a service names a cluster that does not exist', () => {
   const root = rootWithClusters();
   root.request(web({ publish: [{ at: ['rome'], port: 81 }] }, 'shop'));
-  expect(publishedBy(root).problemOf('shop')).toContain('there is no cluster rome');
+  expect(publishedBy(root).problemOf('shop')).toContain('there is no site rome');
 });
 
 test('users at the site of an instance need no parent', () => {

@@ -170,7 +170,7 @@ export class PublishedPorts {
     for (const place of this.#declared.get(service)?.publish.flatMap(({ at }) => at) ?? []) {
       const [first = ''] = place.split('/');
       if (place !== name && children.get(first)?.record.kind !== 'cluster')
-        return `its port cannot be opened at ${place}: there is no cluster ${first}`;
+        return `its port cannot be opened at ${place}: there is no site ${first}`;
     }
     const closed = [...this.#closed.values()].flat().find((port) => port.service === service);
     return closed ? this.#describe(closed) : this.#findPortWithoutInstance(service);

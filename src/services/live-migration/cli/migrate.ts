@@ -30,8 +30,8 @@ export function register(program: Command, shell: Shell): void {
     .argument('<instance>', 'name of the instance, for example web-3')
     .option(
       '--to <target>',
-      'node, cluster or CLUSTER/NODE; if a node and a cluster have the same name: node/NAME or ' +
-        'cluster/NAME (default: any other node)',
+      'node, site or SITE/NODE; if a node and a site have the same name: node/NAME or ' +
+        'site/NAME (default: any other node)',
       checkPlace,
     )
     .option(
@@ -83,7 +83,7 @@ function isThere(child: string | null, path: string, { cluster, node }: Migratio
 function checkPlace(text: string): string {
   if (!/^[a-z0-9-]+(\/[a-z0-9-]+)*$/.test(text))
     throw new InvalidArgumentError(
-      'Expected a node, a cluster or CLUSTER/NODE, for example garching/n2.',
+      'Expected a node, a site or SITE/NODE, for example garching/n2.',
     );
   return text;
 }
@@ -96,14 +96,19 @@ async function resolvePlace(client: ApiClient, text: string): Promise<MigrationP
   const [first = '', ...rest] = text.split('/');
   if (rest.length > 0) {
     if (first === 'node') return { node: rest.join('/') };
-    if (first === 'cluster') return { cluster: rest.join('/') };
+    // A site may itself be called `site`.
+    if (first === 'cluster' || (first === 'site' && !(await isSite(client, first)))) return { cluster: rest.join('/') };
     return { cluster: first, node: rest.join('/') };
   }
+  return (await isSite(client, first)) ? { cluster: first } : { node: first };
+}
+
+async function isSite(client: ApiClient, name: string): Promise<boolean> {
   try {
-    await client.child('cluster', first);
-    return { cluster: first };
+    await client.child('cluster', name);
+    return true;
   } catch (error) {
     if (!(error instanceof CodedError) || error.code !== 'not_found') throw error;
-    return { node: first };
+    return false;
   }
 }

@@ -240,7 +240,7 @@ export const migrateInstance: RequestHandler<'migrateInstance'> = (
     );
   const target: MigrationTarget = { cluster: request.cluster ?? null, node: request.node ?? null };
   if (target.cluster !== null && !state.children.has(target.cluster))
-    return refuseRequest('not_found', `cluster ${target.cluster}`);
+    return refuseRequest('not_found', `site ${target.cluster}`);
   const { placement, replicas } = state.specOf(instance);
   if (replicas === 'per-node')
     return refuseRequest(

@@ -46,10 +46,10 @@ export function register(program: Command, shell: Shell): void {
   const command = program
     .command('rebalance')
     .description(
-      'Moves instances to the nodes and clusters that placement prefers now, for example to a ' +
+      'Moves instances to the nodes and sites that placement prefers now, for example to a ' +
         'new node. Each move is a migration: a new instance starts, then the old one stops.\n\n' +
-        'An orchestrator moves instances between its own nodes and clusters. For the nodes of a ' +
-        'cluster, use --cluster.',
+        'An orchestrator moves instances between its own nodes and sites. For the nodes of a ' +
+        'site, use --site.',
     )
     .argument('[service]', 'name of a service (default: all)')
     .option('--dry-run', 'show the plan, and move nothing')
@@ -60,7 +60,7 @@ export function register(program: Command, shell: Shell): void {
     command,
     'tendril rebalance --dry-run',
     'tendril rebalance web --max-moves 2 --wait',
-    'tendril rebalance --cluster garching',
+    'tendril rebalance --site garching',
   ).action((name: string | undefined, flags: RebalanceFlags, called: Command) =>
     withClient(shell, called, (client) => rebalance(client, shell, name, flags)),
   );
@@ -103,7 +103,7 @@ function summaryOf(
     length === 0 ? 'Nothing to move.' : `${count} ${verb}.`,
     ...ENDS[end],
     ...skipped.map(({ reason, service }) => `Skipped: ${service} ${reason}.`),
-    ...(hasClusters ? ['For the nodes of a cluster: tendril rebalance --cluster NAME'] : []),
+    ...(hasClusters ? ['For the nodes of a site: tendril rebalance --site NAME'] : []),
   ];
 }
 

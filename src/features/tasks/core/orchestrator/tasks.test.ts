@@ -222,6 +222,14 @@ describe('tasks', () => {
     expect(site.run('a')).toMatchObject({ parts: [{ node: 'milan', attempt: 1 }] });
   });
 
+  it.each(['site', 'cluster'])('can select a site by the label %s', (key) => {
+    const site = new TaskSite();
+    site.cluster('garching', ['g1']);
+    site.cluster('milan', ['m1']);
+    site.submit('a', { select: `${key}=milan` });
+    expect(site.run('a')).toMatchObject({ parts: [{ node: 'milan' }] });
+  });
+
   it('have succeeded when their output files are stored, which become objects', () => {
     const site = new TaskSite();
     site.cluster('garching', ['g1']);
