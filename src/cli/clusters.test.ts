@@ -125,7 +125,7 @@ it('describes a node with the instances of each level, and the events of its clu
   munich.backend.putInstance('pos-2', 'pos');
   munich.backend.putEvent('connected', 'node/n1');
   const { stdout } = await rig.run('describe node eu/munich/n1');
-  expect(stdout.match(/\S+(?= +RUNNING +eu.munich.n1)/g)).toEqual(['web-1', 'eu/munich/pos-2']);
+  expect(stdout.match(/\S+(?= +RUNNING +eu.munich +n1)/g)).toEqual(['web-1', 'eu/munich/pos-2']);
   expect(stdout).toMatch(/node.eu.munich.n1 +connected/);
 });
 

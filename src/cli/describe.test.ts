@@ -32,6 +32,7 @@ test('a service is described with the reasons of waiting instances', async () =>
   rig.backend.stageEvent(eventView({ sequence: 2, subject: 'service/other' }));
   const text = await ok('describe svc/web');
   expect(text).toContain('State:    REQUESTED, 1 of 2 ready\nReason:   an instance waits\n');
+  expect(text.indexOf('Instances:')).toBeLessThan(text.indexOf('Spec:'));
   expect(text).toContain('Spec:\n  runtime: process\n');
   expect(text).toContain(
     [

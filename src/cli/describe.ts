@@ -28,7 +28,7 @@ import { type Field, formatFields, section } from './output/fields.ts';
 import { toneOf } from './output/painter.ts';
 import { formatTable } from './output/table.ts';
 import { printable } from './shell.ts';
-import { isOfService } from './texts/services.ts';
+import { isOfService, locateInstance } from './texts/services.ts';
 import { writtenSpec, writtenSpecOf } from './written-service.ts';
 
 const EVENTS_SHOWN = 10;
@@ -62,7 +62,6 @@ export async function describeService(
       ),
       ['Created', timeAndAge(service.createdAtMs, context)],
     ]),
-    section('Spec', printable(formatYaml(writtenSpec(service.spec)))),
     section('Instances', instances.length === 0 ? 'none\n' : instanceTable(instances, context)),
     ...(service.openPorts ? [section('Published', openPortTable(service.openPorts))] : []),
     ...(service.spec.uses.length > 0
@@ -74,6 +73,7 @@ export async function describeService(
     ...instances
       .filter((instance) => instance.refusals.length > 0)
       .map((instance) => refusals(instance, context)),
+    section('Spec', printable(formatYaml(writtenSpec(service.spec)))),
     eventSection(events, new Set(subjects), context),
   ].join('');
 }
@@ -84,7 +84,7 @@ function instanceTable(instances: readonly InstanceView[], context: CellContext)
   const columns = instanceColumns.filter(
     ({ head, wide }) => !wide || (hasVariants && head === 'VARIANT'),
   );
-  const narrow = columns.map(({ cell, head }) => ({ cell, head }));
+  const narrow = columns.map(({ cell, head, isNeededBy }) => ({ cell, head, isNeededBy }));
   return formatTable(gridOf(narrow, instances, { ...context, wide: false }));
 }
 
@@ -142,6 +142,7 @@ function timeAndAge(atMs: number, { nowMs }: CellContext): string {
 function describePresent(instance: InstanceView, context: CellContext): string {
   const { nowMs } = context;
   const { lastFailure } = instance;
+  const { node, site } = locateInstance(instance);
   const ready = instance.state === 'RUNNING' && !instance.ready ? ', not ready' : '';
   return [
     formatFields([
@@ -152,7 +153,8 @@ function describePresent(instance: InstanceView, context: CellContext): string {
         `${state(instance.state, context)}${ready} for ${formatAge(nowMs - instance.sinceMs)}`,
       ],
       ...optional('Reason', instance.reason),
-      ['Node', instance.node || instance.child || 'none yet'],
+      ...optional('Site', site),
+      ['Node', printable(node) || (site === '' ? 'none yet' : 'not reported')],
       ...optional('Variant', instance.variant ?? ''),
       ...optional('Addresses', endpoints(instance, true)),
       ['Restarts', String(instance.restarts)],
@@ -252,7 +254,7 @@ async function readAlongPath(
     return (await ask(depth, (at) => at.instances()))
       .filter(({ child, node }) => child === rest || node === rest || node.startsWith(`${rest}/`))
       .filter(({ assignment }) => depth === 0 || assignment === undefined)
-      .map((one) => ({ ...one, id: prefix + one.id, node: prefix + (one.node || rest) }));
+      .map((one) => ({ ...one, id: prefix + one.id, child: prefix + one.child, node: one.node && prefix + one.node }));
   };
   const [events, ...instances] = await Promise.all([
     ask(names.length - 1, (at) => at.events()),

@@ -77,10 +77,10 @@ describe('tables', () => {
     rig.backend.stageInstance(instanceView({ id: 'web-3', ready: false, endpoints: [], reason }));
     expect(await ok('get inst -l app=web')).toBe(
       [
-        'NAME    STATE       NODE          ADDRESS          READY   RESTARTS   REASON',
-        'web-1   RUNNING     garching/n2   10.0.0.5:31000   yes     0          -',
-        'web-2   REQUESTED   -             -                -       0          no node has room: 2 lack cpu, 1 lacks the label site=north',
-        `web-3   RUNNING     garching/n2   -                no      0          ${reason}`,
+        'NAME    STATE       SITE       NODE   ADDRESS          READY   RESTARTS   REASON',
+        'web-1   RUNNING     garching   n2     10.0.0.5:31000   yes     0          -',
+        'web-2   REQUESTED   -          -      -                -       0          no node has room: 2 lack cpu, 1 lacks the label site=north',
+        `web-3   RUNNING     garching   n2     -                no      0          ${reason}`,
         '',
       ].join('\n'),
     );

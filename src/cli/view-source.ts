@@ -29,6 +29,7 @@ import {
   type Grid,
   gridOf,
   instanceColumns,
+  neededHeads,
   nodeColumns,
   replicaColumns,
   resourceColumns,
@@ -54,6 +55,8 @@ export interface ViewEntry {
   readonly service: string | null;
   /** Null if the entry belongs to no namespace. */
   readonly namespace: string | null;
+  /** The heads of the optional columns that the entry needs. */
+  readonly neededHeads: readonly string[];
   /** For YAML output. For a resource, this is its manifest. */
   document(): unknown;
   grid(context: CellContext): Grid;
@@ -108,6 +111,7 @@ function sourceOf<V extends object>(definition: ViewDefinition<V>): ViewSource {
     labels: definition.labels?.(view) ?? [],
     service: definition.service?.(view) ?? null,
     namespace: definition.namespace?.(view) ?? null,
+    neededHeads: neededHeads(definition.columns, [view]),
     document: () => definition.document?.(view) ?? view,
     grid: (context) => gridOf(definition.columns, [view], context),
   });

@@ -141,7 +141,7 @@ test('a watch tells what is there, then each change until it is deleted', async 
   expect(told).toContain('instance RUNNING');
   expect(told).toContain('instance gone');
   expect(told.indexOf('instance RUNNING')).toBeLessThan(told.indexOf('instance gone'));
-  await table.says(/watched-\d+ +RUNNING +garching\/garching-\d/);
+  await table.says(/watched-\d+ +RUNNING +garching[ /]+garching-\d/);
   expect(await table.interrupt()).toBe(130);
 });
 

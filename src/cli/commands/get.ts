@@ -11,7 +11,7 @@ import { withClient } from '../connect.ts';
 import { KINDS, type KindName, kindNames, parseKind, parseReferences, pluralOf } from '../kinds.ts';
 import { fullNameIn, namesOfKind } from '../namespaces.ts';
 import { addExamples, addOutputOption, aliasOption, type OutputFormat, selectorOption } from '../options.ts';
-import type { CellContext, Grid } from '../output/columns.ts';
+import { type CellContext, type Grid, SITE_HEAD } from '../output/columns.ts';
 import { type NamespaceLayout, withNamespace } from '../output/namespace-rows.ts';
 import { painter } from '../output/painter.ts';
 import { COLUMN_GAP, formatTable, widthsOf } from '../output/table.ts';
@@ -138,7 +138,7 @@ export async function show(
     isEverywhere && found.some(({ entry }) => entry.namespace !== DEFAULT_NAMESPACE);
   let entries = found.map(({ cluster, entry }) => {
     const named = withNamespace(entry, { kind, namespace, hasColumn });
-    return cluster === null ? named : withCluster(named, cluster);
+    return cluster === null ? named : withCluster(named, cluster, kind);
   });
   if (isTable(flags.output) && entries.length > ROWS_MAX) {
     notes.push(`${entries.length - ROWS_MAX} others are not shown; -o json shows all`);
@@ -192,13 +192,16 @@ async function loadEverywhere(
 }
 
 /** Adds the cluster as the first column, and as a field of the view. */
-function withCluster(entry: ViewEntry, cluster: string): ViewEntry {
+function withCluster(entry: ViewEntry, cluster: string, kind: KindName): ViewEntry {
+  // An instance has its own SITE column, for where it runs rather than where it was declared.
+  const title = kind === 'instance' ? 'FROM' : SITE_HEAD;
   return {
     ...entry,
+    neededHeads: cluster === '' ? entry.neededHeads : [...entry.neededHeads, SITE_HEAD],
     view: { ...entry.view, cluster },
     grid: (context) => {
-      const { head, rows } = entry.grid(context);
-      return { head: ['SITE', ...head], rows: rows.map((row) => [cluster, ...row]) };
+      const { head, rows } = entry.grid({ ...context, site: cluster });
+      return { head: [title, ...head], rows: rows.map((row) => [cluster, ...row]) };
     },
   };
 }
@@ -268,7 +271,7 @@ function fittingContext(
   entries: readonly ViewEntry[],
   output: OutputFormat,
 ): CellContext {
-  const context = cellContext(shell, output);
+  const context = { ...cellContext(shell, output), optionalHeads: headsNeededBy(entries) };
   const { isTTY, columns } = shell.stdout;
   if (!isTTY || columns === undefined) return context;
   const widths = widthsOf(gridOfEntries(source, entries, context));
@@ -276,6 +279,10 @@ function fittingContext(
   if (tableWidth <= columns) return context;
   const reasonLength = (widths.at(-1) ?? 0) - (tableWidth - columns);
   return { ...context, reasonLength: Math.max(REASON_LENGTH_MIN, reasonLength) };
+}
+
+function headsNeededBy(entries: Iterable<ViewEntry>): ReadonlySet<string> {
+  return new Set([...entries].flatMap(({ neededHeads }) => neededHeads));
 }
 
 /** Reasons are never truncated below this length, because they would become useless. */
@@ -311,9 +318,11 @@ async function watch(
     throw new CodedError('invalid_request', `${kind}s cannot be watched; omit -w`);
   const known = new Map<string, ViewEntry>();
   let widths: number[] | null = null;
+  let optionalHeads: ReadonlySet<string> = new Set();
   const lost = () => void shell.stderr.write('warning: connection lost; retrying\n');
   for await (const message of follow(client, [source.watchKind], { lost })) {
-    const context = cellContext(shell, output);
+    if (message.kind === 'synced') optionalHeads = headsNeededBy(known.values());
+    const context = { ...cellContext(shell, output), optionalHeads };
     if (message.kind === 'synced') {
       const grid = gridOfEntries(source, [...known.values()], context);
       widths = widthsOf(grid);

@@ -1,6 +1,6 @@
 /**
- * The columns of all tables. `wide` columns need `-o wide`; scripts can rely on the others. A table
- * without wide columns fits into 80 characters.
+ * The columns of all tables. `wide` columns need `-o wide`; a table without them fits into 80
+ * characters.
  */
 import { wordForUsers } from '../../core/base/site-word.ts';
 import {
@@ -21,7 +21,7 @@ import type {
   VolumeView,
 } from '../../core/model/views/views.ts';
 import { printable } from '../shell.ts';
-import { formatEndpoint, versionState } from '../texts/services.ts';
+import { formatEndpoint, locateInstance, versionState } from '../texts/services.ts';
 import { formatAge } from './age.ts';
 import { readableBytes, readableCpu, readablePercent } from './amounts.ts';
 import { type Painter, type Tone, toneOf } from './painter.ts';
@@ -32,11 +32,17 @@ export interface CellContext {
   readonly wide: boolean;
   /** The length at which a narrow table truncates a reason. */
   readonly reasonLength?: number;
+  /** The heads of the optional columns to show. Defaults to the columns that the rows need. */
+  readonly optionalHeads?: ReadonlySet<string>;
+  /** The path of the site that returned the row, in a list of all sites. */
+  readonly site?: string;
 }
 
 export interface Column<V> {
   readonly head: string;
   readonly wide?: true;
+  /** If set, the column is shown only if this is true for at least one row. */
+  readonly isNeededBy?: ((view: V) => boolean) | undefined;
   readonly cell: (view: V, context: CellContext) => string | Toned;
 }
 
@@ -67,8 +73,8 @@ export function resourceColumns(kind: ResourceKind): readonly Column<ResourceVie
   return [{ head: 'NAME', cell: (view) => view.name }, ...kind.columns.map(toColumn)];
 }
 
-export function toColumn<V>({ head, wide, value }: KindColumn<V>): Column<V> {
-  return { head, ...(wide && { wide }), cell: (view, context) => cellOf(value(view), context) };
+export function toColumn<V>({ head, wide, isNeededBy, value }: KindColumn<V>): Column<V> {
+  return { head, ...(wide && { wide }), isNeededBy, cell: (view, context) => cellOf(value(view), context) };
 }
 
 function cellOf(value: CellValue, context: CellContext): string | Toned {
@@ -79,10 +85,22 @@ function cellOf(value: CellValue, context: CellContext): string | Toned {
   return 'bytes' in value ? readableBytes(value.bytes) : readableCpu(value.cpuMilli);
 }
 
+export const SITE_HEAD = 'SITE';
+
 export const instanceColumns: readonly Column<InstanceView>[] = [
   { head: 'NAME', cell: (view) => view.id },
   { head: 'STATE', cell: (view) => toned(view.state) },
-  { head: 'NODE', cell: (view) => view.node || view.child || '' },
+  {
+    head: SITE_HEAD,
+    isNeededBy: (view) => locateInstance(view).site !== '',
+    cell: (view, { site }) => [site, locateInstance(view).site].filter(Boolean).join('/'),
+  },
+  {
+    head: 'NODE',
+    // A watch that began without a SITE column shows later instances at sites with their full path.
+    cell: (view, { optionalHeads }) =>
+      optionalHeads?.has(SITE_HEAD) === false ? view.node || view.child || '' : locateInstance(view).node,
+  },
   { head: 'ADDRESS', cell: (view, { wide }) => endpoints(view, wide) },
   { head: 'READY', cell: readiness },
   { head: 'RESTARTS', cell: (view) => String(view.restarts) },
@@ -288,11 +306,19 @@ export function gridOf<V>(
   views: readonly V[],
   context: CellContext,
 ): Grid {
-  const shown = columns.filter((column) => context.wide || !column.wide);
+  const optional = context.optionalHeads ?? new Set(neededHeads(columns, views));
+  const shown = columns.filter(
+    ({ head, isNeededBy, wide }) => (context.wide || !wide) && (!isNeededBy || optional.has(head)),
+  );
   return {
     head: shown.map((column) => column.head),
     rows: views.map((view) => shown.map((column) => painted(column.cell(view, context), context))),
   };
+}
+
+/** Returns the heads of the optional columns that at least one of the views needs. */
+export function neededHeads<V>(columns: readonly Column<V>[], views: readonly V[]): string[] {
+  return columns.flatMap(({ head, isNeededBy }) => (isNeededBy && views.some(isNeededBy) ? head : []));
 }
 
 function painted(cell: string | Toned, { paint }: CellContext): string {

@@ -33,6 +33,19 @@ export function whyBound(
   return spec.placement[kind] === child ? `its service has placement.${wordForUsers(kind)}: ${child}` : null;
 }
 
+/**
+ * Splits the path of an instance's node. `site` is empty on the orchestrator's own nodes, and `node`
+ * is empty until a site has reported a single node.
+ */
+export function locateInstance({ child, node }: Pick<InstanceView, 'child' | 'node'>): {
+  readonly site: string;
+  readonly node: string;
+} {
+  if (node === '') return { site: child ?? '', node };
+  const slash = node.lastIndexOf('/');
+  return { site: node.slice(0, Math.max(slash, 0)), node: node.slice(slash + 1) };
+}
+
 export function versionState({ isPresent, outcome }: VersionView): {
   readonly text: string;
   readonly tone: 'good' | 'warn' | 'bad' | null;

@@ -51,6 +51,8 @@ export interface KindColumn<View = ResourceView> {
   readonly head: string;
   /** The column is shown only with `-o wide`. */
   readonly wide?: true;
+  /** If set, the column is shown only if this is true for at least one row. */
+  isNeededBy?(view: View): boolean;
   value(view: View): CellValue;
 }
 
