@@ -152,9 +152,7 @@ async function callWithin(
   const late = new Promise<never>((_, reject) => {
     cancelTimer = context.clock.startTimer(withinMs, () => {
       abort();
-      reject(
-        new CodedError('unreachable', `site ${child} did not respond within ${withinMs} ms`),
-      );
+      reject(new CodedError('unreachable', `site ${child} did not respond within ${withinMs} ms`));
     });
   });
   const headers = {
@@ -187,16 +185,8 @@ async function readJson(answer: IncomingMessage, child: string): Promise<unknown
     return JSON.parse((await readBody(answer, limits.responseBodyBytes)).toString());
   } catch (error) {
     if (error instanceof BodyTooLarge)
-      throw new CodedError(
-        'too_large',
-        `the response from site ${child} exceeds the size limit`,
-      );
-    throw new CodedError(
-      'unreachable',
-      `the response from site ${child} is incomplete`,
-      [],
-      error,
-    );
+      throw new CodedError('too_large', `the response from site ${child} exceeds the size limit`);
+    throw new CodedError('unreachable', `the response from site ${child} is incomplete`, [], error);
   }
 }
 

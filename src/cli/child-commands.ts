@@ -28,11 +28,7 @@ interface VerbFlags {
   readonly acceptLoss?: boolean;
 }
 
-export function registerChildCommands(
-  program: Command,
-  shell: Shell,
-  init: ChildCommands,
-): void {
+export function registerChildCommands(program: Command, shell: Shell, init: ChildCommands): void {
   const { kind, word, description, example } = init;
   const group = program.command(word).description(description);
   registerList(group, shell, word);

@@ -61,10 +61,7 @@ describe('--site', () => {
 
   it.each([
     ['--cluster eu/munic get svc', 'munich?\n  hint: List them: tendril --site eu get sites'],
-    [
-      '--cluster eu/munich get svc poss',
-      'pos?\n  hint: List them: tendril --site eu/munich get',
-    ],
+    ['--cluster eu/munich get svc poss', 'pos?\n  hint: List them: tendril --site eu/munich get'],
   ])('%s suggests a name', async (words, said) => {
     expect((await rig.run(words)).stderr).toContain(`did you mean ${said}`);
   });

@@ -254,7 +254,12 @@ async function readAlongPath(
     return (await ask(depth, (at) => at.instances()))
       .filter(({ child, node }) => child === rest || node === rest || node.startsWith(`${rest}/`))
       .filter(({ assignment }) => depth === 0 || assignment === undefined)
-      .map((one) => ({ ...one, id: prefix + one.id, child: prefix + one.child, node: one.node && prefix + one.node }));
+      .map((one) => ({
+        ...one,
+        id: prefix + one.id,
+        child: prefix + one.child,
+        node: one.node && prefix + one.node,
+      }));
   };
   const [events, ...instances] = await Promise.all([
     ask(names.length - 1, (at) => at.events()),

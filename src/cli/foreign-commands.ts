@@ -28,7 +28,7 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   members: NODES,
   clusters: 'tendril get clusters',
   stats: 'tendril top',
-  sites: 'tendril get clusters',
+  sites: 'tendril get sites',
   info: 'tendril status',
   inspect: 'tendril describe KIND NAME, or tendril get KIND NAME -o json',
   show: 'tendril describe KIND NAME',
@@ -148,7 +148,6 @@ const FOREIGN_KINDS: Readonly<Record<string, string>> = {
   machine: 'nodes',
   agent: 'nodes',
   member: 'nodes',
-  site: 'clusters',
 };
 
 /** The Tendril kind that corresponds to a kind of another tool. */

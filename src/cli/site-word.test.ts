@@ -1,14 +1,16 @@
 /** Every input that says "site" is also accepted with "cluster", and has the same effect. */
 import { afterEach, expect, test } from 'vitest';
+import { must } from '../core/base/assert.ts';
 import { CliRig } from './testing/cli-rig.ts';
-import { childView, instanceView, serviceView } from './testing/views.ts';
+import { childView, eventView, instanceView, serviceView } from './testing/views.ts';
 
 const rigs: CliRig[] = [];
 afterEach(() => Promise.all(rigs.splice(0).map((rig) => rig.close())));
 
 const manifest = (kind: string, spec: string) =>
   `{ apiVersion: tendril/v1, kind: ${kind}, metadata: { name: pos }, spec: { ${spec} } }`;
-const service = (fields: string) => manifest('Service', `runtime: process, command: [x], ${fields}`);
+const service = (fields: string) =>
+  manifest('Service', `runtime: process, command: [x], ${fields}`);
 
 /** Runs the command with WORD replaced, and returns the requests that reached the orchestrator. */
 async function requestsOf(word: string, command: string, stdin = ''): Promise<string> {
@@ -29,7 +31,11 @@ test.each([
   ['apply -f -', service('replicas: per-WORD'), '"replicas":"per-site"'],
   ['apply -f -', service('placement: { WORD: graz }'), '"cluster":"graz"'],
   ['apply -f -', service('uses: [{ service: web, near: WORD }]'), '"near":"cluster"'],
-  ['apply -f -', manifest('Task', 'runtime: process, command: [x], parallel: per-WORD'), 'per-site'],
+  [
+    'apply -f -',
+    manifest('Task', 'runtime: process, command: [x], parallel: per-WORD'),
+    'per-site',
+  ],
   ['apply -f -', manifest('RoleBinding', 'role: viewer, groups: [a], WORDs: [graz]'), '["graz"]'],
   ['get services --all-WORDs', '', ''],
 ])('%s %s', async (command, stdin, expected) => {
@@ -43,7 +49,15 @@ test.each([
   ['run -d --parallel per-WORD -- true', '"parallel":"per-site"'],
   ['user create bob --role viewer --in-WORD graz', '"clusters":["graz"]'],
 ])('%s, whose request has a random part', async (command, expected) => {
-  for (const word of ['site', 'cluster']) expect(await requestsOf(word, command)).toContain(expected);
+  for (const word of ['site', 'cluster'])
+    expect(await requestsOf(word, command)).toContain(expected);
+});
+
+test('events about a site call it a site', async () => {
+  const rig = await CliRig.open();
+  rigs.push(rig);
+  rig.backend.stageEvent(eventView({ subject: 'cluster/graz', message: 'connected' }));
+  expect((await rig.run('events')).stdout).toMatch(/ site\/graz +connected/);
 });
 
 test('a manifest cannot use both words, and is written back with "site"', async () => {
@@ -52,6 +66,8 @@ test('a manifest cannot use both words, and is written back with "site"', async 
   const apply = (fields: string) => rig.run('apply -f -', { stdin: service(fields) });
   expect((await apply('placement: { site: a, cluster: b }')).stderr).toContain('use only site');
   await apply('placement: { cluster: graz }, uses: [{ service: web, near: cluster }]');
+  const [request] = rig.backend.submitted.filter((one) => one.type === 'applyService');
+  rig.backend.putService(serviceView({ name: 'pos', spec: must(request, 'a request').spec }));
   const { stdout } = await rig.run('get service pos -o yaml');
   expect(stdout).toMatch(/site: graz/);
   expect(stdout).not.toMatch(/cluster/);

@@ -1,7 +1,7 @@
 /** Waits until instances have stopped, after `delete` or `drain`, and names those that have not. */
 
-import { wordForUsers } from '../core/base/site-word.ts';
 import { setTimeout as delay } from 'node:timers/promises';
+import { wordForUsers } from '../core/base/site-word.ts';
 import { isConnected } from '../core/model/child-state.ts';
 import type { ChildKind } from '../core/model/messages/membership.ts';
 import type { ChildView, InstanceView, ServiceView } from '../core/model/views/views.ts';

@@ -3,13 +3,13 @@
  * units if that loses nothing, and empty defaults are omitted.
  */
 
-import { wordForUsers } from '../core/base/site-word.ts';
 import {
   DEFAULT_NAMESPACE,
   FULL_NAME_PATTERN,
   namespaceOf,
   shortName,
 } from '../core/base/namespaces.ts';
+import { wordForUsers } from '../core/base/site-word.ts';
 import { writtenBytes, writtenCores, writtenDuration } from '../core/base/written-units.ts';
 import type { NamespaceSpec } from '../core/kinds/namespace/schema.ts';
 import { REFERENCE_FIELDS } from '../core/kinds/references.ts';
@@ -127,7 +127,9 @@ export function writtenSpec(spec: ServiceSpec): Record<string, unknown> {
     }),
     uses: uses.map(({ near, ...use }) => ({
       ...use,
-      ...(near !== undefined && { near: typeof near === 'number' ? writtenDuration(near) : wordForUsers(near) }),
+      ...(near !== undefined && {
+        near: typeof near === 'number' ? writtenDuration(near) : wordForUsers(near),
+      }),
     })),
     stopGrace: writtenDuration(stopGrace),
   };

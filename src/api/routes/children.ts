@@ -1,8 +1,8 @@
 /** Nodes and clusters have the same routes, because a parent treats a cluster like a node. */
 
-import { wordForUsers } from '../../core/base/site-word.ts';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import * as z from 'zod/mini';
+import { wordForUsers } from '../../core/base/site-word.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { type NodeUsageView, nodeUsageViewSchema } from '../../core/model/messages/node-use.ts';
 import type { ClientRequest } from '../../core/model/requests.ts';
@@ -292,7 +292,8 @@ function labelRoute(
 
 function ownChild(request: FastifyRequest, kind: Kind, name: string): ChildView {
   const child = request.backend.child(name);
-  if (child === null || child.kind !== kind) throw new CodedError('not_found', `${wordForUsers(kind)} ${name}`);
+  if (child === null || child.kind !== kind)
+    throw new CodedError('not_found', `${wordForUsers(kind)} ${name}`);
   return child;
 }
 

@@ -7,7 +7,8 @@ export function register(program: Command, shell: Shell): void {
   registerChildCommands(program, shell, {
     kind: 'cluster',
     word: 'cluster',
-    description: 'Manages regions and micro clouds. The commands are the same as in `tendril site`.',
+    description:
+      'Manages regions and micro clouds. The commands are the same as in `tendril site`.',
     example: 'south',
   });
 }

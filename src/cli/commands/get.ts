@@ -10,7 +10,13 @@ import { follow } from '../api/follow.ts';
 import { withClient } from '../connect.ts';
 import { KINDS, type KindName, kindNames, parseKind, parseReferences, pluralOf } from '../kinds.ts';
 import { fullNameIn, namesOfKind } from '../namespaces.ts';
-import { addExamples, addOutputOption, aliasOption, type OutputFormat, selectorOption } from '../options.ts';
+import {
+  addExamples,
+  addOutputOption,
+  aliasOption,
+  type OutputFormat,
+  selectorOption,
+} from '../options.ts';
 import { type CellContext, type Grid, SITE_HEAD } from '../output/columns.ts';
 import { type NamespaceLayout, withNamespace } from '../output/namespace-rows.ts';
 import { painter } from '../output/painter.ts';
@@ -46,10 +52,7 @@ export function register(program: Command, shell: Shell): void {
       selectorOption,
     )
     .option('--service <name>', 'show only the instances of this service')
-    .option(
-      '-A, --all-sites',
-      'list all namespaces, including resources declared at sites',
-    )
+    .option('-A, --all-sites', 'list all namespaces, including resources declared at sites')
     .addOption(aliasOption('--all-clusters', 'allSites'))
     .option('--all-namespaces', 'list all namespaces of this orchestrator only')
     .option('-w, --watch', 'print each change until Ctrl-C')

@@ -1,6 +1,7 @@
 /** `tendril status` */
-import { wordForUsers } from '../../core/base/site-word.ts';
+
 import type { Command } from 'commander';
+import { wordForUsers } from '../../core/base/site-word.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type { GroupView } from '../../core/model/views/replicas.ts';
 import type { StatusView } from '../../core/model/views/views.ts';

@@ -1,7 +1,8 @@
 /** `tendril token create | list | revoke` */
-import { wordForUsers } from '../../core/base/site-word.ts';
+
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { formatDuration } from '../../core/base/duration.ts';
+import { wordForUsers } from '../../core/base/site-word.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import {
   isSiteToken,
@@ -104,7 +105,9 @@ export function register(program: Command, shell: Shell): void {
 function roleOption(text: string): TokenRole {
   const role = TOKEN_ROLES.find((one) => one === text || wordForUsers(one) === text);
   if (role) return role;
-  throw new InvalidArgumentError(`Allowed choices are ${TOKEN_ROLES.map(wordForUsers).join(', ')}.`);
+  throw new InvalidArgumentError(
+    `Allowed choices are ${TOKEN_ROLES.map(wordForUsers).join(', ')}.`,
+  );
 }
 
 function registerForSite(group: Command, shell: Shell): void {

@@ -74,7 +74,12 @@ export function resourceColumns(kind: ResourceKind): readonly Column<ResourceVie
 }
 
 export function toColumn<V>({ head, wide, isNeededBy, value }: KindColumn<V>): Column<V> {
-  return { head, ...(wide && { wide }), isNeededBy, cell: (view, context) => cellOf(value(view), context) };
+  return {
+    head,
+    ...(wide && { wide }),
+    isNeededBy,
+    cell: (view, context) => cellOf(value(view), context),
+  };
 }
 
 function cellOf(value: CellValue, context: CellContext): string | Toned {
@@ -99,7 +104,9 @@ export const instanceColumns: readonly Column<InstanceView>[] = [
     head: 'NODE',
     // A watch that began without a SITE column shows later instances at sites with their full path.
     cell: (view, { optionalHeads }) =>
-      optionalHeads?.has(SITE_HEAD) === false ? view.node || view.child || '' : locateInstance(view).node,
+      optionalHeads?.has(SITE_HEAD) === false
+        ? view.node || view.child || ''
+        : locateInstance(view).node,
   },
   { head: 'ADDRESS', cell: (view, { wide }) => endpoints(view, wide) },
   { head: 'READY', cell: readiness },
@@ -292,7 +299,7 @@ export const eventColumns: readonly Column<EventView>[] = [
     head: 'LEVEL',
     cell: (view) => (view.level === 'warning' ? { text: view.level, tone: 'warn' } : view.level),
   },
-  { head: 'SUBJECT', cell: (view) => view.subject },
+  { head: 'SUBJECT', cell: (view) => view.subject.replace(/^\w+/, wordForUsers) },
   { head: 'MESSAGE', cell: (view) => view.message.replace(/\s+/g, ' ') },
 ];
 
@@ -318,7 +325,9 @@ export function gridOf<V>(
 
 /** Returns the heads of the optional columns that at least one of the views needs. */
 export function neededHeads<V>(columns: readonly Column<V>[], views: readonly V[]): string[] {
-  return columns.flatMap(({ head, isNeededBy }) => (isNeededBy && views.some(isNeededBy) ? head : []));
+  return columns.flatMap(({ head, isNeededBy }) =>
+    isNeededBy && views.some(isNeededBy) ? head : [],
+  );
 }
 
 function painted(cell: string | Toned, { paint }: CellContext): string {

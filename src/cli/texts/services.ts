@@ -30,7 +30,9 @@ export function whyBound(
   if (typeof spec.replicas !== 'number') return null;
   if (spec.volumes.length > 0) return `${child} has its volumes`;
   if (isBound) return `${child} has its data`;
-  return spec.placement[kind] === child ? `its service has placement.${wordForUsers(kind)}: ${child}` : null;
+  return spec.placement[kind] === child
+    ? `its service has placement.${wordForUsers(kind)}: ${child}`
+    : null;
 }
 
 /**

@@ -1,6 +1,7 @@
 /** The request for a new token, and its response. */
-import { wordForUsers } from '../base/site-word.ts';
+
 import * as z from 'zod/mini';
+import { wordForUsers } from '../base/site-word.ts';
 import { durationSchema, siteAsClusterSchema } from './spec/fields.ts';
 import { nameSchema } from './spec/service.ts';
 import { TOKEN_ROLES } from './token.ts';

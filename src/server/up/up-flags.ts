@@ -121,10 +121,7 @@ function addPortFlags(command: Command): void {
       '--public-url <URL>',
       'address for nodes, sites and replicas if a router forwards the port: https://HOST:PORT',
     )
-    .option(
-      '--broker <URL>',
-      'let nodes and sites connect to this MQTT broker: mqtts://HOST:8883',
-    );
+    .option('--broker <URL>', 'let nodes and sites connect to this MQTT broker: mqtts://HOST:8883');
 }
 
 function addUserFlags(command: Command): void {

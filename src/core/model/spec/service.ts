@@ -140,8 +140,13 @@ const placementFields = z.strictObject({
 });
 
 const placementSchema = placementFields.check(
-  z.refine(({ cluster, site }) => site === undefined || cluster === undefined, 'site and cluster mean the same; use only site'),
-  z.overwrite<z.output<typeof placementFields>>(({ site, ...rest }) => (site === undefined ? rest : { ...rest, cluster: site })),
+  z.refine(
+    ({ cluster, site }) => site === undefined || cluster === undefined,
+    'site and cluster mean the same; use only site',
+  ),
+  z.overwrite<z.output<typeof placementFields>>(({ site, ...rest }) =>
+    site === undefined ? rest : { ...rest, cluster: site },
+  ),
 );
 
 /** What happens to instances of a disconnected child, as in the `disconnect` block of Nomad. */

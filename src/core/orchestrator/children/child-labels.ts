@@ -51,8 +51,12 @@ export function mayMatch(
       (key === 'arch' && architecture === UNCLEAR));
   const known = select.filter(({ key }) => !isUnclear(key));
   return (
-    matches(known, { cluster: child.cluster, site: child.cluster, arch: architecture, ...labels }) &&
-    mayHaveName(select, child.summary)
+    matches(known, {
+      cluster: child.cluster,
+      site: child.cluster,
+      arch: architecture,
+      ...labels,
+    }) && mayHaveName(select, child.summary)
   );
 }
 

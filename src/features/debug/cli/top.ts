@@ -133,7 +133,10 @@ function historyPathOf(
   const names = (second ?? first).split('/').map(encodeURIComponent);
   const last = names.at(-1) ?? '';
   const name = kind === 'service' ? fullName(last, namespace) : last;
-  return routeInCluster(names.slice(0, -1), `${READINGS_PATH}/${kind === 'site' ? 'cluster' : kind}s/${name}`);
+  return routeInCluster(
+    names.slice(0, -1),
+    `${READINGS_PATH}/${kind === 'site' ? 'cluster' : kind}s/${name}`,
+  );
 }
 
 async function showHistory(shell: Shell, command: Command, path: string): Promise<void> {

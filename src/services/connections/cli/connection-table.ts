@@ -82,9 +82,7 @@ async function findNodes(
       .filter(({ cluster }) => isAtSites(cluster))
       .map(({ cluster, reason }) => `${printable(`${cluster}: ${reason}`)}\n`);
     if (found.length > MAX_SITE_NODES)
-      problems.push(
-        `only ${MAX_SITE_NODES} of ${found.length} nodes; for one site: --site NAME\n`,
-      );
+      problems.push(`only ${MAX_SITE_NODES} of ${found.length} nodes; for one site: --site NAME\n`);
     return { nodes: [...new Set([...named, ...found.slice(0, MAX_SITE_NODES)])], problems };
   } catch (error) {
     if (!(error instanceof CodedError)) throw error;

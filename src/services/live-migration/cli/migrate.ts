@@ -97,7 +97,8 @@ async function resolvePlace(client: ApiClient, text: string): Promise<MigrationP
   if (rest.length > 0) {
     if (first === 'node') return { node: rest.join('/') };
     // A site may itself be called `site`.
-    if (first === 'cluster' || (first === 'site' && !(await isSite(client, first)))) return { cluster: rest.join('/') };
+    if (first === 'cluster' || (first === 'site' && !(await isSite(client, first))))
+      return { cluster: rest.join('/') };
     return { cluster: first, node: rest.join('/') };
   }
   return (await isSite(client, first)) ? { cluster: first } : { node: first };
