@@ -1,9 +1,9 @@
 /** Describes services in words. Shared by the command line and the dashboard. */
 
 import { levelOf } from '../../core/base/ids.ts';
-import { wordForUsers } from '../../core/base/site-word.ts';
 import { idPrefixOf } from '../../core/base/namespaces.ts';
 import { splitServiceKey } from '../../core/base/parent-key.ts';
+import { wordForUsers } from '../../core/base/site-word.ts';
 import type { ChildKind } from '../../core/model/messages/membership.ts';
 import type { InstanceView, ServiceView, VersionView } from '../../core/model/views/views.ts';
 
