@@ -50,7 +50,7 @@ describe.each([
     s.cutOff('c1/n1');
     await s.world.run(30 * SECOND);
     expect(view()).toMatchObject({ running: 1, wanted: 2 });
-    expect(view().reason).toContain('n1 is offline');
+    expect(view().reason).toMatch(/^c1: (waiting for )?n1.* is offline/);
     s.cutOff('c1');
     s.reconnect('c1/n1');
     await s.world.run(120 * SECOND);

@@ -1,10 +1,10 @@
-import type { SelfOrganising } from '../../core/model/spec/self-organising.ts';
 import {
   type InstanceRecord,
   NOT_BACK_MS,
   type ServiceRecord,
 } from '../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../core/orchestrator/state/state.ts';
+import { activeAssignments } from '../../services/reconcile/core/assignments.ts';
 import { SimulationFailure } from '../kernel/failure.ts';
 import type { OrchestratorMachine } from '../node-machine.ts';
 
@@ -45,7 +45,9 @@ export class OrganisationChecker {
         `self-organising/at-most-max: ${where} may run ${used} instances of ${rules.max}`,
       );
     this.#checkShares(machine, instances);
-    this.#checkIdle(where, service, instances, rules);
+    // In a cluster, each assignment keeps one copy.
+    const min = service.owner === 'user' ? rules.min : activeAssignments(service).length;
+    this.#checkIdle(where, service, instances, min);
     this.#checkMoves(where, service);
   }
 
@@ -67,7 +69,7 @@ export class OrganisationChecker {
     where: string,
     { replicas }: ServiceRecord,
     instances: readonly InstanceRecord[],
-    { min }: SelfOrganising,
+    min: number,
   ): void {
     for (const { id, leaving } of instances) {
       if (leaving !== 'idle' || !this.#isNew(`${where} ${id}`)) continue;
