@@ -43,3 +43,20 @@ it('survives a stream that fails before its user listens', async () => {
   await closed;
   expect((await dialled).destroyed).toBe(true);
 });
+
+it('leaves no timer behind when it stops', async () => {
+  let timers = 0;
+  const clock = new VirtualClock();
+  clock.startTimer = () => {
+    timers += 1;
+    return () => {
+      timers -= 1;
+    };
+  };
+  const streams = new ChildStreams({ clock, newId: () => 'stream', request: () => undefined });
+  const dialled = streams.dial('n1');
+  streams.stop();
+  await expect(dialled).rejects.toThrow('shutting down');
+  await expect(streams.dial('n1')).rejects.toThrow('shutting down');
+  expect(timers).toBe(0);
+});

@@ -12,9 +12,12 @@ import type { Clock } from '../../ports/clock.ts';
  */
 const DIAL_BACK_TIMEOUT_MS = 15_000;
 
+const STOPPING = 'the orchestrator is shutting down';
+
 interface PendingStream {
   readonly child: string;
   readonly arrived: (stream: Duplex) => void;
+  readonly failed: (why: string) => void;
 }
 
 export interface ChildStreamsComponents {
@@ -28,6 +31,7 @@ export interface ChildStreamsComponents {
 export class ChildStreams {
   readonly #components: ChildStreamsComponents;
   readonly #pending = new Map<string, PendingStream>();
+  #isStopped = false;
 
   constructor(components: ChildStreamsComponents) {
     this.#components = components;
@@ -39,6 +43,7 @@ export class ChildStreams {
    */
   dial(child: string): Promise<Duplex> {
     const { clock, newId, request } = this.#components;
+    if (this.#isStopped) return Promise.reject(new CodedError('unavailable', STOPPING));
     if (this.#pending.size >= limits.openStreams)
       return Promise.reject(
         new CodedError(
@@ -48,24 +53,30 @@ export class ChildStreams {
       );
     return new Promise((resolve, reject) => {
       const id = newId();
-      const cancelTimer = clock.startTimer(DIAL_BACK_TIMEOUT_MS, () => {
+      const failed = (why: string): void => {
+        cancelTimer();
         this.#pending.delete(id);
-        reject(
-          new CodedError(
-            'unavailable',
-            `${child} did not respond within ${DIAL_BACK_TIMEOUT_MS / 1000} s`,
-          ),
-        );
-      });
+        reject(new CodedError('unavailable', why));
+      };
+      const cancelTimer = clock.startTimer(DIAL_BACK_TIMEOUT_MS, () =>
+        failed(`${child} did not respond within ${DIAL_BACK_TIMEOUT_MS / 1000} s`),
+      );
       this.#pending.set(id, {
         child,
         arrived: (stream) => {
           cancelTimer();
           resolve(stream);
         },
+        failed,
       });
       request(child, id);
     });
+  }
+
+  /** Rejects all pending and future requests, whose timers would keep the process alive. */
+  stop(): void {
+    this.#isStopped = true;
+    for (const { failed } of this.#pending.values()) failed(STOPPING);
   }
 
   /**

@@ -119,6 +119,7 @@ export async function startOrchestrator(
     adminToken,
     localNode ?? {},
     dns ?? {},
+    shared.streams, // stops before the subsystems that may be waiting for a stream
     { stop: () => group.handOver() }, // stays last, so that another replica leads before the rest stops
   ]);
   return {
