@@ -49,7 +49,7 @@ export interface TaskExit {
 }
 
 export type NodeTaskInput =
-  /** The first input. */
+  /** The first input. It is repeated for each runtime that responds only later. */
   | { readonly type: 'restored'; readonly found: readonly FoundTask[] }
   | { readonly type: 'ordersReceived'; readonly orders: TaskOrders }
   | { readonly type: 'started'; readonly id: string }

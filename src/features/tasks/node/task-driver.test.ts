@@ -148,3 +148,22 @@ test("a task's secret files are deleted once the parent has recorded its result"
   driver.received({ works: [], start: [], stop: [], recorded: [ID] });
   expect(removed).toEqual([ID]);
 });
+
+test('a task is adopted, not started again, if its runtime responds late after a restart', async () => {
+  const found = { ...(await startTask()), running: false, exitCode: 3 };
+  let isUp = false;
+  const { driver, reported } = driverOf({
+    detect: async () => ({ available: isUp, detail: '' }),
+    list: async () => {
+      if (!isUp) throw new CodedError('runtime_failed', 'no engine');
+      return [found];
+    },
+    start: () => Promise.reject(new CodedError('runtime_failed', 'started again')),
+  });
+  await driver.start();
+  const work = workOf(taskSpecSchema.parse({ runtime: 'process', command: ['x'] }));
+  const works = [{ ...work, number: 1 }];
+  driver.received({ works, start: [{ id: ID, name: 'a', work: 1 }], stop: [], recorded: [] });
+  isUp = true;
+  expect(await reported).toMatchObject({ outcome: 'failed', exitCode: 3 });
+});

@@ -41,6 +41,7 @@ import {
   type TaskNote,
 } from '../core/node-tasks.ts';
 import type { TaskOrders } from '../core/task-messages.ts';
+import { LateRuntimes } from './late-runtimes.ts';
 import { TaskReporter } from './task-reporter.ts';
 
 export interface TaskDriverComponents {
@@ -102,6 +103,9 @@ export class TaskDriver {
   });
   readonly #timer: WakeTimer;
   readonly #reporter: TaskReporter;
+  readonly #lateRuntimes: LateRuntimes;
+  /** Resolves when the core knows the tasks that have been listed so far. */
+  #isRestored = Promise.resolve();
   #isClosed = false;
 
   constructor(components: TaskDriverComponents) {
@@ -125,6 +129,12 @@ export class TaskDriver {
     );
     components.artifacts.retain(() => this.#outputs());
     this.#reporter = new TaskReporter({ clock, core: this.#core, host });
+    this.#lateRuntimes = new LateRuntimes({
+      clock,
+      adopt: (name) => this.#adopt(this.#runtime(name)),
+      carryOut: (orders) => this.#carryOut(orders),
+      failed: (error) => this.#failed(error),
+    });
     this.#retries = new Retries({ clock, logger });
     this.#output = new OutputReader(clock, (id) => {
       const task = this.#known.get(id);
@@ -144,17 +154,15 @@ export class TaskDriver {
   async start(): Promise<void> {
     const found: FoundTask[] = [];
     const unread: UnreadTask[] = [];
-    let restored = (): void => {};
-    const isRestored = new Promise<void>((resolve) => {
-      restored = resolve;
-    });
+    const late: RuntimeName[] = [];
+    const restored = this.#deferExits();
     for (const runtime of this.#runtimes.values()) {
-      // Defer exit handling until the restore is complete, because a task may exit before the core
-      // knows about it.
       const exited = (id: string, exit: RuntimeExit): void =>
-        this.#handleOutcome(isRestored.then(() => this.#ended(runtime, id, exit)));
+        this.#handleOutcome(this.#isRestored.then(() => this.#ended(runtime, id, exit)));
       await runtime.open({ exited });
-      found.push(...(await this.#find(runtime, unread)));
+      const listed = await this.#find(runtime, unread);
+      if (listed) found.push(...listed);
+      else late.push(runtime.name);
     }
     await this.#hooks.restore({
       assigned: found.map(({ id }) => ({ id, ...this.#known.get(id) })),
@@ -163,7 +171,31 @@ export class TaskDriver {
     });
     this.#take({ type: 'restored', found });
     restored();
+    this.#lateRuntimes.watch(late);
     this.#readFiles(unread).catch((error) => this.#failed(error));
+  }
+
+  /**
+   * Defers exit handling until the returned function is called, because a task may exit between the
+   * time it is listed and the time the core knows about it.
+   */
+  #deferExits(): () => void {
+    let restored = (): void => {};
+    this.#isRestored = new Promise<void>((resolve) => {
+      restored = resolve;
+    });
+    return restored;
+  }
+
+  async #adopt(runtime: Runtime): Promise<boolean> {
+    if (!(await runtime.detect()).available) return false;
+    const unread: UnreadTask[] = [];
+    const restored = this.#deferExits();
+    const found = await this.#find(runtime, unread);
+    if (found) this.#take({ type: 'restored', found });
+    restored();
+    this.#readFiles(unread).catch((error) => this.#failed(error));
+    return found !== null;
   }
 
   isRunning(id: string): boolean {
@@ -181,6 +213,10 @@ export class TaskDriver {
   }
 
   received(orders: TaskOrders): void {
+    this.#lateRuntimes.received(orders);
+  }
+
+  #carryOut(orders: TaskOrders): void {
     this.#take({ type: 'ordersReceived', orders });
     // Until the parent has recorded the result, the output files may have to be read again, and an
     // engine reads from a container only if its mounts exist.
@@ -226,6 +262,7 @@ export class TaskDriver {
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#timer.cancel();
+    this.#lateRuntimes.close();
     this.#reporter.cancel();
     this.#retries.close();
     this.#hooks.close();
@@ -243,15 +280,13 @@ export class TaskDriver {
     this.#reporter.changed(this.#active.size > 0);
   }
 
-  /**
-   * Lists the tasks that exist in a runtime. A runtime that does not respond is treated as having
-   * none.
-   */
-  async #find(runtime: Runtime, unread: UnreadTask[]): Promise<FoundTask[]> {
+  /** Lists the tasks in a runtime that the driver does not know, or null if it does not respond. */
+  async #find(runtime: Runtime, unread: UnreadTask[]): Promise<FoundTask[] | null> {
     const found: FoundTask[] = [];
-    const listed = await runtime.list().catch(() => []);
+    const listed = await runtime.list().catch(() => null);
+    if (listed === null) return null;
     for (const { exitCode, id, note: text, running: isRunning } of listed) {
-      if (text === undefined) continue;
+      if (text === undefined || this.#known.has(id)) continue;
       const { spec, ...note } = readNote(this.#components.clock, text);
       this.#known.set(id, { spec });
       const exit = {
