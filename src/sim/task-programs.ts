@@ -32,6 +32,10 @@ export class TaskPrograms {
   readonly #components: TaskProgramsComponents;
   readonly #machine: string;
   readonly #programs = new Map<string, TaskProgram>();
+  /** The attempts that have exited with code 0, including those that were removed since. */
+  readonly succeeded = new Set<string>();
+  /** The attempts that were stopped while they ran. */
+  readonly stopped = new Set<string>();
   /** Of the present process. */
   #listener: RuntimeListener | null = null;
 
@@ -88,6 +92,7 @@ export class TaskPrograms {
       stop: async (id) => {
         await answer(null);
         const program = this.#programs.get(id);
+        if (program?.isRunning) this.stopped.add(id);
         if (program) program.isRunning = false;
       },
       remove: async (id) => {
@@ -127,6 +132,7 @@ export class TaskPrograms {
       if (!program.isRunning) return;
       program.isRunning = false;
       program.exitCode = Number(code);
+      if (program.exitCode === 0) this.succeeded.add(id);
       trace.add(this.#machine, `${id} ends with ${code}`);
       this.#listener?.exited(id, { exitCode: Number(code), reason: `exited with code ${code}` });
     });

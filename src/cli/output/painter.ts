@@ -57,6 +57,7 @@ const STATE_TONES: Readonly<Record<string, Tone>> = {
   DEGRADED: 'warn',
   FAILED: 'bad',
   TIMED_OUT: 'bad',
+  MISSED: 'bad',
   LOST: 'bad',
   lost: 'bad',
   silent: 'bad',

@@ -11,12 +11,11 @@ import { SITE_NAMES, type SiteName } from './shop-services.ts';
 
 /**
  * - `isolates`: a site and the root lose each other.
- * - `isolatesLong`: the same, for long enough that the root counts the site as lost.
  * - `defers`: a site cannot start instances for a while, so that a rollout skips it.
  * - `releases`: it uploads an artifact and applies a service.
  * - `restores`: the root returns to an earlier state.
  */
-type StepTrait = 'isolates' | 'isolatesLong' | 'defers' | 'releases' | 'restores';
+type StepTrait = 'isolates' | 'defers' | 'releases' | 'restores';
 
 interface ShopStep {
   readonly traits: readonly StepTrait[];
@@ -27,8 +26,7 @@ interface ShopStep {
 const step = (traits: ShopStep['traits'], run: ShopStep['run']): ShopStep => ({ traits, run });
 const RELEASE = ['releases'] as const;
 const OUTAGE = ['isolates', 'defers'] as const;
-const LONG_OUTAGE = [...OUTAGE, 'isolatesLong'] as const;
-const RESTORE = [...LONG_OUTAGE, ...RELEASE, 'restores'] as const;
+const RESTORE = [...OUTAGE, ...RELEASE, 'restores'] as const;
 
 const OPERATOR_STEPS = {
   update: step(RELEASE, (r) => operator.update(r, operator.pickPerSiteService(r))),
@@ -56,16 +54,16 @@ const OPERATOR_STEPS = {
 };
 
 const FAULT_STEPS = {
-  cutUplink: step(LONG_OUTAGE, (r) => faults.cutUplink(r, [5_000, 400_000])),
+  cutUplink: step(OUTAGE, (r) => faults.cutUplink(r, [5_000, 400_000])),
   slowUplink: step([], faults.slowUplink),
-  offlineForDays: step(LONG_OUTAGE, faults.stayOfflineForDays),
+  offlineForDays: step(OUTAGE, faults.stayOfflineForDays),
   cutLan: step(['defers'], faults.cutLan),
   killBox: step(OUTAGE, (r) => r.keepOff(r.pickBox(), 'kill', [500, 20_000])),
-  powerCut: step(LONG_OUTAGE, (r) => r.keepOff(r.pickBox(), 'powerCut', [5_000, 180_000])),
-  rootPowerCut: step(LONG_OUTAGE, (r) => r.keepOff(r.world.root, 'powerCut', [5_000, 180_000])),
+  powerCut: step(OUTAGE, (r) => r.keepOff(r.pickBox(), 'powerCut', [5_000, 180_000])),
+  rootPowerCut: step(OUTAGE, (r) => r.keepOff(r.world.root, 'powerCut', [5_000, 180_000])),
   loseCloudWorker: step(['defers'], faults.loseCloudWorker),
   crashDatabase: step([], faults.crashDatabase),
-  bootWithoutDisk: step(LONG_OUTAGE, faults.bootWithoutDisk),
+  bootWithoutDisk: step(OUTAGE, faults.bootWithoutDisk),
 };
 
 export const STEPS = { ...OPERATOR_STEPS, ...FAULT_STEPS };
@@ -90,10 +88,6 @@ const KNOWN_GAPS: readonly ExcludedOverlap[] = [
   {
     pair: ['crashingAtOneSite', 'defers'],
     because: 'a version that has worked elsewhere is not rolled back when a skipped site tries it',
-  },
-  {
-    pair: ['taskAtEverySite', 'isolatesLong'],
-    because: 'a run gives up on an offline site, or leaves it out',
   },
 ];
 

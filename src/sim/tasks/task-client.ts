@@ -120,6 +120,7 @@ export class TaskClient {
       retryAfter: pick(random, ['0s', '5s']),
       parallel,
       ...(chance(random, 0.2) ? { rolling: integerBetween(random, 1, 2) } : {}),
+      ...(chance(random, 0.5) ? { offlineDeadline: pick(random, ['0s', '10s']) } : {}),
       ...(chance(random, 0.1) ? { timeout: '1s' } : {}),
       ...(chance(random, 0.2) ? { select: `zone=${this.#anyZone()}` } : {}),
     };

@@ -1,10 +1,12 @@
 /**
  * One simulated run of tasks in a deployment, under faults. tasks/one-result,
- * tasks/one-state-per-part and tasks/unique-attempts hold all the time, and no result changes.
- * After the last fault, every accepted run ends, and nothing is left of it on the machines.
+ * tasks/one-state-per-part and tasks/unique-attempts hold all the time, and no final result
+ * changes. After the last fault, every accepted run ends, tasks/late-result-counts holds, and nothing
+ * is left of the runs on the machines.
  */
 import { Prng } from '../../core/base/prng.ts';
 import type { Print } from '../../core/raft/testing/digest.ts';
+import { runView } from '../../features/tasks/core/run-views.ts';
 import { TaskQueue } from '../../features/tasks/core/task-queue.ts';
 import { DeploymentFaults } from '../deployment/deployment-faults.ts';
 import { type DeploymentKnobs, deploymentKnobsOf } from '../deployment/deployment-knobs.ts';
@@ -21,6 +23,8 @@ const REST_MS = 20_000;
 interface TasksResult {
   readonly runs: number;
   readonly succeeded: number;
+  /** How many results have replaced the result of an overdue part. */
+  readonly lateResults: number;
   readonly fired: Readonly<Record<string, number>>;
   /** The time from the end of all faults until all runs had ended. */
   readonly endedMs: number;
@@ -30,6 +34,8 @@ class TasksWorld extends DeploymentWorld {
   protected override readonly command = 'npm run sim -- tasks';
   /** The results that were recorded, by orchestrator and part. */
   readonly #results = new Map<string, string>();
+  readonly #overdue = new Set<string>();
+  lateResults = 0;
   readonly #checkedIndexes = new Map<OrchestratorMachine, number>();
 
   protected override checkAfterEvent(): void {
@@ -45,9 +51,14 @@ class TasksWorld extends DeploymentWorld {
   /** tasks/one-result. */
   #checkResults(orchestrator: OrchestratorMachine): void {
     for (const run of runsOf(orchestrator).values())
-      for (const [index, { end }] of run.parts.entries()) {
+      for (const [index, { end, overdue }] of run.parts.entries()) {
         if (!end) continue;
         const part = `${orchestrator.name}/${run.id}.${index}`;
+        if (overdue !== undefined && !this.#results.has(part)) {
+          this.#overdue.add(part);
+          continue;
+        }
+        if (this.#overdue.delete(part) && end.state !== 'MISSED') this.lateResults += 1;
         const result = JSON.stringify(end);
         const known = this.#results.get(part) ?? result;
         if (known !== result)
@@ -86,6 +97,7 @@ async function play(world: TasksWorld): Promise<TasksResult> {
   const healedMs = clock.nowMs();
   const times = { withinMs: ENDED_WITHIN_MS, restMs: REST_MS, everyMs: 500 };
   await world.settle(() => whyNotEnded(world, clients), times);
+  for (const client of clients) checkLateResults(world, client);
   const ended = clients.flatMap(({ accepted, orchestrator }) =>
     [...accepted].flatMap((id) => runsOf(orchestrator).get(id) ?? []),
   );
@@ -95,14 +107,47 @@ async function play(world: TasksWorld): Promise<TasksResult> {
   return {
     runs: ended.length,
     succeeded: succeeded.length,
+    lateResults: world.lateResults,
     fired: Object.fromEntries(faults.fired),
     endedMs: clock.nowMs() - healedMs - REST_MS,
   };
 }
 
-function runsOf({ driver, name }: OrchestratorMachine) {
+/**
+ * tasks/late-result-counts, judged by what the programs really did. A part that is bound to a place
+ * is never stopped, and does not stay MISSED if it has succeeded on a node.
+ */
+function checkLateResults(world: TasksWorld, { accepted, orchestrator }: TaskClient): void {
+  const queue = queueOf(orchestrator);
+  for (const run of queue.runs.values()) {
+    const { parallel, timeout } = queue.workOf(run).rules;
+    if (!accepted.has(run.id) || typeof parallel === 'number' || timeout !== undefined) continue;
+    for (const { id, node, state } of runView(run).parts) {
+      const prefix = `${id.replace(/\.\d+$/, '')}.`;
+      const has = (attempts: ReadonlySet<string>) =>
+        [...attempts].some((attempt) => attempt.startsWith(prefix));
+      const name = node.split('/').at(-1);
+      const isOnOneNode = parallel === 'per-node' && world.nodes.some((one) => one.name === name);
+      for (const { host, name: where } of world.nodes) {
+        if (isOnOneNode && where !== name) continue;
+        // Within a site, another node may take over a per-site part.
+        const wasStopped = parallel === 'per-node' && has(host.tasks.stopped);
+        if (wasStopped || (state === 'MISSED' && has(host.tasks.succeeded)))
+          throw new SimulationFailure(
+            `tasks/late-result-counts: ${id} is ${state}, but ${wasStopped ? 'was stopped' : 'succeeded'} on ${where}`,
+          );
+      }
+    }
+  }
+}
+
+function runsOf(orchestrator: OrchestratorMachine) {
+  return queueOf(orchestrator).runs;
+}
+
+function queueOf({ driver, name }: OrchestratorMachine) {
   if (!driver) throw new SimulationFailure(`${name} is down`);
-  return driver.core.state.part(TaskQueue).runs;
+  return driver.core.state.part(TaskQueue);
 }
 
 function whyNotEnded(world: TasksWorld, clients: readonly TaskClient[]): string[] {
@@ -110,7 +155,8 @@ function whyNotEnded(world: TasksWorld, clients: readonly TaskClient[]): string[
     [...accepted].flatMap((id) => {
       const run = runsOf(orchestrator).get(id);
       if (!run) return `tasks/no-lost-run: ${orchestrator.name} has lost ${id}`;
-      return run.endedAtMs === undefined ? `${id} has not ended: ${JSON.stringify(run)}` : [];
+      const isOpen = run.endedAtMs === undefined || run.parts.some(({ overdue }) => overdue);
+      return isOpen ? `${id} has not ended: ${JSON.stringify(run)}` : [];
     }),
   );
   const left = world.clusters.flatMap((cluster) =>

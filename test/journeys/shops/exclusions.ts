@@ -2,10 +2,9 @@
  * The combinations that Tendril does not handle yet, and that no seed generates. Remove an entry
  * together with its cause.
  *
- * Three more known gaps need operations that the journey does not have yet:
+ * Two more known gaps need operations that the journey does not have yet:
  *  - Updating a service with a fixed number of replicas at a site. The root sends the stop and the
  *    start separately, so a link that fails in between leaves the site without the service.
- *  - Running a task at every site. A site that is offline for a minute gets a wrong result.
  *  - A release that crashes only at a site that was offline during its rollout. It is never rolled
  *    back. The journey's bad releases crash everywhere.
  */

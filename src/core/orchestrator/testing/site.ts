@@ -57,6 +57,7 @@ export class TestOrchestrator {
   #index = 0;
   #ticket = 0;
   readonly #sequences = new Map<string, number>();
+  readonly #greetings = new Map<string, Pick<Hello, 'kind' | 'summary'>>();
 
   /** Of the nodes that join from now on. */
   runtimes = ['process'];
@@ -200,12 +201,20 @@ export class TestOrchestrator {
     this.#greet(name, 'node', summary(name, labels, runtimes), instances);
   }
 
+  /** The child says hello again with the same nodes, and with these task attempts. */
+  reconnect(name: string, tasks: Hello['tasks'] = []): void {
+    const { kind, summary: all } = must(this.#greetings.get(name), name);
+    this.#greet(name, kind, all, [], { tasks });
+  }
+
   #greet(
     name: string,
     kind: 'node' | 'cluster',
     all: Summary,
     instances: readonly InstanceReport[],
+    more: Pick<Hello, 'tasks'> = {},
   ): void {
+    this.#greetings.set(name, { kind, summary: all });
     this.#sequences.set(name, 0);
     const version = this.versions.get(name) ?? 0;
     const hello = {
@@ -222,7 +231,7 @@ export class TestOrchestrator {
     this.step({
       type: 'childMessageReceived',
       child: name,
-      message: { ...hello, summary: all, instances: [...instances] },
+      message: { ...hello, ...more, summary: all, instances: [...instances] },
     });
   }
 

@@ -10,23 +10,26 @@ import { printable } from '../../../cli/shell.ts';
 import { namespaceOfId } from '../../../core/base/namespaces.ts';
 import type { PartView, RunView } from '../core/run-view.ts';
 import { RunClient } from './run-client.ts';
-import { resultOf } from './run-texts.ts';
+import { explainRun, listMissing, resultOf } from './run-texts.ts';
 
 export const listing: KindListing<RunView> = {
   columns: [
     { head: 'ID', value: ({ id }) => id },
     { head: 'STATE', value: ({ state }) => ({ state }) },
-    { head: 'NODE', value: ({ parts }) => ofOne(parts, ({ node }) => node) },
+    {
+      head: 'SUCCEEDED',
+      value: ({ parts }) =>
+        `${parts.filter(({ state }) => state === 'SUCCEEDED').length}/${parts.length}`,
+    },
+    { head: 'NODE', value: ({ parts }) => commonValue(parts.map(({ node }) => node)) },
     {
       head: 'EXIT CODE',
-      value: ({ parts }) => ofOne(parts, ({ exitCode }) => String(exitCode ?? '')),
+      value: ({ parts }) => {
+        const codes = parts.map(({ exitCode }) => String(exitCode ?? ''));
+        return codes.find((code) => code !== '' && code !== '0') ?? commonValue(codes);
+      },
     },
-    {
-      head: 'REASON',
-      value: ({ parts }) => ({
-        reason: parts.find(({ state }) => state !== 'SUCCEEDED')?.reason ?? '',
-      }),
-    },
+    { head: 'REASON', value: (run) => ({ reason: explainRun(run) }) },
     { head: 'AGE', value: ({ createdAtMs }) => ({ sinceMs: createdAtMs }) },
   ],
   name: ({ id }) => id,
@@ -38,11 +41,15 @@ export const listing: KindListing<RunView> = {
   describe: describeRun,
 };
 
-function ofOne(parts: readonly PartView[], text: (part: PartView) => string): string {
-  const [first] = parts;
-  if (parts.length <= 1) return first ? text(first) : '';
-  const succeeded = parts.filter(({ state }) => state === 'SUCCEEDED');
-  return `${succeeded.length} of ${parts.length}`;
+/** The value that all parts share, or an empty string. */
+function commonValue(values: readonly string[]): string {
+  return new Set(values).size === 1 ? (values[0] ?? '') : '';
+}
+
+/** A failure that the exit code does not explain is shown before the program's output. */
+function lastWordOf(part: PartView): string {
+  const isUnexplained = part.state !== 'SUCCEEDED' && !part.exitCode && part.reason !== '';
+  return isUnexplained ? part.reason : resultOf(part);
 }
 
 function describeRun(run: RunView, { nowMs, paint }: CellContext): string {
@@ -53,13 +60,15 @@ function describeRun(run: RunView, { nowMs, paint }: CellContext): string {
     paint[toneOf(part.state)](part.state),
     part.exitCode === null ? '' : String(part.exitCode),
     part.ranMs === null ? '' : formatSeconds(part.ranMs),
-    printable(resultOf(part)),
+    printable(lastWordOf(part)),
   ]);
+  const missing = printable(listMissing(run, parts.length));
   return [
     formatFields([
       ['Id', id],
       ['Task', name],
       ['State', paint[toneOf(state)](state)],
+      ...(missing === '' ? [] : [['Missing', missing] as const]),
       ['Began', `${formatTime(createdAtMs)}, ${formatAge(nowMs - createdAtMs)} ago`],
       [endedAtMs === null ? 'Running for' : 'Took', formatSeconds(tookMs)],
     ]),

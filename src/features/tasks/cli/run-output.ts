@@ -12,6 +12,7 @@ import { limits } from '../../../core/base/limits/limits.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { PartView, RunView } from '../core/run-view.ts';
 import { RunClient } from './run-client.ts';
+import { explainRun, isMissing, listMissing } from './run-texts.ts';
 
 /**
  * A run that finishes within this time needs no output stream, because its result contains all of
@@ -19,31 +20,55 @@ import { RunClient } from './run-client.ts';
  */
 const SHORT_MS = 500;
 const WAIT_MS = 20_000;
+/** Long enough for a site to reconnect after a brief loss of its link. */
+const STALLED_MS = 10_000;
+const REASONS_MAX = 5;
 
-/** Shows the run's output, and resolves when the run has finished. */
+/**
+ * Shows the run's output, and resolves when the run has finished. A run with several parts is also
+ * returned unfinished, once it has waited a while for nothing but offline sites or nodes.
+ */
 export async function showRun(client: ApiClient, shell: Shell, id: string): Promise<RunView> {
   const runs = new RunClient(client.transport);
   let run = await runs.get(id, SHORT_MS);
   let shown = 0;
   let waitsFor = '';
+  let stalledPolls = 0;
   for (;;) {
     const [part] = run.parts;
-    if (part?.state === 'QUEUED' && part.reason !== waitsFor) {
-      waitsFor = part.reason;
+    if (explainWait(run) !== waitsFor) {
+      waitsFor = explainWait(run);
       if (waitsFor !== '') shell.stderr.write(`waiting: ${printable(waitsFor)}\n`);
     }
     const hasEnded = run.endedAtMs !== null;
     if (run.parts.length > 1 || !part || part.isCluster) {
-      if (hasEnded) showParts(shell, run);
-    } else if (part.attempt > shown && part.state !== 'QUEUED') {
+      stalledPolls = isStalled(run) ? stalledPolls + 1 : 0;
+      if (hasEnded || stalledPolls * SHORT_MS > STALLED_MS) {
+        showParts(shell, run);
+        return run;
+      }
+    } else if (part.attempt > shown && part.state !== 'QUEUED' && !isMissing(part)) {
       if (hasEnded && part.output.length < limits.taskOutputLength) shell.stdout.write(part.output);
       // A node that has not started the attempt yet has no output, and closes the stream
       // immediately.
       else if (await showAttempt(client, shell, id, part)) shown = part.attempt;
     }
     if (hasEnded) return run;
-    run = await runs.get(id, part && part.attempt === shown ? WAIT_MS : SHORT_MS);
+    run = await runs.get(id, SHORT_MS);
   }
+}
+
+/** Why the run is not making progress, or an empty string. */
+export function explainWait({ parts }: RunView): string {
+  const waiting = parts.filter(({ isWaiting, state }) => isWaiting || state === 'QUEUED');
+  const reasons = [...new Set(waiting.map(({ reason }) => reason))].filter(Boolean);
+  const more = reasons.length > REASONS_MAX ? [`${reasons.length - REASONS_MAX} more`] : [];
+  return [...reasons.slice(0, REASONS_MAX), ...more].join('; ');
+}
+
+function isStalled({ parts }: RunView): boolean {
+  const open = parts.filter(({ state }) => state === 'QUEUED' || state === 'RUNNING');
+  return open.length > 0 && open.every(({ isWaiting }) => isWaiting);
 }
 
 /**
@@ -105,16 +130,28 @@ function showParts(shell: Shell, { parts }: RunView): void {
 const TIMED_OUT = 124;
 const NOT_STARTED = 127;
 const CANCELLED = 130;
+/** EX_TEMPFAIL of sysexits.h: nothing has failed, but results from offline places are missing. */
+const INCOMPLETE = 75;
 
 /** Throws an error with a suitable exit code unless the run has succeeded. */
-export function endAs(shell: Shell, { parts }: RunView): void {
+export function endAs(shell: Shell, run: RunView): void {
+  const { endedAtMs, parts } = run;
   const failed = parts.filter(({ state }) => state !== 'SUCCEEDED');
-  const [first] = failed;
+  const first = failed.find((part) => !isMissing(part) && part.state !== 'CANCELLED') ?? failed[0];
   if (!first) return;
-  if (parts.length > 1)
-    shell.stderr.write(`error: ${failed.length} of ${parts.length} parts did not succeed\n`);
-  else if (!first.exitCode || first.state !== 'FAILED')
+  if (parts.length > 1) {
+    const count = `${failed.length} of ${parts.length} parts did not succeed`;
+    shell.stderr.write(
+      `error: ${printable([explainRun(run), count].filter(Boolean).join('; '))}\n`,
+    );
+  } else if (!first.exitCode || first.state !== 'FAILED')
     shell.stderr.write(`error: ${first.state}${textOf(first)}\n`);
+  if (endedAtMs === null) {
+    const id = printable(run.id);
+    shell.stderr.write(
+      `${id} is still waiting for ${printable(listMissing(run))}. To follow it: tendril task wait ${id}. To cancel it: tendril task cancel ${id}\n`,
+    );
+  }
   throw new Exit(codeOf(first));
 }
 
@@ -122,7 +159,9 @@ function textOf({ reason }: PartView): string {
   return reason === '' ? '' : `: ${printable(reason)}`;
 }
 
-function codeOf({ exitCode, state }: PartView): number {
+function codeOf(part: PartView): number {
+  const { exitCode, state } = part;
+  if (isMissing(part)) return INCOMPLETE;
   if (state === 'TIMED_OUT') return TIMED_OUT;
   // The program succeeded but the run failed, because its output files are missing, so do not exit
   // with 0.

@@ -21,6 +21,7 @@ interface RunFlags {
   readonly rolling?: number;
   readonly env?: Readonly<Record<string, string>>;
   readonly timeout?: number;
+  readonly offlineDeadline?: number;
   readonly detach?: boolean;
   readonly with?: readonly string[];
 }
@@ -45,6 +46,11 @@ export function register(program: Command, shell: Shell): void {
     )
     .option('-e, --env <name=value>', 'environment variable; can be repeated', setOption)
     .option('--timeout <duration>', 'stop the command after this time', durationOption)
+    .option(
+      '--offline-deadline <duration>',
+      'how long the run waits for an offline site or node (default: 12h)',
+      durationOption,
+    )
     .option(
       '--with <path>',
       'upload this file or folder; can be repeated. Relative paths in the command are uploaded automatically',

@@ -14,14 +14,15 @@ import { CodedError } from '../../../core/model/errors.ts';
 import type { RunView } from '../core/run-view.ts';
 import { RunClient } from './run-client.ts';
 import { newRunId, setOption } from './run-options.ts';
-import { endAs, showRun, streamPart } from './run-output.ts';
+import { endAs, explainWait, showRun, streamPart } from './run-output.ts';
 
 interface SubmitFlags {
   readonly parameter?: Readonly<Record<string, string>>;
   readonly follow?: boolean;
 }
 
-const WAIT_MS = 20_000;
+/** How often `task wait` checks why a run is waiting. */
+const WAIT_MS = 5_000;
 
 export function register(program: Command, shell: Shell): void {
   const group = program
@@ -98,16 +99,24 @@ async function waitForRuns(
 ): Promise<void> {
   const runClient = new RunClient(client.transport);
   const ended: RunView[] = [];
+  let current: RunView | null = null;
   const progress = showProgress(shell.stderr, () => {
     const summary = `${ended.length} of ${runs.length} runs have finished`;
-    return { outline: summary, summary, obstacles: [] };
+    const reason = current ? explainWait(current) : '';
+    if (!current || reason === '') return { outline: summary, summary, obstacles: [] };
+    const text = `${current.id}: ${reason}`;
+    const obstacles = [{ subject: current.id, reason, text }];
+    return { outline: `${summary}; ${text}`, summary, obstacles };
   });
   try {
     for (const written of runs) {
       const id = fullNameIn(client, 'run', written);
-      let run = await runClient.get(id, WAIT_MS);
-      while (run.endedAtMs === null) run = await runClient.get(id, WAIT_MS);
-      ended.push(run);
+      current = await runClient.get(id);
+      while (current.endedAtMs === null) {
+        progress.changed();
+        current = await runClient.get(id, WAIT_MS);
+      }
+      ended.push(current);
       progress.changed();
     }
   } finally {

@@ -16,6 +16,8 @@ export class TaskChanges {
   readonly orders = new Map<string, OrdersForChild>();
   /** Runs whose views have changed. */
   readonly runs = new Set<string>();
+  /** Attempts with a recorded report that the child may still replace. */
+  readonly revised: string[] = [];
   /** Declared tasks with a run that has succeeded. */
   readonly succeeded: string[] = [];
 

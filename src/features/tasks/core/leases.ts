@@ -58,6 +58,8 @@ export class Leases {
   }
 
   #count(one: PartOfRun, need: ResourceVector, sign: 1 | -1): void {
+    // An offline site must not use up the quota that the other sites need.
+    if (one.part.wait) return;
     const namespace = quotaNamespaceOf(one.run);
     const use = addUse(this.useOf(namespace), useOfPart(one, need), sign);
     if (use.tasks === 0) this.#byNamespace.delete(namespace);

@@ -3,7 +3,8 @@
  * attempts is a run here.
  */
 
-import type { PartEnd, PartRecord, TaskRun } from './records.ts';
+import { reportedReason } from '../../../core/model/messages/messages.ts';
+import { isStalled, type PartEnd, type PartRecord, type TaskRun } from './records.ts';
 import { shortenOutputs } from './result-size.ts';
 import type { TaskReport } from './task-messages.ts';
 import type { TaskQueue } from './task-queue.ts';
@@ -34,27 +35,51 @@ export class ParentReports {
   #reportOf(run: TaskRun): TaskReport {
     const { id, endedAtMs, parts } = run;
     const [first] = parts;
-    if (endedAtMs === undefined) return this.reports.get(id) ?? { id };
     const { parallel, retries } = this.#queue.workOf(run).rules;
+    if (endedAtMs === undefined) return this.#interimReportOf(run, typeof parallel !== 'number');
+    const revision = parts.some(({ overdue }) => overdue !== undefined) ? run.revision : undefined;
     if (typeof parallel === 'number')
       return first?.end
-        ? { ...resultOf(first.end), id, failures: first.failures }
+        ? { ...resultOf(first.end), id, revision, failures: first.failures }
         : { id, outcome: 'returned' };
     // Report all retries as used up, because the nodes have already retried the task.
-    return { ...summaryOfPlaces(parts), id, failures: retries + 1 };
+    return { ...summaryOfPlaces(parts), id, revision, failures: retries + 1 };
+  }
+
+  /**
+   * Reports when the run has nothing left to do but wait, and when it continues. Other changes are
+   * not worth a report, which repeats the results of all nodes.
+   */
+  #interimReportOf(run: TaskRun, hasPlaces: boolean): TaskReport {
+    const { id, parts, revision } = run;
+    const last = this.reports.get(id);
+    if (revision === undefined) return last ?? { id };
+    const reasons = isStalled(run) ? parts.flatMap(({ wait }) => wait?.reason ?? []) : [];
+    const reason =
+      reasons.length > 0 ? reportedReason([...new Set(reasons)].join('; ')) : undefined;
+    if (last && (last.revision === revision || (reason ?? last.reason) === undefined)) return last;
+    const places = hasPlaces ? shortenOutputs(resultsOfPlaces(parts)) : undefined;
+    return { id, outcome: 'pending', revision, reason, places };
   }
 }
 
-/** The results of individual nodes, including nodes inside clusters. */
+/**
+ * The results of individual nodes, including nodes inside clusters. The outcome of an unfinished
+ * node is `pending` if the run is waiting for it, and missing otherwise.
+ */
 export function resultsOfPlaces(parts: readonly PartRecord[]): Result[] {
-  return parts.flatMap(({ end }) => {
-    if (!end) return [];
-    const { node = '', places } = end;
+  return parts.flatMap(({ child, end, isExcluded, place, progress, wait }): Result[] => {
+    if (isExcluded) return [];
+    const node = end?.node ?? child ?? place ?? '';
+    const places = (end ?? progress)?.places;
+    if (!places)
+      return [end ? resultOf(end) : { node, outcome: wait && 'pending', reason: wait?.reason }];
     // The first segment of the node's path is the cluster's name.
-    const cluster = node.split('/', 1)[0];
-    return places
-      ? places.map((place) => ({ ...place, node: `${cluster}/${place.node ?? ''}` }))
-      : [resultOf(end)];
+    const cluster = node.split('/', 1)[0] ?? '';
+    return places.map((result) => ({
+      ...result,
+      node: result.node ? `${cluster}/${result.node}` : cluster,
+    }));
   });
 }
 
@@ -63,11 +88,27 @@ function resultOf(end: PartEnd): Result {
   return { exitCode, node, outcome: outcome ?? 'refused', output, outputs, ranMs, reason };
 }
 
+/** The outcomes that explain why a run did not succeed, the most informative first. */
+const CAUSES = ['failed', 'timedOut', 'refused', 'interrupted', 'missed', 'returned'] as const;
+
 function summaryOfPlaces(parts: readonly PartRecord[]): Result & Pick<TaskReport, 'places'> {
   const places = shortenOutputs(resultsOfPlaces(parts));
-  const failed = places.filter(({ outcome }) => outcome !== 'succeeded');
-  const [first] = failed;
-  return first
-    ? { outcome: first.outcome, reason: `${failed.length} of ${places.length} have failed`, places }
-    : { outcome: 'succeeded', places };
+  const others = places.filter(({ outcome }) => outcome !== 'succeeded');
+  const [cause = others[0]] = CAUSES.flatMap((one) =>
+    others.filter(({ outcome }) => outcome === one),
+  );
+  if (!cause) return { outcome: 'succeeded', places };
+  const { node, outcome = 'missed', reason = outcome } = cause;
+  const count = `${others.length} of ${places.length} did not succeed`;
+  // After a refusal or a return, the parent would queue the part again and discard the results of
+  // the nodes that did run it.
+  const isKept =
+    outcome === 'missed' ||
+    outcome === 'timedOut' ||
+    places.every((place) => place.outcome === 'refused');
+  return {
+    outcome: isKept ? outcome : 'failed',
+    reason: places.length === 1 ? reason : reportedReason(`${reason} (on ${node}; ${count})`),
+    places,
+  };
 }

@@ -7,11 +7,22 @@ import { DEFAULT_NAMESPACE, namespaceOf } from '../../../core/base/namespaces.ts
 import type { EndState } from './task.ts';
 import type { TaskReport, TaskWork } from './task-messages.ts';
 
-/** The final result of a part, which is recorded only once (tasks/one-result). */
-export interface PartEnd extends Omit<TaskReport, 'id' | 'failures'> {
+/** The result of a part. It changes only while the part is `overdue` (tasks/one-result). */
+export interface PartEnd extends Omit<TaskReport, 'id' | 'failures' | 'revision'> {
   readonly state: EndState;
   readonly atMs: number;
 }
+
+/** The state of a part, or of a node in a cluster's report, that has ended with this outcome. */
+export const STATE_OF_OUTCOME = {
+  succeeded: 'SUCCEEDED',
+  failed: 'FAILED',
+  timedOut: 'TIMED_OUT',
+  interrupted: 'FAILED',
+  refused: 'FAILED',
+  returned: 'CANCELLED',
+  missed: 'MISSED',
+} as const satisfies Record<Exclude<TaskReport['outcome'], 'pending' | undefined>, EndState>;
 
 export interface PartRecord {
   /** The number of the latest attempt, or 0 if there is none. */
@@ -39,6 +50,29 @@ export interface PartRecord {
   pausedUntilMs?: number | undefined;
   /** Whether the part is held until other parts of the run have succeeded. */
   isHeld?: true | undefined;
+  /**
+   * Set while the part waits for an offline child, or for the previous run of its series. A leased
+   * part keeps its lease, and any other part is parked outside the queue.
+   */
+  wait?: { readonly sinceMs: number; readonly reason: string } | undefined;
+  /** Whether the part has ever had a `wait`. Such a part does not hold up the next scheduled run. */
+  isDelayed?: true | undefined;
+  /** Whether the labels of the part's place were unknown when the run started. */
+  isTentative?: true | undefined;
+  /** Whether a tentative place turned out not to be selected. Views omit such a part. */
+  isExcluded?: true | undefined;
+  /**
+   * The last interim report of the cluster that has the lease. It has a `reason` if the cluster has
+   * nothing left to do but wait.
+   */
+  progress?: Pick<TaskReport, 'places' | 'reason'> | undefined;
+  /** The revision of the last report that was recorded for the latest attempt. */
+  revision?: number | undefined;
+  /**
+   * The child from which a result of the latest attempt can still arrive, although the part has
+   * ended (tasks/late-result-counts).
+   */
+  overdue?: string | undefined;
   end?: PartEnd | undefined;
 }
 
@@ -53,6 +87,8 @@ export interface RunPlaces {
   readonly places: readonly string[];
   /** The entries of `places` that run their part on several nodes. */
   readonly clusters?: readonly string[];
+  /** The entries of `places` whose labels are not known yet. */
+  readonly tentative?: readonly string[] | undefined;
   /**
    * How many nodes of each cluster run the part (see `PartRecord.nodes`). Set only in a namespace
    * with a quota.
@@ -75,6 +111,13 @@ export interface TaskRun {
   readonly env?: Readonly<Record<string, string>> | undefined;
   /** Whether the parent has leased the run to this cluster. */
   readonly isOfParent?: true | undefined;
+  /**
+   * Set for a scheduled run with one part per place, unless its runs may overlap. A place runs one
+   * run of a series at a time, and a new run replaces the parts that have not started.
+   */
+  readonly series?: string | undefined;
+  /** For a run of the parent: counts its changes, from the first time that a part has to wait. */
+  revision?: number | undefined;
   /** The number of the run's work record. */
   readonly work: number;
   readonly createdAtMs: number;
@@ -92,6 +135,18 @@ export interface PartOfRun {
   readonly run: TaskRun;
   readonly index: number;
   readonly part: PartRecord;
+}
+
+/** Whether all unfinished parts of the run are waiting, or are held behind a part that is. */
+export function isStalled({ parts }: TaskRun): boolean {
+  return (
+    parts.some(({ wait }) => wait) && parts.every(({ end, isHeld, wait }) => end || isHeld || wait)
+  );
+}
+
+/** Whether a node in a cluster's interim report has no result yet. */
+export function isOutstanding({ outcome }: Pick<TaskReport, 'outcome'>): boolean {
+  return outcome === undefined || outcome === 'pending';
 }
 
 /** Returns the id of an attempt, in the form `ID.PART.ATTEMPT`. */

@@ -19,6 +19,8 @@ const partViewSchema = z.strictObject({
    * part finishes.
    */
   isCluster: z.optional(z.literal(true)),
+  /** Set while the run is waiting for this part's site or node. `reason` says why. */
+  isWaiting: z.optional(z.literal(true)),
   /** The number of the latest attempt, or 0 if there has been none. */
   attempt: z.int(),
   exitCode: z.nullable(z.int()),

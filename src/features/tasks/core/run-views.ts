@@ -1,10 +1,9 @@
 /** Builds the read-only views of task runs that the API returns. */
 
 import { resultsOfPlaces } from './parent-reports.ts';
-import { attemptId, type PartRecord, type TaskRun } from './records.ts';
+import { attemptId, type PartRecord, STATE_OF_OUTCOME, type TaskRun } from './records.ts';
 import type { PartView, RunSelection, RunView } from './run-view.ts';
 import type { TaskState } from './task.ts';
-import type { TaskReport } from './task-messages.ts';
 import type { TaskQueue } from './task-queue.ts';
 
 /** A run takes the first state in this list that any of its parts is in. */
@@ -13,18 +12,10 @@ const WORST_FIRST: readonly TaskState[] = [
   'QUEUED',
   'FAILED',
   'TIMED_OUT',
+  'MISSED',
   'CANCELLED',
   'SUCCEEDED',
 ];
-
-const STATE_OF_OUTCOME = {
-  succeeded: 'SUCCEEDED',
-  failed: 'FAILED',
-  timedOut: 'TIMED_OUT',
-  interrupted: 'FAILED',
-  refused: 'FAILED',
-  returned: 'CANCELLED',
-} as const satisfies Record<NonNullable<TaskReport['outcome']>, TaskState>;
 
 export function runViews(queue: TaskQueue, selection: RunSelection): RunView[] {
   const { after = '', limit, newest, task } = selection;
@@ -47,7 +38,10 @@ export function runView(run: TaskRun): RunView {
     endedAtMs: endedAtMs ?? null,
     parts: parts.flatMap((part, index) => {
       const attempt = attemptId({ run, part, index });
-      return part.end?.places ? placeViews(part, attempt) : partView(part, attempt);
+      if (part.isExcluded) return [];
+      return (part.end ?? part.progress)?.places
+        ? placeViews(part, attempt)
+        : partView(part, attempt);
     }),
   };
 }
@@ -58,22 +52,27 @@ function stateOfPart({ child, end }: PartRecord): TaskState {
 
 /** Returns one view per node for a part that a cluster has run on several nodes. */
 function placeViews(part: PartRecord, id: string): PartView[] {
-  return resultsOfPlaces([part]).map(
-    ({ exitCode = null, node = '', outcome, output = '', ranMs = null, reason = '' }) => ({
+  return resultsOfPlaces([part]).map((result) => {
+    const { exitCode = null, node = '', outcome, output = '', ranMs = null, reason } = result;
+    const isOpen = outcome === undefined || outcome === 'pending';
+    const isWaiting = isOpen && !part.end && (outcome === 'pending' || part.wait !== undefined);
+    const openState = part.end?.state ?? (outcome === 'pending' ? 'QUEUED' : 'RUNNING');
+    return {
       id,
-      state: STATE_OF_OUTCOME[outcome ?? 'refused'],
-      reason,
+      state: isOpen ? openState : STATE_OF_OUTCOME[outcome],
+      reason: reason ?? (isOpen ? part.wait?.reason : undefined) ?? '',
       node,
+      isWaiting: isWaiting || undefined,
       attempt: part.attempt,
       exitCode,
       output,
       ranMs,
-    }),
-  );
+    };
+  });
 }
 
 function partView(part: PartRecord, id: string): PartView {
-  const { attempt, child, end, failures, isCluster, pausedUntilMs } = part;
+  const { attempt, child, end, failures, isCluster, pausedUntilMs, place, wait } = part;
   const pause =
     pausedUntilMs === undefined
       ? ''
@@ -81,9 +80,10 @@ function partView(part: PartRecord, id: string): PartView {
   return {
     id,
     state: stateOfPart(part),
-    reason: end?.reason ?? pause,
-    node: end?.node ?? child ?? '',
+    reason: end?.reason ?? wait?.reason ?? pause,
+    node: end?.node ?? child ?? place ?? '',
     isCluster: end ? undefined : isCluster,
+    isWaiting: wait && true,
     attempt,
     exitCode: end?.exitCode ?? null,
     output: end?.output ?? '',

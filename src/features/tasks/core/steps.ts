@@ -5,8 +5,15 @@
 
 import { unreachable } from '../../../core/base/assert.ts';
 import { backOffMs } from '../../../core/base/back-off.ts';
-import type { TaskChanges } from './changes.ts';
-import { OWN_NODES, type PartOfRun, type RunPlaces, type TaskRun } from './records.ts';
+import type { OrdersForChild, TaskChanges } from './changes.ts';
+import {
+  OWN_NODES,
+  type PartEnd,
+  type PartOfRun,
+  type RunPlaces,
+  STATE_OF_OUTCOME,
+  type TaskRun,
+} from './records.ts';
 import { type OutputsStore, storeOutputs } from './store-outputs.ts';
 import type { EndState } from './task.ts';
 import type { TaskOrders, TaskReport } from './task-messages.ts';
@@ -21,8 +28,7 @@ export type TaskStep =
   | ({ readonly do: 'place'; readonly run: string } & RunPlaces)
   /** Requeues the parts of these failed `attempts`, because their back-off has expired. */
   | { readonly do: 'resume'; readonly attempts: readonly string[] }
-  /** The child has been silent for too long, so its parts are queued again. */
-  | { readonly do: 'reclaim'; readonly child: string }
+  | WaitStep
   /**
    * No child can run the part. `attempt` is its last attempt. `outcome` is reported to this
    * cluster's parent, which may have another child for the part.
@@ -35,6 +41,19 @@ export type TaskStep =
     }
   /** Applies the parent's orders to this cluster. */
   | { readonly do: 'obey'; readonly orders: TaskOrders };
+
+/** A decision about a part whose child may be offline. `attempt` is the part's last attempt. */
+export type WaitStep = { readonly attempt: string } & (
+  | { readonly do: 'wait'; readonly reason: string }
+  /** The part no longer has to wait. */
+  | { readonly do: 'proceed' }
+  /** The part has waited until its deadline. */
+  | { readonly do: 'miss' }
+  /** The part's tentative place has turned out not to be selected. */
+  | { readonly do: 'exclude' }
+  /** The part is taken from its child and queued again. */
+  | { readonly do: 'reclaim' }
+);
 
 /** Starts a declared task whose schedule is due. */
 export interface BeginTask {
@@ -52,6 +71,7 @@ export interface TaskStepContext {
 
 /** Keeps a task that crashes its nodes from being retried forever. */
 const INTERRUPTIONS_MAX = 10;
+const NO_PLACE = 'no node has the labels and the runtime that it needs';
 export const RETRY_BACK_OFF_MAX_MS = 3_600_000;
 
 export function applyTaskStep(context: TaskStepContext, step: TaskStep): void {
@@ -74,11 +94,12 @@ export function applyTaskStep(context: TaskStepContext, step: TaskStep): void {
         if (one && one.part.pausedUntilMs !== undefined) queue.queueAgain(one, changes);
       }
       return;
+    case 'wait':
+    case 'proceed':
+    case 'miss':
+    case 'exclude':
     case 'reclaim':
-      for (const one of [...queue.leases.of(step.child).parts.values()]) {
-        queue.reclaim(one);
-        interrupted(context, one, `${step.child} was offline for too long`);
-      }
+      applyWaitStep(context, step);
       return;
     case 'giveUp': {
       const one = queue.find(step.attempt);
@@ -98,6 +119,46 @@ export function applyTaskStep(context: TaskStepContext, step: TaskStep): void {
   }
 }
 
+function applyWaitStep(context: TaskStepContext, step: WaitStep): void {
+  const { atMs, changes, queue } = context;
+  const one = queue.find(step.attempt);
+  if (!one || one.attempt !== one.part.attempt) return;
+  const { child, end: ended, isHeld, pausedUntilMs, wait } = one.part;
+  if (ended || isHeld || pausedUntilMs !== undefined) return;
+  switch (step.do) {
+    case 'wait':
+      queue.setWait(one, { sinceMs: wait?.sinceMs ?? atMs, reason: step.reason }, changes);
+      return;
+    case 'proceed':
+      if (wait) queue.setWait(one, undefined, changes);
+      return;
+    case 'miss': {
+      const what = child === undefined ? 'not started' : 'no result';
+      if (wait) queue.miss(one, `${wait.reason}; ${what} by the deadline`, atMs, changes);
+      return;
+    }
+    case 'exclude':
+      if (child === undefined) exclude(context, one);
+      return;
+    case 'reclaim':
+      if (child === undefined) return;
+      queue.reclaim(one);
+      interrupted(context, one, `${child} was offline for too long`);
+      return;
+    default:
+      unreachable(step);
+  }
+}
+
+function exclude(context: TaskStepContext, one: PartOfRun): void {
+  if (one.run.parts.every((part) => part === one.part || part.isExcluded)) {
+    giveUp(context, one, { outcome: 'refused', reason: NO_PLACE });
+    return;
+  }
+  one.part.isExcluded = true;
+  context.queue.end(one, { state: 'SUCCEEDED', atMs: context.atMs }, context.changes);
+}
+
 function giveUp(
   { atMs, changes, queue }: TaskStepContext,
   one: PartOfRun,
@@ -114,8 +175,7 @@ function place(context: TaskStepContext, run: TaskRun, where: RunPlaces): void {
   }
   queue.place(run, { places: [OWN_NODES] }, changes);
   const one = queue.find(`${run.id}.0.0`);
-  const reason = 'no node has the labels and the runtime that it needs';
-  if (one) giveUp(context, one, { outcome: 'refused', reason });
+  if (one) giveUp(context, one, { outcome: 'refused', reason: NO_PLACE });
 }
 
 /**
@@ -126,15 +186,17 @@ function applyOrders(
   { atMs, changes, queue }: TaskStepContext,
   { recorded, start, stop, works }: TaskOrders,
 ): void {
-  for (const { env, id, name, work: number } of start) {
+  for (const { env, id, name, series: above, work: number } of start) {
     const work = works.find((one) => one.number === number);
+    // The suffix separates the series of tasks that have the same name at different levels.
+    const series = above && `${above}.1`;
     if (work && !queue.runs.has(id))
-      queue.add({ id, name, work, env, isOfParent: true }, atMs, changes);
+      queue.add({ id, name, work, env, series, isOfParent: true }, atMs, changes);
   }
   for (const id of stop) {
     const run = queue.runs.get(id);
     if (!run?.isOfParent) continue;
-    if (run.endedAtMs === undefined) queue.cancel(run, atMs, changes);
+    queue.cancel(run, atMs, changes);
     queue.remove(run, changes);
   }
   for (const id of recorded) {
@@ -144,7 +206,8 @@ function applyOrders(
 }
 
 function isWaiting({ part }: PartOfRun): boolean {
-  return part.end === undefined && part.child === undefined && part.pausedUntilMs === undefined;
+  const { child, end: ended, isHeld, pausedUntilMs, wait } = part;
+  return !ended && !isHeld && !wait && child === undefined && pausedUntilMs === undefined;
 }
 
 /**
@@ -153,22 +216,87 @@ function isWaiting({ part }: PartOfRun): boolean {
  */
 export function countsReport(queue: TaskQueue, child: string, report: TaskReport): boolean {
   const one = queue.find(report.id);
-  if (!one || one.part.end || report.outcome === undefined) return false;
-  if (report.outcome !== 'succeeded') return isNewest(one, child);
-  return attemptsOf(one.part).some((had) => had.child === child && had.attempt === one.attempt);
+  if (!one || report.outcome === undefined) return false;
+  if (report.outcome === 'pending' && report.revision === undefined) return false;
+  if (report.revision !== undefined && report.revision <= (one.part.revision ?? -1)) return false;
+  if (report.outcome === 'succeeded' && report.revision !== undefined) return false;
+  if (one.part.end || report.outcome === 'succeeded') return isAwaited(queue, child, report.id);
+  return isNewest(one, child);
 }
 
-function isNewest({ attempt, part }: PartOfRun & { attempt: number }, child: string): boolean {
+/** Whether the child has this attempt, and a result of it could still count. */
+export function isAwaited(queue: TaskQueue, child: string, id: string): boolean {
+  const one = queue.find(id);
+  const attempts = one ? attemptsOf(one.part) : [];
+  return attempts.some((had) => had.child === child && had.attempt === one?.attempt);
+}
+
+/**
+ * Tells the child that it can forget a report. The child keeps a report that it may still replace,
+ * for as long as the replacement would count.
+ */
+export function acknowledge(
+  queue: TaskQueue,
+  child: string,
+  { id, outcome, revision }: TaskReport,
+  orders: OrdersForChild,
+): void {
+  if (revision === undefined) {
+    if (outcome !== undefined) orders.recorded.push(id);
+  } else if (!isAwaited(queue, child, id)) orders.stop.push(id);
+}
+
+type FoundAttempt = PartOfRun & { readonly attempt: number };
+
+function isNewest({ attempt, part }: FoundAttempt, child: string): boolean {
   return part.child === child && part.attempt === attempt;
 }
 
 function recordReport(context: TaskStepContext, child: string, report: TaskReport): void {
   const { changes, queue } = context;
-  changes.ordersFor(child).recorded.push(report.id);
   const one = queue.find(report.id);
-  if (!one || !countsReport(queue, child, report)) return;
+  if (one && countsReport(queue, child, report)) {
+    if (one.part.end) recordLate(context, one, child, report);
+    else recordResult(context, one, child, report);
+  }
+  if (report.revision !== undefined) changes.revised.push(report.id);
+  acknowledge(queue, child, report, changes.ordersFor(child));
+}
+
+/** Records the result of an overdue part, which is not retried because its deadline has passed. */
+function recordLate(context: TaskStepContext, one: PartOfRun, child: string, report: TaskReport) {
+  const problem = store(context, one.run, child, report);
+  const result: TaskReport =
+    problem === null ? report : { ...report, outcome: 'failed', reason: problem };
+  const { outcome: reported = 'missed' } = result;
+  const outcome = reported === 'pending' || reported === 'returned' ? 'missed' : reported;
+  const reason = result.reason ?? (outcome === 'missed' ? one.part.end?.reason : undefined);
+  // A child that has lost the attempt does not invalidate the results that it reported earlier.
+  const places = result.places ?? (outcome === 'missed' ? one.part.end?.places : undefined);
+  const state = STATE_OF_OUTCOME[outcome];
+  const ended = endOf(context, state, child, { ...result, outcome, reason, places });
+  context.queue.revise(one, ended, report.revision, context.changes);
+}
+
+function recordResult(
+  context: TaskStepContext,
+  one: FoundAttempt,
+  child: string,
+  report: TaskReport,
+) {
+  const { changes, queue } = context;
   const { part } = one;
   switch (report.outcome) {
+    case 'pending':
+      store(context, one.run, child, report); // of nodes that have succeeded
+      queue.setProgress(one, report, changes);
+      return;
+    case 'missed': {
+      const problem = store(context, one.run, child, report);
+      if (problem === null) end(context, one, 'MISSED', child, report);
+      else end(context, one, 'FAILED', child, { ...report, outcome: 'failed', reason: problem });
+      return;
+    }
     case 'succeeded': {
       const problem = store(context, one.run, child, report);
       if (problem === null) end(context, one, 'SUCCEEDED', child, report);
@@ -234,14 +362,25 @@ function interrupted(context: TaskStepContext, one: PartOfRun, reason: string): 
 }
 
 function end(
-  { atMs, changes, queue }: TaskStepContext,
+  context: TaskStepContext,
   one: PartOfRun,
   state: EndState,
   child: string,
   report: TaskReport,
 ): void {
+  const { id, revision } = report;
+  const overdue = revision === undefined ? undefined : child;
+  const kept = { id, overdue, revision };
+  context.queue.end(one, endOf(context, state, child, report), context.changes, kept);
+}
+
+function endOf(
+  { atMs }: TaskStepContext,
+  state: EndState,
+  child: string,
+  report: TaskReport,
+): PartEnd {
   const { exitCode, node, outcome, output, outputs, places, ranMs, reason } = report;
   const path = node === undefined ? child : `${child}/${node}`;
-  const result = { outcome, exitCode, reason, output, outputs, places, ranMs };
-  queue.end(one, { ...result, state, atMs, node: path }, changes, report.id);
+  return { outcome, exitCode, reason, output, outputs, places, ranMs, state, atMs, node: path };
 }

@@ -76,6 +76,11 @@ export const taskRulesSchema = z.strictObject({
   ),
   /** An attempt that takes longer is terminated. By default there is no timeout. */
   timeout: z.optional(durationSchema),
+  /**
+   * How long a run waits for an offline site or node. After that, the task no longer starts there,
+   * but the result of an attempt that has already started still counts.
+   */
+  offlineDeadline: z._default(durationSchema, 12 * 3_600_000),
   /** How many times a failed program is retried. */
   retries: z._default(z.int().check(z.minimum(0), z.maximum(taskLimits.taskRetries)), 0),
   /** The back-off before the first retry, which doubles each time. */
@@ -104,6 +109,8 @@ const startSchema = z.strictObject({
   work: workNumber,
   /** Additional environment variables. */
   env: z.optional(z.record(z.string(), z.string())),
+  /** Shared by the runs of a schedule that must not overlap on a node or at a site. */
+  series: z.optional(z.string()),
 });
 
 /** The task orders that a parent sends to its child in the `desired` message. */
@@ -131,7 +138,9 @@ export type TaskOrders = z.output<typeof taskOrdersSchema>;
 
 /**
  * `interrupted`: the attempt has no result, because the node was off. `refused`: the child cannot
- * run it. `returned`: the child will not have capacity for it soon.
+ * run it. `returned`: the child will not have capacity for it soon. `missed`: the nodes that had to
+ * run it were offline until the deadline. `pending`: a cluster's interim report on a run that has
+ * had to wait for offline nodes.
  */
 export const ATTEMPT_OUTCOMES = [
   'succeeded',
@@ -140,6 +149,8 @@ export const ATTEMPT_OUTCOMES = [
   'interrupted',
   'refused',
   'returned',
+  'missed',
+  'pending',
 ] as const;
 
 /** The result of an attempt, which a child sends to its parent in `hello` and `report` messages. */
@@ -162,6 +173,11 @@ const resultSchema = z.strictObject({
 });
 export const taskReportSchema = z.extend(resultSchema, {
   id: attemptIdSchema,
+  /**
+   * Set if the cluster may replace this report, because some of its results are outstanding. The
+   * highest revision counts, and a report without one is final.
+   */
+  revision: z.optional(z.int()),
   /** How many of a cluster's attempts have failed. */
   failures: z.optional(z.int()),
   /** The results of individual nodes, if a cluster runs the task on each of them. */

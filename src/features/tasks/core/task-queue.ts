@@ -3,17 +3,20 @@
  * clients change it, one entry of the log at a time.
  *
  * Invariants (`assertTasks` checks them in simulation):
- *  - tasks/one-result: Each part ends once, with one result.
+ *  - tasks/one-result: Each part ends once, with one result. Only a late result replaces it.
+ *  - tasks/late-result-counts: An attempt is never stopped because its child was offline, unless
+ *    another child has taken over the part. Its result is recorded whenever it arrives.
  *  - tasks/one-state-per-part: A part that has not ended waits, is leased to exactly one child,
- *    pauses after a failure, or is held until other parts have succeeded.
+ *    pauses after a failure, is parked, or is held until other parts have succeeded.
  *  - tasks/unique-attempts: An attempt runs on one child, and its number is never used again.
  *  - tasks/no-lost-run: A run that was accepted ends, or still exists.
  *  - tasks/rolling-limit: With `rolling`, no more parts have begun at the same time. A cluster runs
- *    as many on its own nodes, so its part counts as all of them.
+ *    as many on its own nodes, so its part counts as all of them. A parked part does not count.
  */
 
 import { assert, must } from '../../../core/base/assert.ts';
 import { idPrefixOf } from '../../../core/base/namespaces.ts';
+import { reportedReason } from '../../../core/model/messages/messages.ts';
 import type { ResourceVector } from '../../../core/model/messages/summary.ts';
 import type { StatePart } from '../../../core/orchestrator/state/state.ts';
 import type { TaskChanges } from './changes.ts';
@@ -22,6 +25,8 @@ import { taskLimits } from './limits.ts';
 import { type QueueOrder, RANKS } from './orders.ts';
 import {
   attemptId,
+  isOutstanding,
+  OWN_NODES,
   type PartEnd,
   type PartOfRun,
   type PartRecord,
@@ -30,7 +35,7 @@ import {
   type RunPlaces,
   type TaskRun,
 } from './records.ts';
-import type { TaskWork } from './task-messages.ts';
+import type { TaskReport, TaskWork } from './task-messages.ts';
 import { type StoredTrigger, TaskTriggers } from './triggers.ts';
 import { demandOf, type WaitingPart, WaitingParts } from './waiting-parts.ts';
 import { type StoredWorks, type WorkRecord, Works } from './works.ts';
@@ -42,6 +47,14 @@ export interface NewRun {
   readonly isDeclared?: true | undefined;
   readonly isOfParent?: true | undefined;
   readonly env?: TaskRun['env'];
+  readonly series?: string | undefined;
+}
+
+interface KeptAttempt {
+  readonly id: string;
+  /** The child that has the attempt, if its final result is still outstanding. */
+  readonly overdue?: string | undefined;
+  readonly revision?: number | undefined;
 }
 
 interface StoredTasks {
@@ -66,6 +79,11 @@ export class TaskQueue implements StatePart {
   // Indexes, which `restore` rebuilds.
   readonly leases = new Leases();
   readonly waiting = new WaitingParts();
+  /** Parts that have a `wait` and no lease. */
+  readonly parked = new WaitingParts();
+  /** Ended parts whose result can still arrive. */
+  readonly overdue = new Map<PartRecord, PartOfRun>();
+  /** The parts in `waiting` and in `parked`. */
   readonly #waitingParts = new Map<PartRecord, WaitingPart>();
   /** Parts that are backing off after a failure. */
   readonly paused = new Map<PartRecord, PartOfRun>();
@@ -128,8 +146,9 @@ export class TaskQueue implements StatePart {
   }
 
   add(added: NewRun, atMs: number, changes: TaskChanges): void {
-    const { env, id, isDeclared, isOfParent, name, work } = added;
+    const { env, id, isDeclared, isOfParent, name, series, work } = added;
     assert(!this.runs.has(id), `run ${id} exists already`);
+    if (series !== undefined) this.#replaceSeries(series, atMs, changes);
     const { parallel } = work.rules;
     const number = this.nextRun++;
     const run: TaskRun = {
@@ -139,6 +158,7 @@ export class TaskQueue implements StatePart {
       isDeclared,
       isOfParent,
       env,
+      series,
       work: this.#works.keep(work).number,
       createdAtMs: atMs,
       parts: [],
@@ -153,6 +173,19 @@ export class TaskQueue implements StatePart {
     else this.unplaced.add(run);
   }
 
+  /** Ends the parts of earlier runs that have not started, so that stale runs do not pile up. */
+  #replaceSeries(series: string, atMs: number, changes: TaskChanges): void {
+    for (const run of [...this.runs.values()]) {
+      if (run.series !== series || run.endedAtMs !== undefined) continue;
+      if (this.unplaced.has(run)) this.place(run, { places: [OWN_NODES] }, changes);
+      for (const [index, part] of run.parts.entries()) {
+        if (part.end || part.child !== undefined) continue;
+        const reason = `${part.wait?.reason ?? 'not started'}; replaced by the next run`;
+        this.miss({ run, index, part }, reason, atMs, changes);
+      }
+    }
+  }
+
   /** Creates the parts of a run that has one part per place. */
   place(run: TaskRun, where: RunPlaces, changes: TaskChanges): void {
     this.unplaced.delete(run);
@@ -160,11 +193,13 @@ export class TaskQueue implements StatePart {
     changes.runs.add(run.id);
   }
 
-  #addParts(run: TaskRun, count: number, { clusters, nodes, places }: RunPlaces): void {
+  #addParts(run: TaskRun, count: number, where: RunPlaces): void {
+    const { clusters, nodes, places, tentative } = where;
     const { rolling } = this.workOf(run).rules;
     for (let index = 0; index < count; index += 1) {
       const place = places[index];
       const part: PartRecord = { attempt: 0, place };
+      if (place !== undefined && tentative?.includes(place)) part.isTentative = true;
       run.parts.push(part);
       run.open += 1;
       if (rolling === undefined) this.#queue({ run, index, part });
@@ -235,6 +270,63 @@ export class TaskQueue implements StatePart {
     part.earlier = [...(part.earlier ?? []), { child: part.child, attempt: part.attempt }];
   }
 
+  /** Sets or clears the reason for which a queued, parked or leased part waits. */
+  setWait(one: PartOfRun, wait: PartRecord['wait'], changes: TaskChanges): void {
+    const { part, run } = one;
+    if (wait) part.isDelayed = true;
+    if (wait && run.isOfParent) run.revision ??= 0;
+    noteChange(run, changes);
+    if (part.child !== undefined) {
+      this.leases.remove(one, this.needOf(one));
+      part.wait = wait;
+      this.leases.add(one, this.needOf(one));
+      return;
+    }
+    const { rolling } = this.workOf(run).rules;
+    this.#unqueue(one);
+    part.wait = wait;
+    // A parked part has given up its turn, so it needs a new one.
+    if (rolling !== undefined && !wait) part.isHeld = true;
+    else this.#queue(one);
+    if (rolling !== undefined) this.#beginHeld(run, rolling);
+  }
+
+  /** Stores the interim report of the cluster that has the lease. */
+  setProgress({ part, run }: PartOfRun, report: TaskReport, changes: TaskChanges): void {
+    part.progress = { places: report.places, reason: report.reason };
+    part.revision = report.revision;
+    noteChange(run, changes);
+  }
+
+  /** Stops waiting for the part. If it is leased, its attempt goes on (tasks/late-result-counts). */
+  miss(one: PartOfRun, why: string, atMs: number, changes: TaskChanges): void {
+    const { child, place, progress } = one.part;
+    const missed = { outcome: 'missed', reason: reportedReason(why) } as const;
+    const places = progress?.places?.map((result) =>
+      isOutstanding(result) ? { ...result, ...missed } : result,
+    );
+    const end = { ...missed, state: 'MISSED', atMs, places, node: child ?? place } as const;
+    if (child === undefined) this.end(one, end, changes);
+    else this.end(one, end, changes, { id: attemptId(one), overdue: child });
+  }
+
+  /**
+   * Replaces the result of an overdue part (tasks/late-result-counts). With a `revision`, the part
+   * stays overdue.
+   */
+  revise(one: PartOfRun, end: PartEnd, revision: number | undefined, changes: TaskChanges): void {
+    const { part, run } = one;
+    assert(part.overdue !== undefined, `tasks/one-result: ${run.id}.${one.index} is overdue`);
+    part.end = end;
+    part.revision = revision;
+    if (revision === undefined) {
+      part.overdue = undefined;
+      this.overdue.delete(part);
+    }
+    noteChange(run, changes);
+    noteSuccess(run, changes);
+  }
+
   pause(one: PartOfRun, untilMs: number, changes: TaskChanges): void {
     this.#unqueue(one);
     this.#unlease(one);
@@ -244,40 +336,57 @@ export class TaskQueue implements StatePart {
   }
 
   /**
-   * Finishes the part (tasks/one-result). `reported` is the attempt that finished it, and all other
-   * attempts are stopped.
+   * Finishes the part (tasks/one-result). All attempts are stopped, except for `kept`, which has
+   * finished the part or is overdue.
    */
-  end(one: PartOfRun, end: PartEnd, changes: TaskChanges, reported?: string): void {
+  end(one: PartOfRun, end: PartEnd, changes: TaskChanges, kept?: KeptAttempt): void {
     const { part, run } = one;
     assert(part.end === undefined, `tasks/one-result: ${run.id}.${one.index} ends once`);
     this.#unqueue(one);
     for (const { attempt, child } of attemptsOf(part)) {
       const id = attemptId(one, attempt);
-      if (id !== reported) changes.ordersFor(child).stop.push(id);
+      if (id !== kept?.id) changes.ordersFor(child).stop.push(id);
     }
     part.earlier = undefined;
     this.#unlease(one);
+    part.wait = undefined;
     part.end = end;
+    if (kept?.overdue !== undefined) {
+      part.overdue = kept.overdue;
+      if (run.isOfParent) run.revision ??= 0;
+      part.revision = kept.revision;
+      this.overdue.set(part, one);
+    }
     if (run.isDeclared && end.ranMs !== undefined) this.triggers.noteRan(run.name, end.ranMs);
     part.isHeld = undefined;
     part.refusals = undefined;
     run.open -= 1;
-    changes.runs.add(run.id);
+    noteChange(run, changes);
     if (run.open === 0) this.#runEnded(run, end.atMs, changes);
-    else this.#roll(run, end, changes);
+    else this.#roll(one, end, changes);
   }
 
-  /** With `rolling`, further parts start after a success, and none after any other outcome. */
-  #roll(run: TaskRun, end: PartEnd, changes: TaskChanges): void {
+  /**
+   * With `rolling`, further parts start after a success, or if the part never started. An overdue
+   * part stops the run like a failure, because the task may be why its child is offline.
+   */
+  #roll({ part: ended, run }: PartOfRun, end: PartEnd, changes: TaskChanges): void {
     const { rolling } = this.workOf(run).rules;
     if (rolling === undefined) return;
-    if (end.state === 'SUCCEEDED') {
+    if (end.state === 'SUCCEEDED' || (end.state === 'MISSED' && ended.overdue === undefined)) {
       this.#beginHeld(run, rolling);
       return;
     }
-    const held = run.parts.flatMap((part, index) => (part.isHeld ? { run, index, part } : []));
-    for (const { part } of held) part.isHeld = undefined;
-    const reason = `not run, because ${end.node ?? 'another part'} failed`;
+    const held = run.parts.flatMap((part, index) =>
+      part.isHeld || isParked(part) ? { run, index, part } : [],
+    );
+    for (const one of held) {
+      this.#unqueue(one);
+      one.part.isHeld = undefined;
+      one.part.wait = undefined;
+    }
+    const what = end.state === 'MISSED' ? 'has not reported a result' : 'failed';
+    const reason = `not run, because ${end.node ?? 'another part'} ${what}`;
     const cancelled = { state: 'CANCELLED', outcome: 'returned', atMs: end.atMs, reason } as const;
     for (const one of held) this.end(one, { ...cancelled, node: one.part.place }, changes);
   }
@@ -285,8 +394,7 @@ export class TaskQueue implements StatePart {
   #runEnded(run: TaskRun, atMs: number, changes: TaskChanges): void {
     run.endedAtMs = atMs;
     this.unplaced.delete(run);
-    const hasSucceeded = run.parts.every(({ end }) => end?.state === 'SUCCEEDED');
-    if (run.isDeclared && hasSucceeded) changes.succeeded.push(run.name);
+    noteSuccess(run, changes);
     // Reinsert the run so that the map keeps finished runs in completion order, even across a
     // restart.
     this.runs.delete(run.id);
@@ -297,18 +405,23 @@ export class TaskQueue implements StatePart {
       this.remove(must(this.#oldestEnded.next().value, 'the oldest run'), changes);
   }
 
-  /** Cancels the unfinished parts, which their children then stop. */
+  /** Cancels the unfinished and the overdue parts, which their children then stop. */
   cancel(run: TaskRun, atMs: number, changes: TaskChanges): void {
     if (run.open === 0 && run.endedAtMs === undefined) this.#runEnded(run, atMs, changes);
     for (const [index, part] of run.parts.entries()) {
-      if (part.end !== undefined) continue;
-      this.end({ run, index, part }, { state: 'CANCELLED', atMs }, changes);
+      const one = { run, index, part };
+      if (part.end === undefined) this.end(one, { state: 'CANCELLED', atMs }, changes);
+      else if (part.overdue !== undefined) {
+        changes.ordersFor(part.overdue).stop.push(attemptId(one));
+        this.revise(one, { ...part.end, state: 'CANCELLED' }, undefined, changes);
+      }
     }
   }
 
   /** Removes the run (see tasks/no-lost-run). */
   remove(run: TaskRun, changes: TaskChanges): void {
     assert(run.endedAtMs !== undefined, `tasks/no-lost-run: ${run.id} has ended`);
+    for (const part of run.parts) this.overdue.delete(part);
     this.#ended.delete(run);
     this.runs.delete(run.id);
     this.#works.release(run.work);
@@ -321,7 +434,7 @@ export class TaskQueue implements StatePart {
     const demand = demandOf(work, part);
     const waiting = { run, index, part, demand, rank: this.#rankOf(run, work), at: -1 };
     this.#waitingParts.set(part, waiting);
-    this.waiting.add(waiting);
+    (part.wait ? this.parked : this.waiting).add(waiting);
   }
 
   #rankOf(run: TaskRun, work: TaskWork): number {
@@ -334,7 +447,7 @@ export class TaskQueue implements StatePart {
 
   #unqueue({ part }: PartOfRun): void {
     const waiting = this.#waitingParts.get(part);
-    if (waiting) this.waiting.remove(waiting);
+    if (waiting) (part.wait ? this.parked : this.waiting).remove(waiting);
     this.#waitingParts.delete(part);
     this.paused.delete(part);
     part.pausedUntilMs = undefined;
@@ -344,6 +457,9 @@ export class TaskQueue implements StatePart {
     if (one.part.child === undefined) return;
     this.leases.remove(one, this.needOf(one));
     one.part.child = undefined;
+    one.part.wait = undefined;
+    one.part.progress = undefined;
+    one.part.revision = undefined;
   }
 
   skipNumbers(count: number): void {
@@ -365,7 +481,8 @@ export class TaskQueue implements StatePart {
   }
 
   restore(stored: StoredTasks = new TaskQueue().toJSON()): void {
-    for (const all of [this.runs, this.#waitingParts, this.paused]) all.clear();
+    for (const all of [this.runs, this.#waitingParts, this.paused, this.overdue]) all.clear();
+    this.parked.clear();
     for (const all of [this.leases, this.waiting, this.unplaced, this.#ended]) all.clear();
     this.#oldestEnded = this.#ended.values();
     this.#works.restore(stored.works);
@@ -385,7 +502,8 @@ export class TaskQueue implements StatePart {
   }
 
   #restorePart(one: PartOfRun): void {
-    const { child, end, isHeld, pausedUntilMs } = one.part;
+    const { child, end, isHeld, overdue, pausedUntilMs } = one.part;
+    if (overdue !== undefined) this.overdue.set(one.part, one);
     if (end || isHeld) return;
     if (child !== undefined) this.leases.add(one, this.needOf(one));
     else if (pausedUntilMs !== undefined) this.paused.set(one.part, one);
@@ -394,13 +512,27 @@ export class TaskQueue implements StatePart {
 }
 
 /** The part's attempts that may still be running. */
-export function attemptsOf({ attempt, child, earlier = [] }: PartRecord) {
+export function attemptsOf({ attempt, overdue, child = overdue, earlier = [] }: PartRecord) {
   return child === undefined ? earlier : [...earlier, { attempt, child }];
+}
+
+function isParked({ child, wait }: PartRecord): boolean {
+  return wait !== undefined && child === undefined;
+}
+
+function noteChange(run: TaskRun, changes: TaskChanges): void {
+  if (run.revision !== undefined) run.revision += 1;
+  changes.runs.add(run.id);
+}
+
+function noteSuccess({ isDeclared, name, parts }: TaskRun, changes: TaskChanges): void {
+  if (isDeclared && parts.every(({ end }) => end?.state === 'SUCCEEDED'))
+    changes.succeeded.push(name);
 }
 
 /** How many parts have begun and not ended (tasks/rolling-limit). */
 function countBegun({ parts }: TaskRun, rolling: number): number {
-  const begun = parts.filter(({ end, isHeld }) => end === undefined && !isHeld);
+  const begun = parts.filter((part) => !part.end && !part.isHeld && !isParked(part));
   return begun.reduce((sum, { isCluster }) => sum + (isCluster ? rolling : 1), 0);
 }
 
@@ -433,7 +565,7 @@ function assertTasks(queue: TaskQueue): void {
     }
   }
   assert(
-    queue.waiting.size === waiting,
+    queue.waiting.size + queue.parked.size === waiting,
     'tasks/one-state-per-part: every part that waits is in the queue',
   );
 }

@@ -22,6 +22,7 @@ export const TASK_STATES = [
   'SUCCEEDED',
   'FAILED',
   'TIMED_OUT',
+  'MISSED',
   'CANCELLED',
 ] as const;
 export type TaskState = (typeof TASK_STATES)[number];

@@ -47,7 +47,7 @@ const LASTING_MAX_MS = 5 * 60_000;
 
 export class OutputFetcher {
   readonly #components: OutputFetcherComponents;
-  /** By attempt. */
+  /** By attempt and revision. */
   readonly #fetches = new Map<string, OutputFetch>();
   readonly #stop = new Condition();
   #isStopped = false;
@@ -65,19 +65,20 @@ export class OutputFetcher {
     report: TaskReport,
     record: (result: TaskReport) => void,
   ): Promise<void> {
-    if (this.#fetches.has(report.id)) return;
+    const key = `${report.id} ${report.revision}`;
+    if (this.#fetches.has(key)) return;
     // The nodes of a cluster often report the same file.
     const files = new Map(filesOf(report).map((file) => [`${file.sha256} ${file.bytes}`, file]));
     const offers = [...files.values()].map((file) => new BlobOffer(child, blobOf(file)));
     const fetch = { child, report, offers, lost: new Set<string>() };
-    this.#fetches.set(report.id, fetch);
+    this.#fetches.set(key, fetch);
     try {
       const stored = await this.#store(fetch);
       if (stored !== null) record(stored);
     } catch (error) {
       logDefect(this.#components.logger, error, `the output files of ${report.id}`);
     } finally {
-      this.#fetches.delete(report.id);
+      this.#fetches.delete(key);
     }
   }
 
@@ -143,5 +144,6 @@ function failedWithout(lost: ReadonlySet<string>, report: TaskReport, why: strin
   const places = report.places?.map((place) =>
     place.outputs?.some(({ sha256 }) => lost.has(sha256)) ? { ...place, ...failed } : place,
   );
-  return { ...report, ...failed, places };
+  // An interim report must not end the part, because other nodes have yet to run it.
+  return report.outcome === 'pending' ? { ...report, places } : { ...report, ...failed, places };
 }

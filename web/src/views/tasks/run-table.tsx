@@ -21,6 +21,7 @@ const STATES: Readonly<Record<TaskState, HealthLevel>> = {
   SUCCEEDED: 'good',
   FAILED: 'bad',
   TIMED_OUT: 'bad',
+  MISSED: 'bad',
   CANCELLED: 'idle',
 };
 

@@ -53,10 +53,11 @@ function shortened({ child, report }: TaskResult, { maxBytes, sizeOf }: ByteBudg
     const result = { child, report: { ...withTexts(report, length), places } };
     if (sizeOf([result]) <= maxBytes) return result;
   }
-  const { id, node, outcome, places = [], ranMs } = report;
+  const { id, node, outcome, places = [], ranMs, revision } = report;
   const reason = `the results of its ${places.length} nodes are too large for one report`;
   const isLost = outcome === 'succeeded' && filesOf(report).length > 0;
-  return { child, report: { id, node, outcome: isLost ? 'failed' : outcome, reason, ranMs } };
+  const shown = isLost ? 'failed' : outcome;
+  return { child, report: { id, node, outcome: shown, reason, ranMs, revision } };
 }
 
 function withTexts<Result extends Pick<TaskReport, 'output' | 'reason'>>(

@@ -5,6 +5,7 @@ import type { StateQueries } from '../../../../core/orchestrator/state/queries.t
 import { resourcesUsedBy } from '../../../../services/reconcile/core/contents.ts';
 import { hostAccessOfTask } from '../host-access.ts';
 import { resultsOfPlaces } from '../parent-reports.ts';
+import { attemptId } from '../records.ts';
 import { type DeclaredTask, workOf } from '../task.ts';
 import { TaskQueue } from '../task-queue.ts';
 
@@ -20,10 +21,11 @@ export const taskQueries: StateQueries = {
 
   programsOn(state, child) {
     const tasks = state.part(TaskQueue);
-    return [...tasks.leases.of(child).parts].map(([id, { run }]) => ({
-      id,
-      scope: scopeOfRun(run.id),
-      spec: tasks.workOf(run).program,
+    const overdue = [...tasks.overdue.values()].filter(({ part }) => part.overdue === child);
+    return [...tasks.leases.of(child).parts.values(), ...overdue].map((one) => ({
+      id: attemptId(one),
+      scope: scopeOfRun(one.run.id),
+      spec: tasks.workOf(one.run).program,
     }));
   },
 

@@ -14,15 +14,16 @@ import type { AppliedChanges } from '../../../../core/orchestrator/state/changes
 import type { Command } from '../../../../core/orchestrator/state/commands.ts';
 import { TaskChanges } from '../changes.ts';
 import { taskLimits } from '../limits.ts';
-import { planLeases, type TaskChild } from '../plan-leases.ts';
+import { planLeases } from '../plan-leases.ts';
 import { attemptId } from '../records.ts';
 import { firstThatFit } from '../result-size.ts';
 import type { BeginTask, TaskStep } from '../steps.ts';
 import { RETRY_BACK_OFF_MAX_MS } from '../steps.ts';
 import type { TaskReport } from '../task-messages.ts';
 import { TaskQueue } from '../task-queue.ts';
+import { planWaits } from './plan-waits.ts';
 import { quotaLookup } from './quota-lookup.ts';
-import { isGone, partsToGiveUp, placesOfRun, taskChildren } from './task-places.ts';
+import { type KnownChild, partsToGiveUp, placesOfRun, taskChildren } from './task-places.ts';
 import { TaskSchedules } from './task-schedules.ts';
 import { TaskSessions } from './task-sessions.ts';
 
@@ -119,25 +120,26 @@ export class TaskController implements FeatureController {
   }
 
   #steps(): readonly (TaskStep | BeginTask)[] {
+    const { open, overdue } = this.#context.state.part(TaskQueue);
     const begin = this.#schedules.due();
-    return this.#context.state.part(TaskQueue).open === 0
-      ? begin
-      : [...begin, ...this.#stepsOfRuns()];
+    return open === 0 && overdue.size === 0 ? begin : [...begin, ...this.#stepsOfRuns()];
   }
 
   #stepsOfRuns(): readonly TaskStep[] {
     const { nowMs, state } = this.#context;
     const tasks = state.part(TaskQueue);
-    const steps = [
-      ...this.#resultsToRecord(),
-      ...this.#leasesToReclaim(),
-      ...this.#pausesThatEnd(),
-    ];
-    if (tasks.waiting.size === 0 && tasks.unplaced.size === 0) return steps;
+    const steps = [...this.#resultsToRecord(), ...this.#resultsLost(), ...this.#pausesThatEnd()];
+    if (tasks.open === 0) return steps;
     const known = taskChildren(this.#context, (child) => this.#aheadOf(child));
+    const waits = planWaits(this.#context, known);
+    // A part that has to wait must not be leased, so all waits are decided before any lease.
+    const isCutOff = waits.length >= taskLimits.taskLeases;
+    if (isCutOff || (tasks.waiting.size === 0 && tasks.unplaced.size === 0))
+      return [...steps, ...waits];
     const connected = known.filter(({ isConnected }) => isConnected);
     return [
       ...steps,
+      ...waits,
       ...this.#runsToPlace(known),
       ...planLeases(tasks, connected, steps, {
         most: taskLimits.taskLeases,
@@ -159,14 +161,16 @@ export class TaskController implements FeatureController {
     return [...byChild].map(([child, reports]) => ({ do: 'record', child, reports }));
   }
 
-  #leasesToReclaim(): TaskStep[] {
-    const { nowMs, observations, state } = this.#context;
-    return [...state.part(TaskQueue).leases.children].flatMap((child): TaskStep[] => {
-      const kind = state.children.get(child)?.record.kind;
-      const link = observations.children.get(child);
-      const isLost =
-        kind === undefined || (link && nowMs >= link.restartEndsMs && isGone(link, nowMs));
-      return isLost ? [{ do: 'reclaim', child }] : [];
+  /** Stops expecting late results from children that were removed. */
+  #resultsLost(): TaskStep[] {
+    const { state } = this.#context;
+    return [...state.part(TaskQueue).overdue.values()].flatMap((one): TaskStep[] => {
+      const child = one.part.overdue;
+      if (child === undefined || state.children.has(child)) return [];
+      const reason = `${child} was removed`;
+      return [
+        { do: 'record', child, reports: [{ id: attemptId(one), outcome: 'missed', reason }] },
+      ];
     });
   }
 
@@ -179,11 +183,12 @@ export class TaskController implements FeatureController {
     return attempts.length > 0 ? [{ do: 'resume', attempts }] : [];
   }
 
-  #runsToPlace(known: readonly TaskChild[]): TaskStep[] {
+  #runsToPlace(known: readonly KnownChild[]): TaskStep[] {
     const { state } = this.#context;
     if (state.part(TaskQueue).unplaced.size === 0) return [];
     const isKnown =
-      this.#context.areChildrenKnown && known.every(({ summary }) => !summary.isIncomplete);
+      this.#context.areChildrenKnown &&
+      !known.some(({ isConnected, summary }) => isConnected && summary.isIncomplete);
     const runs = isKnown ? [...state.part(TaskQueue).unplaced] : [];
     return runs.map((run) => ({
       do: 'place',

@@ -3,20 +3,22 @@
  * here at all.
  */
 
-import { includeUnavailable } from '../../../../core/capacity/summaries.ts';
-import { reportedReason } from '../../../../core/model/messages/messages.ts';
 import {
-  type Heard,
-  isSilent,
-  lostAfterMs,
-} from '../../../../core/orchestrator/children/failure-detection.ts';
+  hasUnknownNodes,
+  includeUnavailable,
+  UNKNOWN_NODES,
+} from '../../../../core/capacity/summaries.ts';
+import type { Labels } from '../../../../core/model/labels.ts';
+import { reportedReason } from '../../../../core/model/messages/messages.ts';
+import { matches } from '../../../../core/model/selector.ts';
+import { isSilent, lostAfterMs } from '../../../../core/orchestrator/children/failure-detection.ts';
 import { summaryOf } from '../../../../core/orchestrator/children/node-labels.ts';
 import type { OrchestratorContext } from '../../../../core/orchestrator/context.ts';
 import type { ViewContext } from '../../../../core/orchestrator/views/views.ts';
 import { quotaOf } from '../../../../core/quotas/namespace-use.ts';
 import { taskLimits } from '../limits.ts';
 import { meetsDemand, type TaskChild } from '../plan-leases.ts';
-import { attemptId, OWN_NODES, type RunPlaces, type TaskRun } from '../records.ts';
+import { attemptId, OWN_NODES, type PartOfRun, type RunPlaces, type TaskRun } from '../records.ts';
 import type { PartView, RunView } from '../run-view.ts';
 import { runView } from '../run-views.ts';
 import type { TaskStep } from '../steps.ts';
@@ -31,38 +33,52 @@ import { quotaLookup } from './quota-lookup.ts';
  */
 const RETURN_AFTER_MS = 10_000;
 
-/** How long a part waits for the offline or cordoned nodes of its site before it fails. */
-const WAIT_FOR_NODES_MS = 60_000;
-
 export interface KnownChild extends TaskChild {
   readonly isConnected: boolean;
+  /** Whether the child has been silent for so long that other children may take over its parts. */
+  readonly isLost: boolean;
 }
 
-/** The children that may be given work and were recently connected. */
+/** All children that may be given work, including the offline ones. */
 export function taskChildren(
   { nowMs, observations, state }: Pick<ViewContext, 'nowMs' | 'observations' | 'state'>,
   aheadOf: (child: string) => number,
 ): KnownChild[] {
   const children: KnownChild[] = [];
-  for (const [name, link] of observations.children) {
-    const { protocol, session } = link;
-    const member = state.children.get(name);
-    if (!member || member.record.isFree || isGone(link, nowMs)) continue;
-    const summary = summaryOf(member, link);
-    if (summary === null) continue;
-    const { kind } = member.record;
+  for (const [name, member] of state.children) {
+    const { isFree, kind } = member.record;
+    if (isFree) continue;
+    const link = observations.children.get(name);
+    const summary = link && summaryOf(member, link);
     children.push({
       name,
       kind,
-      summary,
-      protocol,
+      summary: summary ?? UNKNOWN_NODES,
+      protocol: link?.protocol ?? 0,
       ahead: aheadOf(name),
       cluster: kind === 'cluster' ? name : state.name,
       isCordoned: member.cordoned || member.draining,
-      isConnected: session !== null && !isSilent(link, nowMs),
+      isConnected: !!link && !!summary && link.session !== null && !isSilent(link, nowMs),
+      isLost:
+        !!link &&
+        nowMs >= link.restartEndsMs &&
+        nowMs - link.lastHeardMs > lostAfterMs('cluster', link),
     });
   }
   return children;
+}
+
+/**
+ * Whether a task belongs at the child, judged by lasting facts only. Returns `unknown` if some of
+ * the child's nodes have not connected since their orchestrator started.
+ */
+export function belongsAt(child: TaskChild, demand: TaskDemand): 'yes' | 'no' | 'unknown' {
+  const { cluster, kind, name, summary } = child;
+  if (meetsDemand({ ...child, summary: includeUnavailable(summary) }, demand)) return 'yes';
+  if (!hasUnknownNodes(summary)) return 'no';
+  const names: Labels = kind === 'node' ? { cluster, node: name } : { cluster };
+  const byName = demand.select.filter(({ key }) => Object.hasOwn(names, key));
+  return matches(byName, names) ? 'unknown' : 'no';
 }
 
 /**
@@ -78,12 +94,12 @@ export function waitingRunView(context: ViewContext, run: TaskRun): RunView {
 }
 
 function reasonToWait(context: ViewContext, run: TaskRun): string | null {
-  const waiting = run.parts.find(({ child, end }) => child === undefined && end === undefined);
+  const waiting = run.parts.find(({ child, end, wait }) => child === undefined && !end && !wait);
   if (!waiting) return null;
   const { rules } = context.state.part(TaskQueue).workOf(run);
   const demand = demandOf(context.state.part(TaskQueue).workOf(run), waiting);
   const one = { run, part: waiting, index: run.parts.indexOf(waiting) };
-  if (taskChildren(context, () => 0).some((child) => mayAccept(child, demand)))
+  if (taskChildren(context, () => 0).some((child) => isCandidate(child, demand)))
     return explainQuotaWait(quotaLookup(context.state), one, demand.need);
   const needs = [...(rules.select ? [rules.select] : []), ...devicesOf(demand)];
   return `no connected node has ${[...needs, `the runtime ${demand.runtime}`].join(' and ')}`;
@@ -93,7 +109,7 @@ function devicesOf({ need }: TaskDemand): string[] {
   return Object.entries(need.devices ?? {}).map(([kind, count]) => `${count} device ${kind}`);
 }
 
-/** The nodes and clusters for which a run gets a part. `children` includes unresponsive ones. */
+/** The nodes and clusters for which a run gets a part, whether they are connected or not. */
 export function placesOfRun(
   { state }: OrchestratorContext,
   run: TaskRun,
@@ -101,23 +117,29 @@ export function placesOfRun(
 ): RunPlaces {
   const work = state.part(TaskQueue).workOf(run);
   const demand = demandOf(work, {});
-  const able = children.filter((child) =>
-    meetsDemand({ ...child, summary: includeUnavailable(child.summary) }, demand),
-  );
-  const namesOf = (kind: TaskChild['kind']) =>
-    able.flatMap((child) => (child.kind === kind ? child.name : [])).sort();
+  const able = children.filter((child) => belongsAt(child, demand) !== 'no');
+  const unsure = able.filter((child) => belongsAt(child, demand) === 'unknown');
+  const namesOf = (kind: TaskChild['kind'], among = able) =>
+    among.flatMap((child) => (child.kind === kind ? child.name : [])).sort();
   const [nodes, clusters] = [namesOf('node'), namesOf('cluster')];
-  if (work.rules.parallel === 'per-site')
-    return { places: [...(nodes.length > 0 ? [OWN_NODES] : []), ...clusters] };
+  if (work.rules.parallel === 'per-site') {
+    const own = nodes.length > 0 ? [OWN_NODES] : [];
+    const unsureOwn = namesOf('node', unsure).length === nodes.length ? own : [];
+    return {
+      places: [...own, ...clusters],
+      tentative: [...unsureOwn, ...namesOf('cluster', unsure)],
+    };
+  }
   const places = [...nodes, ...clusters].slice(0, taskLimits.taskParts);
-  if (!quotaOf(state, quotaNamespaceOf(run) ?? '')) return { places, clusters };
+  const tentative = unsure.map(({ name }) => name);
+  if (!quotaOf(state, quotaNamespaceOf(run) ?? '')) return { places, clusters, tentative };
   const sizes = able
     .filter(({ kind }) => kind === 'cluster')
     .map(({ name, summary }) => [
       name,
       Math.max(1, Math.min(summary.nodes, work.rules.rolling ?? Infinity)),
     ]);
-  return { places, clusters, nodes: Object.fromEntries(sizes) };
+  return { places, clusters, tentative, nodes: Object.fromEntries(sizes) };
 }
 
 /**
@@ -125,7 +147,7 @@ export function placesOfRun(
  */
 export function partsToGiveUp(
   context: OrchestratorContext,
-  children: readonly TaskChild[],
+  children: readonly KnownChild[],
 ): TaskStep[] {
   const steps: TaskStep[] = [];
   const names = new Set(children.map(({ name }) => name));
@@ -145,41 +167,47 @@ export function partsToGiveUp(
 }
 
 function causeToGiveUp(
-  { isParentConnected, areChildrenKnown, nowMs, state }: OrchestratorContext,
-  { demand, part, run }: WaitingPart,
-  children: readonly TaskChild[],
+  context: OrchestratorContext,
+  one: WaitingPart,
+  children: readonly KnownChild[],
   names: ReadonlySet<string>,
 ): Pick<Extract<TaskStep, { do: 'giveUp' }>, 'outcome' | 'reason'> | null {
-  const { place } = demand;
-  if (place && areChildrenKnown && !names.has(place)) {
-    const what = state.children.has(place) ? 'has been offline for too long' : 'was removed';
-    return { outcome: 'refused', reason: `${place} ${what}` };
-  }
-  if (!areChildrenKnown) return null;
-  const site = place ? children.find(({ name }) => name === place) : undefined;
-  const isOverdue = nowMs - run.createdAtMs > WAIT_FOR_NODES_MS;
-  if (isOverdue && site?.summary.unavailable && !meetsDemand(site, demand))
-    return { outcome: 'refused', reason: `the matching nodes of ${place} are offline or cordoned` };
-  if (part.refusals && !children.some((child) => mayAccept(child, demand)))
+  const { demand, part, run } = one;
+  if (!context.areChildrenKnown) return null;
+  if (demand.place && !names.has(demand.place))
+    return { outcome: 'refused', reason: `${demand.place} was removed` };
+  if (part.refusals && !children.some((child) => isCandidate(child, demand)))
     return { outcome: 'refused', reason: joinRefusals(part.refusals) };
   if (!run.isOfParent) return null;
-  if (!children.some((child) => meetsDemand(child, demand))) {
+  if (children.every((child) => belongsAt(child, demand) === 'no')) {
     const needs = [...devicesOf(demand), 'the labels and the runtime'].join(', ');
     return { outcome: 'refused', reason: reportedReason(`no node has ${needs} that it needs`) };
   }
-  // A part cannot be returned if it is bound to a place in this cluster, or has already started
-  // here.
-  const mayReturn = part.attempt === 0 && place === undefined && isParentConnected;
-  return mayReturn && nowMs - run.createdAtMs > RETURN_AFTER_MS
+  return mayReturn(context, one) && context.nowMs - run.createdAtMs > RETURN_AFTER_MS
     ? { outcome: 'returned', reason: 'no capacity' }
     : null;
 }
 
-function mayAccept(child: TaskChild, demand: TaskDemand): boolean {
-  const { place, refusedBy = [] } = demand;
-  if (refusedBy.includes(child.name)) return false;
+/**
+ * Whether a part can be handed back to the parent. It cannot if it is bound to a place in this
+ * cluster, or has already started here.
+ */
+export function mayReturn({ isParentConnected }: OrchestratorContext, { part, run }: PartOfRun) {
+  return !!run.isOfParent && part.attempt === 0 && part.place === undefined && isParentConnected;
+}
+
+/**
+ * Whether the child could run the part, now or once it is back. A part that other children have
+ * refused does not wait for a lost child, which would probably refuse it too.
+ */
+export function isCandidate(child: KnownChild, demand: TaskDemand): boolean {
+  const { place, refusedBy } = demand;
+  if (refusedBy?.includes(child.name)) return false;
   if (place) return child.name === place;
-  return (place !== OWN_NODES || child.kind === 'node') && meetsDemand(child, demand);
+  if (place === OWN_NODES && child.kind !== 'node') return false;
+  return refusedBy
+    ? !child.isLost && meetsDemand(child, demand)
+    : belongsAt(child, demand) !== 'no';
 }
 
 /** Groups the children that refused for the same reason. */
@@ -188,11 +216,10 @@ export function joinRefusals(refusals: Readonly<Record<string, string>>): string
   for (const [child, why] of Object.entries(refusals))
     children.set(why, [...(children.get(why) ?? []), child].sort());
   return reportedReason(
-    [...children].map(([why, names]) => `${names.join(', ')}: ${why}`).join('; '),
+    [...children]
+      .map(([why, names]) => [why, `${names.join(', ')}: `] as const)
+      // The only node of a site often has the site's name.
+      .map(([why, prefix]) => (why.startsWith(prefix) ? why : prefix + why))
+      .join('; '),
   );
-}
-
-/** Whether the child has been silent for so long that a part bound to it should stop waiting. */
-export function isGone(child: Heard, nowMs: number): boolean {
-  return nowMs - child.lastHeardMs > lostAfterMs('cluster', child);
 }

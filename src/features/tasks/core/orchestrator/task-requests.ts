@@ -26,6 +26,7 @@ import {
 import { ObjectTable } from '../../../artifacts/core/object-table.ts';
 import { TaskChanges } from '../changes.ts';
 import { taskLimits } from '../limits.ts';
+import type { TaskRun } from '../records.ts';
 import { type DeclaredTask, workOf } from '../task.ts';
 import type { TaskWork } from '../task-messages.ts';
 import { type NewRun, TaskQueue } from '../task-queue.ts';
@@ -44,7 +45,7 @@ export const submitRuns: RequestHandler<'submitRuns'> = (state, { runs, works },
       `an orchestrator can have at most ${taskLimits.taskRuns} unfinished runs; there are already ${tasks.open}`,
     );
   const prepared: NewRun[] = [];
-  let parts = tasks.waiting.size;
+  let parts = tasks.waiting.size + tasks.parked.size;
   for (const request of added) {
     const run = prepareRun(state, request, works);
     if (!run.ok) return run;
@@ -63,7 +64,8 @@ export const submitRuns: RequestHandler<'submitRuns'> = (state, { runs, works },
 export const cancelRun: RequestHandler<'cancelRun'> = (state, { id }, changes, atMs) => {
   const run = state.part(TaskQueue).runs.get(id);
   if (!run) return refuseRequest('not_found', `run ${id}`);
-  if (run.endedAtMs !== undefined) return ok({ effect: 'unchanged', name: id });
+  if (run.endedAtMs !== undefined && run.parts.every(({ overdue }) => overdue === undefined))
+    return ok({ effect: 'unchanged', name: id });
   state.part(TaskQueue).cancel(run, atMs, changes.part(TaskChanges));
   return ok({ effect: 'changed', name: id });
 };
@@ -90,12 +92,21 @@ export function startScheduled(
   state.part(TaskQueue).triggers.scheduleHandled(name, atMs);
   const { overlap } = declared.schedule;
   const open = overlap === 'queue' ? [] : state.part(TaskQueue).openRunsOf(name);
-  if (open.length > 0 && overlap === 'skip') {
+  const series = overlap === 'queue' || typeof declared.parallel === 'number' ? undefined : name;
+  if (overlap === 'skip' && open.some((run) => series === undefined || isOnSchedule(run))) {
     changes.event(`task/${name}`, 'not started: its previous run has not finished', 'warning');
     return;
   }
-  for (const run of open) state.part(TaskQueue).cancel(run, atMs, changes.part(TaskChanges));
-  startDeclared(state, name, changes, atMs);
+  if (overlap === 'replace')
+    for (const run of open) state.part(TaskQueue).cancel(run, atMs, changes.part(TaskChanges));
+  startDeclared(state, name, changes, atMs, series);
+}
+
+/** Whether the run is still busy at a place that it has never had to wait for. */
+function isOnSchedule({ parts }: TaskRun): boolean {
+  return (
+    parts.length === 0 || parts.some(({ end, isDelayed, isHeld }) => !end && !isDelayed && !isHeld)
+  );
 }
 
 function startDeclared(
@@ -103,12 +114,13 @@ function startDeclared(
   task: string,
   changes: Changes,
   atMs: number,
+  series?: string,
 ): void {
   const request = { id: state.part(TaskQueue).newRunId(task), name: task };
   const refusal = findQueueRefusal(state, { type: 'submitRuns', runs: [request], works: [] });
   const run = refusal ? refused(refusal) : prepareRun(state, request, []);
   if (run.ok && state.part(TaskQueue).open < taskLimits.taskRuns)
-    state.part(TaskQueue).add(run.value, atMs, changes.part(TaskChanges));
+    state.part(TaskQueue).add({ ...run.value, series }, atMs, changes.part(TaskChanges));
   else
     changes.event(`task/${task}`, `not started: ${run.ok ? 'limit' : run.error.what}`, 'warning');
   changes.changedResources.add(`Task/${task}`);
@@ -200,8 +212,9 @@ export function findQueueRefusal(
     const { parallel } = (rules ?? {}) as { readonly parallel?: unknown };
     added.set(namespace, (added.get(namespace) ?? 0) + (Number(parallel) || 1));
   }
+  const { parked, waiting } = state.part(TaskQueue);
   for (const [namespace, parts] of added)
-    if (state.part(TaskQueue).waiting.countIn(namespace) + parts > limits.quotaWaitingParts) {
+    if (waiting.countIn(namespace) + parked.countIn(namespace) + parts > limits.quotaWaitingParts) {
       const what = `at most ${limits.quotaWaitingParts} run parts can be queued in namespace ${namespace}`;
       return { code: 'limit_reached', what, details: [] };
     }

@@ -13,7 +13,7 @@ import { type OrdersForChild, TaskChanges } from '../changes.ts';
 import { taskLimits } from '../limits.ts';
 import { ParentReports } from '../parent-reports.ts';
 import { attemptId, type PartOfRun } from '../records.ts';
-import { countsReport } from '../steps.ts';
+import { acknowledge, countsReport, isAwaited } from '../steps.ts';
 import { filesOf } from '../store-outputs.ts';
 import type { TaskOrders, TaskReport, TaskWork } from '../task-messages.ts';
 import { TaskQueue } from '../task-queue.ts';
@@ -46,22 +46,29 @@ export class TaskSessions {
       if (!known.has(id)) orders.start.push(one);
     for (const { id, outcome } of reports) {
       const one = tasks.find(id);
-      if (outcome === undefined && (!one || one.part.end)) orders.stop.push(id);
+      const isOver = !one || (one.part.end && !isAwaited(tasks, child, id));
+      if (outcome === undefined && isOver) orders.stop.push(id);
     }
     this.#send(child, orders);
-    this.reported(child, reports);
+    // An overdue attempt that the child does not have is not sent again, because it is stale.
+    const reason = `${child} was offline until the deadline, and has no result`;
+    const lost = [...tasks.overdue.values()]
+      .filter((one) => one.part.overdue === child && !known.has(attemptId(one)))
+      .map((one) => ({ id: attemptId(one), outcome: 'missed' as const, reason }));
+    this.reported(child, [...reports, ...lost]);
   }
 
   reported(child: string, reports: readonly TaskReport[]): void {
     const orders = new TaskChanges().ordersFor(child);
+    const tasks = this.#context.state.part(TaskQueue);
     const isNode = this.#context.state.children.get(child)?.record.kind === 'node';
-    for (const { node, places, ...own } of reports) {
-      const report = isNode ? own : { ...own, node, places };
-      if (countsReport(this.#context.state.part(TaskQueue), child, report)) {
+    for (const { node, places, revision, ...own } of reports) {
+      const report = isNode ? own : { ...own, node, places, revision };
+      if (countsReport(tasks, child, report)) {
         if (filesOf(report).length > 0)
           this.#context.emitForFeature({ type: 'fetchOutputs', child, report });
-        else this.results.set(report.id, { child, report });
-      } else if (report.outcome !== undefined) orders.recorded.push(report.id);
+        else this.#keep(child, report);
+      } else acknowledge(tasks, child, report, orders);
     }
     this.#send(child, orders);
     if (this.results.size > 0) this.#context.emit({ type: 'reportToLeader' });
@@ -70,15 +77,22 @@ export class TaskSessions {
   /** Called when the report's output files have been stored, or storing them has failed. */
   outputsFetched(child: string, report: TaskReport): void {
     if (countsReport(this.#context.state.part(TaskQueue), child, report)) {
-      this.results.set(report.id, { child, report });
+      this.#keep(child, report);
       this.#context.emit({ type: 'reportToLeader' });
       return;
     }
     // Another attempt has finished the part in the meantime, so just tell the child that this
     // result is recorded.
     const orders = new TaskChanges().ordersFor(child);
-    orders.recorded.push(report.id);
+    acknowledge(this.#context.state.part(TaskQueue), child, report, orders);
     this.#send(child, orders);
+  }
+
+  /** Revisions can arrive out of order, because their output files are fetched first. */
+  #keep(child: string, report: TaskReport): void {
+    const kept = this.results.get(report.id)?.report;
+    if (!kept || (kept.revision ?? Infinity) <= (report.revision ?? Infinity))
+      this.results.set(report.id, { child, report });
   }
 
   /**
@@ -93,11 +107,16 @@ export class TaskSessions {
   peerReported(results: NonNullable<PeerReport['tasks']>): void {
     for (const result of results)
       if (countsReport(this.#context.state.part(TaskQueue), result.child, result.report))
-        this.results.set(result.report.id, result);
+        this.#keep(result.child, result.report);
   }
 
   /** Called with the task changes of a log entry. */
-  changed({ orders, runs }: TaskChanges): void {
+  changed({ orders, revised, runs }: TaskChanges): void {
+    for (const id of revised) {
+      const kept = this.results.get(id);
+      if (kept && !countsReport(this.#context.state.part(TaskQueue), kept.child, kept.report))
+        this.results.delete(id);
+    }
     for (const name of runs) {
       this.forParent.runChanged(name);
       this.#context.emit({ type: 'changed', kind: 'run', name });
@@ -147,6 +166,7 @@ export class TaskSessions {
           name: one.run.name,
           work: one.run.work,
           env: one.run.env,
+          series: one.run.series,
         })),
         ...others,
       };

@@ -400,10 +400,14 @@ describe('the tasks of a parent', () => {
     const site = cluster('n1', 'n2');
     site.receiveParentOrders(lease('a.0.1', { parallel: 'per-node' }));
     site.result('n1', 'a.0.1.0.1');
-    site.result('n2', 'a.0.1.1.1', { outcome: 'failed', exitCode: 4 });
+    site.result('n2', 'a.0.1.1.1', {
+      outcome: 'failed',
+      exitCode: 4,
+      reason: 'exited with code 4',
+    });
     expect(site.reportedTask('a.0.1')).toMatchObject({
       outcome: 'failed',
-      reason: '1 of 2 have failed',
+      reason: 'exited with code 4 (on n2; 1 of 2 did not succeed)',
       places: [{ node: 'n1' }, { node: 'n2', exitCode: 4 }],
     });
   });
