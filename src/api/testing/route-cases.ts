@@ -94,6 +94,7 @@ const KIND_CASES: Readonly<Record<string, KindCase>> = {
   Alert: { read: PROVIDERS, write: PROVIDERS, spec: () => ({ metric: 'silent' }) },
   CleanupPolicy: { ...ofAdmin({}), read: PROVIDERS },
   Site: { ...ofAdmin({ timeZone: 'Europe/Berlin' }), read: BOUND },
+  ValueSet: ofAdmin({ values: { VAT: '19' } }),
   User: ofAdmin({}),
   Role: ofAdmin({ permissions: ['nodes.read'] }),
   RoleBinding: ofAdmin({ role: 'viewer', groups: ['guests'] }),

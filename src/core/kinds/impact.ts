@@ -1,6 +1,7 @@
 /** Predicts how a change would affect the running instances of services, without applying it. */
 
 import { withContents } from '../../services/reconcile/core/contents.ts';
+import { resourcesAfter } from '../../services/values/core/resolver.ts';
 import { must } from '../base/assert.ts';
 import { namespaceOf } from '../base/namespaces.ts';
 import type { ServiceSpec } from '../model/spec/service.ts';
@@ -35,21 +36,17 @@ export function impactOnService(
   return [{ service, instances: isSignalled ? 'signalled' : 'rewritten' }];
 }
 
-/**
- * The impact that a new `spec` of a Config, a Secret or an Artifact has on the services that use
- * it.
- */
+/** The impact that a new `spec` of a Config or an Artifact has on the services that use it. */
 export function impactOnUsers(
   state: OrchestratorState,
-  kind: 'Config' | 'Secret' | 'Artifact',
+  kind: 'Config' | 'Artifact',
   { name, spec }: { readonly name: string; readonly spec: unknown },
 ): readonly Impact[] {
-  const resource = (otherKind: string, other: string) =>
-    otherKind === kind && other === name ? { spec } : state.resource(otherKind, other);
+  const contents = resourcesAfter(state, { kind, name, record: { name, labels: {}, spec } });
   return usersOf(state, `${kind}/${name}`).flatMap((service) =>
     impactOnService(
       service,
-      withContents({ resource }, must(service.declared, 'a declaration'), namespaceOf(service.key)),
+      withContents(contents, must(service.declared, 'a declaration'), namespaceOf(service.key)),
     ),
   );
 }

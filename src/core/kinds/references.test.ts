@@ -43,7 +43,7 @@ const OTHER_TEXTS = `
   variants.*.architecture placement.architecture.* placement.labels.* placement.location
   placement.site placement.cluster placement.node select schedule.cron schedule.timeZone nodes.select data.* sha256
   prefer regions.*.*.nodes.*.name regions.*.*.nodes.*.labels.* regions.*.*.select
-  regions.*.*.labels.*
+  regions.*.*.labels.* site sites
 `
   .trim()
   .split(/\s+/)

@@ -75,7 +75,7 @@ export const REFERENCE_FIELDS: Readonly<Record<string, ReferenceFields>> = {
   Artifact: {},
   Config: {},
   Queue: {},
-  Secret: {},
+  Secret: { provides: 'secret' },
 };
 
 interface Reference {

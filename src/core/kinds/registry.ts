@@ -5,6 +5,7 @@
 
 import { FEATURE_KINDS } from '../../features/kinds.ts';
 import { siteKind } from '../../services/sites/core/kind.ts';
+import { valueSetKind } from '../../services/values/core/kind.ts';
 import { withoutDefaults } from '../model/compatibility.ts';
 import { cleanupKind } from './cleanup/kind.ts';
 import { configKind } from './config/kind.ts';
@@ -22,9 +23,11 @@ export const KINDS: readonly ResourceKind[] = [
   userKind,
   roleKind,
   roleBindingKind,
-  siteKind,
   configKind,
   secretKind,
+  valueSetKind,
+  // A site that is declared last gets its secrets and values at once, and never the defaults.
+  siteKind,
   ...FEATURE_KINDS,
   serviceKind,
 ];

@@ -5,6 +5,7 @@
 
 import { ORCHESTRATOR_FEATURES } from '../../features/orchestrator.ts';
 import { siteRules } from '../../services/sites/core/rules.ts';
+import { valueSetRules } from '../../services/values/core/rules.ts';
 import { cleanupRules } from './cleanup/rules.ts';
 import { configRules } from './config/rules.ts';
 import type { ResourceRules } from './kind.ts';
@@ -20,6 +21,7 @@ export const RULES: ReadonlyMap<string, ResourceRules> = new Map([
   ['Namespace', namespaceRules as ResourceRules],
   ['Secret', secretRules as ResourceRules],
   ['Site', siteRules as ResourceRules],
+  ['ValueSet', valueSetRules as ResourceRules],
   ['User', userRules as ResourceRules],
   ['Role', roleRules as ResourceRules],
   ['RoleBinding', roleBindingRules as ResourceRules],

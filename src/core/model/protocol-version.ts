@@ -63,6 +63,7 @@ const FIELD_SINCE: Readonly<Record<KeysOf<ServiceSpec>, number | ((spec: Service
     secrets: 1,
     selfOrganising: 1,
     sharedWith: 1,
+    siteTable: 1,
     stopGrace: 1,
     tmpfs: 1,
     update: 1,

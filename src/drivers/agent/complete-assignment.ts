@@ -1,8 +1,10 @@
 /** Completes an assignment on its node with the node's values and the unsealed secrets. */
+
 import { CodedError } from '../../core/model/errors.ts';
 import type { Assignment } from '../../core/model/messages/messages.ts';
 import { type PlaceValues, withNodeValues } from '../../core/model/spec/templates.ts';
 import type { InstanceSecrets } from '../../ports/runtime.ts';
+import { problemAtSite } from '../../services/values/core/child-specs.ts';
 import type { SecretOpener } from '../secrets/secret-opener.ts';
 
 export interface CompletedAssignment {
@@ -27,6 +29,12 @@ export function assignmentCompleter(
   variablesOf: (assignment: Assignment) => Readonly<Record<string, string>> = () => ({}),
 ): CompleteAssignment {
   return (declared) => {
+    const problem = problemAtSite(declared.spec, '');
+    if (problem !== null)
+      throw new CodedError(
+        'node_unsuitable',
+        `its site ${problem}; see tendril describe site SITE`,
+      );
     const { missing, spec } = withNodeValues(declared.spec, node);
     if (missing !== null)
       throw new CodedError(

@@ -22,8 +22,8 @@ export function hasSecrets(message: DesiredMessage): boolean {
   );
 }
 
-function isSealed({ sealed }: { readonly sealed?: unknown }): boolean {
-  return sealed !== undefined;
+function isSealed(holder: { readonly sealed?: unknown; readonly siteTable?: unknown }): boolean {
+  return holder.sealed !== undefined || holder.siteTable !== undefined;
 }
 
 /**
@@ -51,10 +51,18 @@ export function resealMessage(
     }
     return resealed;
   };
-  const resealSpec = <Spec extends ServiceSpec>(spec: Spec): Spec =>
-    spec.sealed === undefined
-      ? spec
-      : { ...spec, sealed: { ...spec.sealed, texts: reseal(spec.sealed.texts) } };
+  const resealSpec = <Spec extends ServiceSpec>(spec: Spec): Spec => {
+    const { sealed, siteTable } = spec;
+    if (sealed) return { ...spec, sealed: { ...sealed, texts: reseal(sealed.texts) } };
+    if (!siteTable) return spec;
+    // Each secret is sealed separately, so that a region can pass on only one of them.
+    const items = siteTable.items.map((item) =>
+      typeof item === 'string' || item.texts.length === 0
+        ? item
+        : { ...item, texts: reseal(item.texts) },
+    );
+    return { ...spec, siteTable: { ...siteTable, items } };
+  };
   const set = message.set.map((one) => ({ ...one, spec: resealSpec(one.spec) }));
   const contents = message.contents && {
     ...message.contents,

@@ -24,6 +24,10 @@ export interface ContentsKind<Spec> {
   /** The maximum number of resources of this kind in one orchestrator. */
   readonly max: number;
   hasSameContents(before: Spec, after: Spec): boolean;
+  /** False if the caller updates the services that use the resource. */
+  readonly updatesServices?: boolean;
+  /** The name whose users prevent the deletion, or null if none do. Defaults to its own name. */
+  readonly neededAs?: (state: OrchestratorState, name: string) => string | null;
 }
 
 export const configRules = contentsRules<ConfigSpec>({
@@ -38,6 +42,8 @@ export function contentsRules<Spec extends ForNodes>({
   singular,
   max,
   hasSameContents,
+  updatesServices = true,
+  neededAs = (_, name) => name,
 }: ContentsKind<Spec>): ResourceRules<Spec> {
   return {
     apply(state, { folderBytes, name, labels, spec }, atMs, changes) {
@@ -71,7 +77,7 @@ export function contentsRules<Spec extends ForNodes>({
       changes.changedResources.add(`${kind}/${name}`);
       changes.hasNewNodeContents ||= isForNodes || wasForNodes;
       changes.event(`${singular}/${name}`, present ? 'changed' : 'created');
-      for (const service of usersOf(state, `${kind}/${name}`))
+      for (const service of updatesServices ? usersOf(state, `${kind}/${name}`) : [])
         if (service.declared) changeService(state, service, service.declared, atMs, changes);
       return ok({ effect: present ? 'changed' : 'created', name });
     },
@@ -79,7 +85,7 @@ export function contentsRules<Spec extends ForNodes>({
     delete(state, name, _atMs, changes) {
       const present = state.resource(kind, name);
       if (!present) return refused({ code: 'not_found', what: `${singular} ${name}`, details: [] });
-      const resource = `${kind}/${name}`;
+      const resource = `${kind}/${neededAs(state, name) ?? ''}`;
       // Only users that the resource is still shared with can block its deletion.
       const mayUseIt = (user: string) =>
         mayUse(namespaceOf(user), namespaceOf(name), present.spec as Shared);

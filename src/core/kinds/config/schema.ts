@@ -6,7 +6,7 @@ import { contentsProgressSchema, valueNameSchema } from '../../model/messages/no
 import { metadataSchema } from '../../model/names.ts';
 import { selectorSchema } from '../../model/selector-schema.ts';
 import { API_VERSION } from '../../model/spec/service.ts';
-import { explainMisspelt } from '../../model/spec/templates.ts';
+import { explainMisspelt, siteInputsOf } from '../../model/spec/templates.ts';
 
 /** Which nodes get the values as files. */
 export const nodesSchema = z.strictObject({ select: selectorSchema });
@@ -32,7 +32,10 @@ export const configSchema = z.strictObject({
   metadata: metadataSchema,
   spec: configSpecSchema.check((context) => {
     for (const [name, text] of Object.entries(context.value.data)) {
-      const message = explainMisspelt(text);
+      const [input] = context.value.nodes ? siteInputsOf({ env: { text }, files: [] }) : [];
+      const message = input
+        ? `\${site.${input}} is not available in a config with spec.nodes; use the config in a service instead`
+        : explainMisspelt(text);
       if (message !== null)
         context.issues.push({ code: 'custom', path: ['data', name], message, input: text });
     }

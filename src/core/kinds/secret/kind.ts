@@ -1,10 +1,12 @@
 import { secretNamed } from '../../../services/reconcile/core/contents.ts';
+import { impactOfSource, warnOfSource } from '../../../services/values/core/value-changes.ts';
+import { namespaceOf } from '../../base/namespaces.ts';
 import { progressForNodes } from '../../orchestrator/children/node-contents.ts';
 import type { ResourceRecord } from '../../orchestrator/state/records.ts';
 import type { ViewContext } from '../../orchestrator/views/views.ts';
 import { listUsers } from '../config/rules.ts';
-import { impactOnUsers } from '../impact.ts';
 import type { ResourceKind } from '../kind.ts';
+import { withRelativeNames } from '../references.ts';
 import { secretColumns } from './columns.ts';
 import {
   type SealedSecretSpec,
@@ -13,7 +15,7 @@ import {
   secretSchema,
   secretViewSchema,
 } from './schema.ts';
-import { sealSecret } from './seal.ts';
+import { scopeOfSecret, sealSecret } from './seal.ts';
 
 export const secretKind: ResourceKind<SecretSpec, SecretView, SealedSecretSpec> = {
   kind: 'Secret',
@@ -52,17 +54,21 @@ export const secretKind: ResourceKind<SecretSpec, SecretView, SealedSecretSpec> 
       key,
       present?.digests[key] === digest ? null : 'a new value',
     ]);
-    return { nodes: spec.nodes, data: Object.fromEntries(data) };
+    return { ...scopeOfSecret(spec), data: Object.fromEntries(data) };
   },
-  impact: (declaration, { state }) => impactOnUsers(state, 'Secret', declaration),
+  impact: (record, { state }) =>
+    impactOfSource(state, { kind: 'Secret', name: record.name, record }),
+  warning: (record, { state }) =>
+    warnOfSource(state, { kind: 'Secret', name: record.name, record }),
 };
 
 function secretView(record: ResourceRecord, context: ViewContext): SecretView {
   const { name, labels, spec, createdAtMs, updatedAtMs } = record;
   const progress = progressForNodes(record, context);
-  const usedBy = listUsers(context.state, `Secret/${name}`);
   // The cast is safe: the spec was sealed when it was applied.
-  const { digests, nodes } = spec as SealedSecretSpec;
-  const data = Object.fromEntries(Object.keys(digests).map((key) => [key, null]));
-  return { name, labels, createdAtMs, updatedAtMs, usedBy, progress, spec: { nodes, data } };
+  const secret = spec as SealedSecretSpec;
+  const usedBy = listUsers(context.state, `Secret/${secret.provides ?? name}`);
+  const data = Object.fromEntries(Object.keys(secret.digests).map((key) => [key, null]));
+  const scope = withRelativeNames('Secret', scopeOfSecret(secret), namespaceOf(name));
+  return { name, labels, createdAtMs, updatedAtMs, usedBy, progress, spec: { ...scope, data } };
 }

@@ -1,9 +1,12 @@
 /** A Secret: values that only the instances of services can read. */
+
 import * as z from 'zod/mini';
+import { sitePathSchema } from '../../../services/sites/core/site-path.ts';
 import { limits } from '../../base/limits/limits.ts';
 import { labelsSchema } from '../../model/labels.ts';
 import { contentsProgressSchema, valueNameSchema } from '../../model/messages/node-contents.ts';
-import { metadataSchema } from '../../model/names.ts';
+import { fullNameSchema, metadataSchema } from '../../model/names.ts';
+import { selectorSchema } from '../../model/selector-schema.ts';
 import { API_VERSION } from '../../model/spec/service.ts';
 import { nodesSchema } from '../config/schema.ts';
 
@@ -22,8 +25,19 @@ const valueSchema = z
     ),
   );
 
-export const secretSpecSchema = z.strictObject({
+/** Which nodes and sites get a secret. */
+const scopeFields = {
   nodes: z.optional(nodesSchema),
+  /** The name under which services use the secret. Defaults to the secret's own name. */
+  provides: z.optional(fullNameSchema),
+  /** Only the declared Site with this path gets the secret. */
+  site: z.optional(sitePathSchema),
+  /** Only the declared Sites whose labels match this selector get the secret. */
+  sites: z.optional(selectorSchema),
+};
+
+const secretFieldsSchema = z.strictObject({
+  ...scopeFields,
   data: z.record(valueNameSchema, valueSchema).check(
     z.refine((data) => {
       const count = Object.keys(data).length;
@@ -35,6 +49,21 @@ export const secretSpecSchema = z.strictObject({
     ),
   ),
 });
+
+export const secretSpecSchema = secretFieldsSchema.check(
+  z.refine(({ site, sites }) => site === undefined || sites === undefined, {
+    path: ['sites'],
+    error: 'cannot be combined with site; remove one of them',
+  }),
+  z.refine(({ provides, site, sites }) => provides === undefined || (site ?? sites) !== undefined, {
+    path: ['provides'],
+    error: 'needs site or sites; the default is the secret that has this name itself',
+  }),
+  z.refine(({ nodes, site, sites }) => nodes === undefined || (site ?? sites) === undefined, {
+    path: ['nodes'],
+    error: 'cannot be combined with site or sites; use the secret in a service instead',
+  }),
+);
 export type SecretSpec = z.output<typeof secretSpecSchema>;
 
 export const secretSchema = z.strictObject({
@@ -45,8 +74,7 @@ export const secretSchema = z.strictObject({
 });
 
 /** The encrypted form in which a secret is stored in the log and in the state. */
-export interface SealedSecretSpec {
-  readonly nodes?: SecretSpec['nodes'];
+export interface SealedSecretSpec extends Readonly<Omit<SecretSpec, 'data'>> {
   /** A keyed digest of each value. */
   readonly digests: Readonly<Record<string, string>>;
   /** A keyed digest of all values together. */
@@ -66,7 +94,7 @@ export const secretViewSchema = z.strictObject({
   progress: z.optional(contentsProgressSchema),
   /** The view shows only the names of the secret's values, never the values themselves. */
   spec: z.strictObject({
-    nodes: z.optional(nodesSchema),
+    ...scopeFields,
     data: z.record(z.string(), z.null()),
   }),
 });

@@ -7,7 +7,7 @@ import type { SealedSecretSpec, SecretSpec } from './schema.ts';
  */
 export function sealSecret(
   name: string,
-  { data, nodes }: SecretSpec,
+  { data, ...scope }: SecretSpec,
   cipher: SecretCipher,
 ): SealedSecretSpec {
   const digests = Object.fromEntries(
@@ -16,9 +16,15 @@ export function sealSecret(
       .map(([key, value]) => [key, cipher.digest(JSON.stringify([name, key, value]))]),
   );
   return {
-    ...(nodes ? { nodes } : {}),
+    ...scope,
     digests,
     digest: cipher.digest(JSON.stringify([name, digests])),
     text: cipher.seal(JSON.stringify([data])),
   };
+}
+
+/** The fields that say which nodes and sites get the secret. */
+export function scopeOfSecret(spec: SealedSecretSpec): Omit<SecretSpec, 'data'> {
+  const { digest: _, digests: __, text: ___, ...scope } = spec;
+  return scope;
 }

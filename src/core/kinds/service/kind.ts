@@ -6,6 +6,7 @@
 import { withContents } from '../../../services/reconcile/core/contents.ts';
 import { serviceView } from '../../../services/reconcile/core/service-views.ts';
 import { findOwnService } from '../../../services/reconcile/core/services.ts';
+import { warnOfLackingSites } from '../../../services/values/core/skipped-sites.ts';
 import { namespaceOf } from '../../base/namespaces.ts';
 import { sinceOfSpec } from '../../model/protocol-version.ts';
 import { type ServiceSpec, serviceSchema } from '../../model/spec/service.ts';
@@ -44,9 +45,14 @@ export const serviceKind: ResourceKind<ServiceSpec, ServiceView> = {
     const isUpdate = serviceKind
       .impact(declaration, context)
       .some(({ instances }) => instances === 'replaced');
-    return isUpdate && hasUpdateGap(declaration.spec, context.state)
-      ? 'requests fail briefly: each old instance stops before its replacement starts'
-      : null;
+    const { name, spec } = declaration;
+    const { state } = context;
+    const skipped = warnOfLackingSites(state, withContents(state, spec, namespaceOf(name)));
+    const gap =
+      isUpdate && hasUpdateGap(spec, state)
+        ? 'requests fail briefly: each old instance stops before its replacement starts'
+        : null;
+    return [skipped, gap].filter((warning) => warning !== null).join('; ') || null;
   },
 };
 

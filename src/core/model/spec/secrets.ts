@@ -8,7 +8,7 @@ import * as z from 'zod/mini';
 import { partsOf } from './paths.ts';
 import type { InstanceFile, ServiceSpec } from './service.ts';
 
-const usedSecretSchema = z.strictObject({
+export const secretUseSchema = z.strictObject({
   name: z.string(),
   /**
    * The secret's values become files in this folder or, without a folder, environment variables.
@@ -24,6 +24,10 @@ const usedSecretSchema = z.strictObject({
    * users.
    */
   hosts: z.optional(z.array(z.string())),
+});
+export type SecretUse = z.output<typeof secretUseSchema>;
+
+const usedSecretSchema = z.extend(secretUseSchema, {
   /** A keyed digest of the contents, which changes only when they do. */
   digest: z.string(),
 });

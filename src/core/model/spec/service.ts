@@ -5,6 +5,7 @@
  */
 
 import * as z from 'zod/mini';
+import type { SiteTable } from '../../../services/values/core/table-schema.ts';
 import { NAME_HINT, NAME_PATTERN } from '../../base/ids.ts';
 import { boundedString, maxItems } from '../../base/length-checks.ts';
 import { limits } from '../../base/limits/limits.ts';
@@ -466,6 +467,8 @@ interface SpecContents {
   /** The service's namespace. Absent for `default`. */
   readonly namespace?: string | undefined;
   readonly sealed?: UsedSecrets | undefined;
+  /** Set if the spec uses values, labels or secrets that differ by site. */
+  readonly siteTable?: SiteTable | undefined;
   readonly blobs?: readonly InstanceBlob[] | undefined;
 }
 /** The spec that a node runs. `variant` names the variant from which it was derived. */

@@ -1,4 +1,5 @@
 /** Compares two specs of a service to determine what the change means for running instances. */
+import { comparableTable } from '../../../services/values/core/table-schema.ts';
 import { isEqual } from '../../base/equal.ts';
 import { isForProgram } from './secrets.ts';
 import type { InstanceFile, ServiceSpec } from './service.ts';
@@ -34,7 +35,7 @@ export function isSamePlace(before: ServiceSpec, after: ServiceSpec): boolean {
  * ciphertexts, which differ even for the same contents, and a numeric `replicas`, which is not sent
  * to children. `per-node` and `per-site` are sent, so they are kept.
  */
-function settingsOf({ replicas, sealed, ...spec }: ServiceSpec): unknown {
+function settingsOf({ replicas, sealed, siteTable: _, ...spec }: ServiceSpec): unknown {
   const places = typeof replicas === 'number' ? null : replicas;
   return { ...spec, replicas: places, sealed: sealed?.used };
 }
@@ -69,10 +70,13 @@ function programOf({
   selfOrganising,
   publish,
   sharedWith,
+  siteTable,
   ...program
 }: ServiceSpec): unknown {
   return {
     ...program,
+    // Any change of the table makes a new version. `changeAtChild` decides which sites restart.
+    siteTable: comparableTable(siteTable),
     files: files.filter(({ onChange }) => onChange === 'restart'),
     sealed: (sealed?.used ?? [])
       .filter(isForProgram)

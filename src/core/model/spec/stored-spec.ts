@@ -4,6 +4,7 @@
  */
 
 import * as z from 'zod/mini';
+import { siteTableSchema } from '../../../services/values/core/table-schema.ts';
 import { assert } from '../../base/assert.ts';
 import { tolerant, withoutDefaults } from '../compatibility.ts';
 import { namespaceNameSchema } from '../names.ts';
@@ -21,6 +22,7 @@ const [processSpec, scriptSpec, containerSpec, vmSpec, wasmSpec] = serviceSpecSc
 const contents = {
   namespace: z.optional(namespaceNameSchema),
   sealed: z.optional(sealedSecretsSchema),
+  siteTable: z.optional(siteTableSchema),
   blobs: z.optional(z.readonly(z.array(instanceBlobSchema))),
   variant: z.optional(variantNameSchema),
 };

@@ -1,8 +1,10 @@
 /**
- * Templates for values that depend on where an instance runs: `${node.name}`, `${node.labels.KEY}`,
- * `${cluster.name}` and `${cluster.labels.KEY}` in the environment and the files of a service.
- * `$${` stands for a literal `${`. A node's orchestrator expands the cluster templates, and the
- * node expands the node templates.
+ * Templates for values that depend on where an instance runs, in the environment and the files of a
+ * service. `$${` stands for a literal `${`. Each template is expanded where its value is known:
+ *
+ *  - `${site.values.KEY}` and `${site.labels.KEY}` by the site's parent (ADR 0068);
+ *  - `${site.name}`, `${cluster.name}` and `${cluster.labels.KEY}` by the node's orchestrator;
+ *  - `${node.name}` and `${node.labels.KEY}` by the node.
  */
 import { nearest } from '../../base/nearest.ts';
 import type { ServiceSpec } from './service.ts';
@@ -12,17 +14,18 @@ export interface PlaceValues {
   readonly labels: Readonly<Record<string, string>>;
 }
 
-const SCOPES = ['node', 'cluster'];
-const FIELDS = ['name', 'labels'];
-const KNOWN = SCOPES.flatMap((scope) => [`\${${scope}.name}`, `\${${scope}.labels.KEY}`]);
+const SCOPES = ['node', 'site', 'cluster'];
+const FIELDS = ['name', 'labels', 'values'];
+const KNOWN = ['node.name', 'node.labels.KEY', 'site.name', 'site.labels.KEY', 'site.values.KEY'];
 const LABEL = /^labels\.([A-Za-z0-9._/-]+)$/;
+const VALUE = /^values\.([A-Za-z0-9_-]+)$/;
 
 interface Template {
   readonly text: string;
   readonly isEscaped: boolean;
   readonly scope: string;
   readonly field: string;
-  /** The key of the label, or undefined if the template does not refer to a label. */
+  /** The key of the label or value, or undefined if the template refers to neither. */
   readonly key: string | undefined;
 }
 
@@ -35,7 +38,7 @@ function replaceTemplates(text: string, replace: (template: Template) => string)
       const isSimilar = () =>
         nearest(scope, SCOPES) !== undefined && nearest(first, FIELDS) !== undefined;
       if (!SCOPES.includes(scope) && !isSimilar()) return found;
-      const key = LABEL.exec(field)?.[1];
+      const key = (LABEL.exec(field) ?? (scope === 'site' ? VALUE.exec(field) : null))?.[1];
       return replace({ text: found, isEscaped: dollar !== '', scope, field, key });
     },
   );
@@ -62,7 +65,7 @@ export function explainMisspelt(text: string): string | null {
       !isEscaped && !(SCOPES.includes(scope) && (field === 'name' || key !== undefined)),
   );
   return wrong
-    ? `${wrong.text} is not known; expected ${KNOWN.join(', ')}, or $${wrong.text} for the literal text`
+    ? `${wrong.text} is not known; expected ${KNOWN.map((name) => `\${${name}}`).join(', ')}, or $${wrong.text} for the literal text`
     : null;
 }
 
@@ -73,7 +76,8 @@ export function explainMisspelt(text: string): string | null {
 function replaceIn(text: string, scope: 'node' | 'cluster', values: PlaceValues): string {
   return replaceTemplates(text, (template) => {
     if (template.isEscaped) return scope === 'node' ? template.text.slice(1) : template.text;
-    if (template.scope !== scope) return template.text;
+    const isSiteName = template.scope === 'site' && template.field === 'name';
+    if ((isSiteName ? 'cluster' : template.scope) !== scope) return template.text;
     if (template.field === 'name') return values.name;
     const { key = '' } = template;
     if (!Object.hasOwn(values.labels, key)) return template.text;
@@ -95,9 +99,38 @@ function mapTexts<T extends Texts>(spec: T, change: (text: string) => string): T
   return { ...spec, env, files };
 }
 
-function hasTemplate({ env, files }: Texts): boolean {
-  const texts = [...Object.values(env), ...files.map(({ text }) => text)];
-  return texts.some((text) => templatesIn(text).length > 0);
+function textsOf({ env, files }: Texts): string[] {
+  return [...Object.values(env), ...files.map(({ text }) => text)];
+}
+
+function hasTemplate(spec: Texts): boolean {
+  return textsOf(spec).some((text) => templatesIn(text).length > 0);
+}
+
+function isSiteInput({ isEscaped, key, scope }: Template): boolean {
+  return !isEscaped && scope === 'site' && key !== undefined;
+}
+
+/** The values and labels of its site that a spec uses, such as `values.VAT`, sorted. */
+export function siteInputsOf(spec: Texts): string[] {
+  const templates = textsOf(spec).flatMap(templatesIn).filter(isSiteInput);
+  return [...new Set(templates.map(({ field }) => field))].sort();
+}
+
+/**
+ * Expands the templates that `siteInputsOf` finds, unless `lookUp` returns undefined. The values
+ * are escaped, so that the later steps do not treat them as templates.
+ */
+export function withSiteValues<T extends Texts>(
+  spec: T,
+  lookUp: (input: string) => string | undefined,
+): T {
+  return mapTexts(spec, (text) =>
+    replaceTemplates(text, (template) => {
+      const value = isSiteInput(template) ? lookUp(template.field) : undefined;
+      return value === undefined ? template.text : escapeTemplates(value);
+    }),
+  );
 }
 
 /** Expands the cluster templates in a spec. Returns the same object if there are none. */
@@ -116,10 +149,9 @@ export function withNodeValues<T extends Texts>(
   if (!hasTemplate(spec)) return { spec, missing: null };
   let missing: string | null = null;
   const check = (text: string): string => {
-    for (const { isEscaped, key, scope } of templatesIn(text))
+    for (const { field, isEscaped, key, scope } of templatesIn(text))
       if (!isEscaped && key !== undefined && SCOPES.includes(scope))
-        if (scope === 'cluster' || !Object.hasOwn(node.labels, key))
-          missing ??= `${scope}.labels.${key}`;
+        if (scope !== 'node' || !Object.hasOwn(node.labels, key)) missing ??= `${scope}.${field}`;
     return replaceIn(text, 'node', node);
   };
   return { spec: mapTexts(spec, check), missing };

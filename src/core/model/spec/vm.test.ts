@@ -44,19 +44,24 @@ describe('the spec of a virtual machine', () => {
     const blob = { sha256: 'a'.repeat(64), bytes: 1 };
     const state = {
       resource: (_: string, name: string) => ({ spec: { ...blob, folder: name === 'site' } }),
+      resourcesOf: () => [],
     };
     expect(missingContents(state, spec, 'default')).toEqual([
       'a file for spec.disk in artifact site, which is a folder',
     ]);
     const sent = readSpec(writeSpec(withContents(state, spec, 'default')));
     expect(sent.blobs?.map(({ path }) => path)).toEqual(['kernel', 'disk']);
-    expect(missingContents({ resource: () => undefined }, sent, 'default')).toEqual([]);
+    expect(missingContents({ ...state, resource: () => undefined }, sent, 'default')).toEqual([]);
   });
 
   it('is readable in the services of a cluster, which has it from its parent', () => {
     const declared = serviceSpecSchema.parse({ runtime: 'vm', kernel: 'linux' });
     const blob = { sha256: 'a'.repeat(64), bytes: 1, folder: false };
-    const spec = withContents({ resource: () => ({ spec: blob }) }, declared, 'default');
+    const spec = withContents(
+      { resource: () => ({ spec: blob }), resourcesOf: () => [] },
+      declared,
+      'default',
+    );
     const cluster = new TestOrchestrator();
     cluster.fromParent({ id: 'vm-1', service: 'vm', spec });
     const context = cluster.core.viewContext(cluster.nowMs);

@@ -7,6 +7,7 @@
 import { placementHintsOf } from '../../../services/reconcile/core/assignments.ts';
 import { specOfAssignment } from '../../../services/reconcile/core/services.ts';
 import { replacedInstances } from '../../../services/rollouts/core/versions.ts';
+import { specForChild } from '../../../services/values/core/child-specs.ts';
 import { knownVolumesOf } from '../../../services/volumes/core/volume-ids.ts';
 import { must } from '../../base/assert.ts';
 import { limits } from '../../base/limits/limits.ts';
@@ -33,7 +34,7 @@ export function assignmentFor(
   const service = must(state.services.get(instance.service), `service ${instance.service}`);
   const { toCluster, toNode } = sentSpecsOf(state.specOf(instance), cluster, state.name);
   const isCluster = state.children.get(instance.child ?? '')?.record.kind === 'cluster';
-  const spec = isCluster ? toCluster : toNode;
+  const spec = isCluster ? specForChild(toCluster, instance.child ?? '') : toNode;
   const old = replacedInstances(state, instance).find(({ child }) => child === instance.child);
   const isNear = isCluster && instance.avoid === null && old?.id === instance.replaces;
   const knownVolumes = knownVolumesOf(state, instance);
@@ -220,7 +221,7 @@ function sentSpecsOf(spec: ServiceSpec, cluster: PlaceValues, name: string): Sen
   const known = sentSpecs.get(spec);
   if (known) return known;
   const sent = {
-    toNode: { ...withClusterValues(spec, cluster), replicas: 1 },
+    toNode: { ...withClusterValues(specForChild(spec, ''), cluster), replicas: 1 },
     toCluster: specOfAssignment(withoutOwnName(spec, name)),
   };
   sentSpecs.set(spec, sent);

@@ -7,6 +7,7 @@ import { REFERENCE_FIELDS } from '../../kinds/references.ts';
 import { kindNamed } from '../../kinds/registry.ts';
 import { RULES } from '../../kinds/rules.ts';
 import type { SealedSecretSpec } from '../../kinds/secret/schema.ts';
+import { scopeOfSecret } from '../../kinds/secret/seal.ts';
 import type { ClientRequest } from '../../model/requests.ts';
 import type { OrchestratorState } from '../state/state.ts';
 import type { AuditedAction, RequestDefinitions, RequiredPermission } from './definition.ts';
@@ -62,8 +63,8 @@ export function auditResource(kind: string, name: string): AuditedAction {
     const { labels, spec } = state.resource(kind, name) ?? {};
     if (kind !== 'Secret' || spec === undefined) return { labels, spec };
     // Use the digests to show which values have changed, because the ciphertext changes every time.
-    const { digests, nodes } = spec as SealedSecretSpec;
-    return { labels, spec: { nodes, data: digests } };
+    const secret = spec as SealedSecretSpec;
+    return { labels, spec: { ...scopeOfSecret(secret), data: secret.digests } };
   };
   return { subject: `${kind.toLowerCase()}/${name}`, read };
 }

@@ -5,7 +5,7 @@ import type { ErrorDetail } from '../../../core/model/errors.ts';
 import type { SecretCipher, SecretValues } from '../../../core/model/spec/secrets.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
-import { secretNamed } from '../../reconcile/core/contents.ts';
+import { providersOf } from '../../reconcile/core/contents.ts';
 
 export function certificateProblems(
   { publish }: ServiceSpec,
@@ -13,8 +13,9 @@ export function certificateProblems(
   cipher: SecretCipher,
 ): readonly ErrorDetail[] {
   return publish.flatMap(({ certificate = '', host = '' }, index) => {
-    const secret = secretNamed(state, certificate);
-    const message = secret && problemOf(certificate, secret, host, cipher);
+    let message: string | null = null;
+    for (const { name, spec } of providersOf(state, certificate))
+      message ??= problemOf(name, spec, host, cipher);
     return message ? { field: `spec.publish[${index}].certificate`, message } : [];
   });
 }

@@ -7,6 +7,7 @@ import { missingContents } from './contents.ts';
 const plain = { runtime: 'container', image: 'app:1' };
 const specOf = (fields: object) => serviceSpecSchema.parse({ ...plain, ...fields });
 const withArtifact = (folder: boolean) => ({
+  resourcesOf: () => [],
   resource: () => ({ spec: { sha256: 'a'.repeat(64), bytes: 1, folder } }),
 });
 
@@ -36,7 +37,9 @@ test.each([
 
 test('an image archive is an artifact that exists and is a file', () => {
   const spec = specOf({ imageArchive: 'a' });
-  expect(missingContents({ resource: () => undefined }, spec, 'default')).toEqual(['artifact a']);
+  expect(
+    missingContents({ resourcesOf: () => [], resource: () => undefined }, spec, 'default'),
+  ).toEqual(['artifact a']);
   expect(missingContents(withArtifact(true), spec, 'default')).toEqual([
     expect.stringContaining('a folder'),
   ]);

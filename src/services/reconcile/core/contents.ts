@@ -10,7 +10,7 @@ import { type BlobReference, contentsOf } from '../../../core/model/spec/artifac
 import { IMAGE_ARCHIVE_PATH, imageArchiveOf } from '../../../core/model/spec/container.ts';
 import {
   imageLoginOf,
-  type UsedSecret,
+  type SecretUse,
   VARIABLE_PATTERN,
 } from '../../../core/model/spec/secrets.ts';
 import type {
@@ -20,19 +20,27 @@ import type {
   SpecWithVariants,
 } from '../../../core/model/spec/service.ts';
 import { mayUse, type Shared } from '../../../core/model/spec/sharing.ts';
+import { siteInputsOf } from '../../../core/model/spec/templates.ts';
 import type { Variant } from '../../../core/model/spec/variant-schema.ts';
 import { plainSpecsOf } from '../../../core/model/spec/variants.ts';
 import { bootArtifactsOf, WITHOUT_BOOT_FILES } from '../../../core/model/spec/vm.ts';
 import type { ResourceRecord } from '../../../core/orchestrator/state/records.ts';
+import { type ResourceLister, SiteResolver } from '../../values/core/resolver.ts';
+import { createTable } from '../../values/core/site-table.ts';
+import type { SiteTable } from '../../values/core/table-schema.ts';
 
 /** The configs, secrets and artifacts of an orchestrator, by kind and name. */
-interface Contents {
+interface Contents extends ResourceLister {
   resource(kind: string, name: string): Pick<ResourceRecord, 'spec'> | undefined;
 }
 
 /** Restricts the contents to those that the namespace may use (namespaces/owner-shares). */
 function contentsFor(state: Contents, namespace: string): Contents {
   return {
+    resourcesOf: (kind) =>
+      state
+        .resourcesOf(kind)
+        .filter(({ name }) => kind !== 'Secret' || namespaceOf(name) === namespace),
     resource(kind, name) {
       const found = state.resource(kind, name);
       const shared = kind === 'Artifact' ? (found?.spec as Shared | undefined) : undefined;
@@ -71,25 +79,24 @@ export function missingContents(
   const state = contentsFor(all, namespace);
   const missing = resourcesUsedBy(spec).flatMap((resource) => {
     const [kind = '', name = ''] = resource.split('/');
-    if (state.resource(kind, name)) return [];
+    if (kind === 'Secret' ? providersOf(state, name).length > 0 : state.resource(kind, name))
+      return [];
     const sharing = namespaceOf(name) === namespace ? '' : ` with sharedWith: [${namespace}]`;
     return `${kind.toLowerCase()} ${name}${sharing}`;
   });
   const imageLogin = imageLoginOf(spec);
-  const login = imageLogin === undefined ? null : secretNamed(state, imageLogin);
-  if (login && !('username' in login.digests && 'password' in login.digests))
-    missing.push(`username and password in secret ${imageLogin}`);
+  for (const login of imageLogin === undefined ? [] : providersOf(state, imageLogin))
+    if (!('username' in login.spec.digests && 'password' in login.spec.digests))
+      missing.push(`username and password in secret ${login.name}`);
   const archive = imageArchiveOf(spec);
   if (archive !== undefined && artifactNamed(state, archive)?.folder)
     missing.push(`an image archive in artifact ${archive}, which is a folder`);
   for (const { name, path } of bootArtifactsOf(spec))
     if (artifactNamed(state, name)?.folder)
       missing.push(`a file for spec.${path} in artifact ${name}, which is a folder`);
-  for (const name of certificatesOf(spec)) {
-    const { digests } = secretNamed(state, name) ?? {};
-    if (digests && !('certificate' in digests && 'key' in digests))
-      missing.push(`certificate and key in secret ${name}`);
-  }
+  for (const secret of certificatesOf(spec).flatMap((name) => providersOf(state, name)))
+    if (!('certificate' in secret.spec.digests && 'key' in secret.spec.digests))
+      missing.push(`certificate and key in secret ${secret.name}`);
   return missing;
 }
 
@@ -115,7 +122,8 @@ export function withContents(all: Contents, declared: ServiceSpec, namespace: st
 export function withContents(all: Contents, declared: ServiceSpec, namespace: string): ServiceSpec {
   const isMarked = namespace === (declared.namespace ?? DEFAULT_NAMESPACE);
   const spec = isMarked ? declared : { ...declared, namespace };
-  if (resourcesUsedBy(spec).length === 0) return spec;
+  // A spec from the parent has its table already.
+  if (spec.siteTable || resourcesUsedBy(spec).length + siteInputsOf(spec).length === 0) return spec;
   const state = contentsFor(all, namespace);
   const env: Record<string, string> = {};
   const files = new Map<string, InstanceFile>();
@@ -127,16 +135,17 @@ export function withContents(all: Contents, declared: ServiceSpec, namespace: st
       else if (VARIABLE_PATTERN.test(key)) env[key] = text;
     }
   }
-  for (const { name, folder } of spec.secrets)
+  for (const file of spec.files) files.set(file.path, file);
+  const siteTable = siteTableOf(state, spec, env, [...files.values()]);
+  for (const { name, folder } of siteTable ? [] : spec.secrets)
     if (folder === undefined)
       for (const key of Object.keys(secretNamed(state, name)?.digests ?? {})) delete env[key];
-  for (const file of spec.files) files.set(file.path, file);
   const contents = {
     configs: [],
     secrets: [],
     env: { ...env, ...spec.env },
     files: [...files.values()],
-    sealed: sealedSecretsOf(state, spec),
+    ...(siteTable ? { siteTable } : { sealed: sealedSecretsOf(state, spec) }),
     artifacts: [],
     blobs: blobsOf(state, spec),
     publish: spec.publish.map(({ certificate: _, ...port }) => port),
@@ -194,8 +203,31 @@ function variantOf({ variant }: PlainSpec): Pick<PlainSpec, 'variant'> {
   return variant === undefined ? {} : { variant };
 }
 
-function sealedSecretsOf(state: Contents, spec: ServiceSpec): ServiceSpec['sealed'] {
-  const uses: Omit<UsedSecret, 'digest'>[] = [
+/**
+ * Returns undefined if the spec is the same at every site. `fromConfigs` and `files` are what the
+ * spec has once its configs are filled in.
+ */
+function siteTableOf(
+  state: Contents,
+  spec: ServiceSpec,
+  fromConfigs: Readonly<Record<string, string>>,
+  files: ServiceSpec['files'],
+): SiteTable | undefined {
+  const uses = secretUsesOf(spec);
+  const values = siteInputsOf({ env: { ...fromConfigs, ...spec.env }, files });
+  const secrets = [...new Set(uses.map(({ name }) => name))];
+  const differsBySite = (name: string) =>
+    providersOf(state, name).some(({ spec: { site, sites } }) => (site ?? sites) !== undefined);
+  if (values.length === 0 && !secrets.some(differsBySite)) return undefined;
+  const inputs = [...values, ...secrets.map((name) => `secrets.${name}`)];
+  const configVariables = Object.keys(fromConfigs).filter((key) => !Object.hasOwn(spec.env, key));
+  const resolver = new SiteResolver(state);
+  const rows = new Map(resolver.paths.map((path) => [path, resolver.rowOf(path, inputs)]));
+  return createTable({ inputs, uses, configVariables }, rows);
+}
+
+function secretUsesOf(spec: ServiceSpec): SecretUse[] {
+  return [
     ...spec.secrets.map((use) => ({ ...use, isImageLogin: false })),
     ...plainSpecsOf(spec).flatMap((plain) => {
       const name = imageLoginOf(plain);
@@ -208,7 +240,10 @@ function sealedSecretsOf(state: Contents, spec: ServiceSpec): ServiceSpec['seale
       return { name, hosts, onChange: 'none', isImageLogin: false } as const;
     }),
   ];
-  const found = uses.flatMap((use) => {
+}
+
+function sealedSecretsOf(state: Contents, spec: ServiceSpec): ServiceSpec['sealed'] {
+  const found = secretUsesOf(spec).flatMap((use) => {
     const secret = secretNamed(state, use.name);
     return secret ? { used: { ...use, digest: secret.digest }, text: secret.text } : [];
   });
@@ -219,6 +254,18 @@ function sealedSecretsOf(state: Contents, spec: ServiceSpec): ServiceSpec['seale
 function artifactNamed(state: Contents, name: string): BlobReference | undefined {
   const spec = state.resource('Artifact', name)?.spec as BlobReference | undefined;
   return spec && contentsOf(spec);
+}
+
+/** The Secrets that a service gets under this name: the default, and those for certain sites. */
+export function providersOf(
+  state: ResourceLister,
+  name: string,
+): readonly { readonly name: string; readonly spec: SealedSecretSpec }[] {
+  const secrets = state.resourcesOf('Secret') as readonly {
+    name: string;
+    spec: SealedSecretSpec;
+  }[];
+  return secrets.filter((secret) => (secret.spec.provides ?? secret.name) === name);
 }
 
 export function secretNamed(state: Contents, name: string): SealedSecretSpec | undefined {

@@ -10,6 +10,7 @@ import { explainWaitingCopies } from '../../../core/quotas/allowed-copies.ts';
 import { canProgress, explainUnavailable } from '../../rollouts/core/availability.ts';
 import { explainHalt, isOnTrial } from '../../rollouts/core/halts.ts';
 import { isUpdatingCopies } from '../../self-organising/core/copy-updates.ts';
+import { explainSkippedSite } from '../../values/core/rollouts.ts';
 import { explainDeletion } from './deletion-reasons.ts';
 import { explainNoPlace } from './places.ts';
 import {
@@ -212,6 +213,8 @@ function isSkipped(instance: InstanceRecord, facts: PhaseFacts): boolean {
 
 function explainSkipped(instance: InstanceRecord, context: ViewContext): string {
   const place = instance.child ?? instance.place ?? '';
+  const lack = explainSkippedSite(context.state, instance);
+  if (lack !== null) return `${place || context.state.name} ${lack}`;
   const isOnline = context.observations.hasSession(place);
   if (!isOnline && !instance.lost && place !== '') return describeOffline(place, context);
   const reason = findProblem(instance, context)?.reason || stateOf(instance, context).reason;

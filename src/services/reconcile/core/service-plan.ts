@@ -28,6 +28,7 @@ import type { PlacementRequest, PlacementResult } from '../../scheduling/core/pl
 import { isUpdatingCopies } from '../../self-organising/core/copy-updates.ts';
 import { positionOfInstance } from '../../self-organising/core/destinations.ts';
 import type { UserContext } from '../../self-organising/core/user-context.ts';
+import { isUnaffected } from '../../values/core/rollouts.ts';
 import { isBoundToData } from '../../volumes/core/shared-folders.ts';
 import { isStateful } from '../../volumes/core/volumes.ts';
 import { placementHintsOf, wantedCopies } from './assignments.ts';
@@ -218,9 +219,9 @@ export class ServicePlan {
 
   /** Whether a rollout should wait for this instance rather than skip it. */
   isUpdatable(instance: InstanceRecord): boolean {
-    return (
-      this.isHere(instance) && canProgress(this.context, instance, this.hasCurrentVersion(instance))
-    );
+    const isCurrent = this.hasCurrentVersion(instance);
+    if (isCurrent && isUnaffected(this.context.state, instance)) return false;
+    return this.isHere(instance) && canProgress(this.context, instance, isCurrent);
   }
 
   placeOf(instance: InstanceRecord): string | undefined {
@@ -274,9 +275,11 @@ export class ServicePlan {
     if (versionOf(this.service, generation)?.outcome === 'worked') return true;
     const { nowMs, observations, state } = this.context;
     const { provenAfter } = state.specOf(instance).update;
-    const isProven = this.whole.kept.some(
-      (other) =>
-        other.generation === generation && observations.isProven(other, provenAfter, nowMs),
+    const all = this.whole.kept.filter((other) => other.generation === generation);
+    // A site that a change of values has left alone says nothing about the new values.
+    const changed = all.filter((other) => !isUnaffected(state, other));
+    const isProven = (changed.length > 0 ? changed : all).some((other) =>
+      observations.isProven(other, provenAfter, nowMs),
     );
     this.#provenGenerations.set(generation, isProven);
     return isProven;

@@ -16,6 +16,7 @@ import type {
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
 import { explainWaitingCopies } from '../../../core/quotas/allowed-copies.ts';
 import { currentVersion, specOf } from '../../rollouts/core/versions.ts';
+import { explainSkippedSites } from '../../values/core/skipped-sites.ts';
 import { explainDeletedInstances } from './deletion-reasons.ts';
 import { canaryReason, phaseOf } from './service-phase.ts';
 
@@ -37,6 +38,7 @@ export function serviceView(service: ServiceRecord, context: ViewContext): Servi
     reason:
       reason ||
       explainWaitingCopies(service, context) ||
+      explainSkippedSites(context.state, service) ||
       context.published.problemOf(service.key) ||
       explainDeletedInstances(instances, context),
     wanted,
@@ -59,7 +61,7 @@ export function serviceView(service: ServiceRecord, context: ViewContext): Servi
  */
 function shownSpec(
   { service }: ServiceRecord,
-  { sealed: _, namespace: __, ...spec }: ServiceSpec,
+  { sealed: _, namespace: __, siteTable: ___, ...spec }: ServiceSpec,
 ): ServiceSpec {
   const named =
     spec.runtime === 'vm' && spec.blobs ? { ...spec, ...bootNamesOf(spec.blobs) } : spec;
@@ -120,5 +122,5 @@ function changeTo(
   if (cause === 'restart') return 'restarted';
   if (sameAs !== undefined) return `as version ${sameAs}`;
   if (!before) return '';
-  return changedFields(before, spec).join(', ') || 'its configs or secrets';
+  return changedFields(before, spec).join(', ') || 'its configs, secrets or site values';
 }

@@ -16,6 +16,7 @@ import {
 } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { addVersion, currentVersion, dropUnusedSpecs } from '../../rollouts/core/versions.ts';
+import { changeAtChild, isChangedElsewhere, pathOfChild } from '../../values/core/child-specs.ts';
 import { withContents } from './contents.ts';
 
 /**
@@ -143,8 +144,10 @@ export function adoptInstance(
   const spec = service.specs.get(generation);
   if (!spec) return;
   const isRestart = instance.generation < (service.restartedAt ?? 0);
-  const change = isRestart ? 'instances' : changeOf(state.specOf(instance), spec);
+  const [before, path] = [state.specOf(instance), pathOfChild(state, instance.child)];
+  const change = isRestart ? 'instances' : changeAtChild(before, spec, path);
   instance.generation = generation;
+  if (!isRestart && isChangedElsewhere(before, spec, path)) return; // values/affected-sites-only
   // A site that has rolled back needs the new number to try the same program again.
   const isOnCluster = state.children.get(instance.child ?? '')?.record.kind === 'cluster';
   if (change === 'none' && !isOnCluster) return;

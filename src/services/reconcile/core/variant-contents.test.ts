@@ -17,7 +17,10 @@ const SPECS = {
   Artifact: { sha256: '0'.repeat(64), bytes: 1, folder: false },
   Secret: { digest: 'd', digests: { username: 'u', password: 'p' }, text: 'sealed' },
 };
-const state = { resource: (kind: string) => ({ spec: Reflect.get(SPECS, kind) }) };
+const state = {
+  resource: (kind: string) => ({ spec: Reflect.get(SPECS, kind) }),
+  resourcesOf: () => [{ name: 'login', labels: {}, spec: SPECS.Secret }],
+};
 const received = readSpec(writeSpec(withContents(state, declared, 'default')));
 
 test('the refusal of a missing artifact says how to send it', () => {
@@ -25,7 +28,11 @@ test('the refusal of a missing artifact says how to send it', () => {
 });
 
 test('apply misses what any variant names', () => {
-  const missing = missingContents({ resource: () => undefined }, declared, 'default');
+  const missing = missingContents(
+    { resource: () => undefined, resourcesOf: () => [] },
+    declared,
+    'default',
+  );
   expect(missing).toEqual(['secret login', 'artifact binary', 'artifact linux']);
 });
 

@@ -10,6 +10,7 @@ import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
 import { wantedSpec } from '../../reconcile/core/assignments.ts';
 import { placeOfInstance } from '../../reconcile/core/places.ts';
+import { explainSkippedSite } from '../../values/core/rollouts.ts';
 import { isBoundToData } from '../../volumes/core/shared-folders.ts';
 
 type AvailabilityContext = Pick<ViewContext, 'observations' | 'state'>;
@@ -39,6 +40,7 @@ export function canProgress(
   // A drained site keeps its version, because it could not start a newer one without a download.
   const isDrained = report?.state === 'SCHEDULED_CLUSTER';
   if (report?.isDeferred && (hasCurrentVersion || isDrained)) return false;
+  if (explainSkippedSite(state, instance) !== null) return false;
   const service = must(state.services.get(instance.service), 'service');
   const isBound = !hasCurrentVersion && isBoundToData(state, instance);
   const place = isBound

@@ -18,6 +18,7 @@ import {
   isOnCluster,
   runsAtOneChild,
 } from '../../self-organising/core/copy-updates.ts';
+import { keepsProgramAtSite } from '../../values/core/rollouts.ts';
 import { isJudgedAtSite } from './site-versions.ts';
 import { currentVersion, lastWorking, versionOf } from './versions.ts';
 
@@ -157,7 +158,7 @@ export function adoptSameProgram(plan: ServicePlan): void {
       isSameByGeneration.get(generation) ??
       (isSameProgram(own, spec) && (isForEachPlace(spec) || isSamePlace(own, spec)));
     isSameByGeneration.set(generation, isSame);
-    if (isSame) plan.adopt(instance);
+    if (isSame || keepsProgramAtSite(context.state, instance, spec)) plan.adopt(instance);
   }
   for (const id of plan.adopted) {
     const successor = plan.successors.get(id);

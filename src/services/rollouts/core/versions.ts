@@ -26,6 +26,7 @@ import type {
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { recountReplicas } from '../../reconcile/core/assignments.ts';
 import { missingContents, withoutUnshared } from '../../reconcile/core/contents.ts';
+import { withRowsForRollback } from '../../values/core/rollouts.ts';
 
 interface NewVersion {
   readonly spec: ServiceSpec;
@@ -110,7 +111,7 @@ export function returnTo(
   const present = must(service.specs.get(service.generation), 'present spec');
   // A rollback does not restore access that has been revoked (namespaces/owner-shares).
   const declared = target.declared && withSharingOf(present, target.declared);
-  const earlier = specOf(service, target);
+  const earlier = withRowsForRollback(state, service, target);
   // A site leaves namespaces and the kind of `replicas` to the parent, which has declared them.
   const allowed =
     service.owner === 'parent'

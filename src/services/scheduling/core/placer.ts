@@ -33,6 +33,7 @@ import { NearPlaces, type NearRequest } from '../../connections/core/near-places
 import type { DistantChildren } from '../../connections/core/near-uses.ts';
 import { placementHintsOf } from '../../reconcile/core/assignments.ts';
 import { PlaceFinder, type Places } from '../../reconcile/core/places.ts';
+import { excludeLackingChildren } from '../../values/core/child-specs.ts';
 import { VolumePlacer } from '../../volumes/core/volume-placer.ts';
 import { Candidates } from './candidates.ts';
 import { DemandCache, type PlacementDemand } from './demands.ts';
@@ -183,7 +184,12 @@ export class Placer {
     const near = this.#near.find(spec, request, this.#candidates.all());
     if (!near.ok) return near;
     const { child: place = request.place, distant, distantFromUsers } = near.value;
-    const exclude = this.#excludedFor(request, distant);
+    const exclude = excludeLackingChildren(
+      this.#state,
+      spec,
+      place,
+      this.#excludedFor(request, distant),
+    );
     const demanded = this.#demands.of(spec, request);
     if (this.#volumes.handles(spec, request)) {
       const asked = { ...request, exclude, nearPlace: place, demand: demanded.demand };

@@ -1,4 +1,5 @@
 import type { ResourceKind } from '../../../core/kinds/kind.ts';
+import { impactOfSource, warnOfSource } from '../../values/core/value-changes.ts';
 import { siteColumns } from './columns.ts';
 import { SITE_KIND, type SiteSpec, type SiteView, siteSchema, siteViewSchema } from './schema.ts';
 import { sitePathSchema } from './site-path.ts';
@@ -28,5 +29,8 @@ export const siteKind: ResourceKind<SiteSpec, SiteView> = {
   views: siteViews,
   view: siteView,
   visibleView: visibleSite,
-  impact: () => [],
+  impact: (record, { state }) =>
+    impactOfSource(state, { kind: SITE_KIND, name: record.name, record }),
+  warning: (record, { state }) =>
+    warnOfSource(state, { kind: SITE_KIND, name: record.name, record }),
 };

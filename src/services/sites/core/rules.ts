@@ -1,14 +1,15 @@
 /** Applies and deletes Sites. Neither touches the cluster, or the status that it has reported. */
-import type { ResourceRules } from '../../../core/kinds/kind.ts';
+
 import { KindRecords } from '../../../core/kinds/records.ts';
 import { refuseRequest } from '../../../core/orchestrator/requests/request-handler.ts';
+import { asInputSource } from '../../values/core/rules.ts';
 import { siteLimits } from './limits.ts';
 import { SITE_KIND, type SiteSpec } from './schema.ts';
 import { splitSitePath } from './site-path.ts';
 
 const records = new KindRecords(SITE_KIND, siteLimits.declaredSites);
 
-export const siteRules: ResourceRules<SiteSpec> = {
+export const siteRules = asInputSource<SiteSpec>(SITE_KIND, {
   apply(state, site, atMs, changes) {
     const [child] = splitSitePath(site.name);
     if (state.children.get(child)?.record.kind === 'node')
@@ -20,4 +21,4 @@ export const siteRules: ResourceRules<SiteSpec> = {
   },
 
   delete: (state, name, _atMs, changes) => records.remove(state, name, changes),
-};
+});

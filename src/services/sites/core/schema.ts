@@ -18,7 +18,7 @@ function isTimeZone(timeZone: string): boolean {
   }
 }
 
-const valuesSchema = z
+export const siteValuesSchema = z
   .record(
     z
       .string()
@@ -28,7 +28,12 @@ const valuesSchema = z
           'a key starts with a letter, and has at most 63 letters, digits, "_" and "-"',
         ),
       ),
-    boundedString(siteLimits.valuesLength),
+    boundedString(siteLimits.valuesLength).check(
+      z.refine(
+        (text) => !text.includes('\0'),
+        'contains a NUL character, which cannot be passed to a program',
+      ),
+    ),
   )
   .check(
     z.refine(
@@ -50,7 +55,7 @@ const siteSpecSchema = z.strictObject({
     ),
   ),
   position: z.optional(positionSchema),
-  values: z.optional(valuesSchema),
+  values: z.optional(siteValuesSchema),
 });
 export type SiteSpec = z.output<typeof siteSpecSchema>;
 

@@ -9,6 +9,7 @@ import type { PeerReport } from '../../../../core/model/messages/peer-report.ts'
 import { withClusterValues } from '../../../../core/model/spec/templates.ts';
 import { withoutChanges } from '../../../../core/orchestrator/children/desired.ts';
 import type { OrchestratorContext } from '../../../../core/orchestrator/context.ts';
+import { specForChild } from '../../../../services/values/core/child-specs.ts';
 import { type OrdersForChild, TaskChanges } from '../changes.ts';
 import { taskLimits } from '../limits.ts';
 import { ParentReports } from '../parent-reports.ts';
@@ -135,7 +136,9 @@ export class TaskSessions {
     const message = withoutChanges(context.state, link, link.session);
     const isCluster = context.state.children.get(child)?.record.kind === 'cluster';
     for (const tasks of this.#messagesOf(orders)) {
-      const works = isCluster ? tasks.works : tasks.works.map((work) => this.#forNode(work));
+      const works = tasks.works.map((work) =>
+        isCluster ? { ...work, program: specForChild(work.program, child) } : this.#forNode(work),
+      );
       context.emit({
         type: 'sendToChild',
         child,
@@ -150,7 +153,8 @@ export class TaskSessions {
    * services.
    */
   #forNode<T extends TaskWork>(work: T): T {
-    return { ...work, program: withClusterValues(work.program, this.#context.placeValues) };
+    const program = specForChild(work.program, '');
+    return { ...work, program: withClusterValues(program, this.#context.placeValues) };
   }
 
   *#messagesOf({ recorded, start, stop }: OrdersForChild): Iterable<TaskOrders> {
@@ -183,11 +187,20 @@ export class TaskSessions {
     for (const { run } of start.slice(0, taskLimits.taskLeases)) {
       const work = this.#context.state.part(TaskQueue).workOf(run);
       if (run.env) length += JSON.stringify(run.env).length;
-      if (!works.has(work)) length += JSON.stringify(work).length;
+      if (!works.has(work)) length += lengthOf(work);
       if (length > limits.desiredBatchLength && count > 0) break;
       works.add(work);
       count += 1;
     }
     return { count, works: [...works] };
   }
+}
+
+const lengths = new WeakMap<WorkRecord, number>();
+
+/** Cached, because a work with the secrets of many sites is large, and is sent to each of them. */
+function lengthOf(work: WorkRecord): number {
+  const length = lengths.get(work) ?? JSON.stringify(work).length;
+  lengths.set(work, length);
+  return length;
 }

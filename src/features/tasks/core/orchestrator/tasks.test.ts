@@ -82,6 +82,23 @@ describe('tasks', () => {
     expect(works.map(({ program }) => program.env.AT).sort()).toEqual([`\${cluster.name}`, 'site']);
   });
 
+  it('get only the values of their own site (values/own-rows-only)', () => {
+    const site = new TaskSite();
+    for (const name of ['graz', 'jena', 'ulm']) site.cluster(name, ['n1']);
+    for (const name of ['graz', 'ulm']) {
+      const spec = { values: { BUCKET: `backups-${name}` } };
+      site.request({ type: 'applyResource', kind: 'Site', name, labels: {}, spec });
+    }
+    site.submit('a', { env: { TO: `\${site.values.BUCKET}` }, parallel: 'per-site' });
+    const works = site.saidToChildren.flatMap(({ tasks }) => tasks?.works ?? []);
+    const found = works.map(({ program }) => JSON.stringify(program).match(/backups-\w+/g));
+    expect(found.map((names) => names?.join() ?? 'none').sort()).toEqual([
+      'backups-graz',
+      'backups-ulm',
+      'none',
+    ]);
+  });
+
   it('with too many parts are refused', () => {
     const site = new TaskSite();
     for (let run = 0; run < 10; run++) site.submit(`a${run}`, { parallel: 10_000 });

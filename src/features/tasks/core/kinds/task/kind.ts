@@ -1,5 +1,8 @@
+import { namespaceOf } from '../../../../../core/base/namespaces.ts';
 import { type ResourceKind, viewsFromRules } from '../../../../../core/kinds/kind.ts';
 import { sinceOfSpec } from '../../../../../core/model/protocol-version.ts';
+import { withContents } from '../../../../../services/reconcile/core/contents.ts';
+import { warnOfLackingSites } from '../../../../../services/values/core/skipped-sites.ts';
 import type { DeclaredTask } from '../../task.ts';
 import { workOf } from '../../task.ts';
 import { taskColumns } from './columns.ts';
@@ -30,4 +33,6 @@ export const taskKind: ResourceKind<DeclaredTask, TaskView> = {
   deleteRequest: (name) => ({ type: 'deleteResource', kind: KIND, name }),
   ...viewsFromRules<TaskView>(KIND),
   impact: () => [],
+  warning: ({ name, spec }, { state }) =>
+    warnOfLackingSites(state, withContents(state, workOf(spec).program, namespaceOf(name))),
 };

@@ -1,0 +1,200 @@
+/**
+ * Derives what each child is sent from a spec with a site table (ADR 0068). A site gets an ordinary
+ * spec with its own values and secrets filled in, and a region gets the rows of its own sites.
+ *
+ * Invariants:
+ *  - values/own-rows-only: A child is sent only its own row and the rows of the sites below it.
+ *  - values/skip-if-missing: A site that lacks an input is assigned nothing of that version.
+ */
+import { limits } from '../../../core/base/limits/limits.ts';
+import { isForProgram } from '../../../core/model/spec/secrets.ts';
+import type { ServiceSpec } from '../../../core/model/spec/service.ts';
+import { changeOf, type SpecChange } from '../../../core/model/spec/spec-change.ts';
+import { withSiteValues } from '../../../core/model/spec/templates.ts';
+import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { valueLimits } from './limits.ts';
+import {
+  createTable,
+  describeInput,
+  indexOfSite,
+  isSameRow,
+  rowAt,
+  rowsBelow,
+} from './site-table.ts';
+import type { SecretItem, SiteRow, SiteTable } from './table-schema.ts';
+
+/** The first part of the paths that belong to a child. Empty for a node, or if there is no child. */
+export function pathOfChild(state: OrchestratorState, child: string | null | undefined): string {
+  return child && state.children.get(child)?.record.kind === 'cluster' ? child : '';
+}
+
+function rowsFor(table: SiteTable, path: string): Map<string, SiteRow> {
+  return path === '' ? new Map([['', rowAt(table, 0)]]) : rowsBelow(table, path);
+}
+
+/**
+ * Returns the spec for the child at `path`, which comes from `pathOfChild`. If the child lacks an
+ * input, the result keeps a table, which makes nodes refuse it.
+ */
+export function specForChild<Spec extends ServiceSpec>(spec: Spec, path: string): Spec {
+  const { siteTable } = spec;
+  if (!siteTable) return spec;
+  const rows = rowsFor(siteTable, path);
+  const own = rows.get('') ?? [];
+  const isUniform = [...rows.values()].every((row) => isSameRow(row, own));
+  if (isUniform && problemAtSite(spec, path) === null) return withRow(spec, siteTable, own);
+  const isTooLarge = lengthOf(rows) > valueLimits.regionLength;
+  const sent = isTooLarge ? new Map([['', own.map(() => null)]]) : rows;
+  return { ...spec, siteTable: createTable(siteTable, sent) };
+}
+
+function withRow<Spec extends ServiceSpec>(spec: Spec, table: SiteTable, row: SiteRow): Spec {
+  const { siteTable: _, ...rest } = withValuesOf(spec, table, row);
+  const env = { ...rest.env };
+  const secrets = table.uses.map((use) => {
+    // The cast is safe: the row is complete, and this column holds secrets.
+    const { digest, keys, texts } = row[table.inputs.indexOf(`secrets.${use.name}`)] as SecretItem;
+    const used = { ...use, digest };
+    if (use.folder === undefined && isForProgram(used))
+      for (const key of keys) if (table.configVariables.includes(key)) delete env[key];
+    return { used, texts };
+  });
+  // The node matches values to secrets by position, so one that could not be resealed voids all.
+  const isComplete = secrets.every(({ texts }) => texts.length > 0);
+  const sealed = {
+    used: secrets.map(({ used }) => used),
+    texts: isComplete ? secrets.flatMap(({ texts }) => texts) : [],
+  };
+  return { ...rest, env, ...(secrets.length > 0 && { sealed }) } as Spec;
+}
+
+function withValuesOf<Spec extends ServiceSpec>(spec: Spec, table: SiteTable, row: SiteRow): Spec {
+  return withSiteValues(spec, (input) => {
+    const item = row[table.inputs.indexOf(input)];
+    return typeof item === 'string' ? item : undefined;
+  });
+}
+
+function lengthOf(rows: ReadonlyMap<string, SiteRow>): number {
+  let length = 0;
+  for (const item of new Set([...rows.values()].flat()))
+    length += typeof item === 'string' ? item.length : (item?.texts.join('').length ?? 0);
+  return length;
+}
+
+const knownProblems = new WeakMap<ServiceSpec, ReadonlyMap<string, string>>();
+
+/** The rows of the spec's table that cannot be used, by path, each with the reason. */
+export function problemsOfSites(spec: ServiceSpec): ReadonlyMap<string, string> {
+  const known = knownProblems.get(spec);
+  if (known) return known;
+  const problems = new Map<string, string>();
+  const table = spec.siteTable;
+  if (!table) return problems;
+  const mayOverflow = isNearSizeLimit(spec, table);
+  if (mayOverflow || table.cells.includes(-1))
+    for (const [index, path] of table.paths.entries()) {
+      const row = rowAt(table, index);
+      const missing = table.inputs.filter((_, column) => row[column] === null);
+      const tooLong = mayOverflow ? findTooLong(withValuesOf(spec, table, row)) : undefined;
+      if (missing.length > 0) problems.set(path, `lacks ${missing.map(describeInput).join(', ')}`);
+      else if (tooLong) problems.set(path, `has values that make ${tooLong} too long`);
+    }
+  knownProblems.set(spec, problems);
+  return problems;
+}
+
+function isNearSizeLimit(spec: ServiceSpec, { items }: SiteTable): boolean {
+  let longest = 0;
+  for (const item of items) if (typeof item === 'string') longest = Math.max(longest, item.length);
+  // Escaping the templates in a value less than doubles its length.
+  return findTooLong(withSiteValues(spec, () => 'x'.repeat(2 * longest))) !== undefined;
+}
+
+/** A child cannot parse a message with a variable or a file above these limits. */
+function findTooLong({ env, files }: ServiceSpec): string | undefined {
+  return (
+    Object.keys(env).find((name) => (env[name]?.length ?? 0) > limits.envValueBytes) ??
+    files.find(({ text }) => text.length > limits.configBytes)?.path
+  );
+}
+
+/** Why the site cannot run the spec, such as `lacks the value VAT`, or null if it can. */
+export function problemAtSite(spec: ServiceSpec, path: string): string | null {
+  const table = spec.siteTable;
+  if (!table) return null;
+  return problemsOfSites(spec).get(table.paths[indexOfSite(table, path)] ?? '') ?? null;
+}
+
+/** Like `problemAtSite`, but a region has a problem only if none of its sites can run the spec. */
+export function problemAtChild(spec: ServiceSpec, path: string): string | null {
+  if (!spec.siteTable) return null;
+  const rows = rowsFor(spec.siteTable, path);
+  if (rows.size > 1 && lengthOf(rows) > valueLimits.regionLength)
+    return `has sites whose values and secrets exceed ${valueLimits.regionLength} characters`;
+  for (const below of rows.keys())
+    if (below !== '' && problemAtSite(spec, `${path}/${below}`) === null) return null;
+  return problemAtSite(spec, path);
+}
+
+/** Adds the children that cannot run the spec to `excluded`. With `place`, checks only that one. */
+export function excludeLackingChildren(
+  state: OrchestratorState,
+  spec: ServiceSpec,
+  place: string | undefined,
+  excluded: ReadonlyMap<string, string>,
+): ReadonlyMap<string, string> {
+  if (!spec.siteTable) return excluded;
+  const all = new Map(excluded);
+  for (const child of place ? [place] : state.children.keys()) {
+    const problem = problemAtChild(spec, pathOfChild(state, child));
+    if (problem !== null) all.set(child, problem);
+  }
+  return all;
+}
+
+interface Comparison {
+  readonly change: SpecChange;
+  /** Whether the specs differ only in the rows of their tables. */
+  readonly isOnlyRows: boolean;
+}
+
+const comparisons = new WeakMap<ServiceSpec, WeakMap<ServiceSpec, Comparison>>();
+
+function compare(before: ServiceSpec, after: ServiceSpec): Comparison {
+  const ofAfter = comparisons.get(after) ?? new WeakMap<ServiceSpec, Comparison>();
+  comparisons.set(after, ofAfter);
+  const known = ofAfter.get(before);
+  if (known) return known;
+  const withoutRows = (spec: ServiceSpec): ServiceSpec => ({
+    ...spec,
+    siteTable: spec.siteTable && { ...spec.siteTable, paths: [], cells: [], items: [] },
+  });
+  const isOnlyRows = changeOf(withoutRows(before), withoutRows(after)) === 'none';
+  const comparison = { isOnlyRows, change: changeOf(before, after) };
+  ofAfter.set(before, comparison);
+  return comparison;
+}
+
+/** Like `changeOf`, for what the child at `path` is sent. */
+export function changeAtChild(before: ServiceSpec, after: ServiceSpec, path: string): SpecChange {
+  if (!before.siteTable && !after.siteTable) return changeOf(before, after);
+  // This runs for every site in every round of a rollout, so avoid building specs if possible.
+  if (before.siteTable && after.siteTable && compare(before, after).isOnlyRows) {
+    const [old, rows] = [rowsFor(before.siteTable, path), rowsFor(after.siteTable, path)];
+    const isSame = [...rows].every(([below, row]) => isSameRow(row, old.get(below)));
+    if (isSame && old.size === rows.size) return 'none';
+    if (old.size === 1 && rows.size === 1 && restartsOnEveryChange(after)) return 'instances';
+  }
+  return changeOf(specForChild(before, path), specForChild(after, path));
+}
+
+function restartsOnEveryChange({ files, siteTable }: ServiceSpec): boolean {
+  return [...files, ...(siteTable?.uses ?? [])].every(({ onChange }) => onChange === 'restart');
+}
+
+/** Whether the specs differ, but only for other sites than those of the child at `path`. */
+export function isChangedElsewhere(before: ServiceSpec, after: ServiceSpec, path: string): boolean {
+  if (!before.siteTable && !after.siteTable) return false;
+  return compare(before, after).change !== 'none' && changeAtChild(before, after, path) === 'none';
+}

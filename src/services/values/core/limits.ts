@@ -1,0 +1,11 @@
+export const valueLimits = {
+  /** ValueSets of one orchestrator. Protects its CPU: each is matched against every site. */
+  valueSets: 200,
+  /**
+   * Characters in the values and sealed secrets that one spec carries for the sites of a region.
+   * Protects `limits.uplinkMessageBytes`.
+   */
+  regionLength: 1024 * 1024,
+  /** Sites that a warning names. Protects its readers. */
+  namedSites: 3,
+} as const;

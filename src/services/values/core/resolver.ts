@@ -1,0 +1,208 @@
+/**
+ * Decides which value, label and secret each site gets. The most specific declaration wins: one for
+ * the site itself, then a selector with more conditions, then one with fewer, then the default.
+ *
+ * Invariants:
+ *  - values/declared-sites-only: Only a declared Site is selected, and only by its declared labels.
+ *  - values/one-winner: No two declarations of the highest rank disagree for any site.
+ */
+import { must } from '../../../core/base/assert.ts';
+import type { SealedSecretSpec } from '../../../core/kinds/secret/schema.ts';
+import {
+  matchesParsed,
+  type ParsedLabels,
+  parseLabels,
+  parseSelector,
+  type Selector,
+} from '../../../core/model/selector.ts';
+import type { ResourceRecord } from '../../../core/orchestrator/state/records.ts';
+import type { SiteSpec } from '../../sites/core/schema.ts';
+import type { ValueSetSpec } from './schema.ts';
+import { describeInput, isSameItem, parentPath } from './site-table.ts';
+import type { SiteItem, SiteRow } from './table-schema.ts';
+
+export type DeclaredResource = Pick<ResourceRecord, 'name' | 'labels' | 'spec'>;
+
+export interface ResourceLister {
+  resourcesOf(kind: string): readonly DeclaredResource[];
+}
+
+/** A declaration of one input. */
+export interface InputSource {
+  /** Such as `values.VAT` or `secrets.payment`. */
+  readonly input: string;
+  readonly item: SiteItem;
+  /** The resource that declares the input, such as `valueset/germany`. */
+  readonly resource: string;
+  readonly site?: string | undefined;
+  readonly sites?: string | undefined;
+  readonly selector?: Selector | undefined;
+  readonly rank: number;
+}
+
+const DEFAULT_RANK = -1;
+const SITE_RANK = Number.POSITIVE_INFINITY;
+
+/** A snapshot of the Sites, ValueSets and Secrets, which later changes of the state do not affect. */
+export class SiteResolver {
+  readonly #sites = new Map<string, DeclaredResource>();
+  /** The defaults and the declarations with a selector, by input. */
+  readonly #shared = new Map<string, InputSource[]>();
+  /** The Secrets for one site, by its path. */
+  readonly #secretsOfSite = new Map<string, InputSource[]>();
+
+  constructor(resources: ResourceLister) {
+    for (const site of resources.resourcesOf('Site')) this.#sites.set(site.name, site);
+    for (const kind of ['ValueSet', 'Secret'] as const)
+      for (const record of resources.resourcesOf(kind))
+        for (const source of sourcesOf(kind, record)) {
+          const index = source.site === undefined ? this.#shared : this.#secretsOfSite;
+          const key = source.site ?? source.input;
+          if (!index.get(key)?.push(source)) index.set(key, [source]);
+        }
+  }
+
+  /** The empty path, which stands for the defaults, and the paths of all declared sites. */
+  get paths(): string[] {
+    return ['', ...this.#sites.keys()];
+  }
+
+  hasRow(path: string): boolean {
+    return path === '' || this.#sites.has(path);
+  }
+
+  rowOf(path: string, inputs: readonly string[]): SiteRow {
+    const site = this.#siteAt(path);
+    return inputs.map((input) => this.#findWinners(site, input)[0]?.item ?? null);
+  }
+
+  /** The winning declaration of everything that the site has, sorted by input. */
+  sourcesAt(path: string): InputSource[] {
+    const site = this.#siteAt(path);
+    return this.#inputsAt(site)
+      .sort()
+      .flatMap((input) => this.#findWinners(site, input).slice(0, 1));
+  }
+
+  /** Describes the first violation of values/one-winner. Checks all inputs unless some are given. */
+  findConflict(paths: readonly string[], inputs?: readonly string[]): string | null {
+    for (const path of paths) {
+      const site = this.#siteAt(path);
+      for (const input of inputs ?? this.#inputsAt(site)) {
+        const [first, ...others] = this.#findWinners(site, input);
+        const other = others.find(({ item }) => !isSameItem(item, first?.item));
+        if (first && other) return explainConflict(first, other, site?.name);
+      }
+    }
+    return null;
+  }
+
+  /** An undeclared site counts as part of the nearest declared site above it. */
+  #siteAt(path: string): DeclaredResource | undefined {
+    return path === '' ? undefined : (this.#sites.get(path) ?? this.#siteAt(parentPath(path)));
+  }
+
+  #ownSources(site: DeclaredResource | undefined): readonly InputSource[] {
+    return site ? [...sourcesOf('Site', site), ...(this.#secretsOfSite.get(site.name) ?? [])] : [];
+  }
+
+  #inputsAt(site: DeclaredResource | undefined): string[] {
+    const own = this.#ownSources(site).map(({ input }) => input);
+    return [...new Set([...own, ...this.#shared.keys()])];
+  }
+
+  #findWinners(site: DeclaredResource | undefined, input: string): InputSource[] {
+    let winners = this.#ownSources(site).filter((source) => source.input === input);
+    for (const source of this.#shared.get(input) ?? []) {
+      const { rank, selector } = source;
+      const best = winners[0]?.rank ?? DEFAULT_RANK;
+      if (rank < best || (selector && !(site && matchesParsed(selector, labelsOf(site))))) continue;
+      winners = rank > best ? [source] : [...winners, source];
+    }
+    return winners;
+  }
+}
+
+function explainConflict(first: InputSource, other: InputSource, site: string | undefined): string {
+  const both = `${first.resource} and ${other.resource}`;
+  const input = describeInput(first.input);
+  if (first.rank === DEFAULT_RANK)
+    return `${both} set different defaults for ${input}; remove one, or add spec.sites`;
+  const remedy = first.rank === SITE_RANK ? 'delete one' : 'add a condition to one selector';
+  return `${both} disagree on ${input} for site ${site}, and are equally specific; ${remedy}`;
+}
+
+const knownLabels = new WeakMap<DeclaredResource, ParsedLabels>();
+
+function labelsOf(site: DeclaredResource): ParsedLabels {
+  const labels = knownLabels.get(site) ?? parseLabels(site.labels);
+  knownLabels.set(site, labels);
+  return labels;
+}
+
+export type SourceKind = 'Site' | 'ValueSet' | 'Secret';
+
+const knownSources = new WeakMap<DeclaredResource, readonly InputSource[]>();
+
+/** The inputs that one resource declares. */
+export function sourcesOf(kind: SourceKind, record: DeclaredResource): readonly InputSource[] {
+  const sources = knownSources.get(record) ?? readSources(kind, record);
+  knownSources.set(record, sources);
+  return sources;
+}
+
+// The casts are safe, because each spec was parsed when it was applied.
+function readSources(kind: SourceKind, { labels, name, spec }: DeclaredResource): InputSource[] {
+  const { site, sites } = (kind === 'Site' ? { site: name } : spec) as SealedSecretSpec;
+  const parsed = sites === undefined ? undefined : parseSelector(sites);
+  const selector = parsed && must(parsed.ok ? parsed.value : null, 'a valid selector');
+  const rank = site === undefined ? (selector?.length ?? DEFAULT_RANK) : SITE_RANK;
+  const resource = `${kind.toLowerCase()}/${name}`;
+  const sourceOf = (input: string, item: SiteItem): InputSource => ({
+    input,
+    item,
+    resource,
+    site,
+    sites,
+    selector,
+    rank,
+  });
+  if (kind === 'Secret') {
+    const { digest, digests, provides = name, text } = spec as SealedSecretSpec;
+    return [sourceOf(`secrets.${provides}`, { digest, keys: Object.keys(digests), texts: [text] })];
+  }
+  const { values = {} } = spec as SiteSpec | ValueSetSpec;
+  return [
+    ...Object.entries(values).map(([key, value]) => sourceOf(`values.${key}`, value)),
+    ...Object.entries(kind === 'Site' ? labels : {}).map(([key, value]) =>
+      sourceOf(`labels.${key}`, value),
+    ),
+  ];
+}
+
+/** A resource that is about to be applied, or to be deleted if `record` is null. */
+export interface PendingChange {
+  readonly kind: string;
+  readonly name: string;
+  readonly record: DeclaredResource | null;
+}
+
+type ResourceReader = ResourceLister & {
+  resource(kind: string, name: string): DeclaredResource | undefined;
+};
+
+/** The resources as they will be after the change. */
+export function resourcesAfter(resources: ResourceReader, change: PendingChange): ResourceReader {
+  return {
+    resource: (kind, name) =>
+      kind === change.kind && name === change.name
+        ? (change.record ?? undefined)
+        : resources.resource(kind, name),
+    resourcesOf(kind) {
+      const records = resources.resourcesOf(kind);
+      if (kind !== change.kind) return records;
+      const others = records.filter(({ name }) => name !== change.name);
+      return change.record ? [...others, change.record] : others;
+    },
+  };
+}

@@ -1,0 +1,29 @@
+/** The ValueSet resource: settings for all sites, or for the sites with certain labels (ADR 0068). */
+import * as z from 'zod/mini';
+import { labelsSchema } from '../../../core/model/labels.ts';
+import { selectorSchema } from '../../../core/model/selector-schema.ts';
+import { API_VERSION, nameSchema } from '../../../core/model/spec/service.ts';
+import { siteValuesSchema } from '../../sites/core/schema.ts';
+
+const valueSetSpecSchema = z.strictObject({
+  /** A selector for the labels of declared Sites. Without it, the values are the defaults. */
+  sites: z.optional(selectorSchema),
+  values: siteValuesSchema,
+});
+export type ValueSetSpec = z.output<typeof valueSetSpecSchema>;
+
+export const valueSetSchema = z.strictObject({
+  apiVersion: z.literal(API_VERSION),
+  kind: z.literal('ValueSet'),
+  metadata: z.strictObject({ name: nameSchema, labels: z._default(labelsSchema, {}) }),
+  spec: valueSetSpecSchema,
+});
+
+export const valueSetViewSchema = z.strictObject({
+  name: z.string(),
+  labels: labelsSchema,
+  createdAtMs: z.number(),
+  updatedAtMs: z.number(),
+  spec: valueSetSpecSchema,
+});
+export type ValueSetView = z.output<typeof valueSetViewSchema>;

@@ -1,0 +1,192 @@
+/**
+ * What a change of a Site, a ValueSet or a Secret does to the services that use it (ADR 0068).
+ *
+ * Invariants:
+ *  - values/affected-sites-only: A change restarts instances, and sends messages, only at the sites
+ *    for which it changes an input that the service uses.
+ *  - values/sent-specs-are-final: A version is never amended for a child that has been sent it.
+ */
+import { must } from '../../../core/base/assert.ts';
+import { namespaceOf } from '../../../core/base/namespaces.ts';
+import { usersOf } from '../../../core/kinds/config/rules.ts';
+import { type Impact, impactOnService } from '../../../core/kinds/impact.ts';
+import type { ServiceSpec } from '../../../core/model/spec/service.ts';
+import { refuseRequest } from '../../../core/orchestrator/requests/request-handler.ts';
+import type { Changes, RequestResult } from '../../../core/orchestrator/state/changes.ts';
+import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts';
+import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { withContents } from '../../reconcile/core/contents.ts';
+import { changeService } from '../../reconcile/core/services.ts';
+import { addVersion, currentVersion, dropUnusedSpecs } from '../../rollouts/core/versions.ts';
+import { changeAtChild, pathOfChild } from './child-specs.ts';
+import {
+  type PendingChange,
+  resourcesAfter,
+  SiteResolver,
+  type SourceKind,
+  sourcesOf,
+} from './resolver.ts';
+import { createTable, isSameItem, isSameRow, rowOfSite, rowsOf } from './site-table.ts';
+import { warnOfNewProblems } from './skipped-sites.ts';
+import type { SiteRow, SiteTable } from './table-schema.ts';
+
+interface SourceChange extends PendingChange {
+  readonly kind: SourceKind;
+}
+
+/** The rows and inputs that a change can affect, and the declarations before and after it. */
+interface ChangeScope {
+  readonly before: SiteResolver;
+  readonly after: SiteResolver;
+  readonly paths: readonly string[];
+  /** Undefined for a Site, whose labels can affect every input. */
+  readonly inputs: readonly string[] | undefined;
+}
+
+function scopeOf(state: OrchestratorState, change: SourceChange): ChangeScope {
+  const { kind, name, record } = change;
+  const before = new SiteResolver(state);
+  const after = new SiteResolver(resourcesAfter(state, change));
+  if (kind === 'Site') return { before, after, paths: [name], inputs: undefined };
+  const sources = [state.resource(kind, name), record].flatMap((one) =>
+    one ? sourcesOf(kind, one) : [],
+  );
+  const sites = sources.flatMap(({ site }) => site ?? []);
+  const paths = sites.length === sources.length ? [...new Set(sites)] : after.paths;
+  return { before, after, paths, inputs: [...new Set(sources.map(({ input }) => input))] };
+}
+
+/**
+ * Makes a change by calling `store`, and then updates the services that it affects. Refuses a
+ * change that would violate values/one-winner.
+ */
+export function changeSource(
+  state: OrchestratorState,
+  change: SourceChange,
+  { atMs, changes }: { readonly atMs: number; readonly changes: Changes },
+  store: () => RequestResult,
+): RequestResult {
+  const scope = scopeOf(state, change);
+  const specs = changedSpecs(state, change, scope);
+  const conflict = scope.after.findConflict(scope.paths, scope.inputs);
+  if (conflict !== null) return refuseRequest('conflict', conflict);
+  const result = store();
+  if (!result.ok || result.value.effect === 'unchanged') return result;
+  for (const [service, spec] of specs) {
+    const warning = warnOfNewProblems(service.key, spec, currentSpec(service));
+    if (warning !== null) changes.event(`service/${service.key}`, warning, 'warning');
+    if (spec.siteTable) changeSiteTable(state, service, spec, atMs, changes);
+    else changeService(state, service, must(service.declared, 'a declaration'), atMs, changes);
+  }
+  return result;
+}
+
+function currentSpec({ generation, specs }: ServiceRecord): ServiceSpec {
+  return must(specs.get(generation), 'current spec');
+}
+
+/** The services that the change affects, each with its next spec. */
+function changedSpecs(
+  state: OrchestratorState,
+  change: SourceChange,
+  scope: ChangeScope,
+): Map<ServiceRecord, ServiceSpec> {
+  const specs = new Map<ServiceRecord, ServiceSpec>();
+  for (const service of state.services.values()) {
+    const spec = currentSpec(service);
+    if (service.owner !== 'user' || service.deleting || !spec.siteTable) continue;
+    const siteTable = withChangedCells(spec.siteTable, scope);
+    if (siteTable !== spec.siteTable) specs.set(service, { ...spec, siteTable });
+  }
+  if (change.kind !== 'Secret') return specs;
+  const contents = resourcesAfter(state, change);
+  for (const input of scope.inputs ?? [])
+    for (const service of usersOf(state, input.replace('secrets.', 'Secret/'))) {
+      if (currentSpec(service).siteTable) continue;
+      const declared = must(service.declared, 'a declaration');
+      specs.set(service, withContents(contents, declared, namespaceOf(service.key)));
+    }
+  return specs;
+}
+
+/**
+ * Updates only the cells whose declaration has changed. Rebuilding the table would bring back a bad
+ * value that was rolled back at another site.
+ */
+function withChangedCells(table: SiteTable, scope: ChangeScope): SiteTable {
+  const { after, before, inputs = table.inputs, paths } = scope;
+  if (!inputs.some((input) => table.inputs.includes(input))) return table;
+  const changed = new Map<string, SiteRow | null>();
+  for (const path of paths) {
+    const [was, now] = [before.rowOf(path, table.inputs), after.rowOf(path, table.inputs)];
+    if (before.hasRow(path) === after.hasRow(path) && isSameRow(was, now)) continue;
+    const kept = rowOfSite(table, path);
+    const row = now.map((item, at) => (isSameItem(item, was[at]) ? (kept[at] ?? null) : item));
+    changed.set(path, after.hasRow(path) ? row : null);
+  }
+  if (changed.size === 0) return table;
+  const rows = rowsOf(table);
+  for (const [path, row] of changed)
+    if (row) rows.set(path, row);
+    else rows.delete(path);
+  return createTable(table, rows);
+}
+
+/**
+ * Adds a version only if it has to. A file with the secrets of twenty shops then makes one version
+ * and one rollout, and does not push all earlier versions out of the history.
+ */
+function changeSiteTable(
+  state: OrchestratorState,
+  service: ServiceRecord,
+  spec: ServiceSpec,
+  atMs: number,
+  changes: Changes,
+): void {
+  const { generation, key } = service;
+  const present = currentSpec(service);
+  const isSameAt = (other: ServiceSpec, child: string | null) =>
+    changeAtChild(present, other, pathOfChild(state, child)) === 'none';
+  const affected = state
+    .instancesOf(key)
+    .filter(
+      (one) => one.generation === generation && one.child !== null && !isSameAt(spec, one.child),
+    );
+  // An instance that the running rollout has left unchanged can return to the previous version,
+  // and wait for its turn there.
+  const previous = service.specs.get(generation - 1);
+  const mayWait =
+    previous !== undefined &&
+    currentVersion(service)?.outcome === 'open' &&
+    service.restartedAt !== generation &&
+    affected.every(
+      ({ child, replaces }) => !state.instances.has(replaces ?? '') && isSameAt(previous, child),
+    );
+  if (affected.length === 0 || mayWait) {
+    for (const instance of affected) {
+      instance.generation -= 1;
+      changes.changedInstances.add(instance.id);
+    }
+    service.specs.set(generation, spec);
+  } else {
+    addVersion(service, { spec, declared: service.declared, cause: 'apply', atMs }, changes);
+    changes.event(`service/${key}`, `changed: version ${service.generation}`);
+    dropUnusedSpecs(state, service);
+  }
+  changes.changedServices.add(key);
+}
+
+/** What the change would do to running instances. */
+export function impactOfSource(state: OrchestratorState, change: SourceChange): readonly Impact[] {
+  return [...changedSpecs(state, change, scopeOf(state, change))].flatMap(([service, spec]) =>
+    impactOnService(service, spec),
+  );
+}
+
+/** Names the services that sites could no longer run after the change. Null if there are none. */
+export function warnOfSource(state: OrchestratorState, change: SourceChange): string | null {
+  const warnings = [...changedSpecs(state, change, scopeOf(state, change))].flatMap(
+    ([service, spec]) => warnOfNewProblems(service.key, spec, currentSpec(service)) ?? [],
+  );
+  return warnings.join('; ') || null;
+}

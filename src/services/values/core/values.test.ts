@@ -1,0 +1,383 @@
+// biome-ignore-all lint/suspicious/noTemplateCurlyInString: these are templates of services
+import { describe, expect, it } from 'vitest';
+import { must } from '../../../core/base/assert.ts';
+import { kindNamed } from '../../../core/kinds/registry.ts';
+import { resolveNames } from '../../../core/kinds/resolve-names.ts';
+import { contentsOf, type SecretCipher } from '../../../core/model/spec/secrets.ts';
+import type { ServiceSpec } from '../../../core/model/spec/service.ts';
+import { readSpec, writeSpec } from '../../../core/model/spec/stored-spec.ts';
+import { withNodeValues } from '../../../core/model/spec/templates.ts';
+import { reportOf, TestOrchestrator } from '../../../core/orchestrator/testing/site.ts';
+import { serviceView } from '../../reconcile/core/service-views.ts';
+
+/** Leaves the values readable, so that a test can search messages for them. */
+const cipher: SecretCipher = {
+  seal: (text) => text,
+  open: (text) => text,
+  digest: (text) => `#${[...text].reduce((sum, one) => (sum * 31 + one.charCodeAt(0)) % 1e9, 7)}`,
+};
+
+/** A root whose children run whatever they are sent, except the value `crash`. */
+class Fleet {
+  readonly root = new TestOrchestrator();
+  readonly children: string[] = [];
+  /** Children whose instances fail whatever they are sent. */
+  readonly broken = new Set<string>();
+  warning: string | null = null;
+
+  constructor(...children: string[]) {
+    for (const child of children) this.join(child);
+  }
+
+  join(child: string): void {
+    this.root.cluster(child, ['box']);
+    this.children.push(child);
+  }
+
+  apply(kindName: string, name: string, spec: object, labels = {}) {
+    const kind = must(kindNamed(kindName), kindName);
+    const manifest = { apiVersion: 'tendril/v1', kind: kindName, metadata: { name, labels }, spec };
+    const resolved = resolveNames(kind.schema.parse(manifest), 'default');
+    const resource = resolved.ok ? resolved.value : expect.fail(JSON.stringify(resolved.error));
+    const declared = { ...resource.metadata, spec: resource.spec };
+    const sealed = kind.seal?.(declared, cipher) ?? declared;
+    this.warning = kind.warning?.(sealed, this.root.core.viewContext(this.root.nowMs)) ?? null;
+    const result = must(this.root.request(kind.applyRequest(sealed)), 'a response');
+    return result.ok ? result.value.effect : result.error.what;
+  }
+
+  delete(kind: string, name: string) {
+    const result = must(this.root.request({ type: 'deleteResource', kind, name }), 'a response');
+    return result.ok ? result.value.effect : result.error.what;
+  }
+
+  pos(fields: object, name = 'pos') {
+    const spec = { runtime: 'process', command: ['pos'], replicas: 'per-site', ...fields };
+    return this.apply('Service', name, spec);
+  }
+
+  key(site: string, KEY: string) {
+    const name = `payment-${site.replace('/', '-')}`;
+    return this.apply('Secret', name, { provides: 'payment', site, data: { KEY } });
+  }
+
+  run(ms = 25_000): void {
+    const { root } = this;
+    for (let passed = 0; passed < ms; passed += 500) {
+      for (const child of this.children) {
+        const reports = [...(root.told.get(child)?.values() ?? [])].map(({ id, spec }) =>
+          this.broken.has(child) || JSON.stringify(spec).includes('crash')
+            ? { ...reportOf(id, 'FAILED', 'exited with code 1'), restarts: 9, exitCode: 1 }
+            : reportOf(id, 'RUNNING'),
+        );
+        root.report(child, reports);
+      }
+      root.pass(500);
+    }
+  }
+
+  /** The versions of the children's desired states, which increase with each change. */
+  get sent(): Record<string, number> {
+    return Object.fromEntries(this.root.versions);
+  }
+
+  get service() {
+    const context = this.root.core.viewContext(this.root.nowMs);
+    return serviceView(must(context.state.services.get('pos'), 'pos'), context);
+  }
+
+  /** The variable as each child's program would see it. */
+  env(name: string): Record<string, string | undefined> {
+    return Object.fromEntries(this.children.map((one) => [one, envOn(this.root, one)?.[name]]));
+  }
+}
+
+function specOn(parent: TestOrchestrator, child: string): ServiceSpec | undefined {
+  const assignment = [...(parent.told.get(child)?.values() ?? [])].at(-1);
+  return assignment && readSpec(writeSpec(assignment.spec));
+}
+
+function envOn(parent: TestOrchestrator, child: string): Record<string, string> | undefined {
+  const spec = specOn(parent, child);
+  if (!spec) return undefined;
+  const { texts = [], used = [] } = spec.sealed ?? {};
+  const secrets = texts.flatMap((text) => JSON.parse(text));
+  const { env } = withNodeValues(spec, { name: 'box', labels: {} }).spec;
+  return { ...contentsOf(used, secrets).env, ...env };
+}
+
+const VAT = { env: { VAT: '${site.values.VAT}' } };
+const PAYMENT = { secrets: [{ name: 'payment' }] };
+
+function shops(fields: object = { ...VAT, ...PAYMENT }): Fleet {
+  const fleet = new Fleet('graz', 'ulm');
+  fleet.apply('ValueSet', 'defaults', { values: { VAT: '19' } });
+  fleet.apply('Secret', 'payment', { data: { KEY: 'key-default' } });
+  fleet.key('ulm', 'key-ulm');
+  fleet.apply('Site', 'ulm', {}, { country: 'de' });
+  fleet.apply('Site', 'graz', {}, { country: 'at' });
+  fleet.pos(fields);
+  fleet.run();
+  return fleet;
+}
+
+describe('a value', () => {
+  it('comes from the most specific declaration', () => {
+    const fleet = new Fleet('bern', 'graz', 'linz', 'ulm', 'wien');
+    fleet.apply('ValueSet', 'defaults', { values: { VAT: 'default' } });
+    fleet.apply('ValueSet', 'big', { sites: 'country=at,size=big', values: { VAT: 'two' } });
+    fleet.apply('ValueSet', 'austria', { sites: 'country=at', values: { VAT: 'one' } });
+    fleet.apply('Site', 'ulm', {}, { country: 'de' });
+    fleet.apply('Site', 'graz', {}, { country: 'at' });
+    fleet.apply('Site', 'linz', {}, { country: 'at', size: 'big' });
+    fleet.apply('Site', 'wien', { values: { VAT: 'own' } }, { country: 'at', size: 'big' });
+    fleet.pos(VAT);
+    expect(fleet.env('VAT')).toEqual({
+      bern: 'default',
+      ulm: 'default',
+      graz: 'one',
+      linz: 'two',
+      wien: 'own',
+    });
+  });
+
+  it('fills configs and files, and is never expanded again', () => {
+    const fleet = new Fleet('ulm');
+    const text = '${node.name} $${site.name} ${site.values.VAT}';
+    fleet.apply('Site', 'ulm', { values: { VAT: text } }, { country: 'de' });
+    fleet.apply('Config', 'pos', { data: { VAT: '${site.values.VAT}' } });
+    const files = [{ path: 'where', text: '${site.labels.country}' }];
+    fleet.pos({ configs: [{ name: 'pos' }], files });
+    expect(fleet.env('VAT')).toEqual({ ulm: text });
+    expect(specOn(fleet.root, 'ulm')?.files).toMatchObject([{ text: 'de' }]);
+  });
+
+  it('cannot be declared twice with the same rank (values/one-winner)', () => {
+    const fleet = shops();
+    fleet.apply('ValueSet', 'germany', { sites: 'country=de', values: { VAT: '19' } });
+    expect(fleet.apply('ValueSet', 'same', { sites: 'country', values: { VAT: '19' } })).toBe(
+      'created',
+    );
+    fleet.delete('ValueSet', 'same');
+    fleet.apply('ValueSet', 'duty-free', { sites: 'airport', values: { VAT: '0' } });
+    const labels = { country: 'de', airport: 'yes' };
+    const conflict =
+      'valueset/germany and valueset/duty-free disagree on the value VAT for site ulm';
+    expect(fleet.apply('Site', 'ulm', {}, labels)).toContain(conflict);
+    expect(fleet.apply('Site', 'ulm', { values: { VAT: '7' } }, labels)).toBe('changed');
+    expect(fleet.apply('ValueSet', 'more', { values: { VAT: '1' } })).toContain(
+      'different defaults',
+    );
+    expect(
+      fleet.apply('Secret', 'second', { provides: 'payment', site: 'ulm', data: { KEY: 'x' } }),
+    ).toContain('secret/payment-ulm and secret/second disagree on the secret payment for site ulm');
+  });
+});
+
+describe('a secret (values/own-rows-only)', () => {
+  it('reaches only its site, which does not get the default', () => {
+    const fleet = shops();
+    expect(fleet.env('KEY')).toEqual({ graz: 'key-default', ulm: 'key-ulm' });
+    expect(JSON.stringify(specOn(fleet.root, 'ulm'))).not.toContain('key-default');
+    expect(JSON.stringify(specOn(fleet.root, 'graz'))).not.toContain('key-ulm');
+    expect(JSON.stringify(fleet.service)).not.toContain('key-');
+  });
+
+  it('is not drawn by claimed labels or a name (values/declared-sites-only)', () => {
+    const fleet = new Fleet('ulm');
+    fleet.root.node('thief', { zone: 'hq' });
+    fleet.apply('Secret', 'payment', { sites: 'zone=hq', data: { KEY: 'key-hq' } });
+    fleet.key('ulm', 'key-ulm');
+    fleet.pos({ ...PAYMENT, replicas: 'per-node' });
+    fleet.pos({ ...PAYMENT, replicas: 2 }, 'counted');
+    fleet.run();
+    expect(JSON.stringify(fleet.root.saidToChildren)).not.toContain('key-');
+    fleet.apply('Site', 'ulm', {});
+    fleet.run();
+    expect(fleet.root.on('ulm')).toHaveLength(3);
+    expect(fleet.root.on('thief')).toEqual([]);
+  });
+
+  it('passes through a region, which gets only the secrets of its own sites', () => {
+    const fleet = shops();
+    fleet.key('south/bern', 'key-bern');
+    fleet.key('south/chur', 'key-chur');
+    for (const name of ['bern', 'chur']) fleet.apply('Site', name, { region: 'south' });
+    fleet.join('south');
+    fleet.run(1_000);
+    const [assignment] = fleet.root.told.get('south')?.values() ?? [];
+    const spec = must(specOn(fleet.root, 'south'), 'a spec');
+    expect(JSON.stringify(spec)).not.toContain('key-ulm');
+    const region = new TestOrchestrator();
+    for (const name of ['bern', 'chur', 'sion']) region.cluster(name, ['box']);
+    region.fromParent({ ...must(assignment, 'an assignment'), spec });
+    region.pass(1_000, 'bern', 'chur', 'sion');
+    const keysOf = (site: string) => JSON.stringify(specOn(region, site)).match(/key-\w+/g);
+    expect(['bern', 'chur', 'sion'].map(keysOf)).toEqual([
+      ['key-bern'],
+      ['key-chur'],
+      ['key-default'],
+    ]);
+  });
+
+  it('of another namespace is not an override', () => {
+    const fleet = shops();
+    fleet.apply('Namespace', 'team', {});
+    const spec = { provides: 'payment', site: 'graz', data: { KEY: 'key-team' } };
+    expect(fleet.apply('Secret', 'mine.team', spec)).toBe('created');
+    fleet.run();
+    expect(fleet.env('KEY').graz).toBe('key-default');
+    expect(() =>
+      fleet.apply('Secret', 'other.team', { ...spec, provides: 'payment.default' }),
+    ).toThrow('another namespace');
+  });
+
+  it('cannot differ by site while nodes get it as files', () => {
+    const fleet = shops();
+    const spec = { nodes: { select: 'os' }, data: { KEY: 'key-default' } };
+    expect(fleet.apply('Secret', 'payment', spec)).toContain('cannot differ by site');
+    expect(() => fleet.apply('Secret', 'other', { ...spec, site: 'ulm' })).toThrow(
+      'cannot be combined',
+    );
+  });
+
+  it('can be deleted while it is in use, unless it is the last with its name', () => {
+    const fleet = shops();
+    expect(fleet.delete('Secret', 'payment')).toBe('deleted');
+    expect(fleet.delete('Secret', 'payment-ulm')).toBe('secret payment-ulm is used by pos');
+  });
+});
+
+describe('a change (values/affected-sites-only)', () => {
+  it.each<[string, object, (fleet: Fleet) => unknown]>([
+    ['a secret', PAYMENT, (fleet) => fleet.key('ulm', 'key-new')],
+    ['a value', VAT, (fleet) => fleet.apply('Site', 'ulm', { values: { VAT: '7' } })],
+    [
+      'a secret that needs no restart',
+      { secrets: [{ name: 'payment', folder: 'keys', onChange: 'signal' }] },
+      (fleet) => fleet.key('ulm', 'key-new'),
+    ],
+  ])('of %s is sent only to its site', (_, fields, change) => {
+    const fleet = shops(fields);
+    const { sent } = fleet;
+    change(fleet);
+    fleet.run();
+    expect(fleet.sent).toEqual({ graz: sent.graz, ulm: (sent.ulm ?? 0) + 1 });
+    expect(fleet.service).toMatchObject({ generation: 2, phase: 'RUNNING' });
+  });
+
+  it('that makes a secret differ by site for the first time leaves the others alone', () => {
+    const fleet = shops(PAYMENT);
+    fleet.apply('Secret', 'db', { data: { KEY: 'db-default' } });
+    fleet.pos({ secrets: [{ name: 'db' }] });
+    fleet.run();
+    const { graz } = fleet.sent;
+    fleet.apply('Secret', 'db-ulm', { provides: 'db', site: 'ulm', data: { KEY: 'db-ulm' } });
+    fleet.run();
+    expect(fleet.env('KEY')).toEqual({ graz: 'db-default', ulm: 'db-ulm' });
+    expect(fleet.sent.graz).toBe(graz);
+  });
+
+  it('adds no version for a site without instances, which a rollback still respects', () => {
+    const fleet = shops();
+    fleet.pos({ ...VAT, ...PAYMENT, command: ['pos2'] });
+    fleet.run();
+    fleet.key('jena', 'key-jena');
+    fleet.apply('Site', 'jena', {});
+    fleet.join('jena');
+    expect(fleet.service.generation).toBe(2);
+    fleet.root.request({ type: 'rollbackService', name: 'pos' });
+    fleet.run();
+    expect(specOn(fleet.root, 'jena')).toMatchObject({ command: ['pos'] });
+    expect(fleet.env('KEY').jena).toBe('key-jena');
+  });
+
+  it('of several sites in a row makes one version, which reaches one site at a time', () => {
+    const fleet = shops();
+    fleet.key('ulm', 'key-ulm-2');
+    fleet.key('graz', 'key-graz-2');
+    expect(fleet.env('KEY')).toEqual({ graz: 'key-default', ulm: 'key-ulm-2' });
+    fleet.run(5_000); // the new key has not proven itself yet
+    expect(fleet.env('KEY').graz).toBe('key-default');
+    fleet.run();
+    expect(fleet.env('KEY')).toEqual({ graz: 'key-graz-2', ulm: 'key-ulm-2' });
+    expect(fleet.service.generation).toBe(2);
+  });
+
+  it('makes another version for a site that has the first (values/sent-specs-are-final)', () => {
+    const fleet = shops();
+    fleet.key('ulm', 'key-2');
+    fleet.key('ulm', 'key-3');
+    fleet.run();
+    expect(fleet.env('KEY').ulm).toBe('key-3');
+    expect(fleet.service.generation).toBe(3);
+  });
+
+  it('is rolled back if it fails, and does not return with the change of another site', () => {
+    const fleet = shops();
+    fleet.key('ulm', 'crash');
+    fleet.run();
+    expect(fleet.service.failedUpdate).toMatchObject({ generation: 2 });
+    fleet.key('graz', 'key-graz');
+    fleet.run();
+    expect(fleet.env('KEY')).toEqual({ graz: 'key-graz', ulm: 'key-ulm' });
+  });
+
+  it('is neither delayed nor failed by another site that is down', () => {
+    const fleet = shops();
+    fleet.broken.add('graz');
+    fleet.run(1_000);
+    fleet.key('ulm', 'key-new');
+    fleet.run();
+    expect(fleet.env('KEY').ulm).toBe('key-new');
+    expect(fleet.service.failedUpdate).toBeNull();
+  });
+});
+
+describe('a site that lacks a value (values/skip-if-missing)', () => {
+  const TILLS = { env: { TILLS: '${site.values.TILLS}' }, update: { deadline: '5s' } };
+
+  it('keeps its version while the others go on, and follows once it has the value', () => {
+    const fleet = shops();
+    fleet.apply('Site', 'ulm', { values: { TILLS: '3' } });
+    const { graz } = fleet.sent;
+    fleet.pos(TILLS);
+    expect(fleet.warning).toBe('skips a site: graz lacks the value TILLS');
+    fleet.run();
+    expect(fleet.env('TILLS').ulm).toBe('3');
+    expect(fleet.sent.graz).toBe(graz);
+    expect(fleet.service.failedUpdate).toBeNull();
+    expect(fleet.service.reason).toContain('graz lacks the value TILLS');
+    fleet.apply('Site', 'graz', { values: { TILLS: '2' } });
+    fleet.run();
+    expect(fleet.env('TILLS')).toEqual({ graz: '2', ulm: '3' });
+    expect(fleet.service.phase).toBe('RUNNING');
+  });
+
+  it('gets no first instance', () => {
+    const fleet = new Fleet('graz', 'ulm');
+    fleet.apply('Site', 'ulm', { values: { TILLS: '3' } });
+    fleet.pos(TILLS);
+    expect(fleet.warning).toBe('skips a site: graz lacks the value TILLS');
+    fleet.run();
+    expect(fleet.env('TILLS')).toEqual({ graz: undefined, ulm: '3' });
+    expect(fleet.service.reason).toContain('lacks the value TILLS');
+  });
+
+  it('keeps running when its Site is deleted', () => {
+    const fleet = shops({ env: { COUNTRY: '${site.labels.country}' } });
+    const { sent } = fleet;
+    expect(fleet.delete('Site', 'ulm')).toBe('deleted');
+    fleet.run();
+    expect(fleet.sent).toEqual(sent);
+    expect(fleet.service.reason).toContain('ulm lacks the label country');
+  });
+
+  it('includes one whose values would exceed the size of a variable', () => {
+    const fleet = new Fleet('ulm');
+    fleet.apply('Site', 'ulm', { values: { VAT: 'x'.repeat(4_000) } });
+    fleet.pos({ env: { VAT: '${site.values.VAT}'.repeat(9) } });
+    expect(fleet.warning).toContain('ulm has values that make VAT too long');
+    expect(fleet.root.on('ulm')).toEqual([]);
+  });
+});
