@@ -17,7 +17,11 @@ test('a task is listed as a user of its artifact, if the reader may see tasks', 
   site.request({ type: 'applyResource', kind: 'Task', name: 'sums', labels: {}, spec });
   const view = must(kindNamed('Artifact')?.view('model', site.core.viewContext(0)), 'a view');
   const seenWith = (...permissions: Permission[]) =>
-    visibleResource({ name: 'ann', grants: [{ permissions, namespaces: null, level: 0 }] }, view);
+    visibleResource(
+      { name: 'ann', grants: [{ permissions, namespaces: null, level: 0 }] },
+      must(kindNamed('Artifact'), 'the kind'),
+      view,
+    );
   expect(seenWith('services.read', 'tasks.read')).toMatchObject({ usedBy: ['web', 'task/sums'] });
   expect(seenWith('services.read')).toMatchObject({ usedBy: ['web'] });
 });
