@@ -43,13 +43,11 @@ class Fleet {
     return this.scenario.world.nodes
       .filter(({ name }) => name.startsWith(site))
       .flatMap(({ host }) =>
-        host
-          .running()
-          .map((id) => ({
-            host,
-            id,
-            version: host.instances.get(id)?.assignment.spec.env.VERSION,
-          })),
+        host.running().map((id) => ({
+          host,
+          id,
+          version: host.instances.get(id)?.assignment.spec.env.VERSION,
+        })),
       );
   }
 
@@ -229,4 +227,30 @@ describe.each([1, 'per-site'])('an offline site with replicas: %s', (replicas) =
     await fleet.run(60 * SECOND);
     expect(fleet.versions()).toEqual([]);
   });
+});
+
+it('starts the old version after a drain while the new one cannot be downloaded', async () => {
+  const fleet = await Fleet.start({ replicas: 'per-site', ...VOLUME }, 1);
+  const { world } = fleet.scenario;
+  const { host } = must(world.nodes[0], 'a node');
+  const downloads: (() => void)[] = [];
+  host.download = () => new Promise((resolve) => downloads.push(resolve));
+  await fleet.apply('2');
+  await fleet.untilReceived();
+  fleet.scenario.cutOff('c1');
+  await world.submit(fleet.site, {
+    type: 'drainChild',
+    child: 'n1',
+    draining: true,
+    isForced: true,
+  });
+  await fleet.run(20 * SECOND);
+  expect(fleet.versions()).toEqual([]);
+  await world.submit(fleet.site, { type: 'drainChild', child: 'n1', draining: false });
+  await world.submit(fleet.site, { type: 'cordonChild', child: 'n1', cordoned: false });
+  await fleet.run(20 * SECOND);
+  expect(fleet.versions()).toEqual(['1']);
+  for (const finish of downloads) finish();
+  await fleet.run(5 * SECOND);
+  expect(fleet.versions()).toEqual(['2']);
 });

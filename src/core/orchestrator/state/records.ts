@@ -131,6 +131,8 @@ export interface AssignmentRecord {
    * to it, for example during a canary. Undefined if it follows the service.
    */
   generation?: number | undefined;
+  /** The generation with which an instance was last started for it. */
+  startedGeneration?: number | undefined;
   /** How many instances run it. Only a self-organising service has more than one. */
   copies: number;
   /** For a self-organising service: the most that `copies` may be. */

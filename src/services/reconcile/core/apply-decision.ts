@@ -128,6 +128,7 @@ function changeInstance(
       break;
     case 'activate':
       instance.isStaging = undefined;
+      noteStart(state, instance);
       reviseAssignment(state, instance, changes);
       break;
     case 'unplace':
@@ -168,6 +169,7 @@ function changeInstance(
     case 'adopt':
       if (instance.leaving !== null) return;
       adoptInstance(state, instance, decision.generation, changes);
+      noteStart(state, instance);
       claimVolumes(state, instance, decider.atMs);
       break;
     case 'keepVolumes':
@@ -182,12 +184,23 @@ function changeInstance(
   if (instance.replaces !== null) changes.changedInstances.add(instance.replaces);
 }
 
+/** Records which generation may have touched the data (site-versions/resume-before-update). */
+function noteStart(state: OrchestratorState, instance: InstanceRecord): void {
+  const assignment = state.assignmentOf(instance);
+  if (!assignment || instance.isStaging || instance.child === null) return;
+  assignment.startedGeneration = instance.generation;
+}
+
 /** Unplaces an instance that its child has refused. */
 function unplaceInstance(
   state: OrchestratorState,
   instance: InstanceRecord,
   changes: Changes,
 ): void {
+  const assignment = state.assignmentOf(instance);
+  // A version that a node has refused is not one to resume.
+  if (assignment?.startedGeneration === instance.generation)
+    assignment.startedGeneration = undefined;
   leaveVolumes(state, instance, true);
   removeFromDesiredState(state, instance, changes);
   state.assign(instance, null);
@@ -411,6 +424,7 @@ function addToDesiredState(
   instance.revised = instance.updatedSince = undefined; // versions of the child before
   instance.changedAtMs = atMs;
   claimVolumes(state, instance, atMs);
+  noteStart(state, instance);
   changes.reassignedChildren.add(child);
   changes.event(`instance/${instance.id}`, `placed on ${child}`);
 }

@@ -129,7 +129,7 @@ export function matchPlaces(plan: ServicePlan): void {
     const lost = place === OWN_NODES ? plan.lostWithoutSuccessor() : null;
     const isNew = lost === null && !isReserved(plan.service, place);
     if (isNew && free === 0) waiting.push(place);
-    else plan.create(lost, { place });
+    else plan.createMissing(lost, { place });
     if (isNew && free > 0) free -= 1;
   }
   plan.context.waitForQuota(waiting);

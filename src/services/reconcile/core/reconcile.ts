@@ -307,7 +307,7 @@ function matchCount(plan: ServicePlan): void {
     missing > 0 && plan.mayPlaceMore;
     missing--
   )
-    plan.create(plan.lostWithoutSuccessor(), { addition: plan.service.awaited });
+    plan.createMissing(plan.lostWithoutSuccessor(), { addition: plan.service.awaited });
   if (have <= wanted) return;
   const countedSet = new Set(counted);
   const surplus = plan

@@ -23,6 +23,7 @@ import type {
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { canProgress } from '../../rollouts/core/availability.ts';
 import type { RolloutHalt } from '../../rollouts/core/halts.ts';
+import { findResumedGeneration } from '../../rollouts/core/site-versions.ts';
 import { versionOf } from '../../rollouts/core/versions.ts';
 import type { PlacementRequest, PlacementResult } from '../../scheduling/core/placer.ts';
 import { isUpdatingCopies } from '../../self-organising/core/copy-updates.ts';
@@ -404,6 +405,29 @@ export class ServicePlan {
     this.#decideCreation(request, found, numbers, { isLive, isStaging });
     if (replaces) this.replacedNow.add(replaces.id);
     this.whole.created += 1;
+  }
+
+  /**
+   * Creates an instance that is missing, or that replaces the lost instance `lost`. An earlier
+   * generation is only used if it has a place right now.
+   */
+  createMissing(
+    lost: InstanceRecord | null,
+    options: Pick<NewInstance, 'addition' | 'place'>,
+  ): void {
+    const generation = findResumedGeneration(this);
+    if (generation !== undefined) {
+      const { key: service, specs } = this.service;
+      const { id, number } = this.#nextInstance(lost);
+      const request = { service, instance: id, target: null, avoid: null, place: options.place };
+      const found = this.context.tryPlace(must(specs.get(generation), 'spec'), request);
+      if (found) {
+        this.#decideCreation(request, found, { number, generation, replaces: lost?.id ?? null });
+        if (lost) this.replacedNow.add(lost.id);
+        return;
+      }
+    }
+    this.create(lost, options);
   }
 
   /**

@@ -36,10 +36,7 @@ export function canProgress(
   hasCurrentVersion: boolean,
 ): boolean {
   const { observations, state } = context;
-  const report = observations.reportOf(instance);
-  // A drained site keeps its version, because it could not start a newer one without a download.
-  const isDrained = report?.state === 'SCHEDULED_CLUSTER';
-  if (report?.isDeferred && (hasCurrentVersion || isDrained)) return false;
+  if (hasCurrentVersion && observations.reportOf(instance)?.isDeferred) return false;
   if (explainSkippedSite(state, instance) !== null) return false;
   const service = must(state.services.get(instance.service), 'service');
   const isBound = !hasCurrentVersion && isBoundToData(state, instance);

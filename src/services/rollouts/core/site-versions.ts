@@ -8,6 +8,8 @@
  *    the parent assigns another version.
  *  - site-versions/offline-is-no-failure: A version never fails at a site merely because its
  *    downloads cannot finish.
+ *  - site-versions/resume-before-update: A site that has lost an instance before a new version has
+ *    started there, for example to a drain, starts the version that worked and then updates it.
  */
 
 import { must } from '../../../core/base/assert.ts';
@@ -144,6 +146,22 @@ function keepEarlierSpec(
   const added = unusedGeneration(service);
   service.specs.set(added, spec);
   return added;
+}
+
+/**
+ * The earlier generation with which to replace a missing instance, because the current one may
+ * still have to be downloaded (site-versions/resume-before-update). Undefined if there is none.
+ */
+export function findResumedGeneration({
+  assignment,
+  generation,
+  service,
+  spec,
+}: ServicePlan): number | undefined {
+  const started = versionOf(service, assignment?.startedGeneration ?? generation);
+  if (started?.outcome !== 'worked' || versionOf(service, generation)?.outcome !== 'open')
+    return undefined;
+  return isSameProgram(specOf(service, started), spec) ? undefined : started.generation;
 }
 
 /** Ends a site's rollback if an operator has returned to the program that the parent assigned. */
