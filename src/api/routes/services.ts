@@ -74,7 +74,7 @@ function versionRoutes(api: Api): void {
     (request): Promise<RequestOutcome> =>
       submit(request, {
         type: 'rollbackService',
-        name: request.backend.serviceNames.ownKeyOf(request.params.name),
+        name: request.backend.serviceNames.keyOf(request.params.name),
         to: request.body.to,
       }),
   );
