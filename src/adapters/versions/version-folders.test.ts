@@ -1,4 +1,4 @@
-import { chmodSync, chownSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { chmodSync, chownSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
@@ -21,6 +21,16 @@ test('upgrade/atomic-switch: a version that is only unpacked is not the current 
   expect(folders.current()).toBe('1.0.0');
   await folders.keepOnly('1.0.0');
   expect(readdirSync(join(directory, 'versions'))).toEqual(['1.0.0', 'current']);
+});
+
+test('every file of a large package is unpacked, and a failed write is reported', async () => {
+  const { directory, folders } = await withCurrent('1.0.0');
+  const names = Array.from({ length: 40 }, (_, at) => `lib/${at % 3}/${at}`);
+  await folders.unpack('2.0.0', new Map(names.map((name) => [name, Buffer.from(name)])));
+  const read = (name: string) => readFileSync(join(directory, 'versions/2.0.0', name), 'utf8');
+  expect(names.map(read)).toEqual(names);
+  const overFolder = folders.unpack('2.0.0', new Map([['lib', Buffer.from('')]]));
+  await expect(overFolder).rejects.toMatchObject({ code: 'EISDIR' });
 });
 
 test('no program is started from a directory that another user can write', async () => {

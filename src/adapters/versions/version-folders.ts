@@ -16,6 +16,11 @@ import { replaceFile, syncFolder } from '../../io/replace-file.ts';
  */
 export const PROGRAM_PATH = 'dist/tendril.js';
 const CURRENT = 'current';
+/**
+ * A package has hundreds of files. Concurrent syncs share one commit of the file system's journal,
+ * whereas sequential ones each wait for the disk.
+ */
+const CONCURRENT_SYNCS = 16;
 
 export class VersionFolders {
   readonly #dataDirectory: string;
@@ -49,13 +54,14 @@ export class VersionFolders {
 
   async unpack(version: string, files: ReadonlyMap<string, Uint8Array>): Promise<void> {
     const folders = new Set([this.#dataDirectory]);
-    for (const [name, content] of files) {
-      const path = join(this.#directory, version, name);
-      await mkdir(dirname(path), { recursive: true, mode: 0o700 });
-      await writeDurably(path, content);
-      for (let up = dirname(path); !folders.has(up); up = dirname(up)) folders.add(up);
+    const pathOf = (name: string) => join(this.#directory, version, name);
+    for (const name of files.keys()) {
+      const folder = dirname(pathOf(name));
+      if (!folders.has(folder)) await mkdir(folder, { recursive: true, mode: 0o700 });
+      for (let up = folder; !folders.has(up); up = dirname(up)) folders.add(up);
     }
-    for (const folder of folders) await syncFolder(folder);
+    await syncEach([...files], ([name, content]) => writeDurably(pathOf(name), content));
+    await syncEach([...folders], syncFolder);
   }
 
   /** Removes all installed versions except `version`. */
@@ -67,6 +73,14 @@ export class VersionFolders {
     for (const name of await readdir(this.#directory))
       if (name !== version && name !== CURRENT)
         await rm(join(this.#directory, name), { recursive: true, force: true });
+  }
+}
+
+/** Rejects only after all writes have ended, so that the caller can safely remove the files. */
+async function syncEach<T>(items: readonly T[], sync: (item: T) => Promise<void>): Promise<void> {
+  for (let at = 0; at < items.length; at += CONCURRENT_SYNCS) {
+    const results = await Promise.allSettled(items.slice(at, at + CONCURRENT_SYNCS).map(sync));
+    for (const result of results) if (result.status === 'rejected') throw result.reason;
   }
 }
 
