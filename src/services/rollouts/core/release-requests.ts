@@ -8,8 +8,7 @@ import {
   refuseRequest,
 } from '../../../core/orchestrator/requests/request-handler.ts';
 import { withActor } from '../../../core/orchestrator/state/changes.ts';
-import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts';
-import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { findOwnService } from '../../reconcile/core/services.ts';
 import { forgetUndoneRollback } from './site-versions.ts';
 import { addVersion, dropUnusedSpecs, returnTo, rollbackTarget, specOf } from './versions.ts';
 
@@ -46,7 +45,7 @@ export const restartService: RequestHandler<'restartService'> = (
   changes,
   atMs,
 ) => {
-  const service = userServiceNamed(state, name);
+  const service = findOwnService(state, name);
   if (!service) return refuseRequest('not_found', `service ${name}`);
   const spec = must(service.specs.get(service.generation), 'present spec');
   addVersion(service, { spec, declared: service.declared, cause: 'restart', atMs }, changes);
@@ -60,7 +59,7 @@ export const restartService: RequestHandler<'restartService'> = (
 };
 
 export const promoteService: RequestHandler<'promoteService'> = (state, { name }, changes) => {
-  const service = userServiceNamed(state, name);
+  const service = findOwnService(state, name);
   if (!service) return refuseRequest('not_found', `service ${name}`);
   const { generation, promoted } = service;
   const { update } = must(service.specs.get(generation), 'present spec');
@@ -75,8 +74,3 @@ export const promoteService: RequestHandler<'promoteService'> = (state, { name }
   changes.event(`service/${name}`, `version ${generation} replaces all instances`);
   return ok({ effect: 'changed', name });
 };
-
-function userServiceNamed(state: OrchestratorState, name: string): ServiceRecord | undefined {
-  const service = state.services.get(name);
-  return service?.owner === 'user' && !service.deleting ? service : undefined;
-}
