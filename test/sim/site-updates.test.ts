@@ -218,6 +218,25 @@ describe.each([1, 'per-site'])('an offline site with replicas: %s', (replicas) =
     expect(fleet.versions()).toEqual(['3']);
   });
 
+  it('replaces a deleted service on its data, even if the link fails while the old one stops', async () => {
+    const fleet = await Fleet.start({ replicas, ...VOLUME }, 2);
+    const { root, world } = fleet.scenario;
+    const places = fleet.scenario.places('db');
+    fleet.scenario.cutOff('c1');
+    await world.submit(root, { type: 'deleteService', name: 'db' });
+    await fleet.apply('2');
+    await fleet.run(SECOND);
+    expect(root.driver?.core.state.instancesOn('c1')).toMatchObject([
+      { leaving: 'deleting' },
+      { leaving: null },
+    ]);
+    fleet.scenario.reconnect('c1');
+    await fleet.untilReceived();
+    fleet.scenario.cutOff('c1');
+    await fleet.run(40 * SECOND, () => expect(fleet.versions().length).toBeLessThan(2));
+    expect([fleet.versions(), fleet.scenario.places('db')]).toEqual([['2'], places]);
+  });
+
   it('never rolls back to a service that was deleted meanwhile', async () => {
     const fleet = await Fleet.start({ replicas, ...VOLUME }, 1);
     fleet.scenario.cutOff('c1');

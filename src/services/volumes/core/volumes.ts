@@ -179,16 +179,21 @@ export function inheritsVolumes(
   );
 }
 
-/** The instances with volumes of the same owner, including those that are stopping. */
+/**
+ * The instances with volumes of the same owner, including those that are stopping. A deleted one at
+ * a cluster is left out: the cluster hands its volumes over by itself, without another round trip.
+ */
 function instancesOfOwner(
   state: OrchestratorState,
   asked: Pick<InstanceRecord, 'id' | 'service'>,
 ): readonly InstanceRecord[] {
   const owner = ownerOf(state, asked);
+  const isDeletedAtCluster = ({ child, leaving }: InstanceRecord) =>
+    leaving === 'deleting' && state.children.get(child ?? '')?.record.kind === 'cluster';
   return state
     .instancesOf(asked.service)
     .filter((one) => hasVolumes(state, one) && ownerOf(state, one) === owner)
-    .filter((one) => !inheritsVolumes(state, one));
+    .filter((one) => !inheritsVolumes(state, one) && !isDeletedAtCluster(one));
 }
 
 /**
