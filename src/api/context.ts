@@ -165,8 +165,10 @@ export async function submit(
   write: ClientRequest,
 ): Promise<RequestOutcome> {
   const outcome = await request.backend.submit(write, idempotencyKey(request));
-  if (!outcome.ok) throw refusalError(outcome.error);
-  return { effect: outcome.value.effect, name: outcome.value.name };
+  const { serviceNames } = request.backend;
+  if (!outcome.ok)
+    throw refusalError({ ...outcome.error, what: serviceNames.showText(outcome.error.what) });
+  return { effect: outcome.value.effect, name: serviceNames.nameOf(outcome.value.name) };
 }
 
 /**

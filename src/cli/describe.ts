@@ -1,6 +1,7 @@
 /** Formats the output of `tendril describe`. */
 
 import { formatLabels, type ResourceKind } from '../core/kinds/kind.ts';
+import { describeOrigin } from '../core/kinds/service/columns.ts';
 import { CodedError } from '../core/model/errors.ts';
 import type { ChildKind } from '../core/model/messages/membership.ts';
 import type { NodeUsageView } from '../core/model/messages/node-use.ts';
@@ -53,7 +54,7 @@ export async function describeService(
       ...optional('Reason', service.reason),
       ...optional('Labels', formatLabels(service.labels)),
       ...(service.owner === 'parent'
-        ? [['Owner', 'the parent; change or delete the service there'] as const]
+        ? [['From', `the ${describeOrigin(service)}; change or delete the service there`] as const]
         : []),
       ['Version', `${service.generation}, changed ${formatAge(nowMs - service.updatedAtMs)} ago`],
       ...optional(

@@ -17,14 +17,14 @@ async function ok(words: string, options = {}): Promise<string> {
 }
 
 describe('exit codes and errors', () => {
-  it.each(['scale parent:web-1 0', 'restart parent:web-1', 'delete service parent:web-1'])(
+  it.each(['scale web-1 0', 'restart web-1', 'delete service web-1'])(
     '%s is refused, because the parent owns the service',
     async (words) => {
       rig.backend.putService(assignedServiceView('web-1'));
       expect(await rig.run(words)).toMatchObject({
         code: 4,
         stderr:
-          'error: Conflict: the parent owns service parent:web-1; change it there\n  hint: Check the current state: tendril describe KIND NAME.\n',
+          'error: Conflict: the parent owns service web-1; change it there\n  hint: Check the current state: tendril describe KIND NAME.\n',
       });
     },
   );

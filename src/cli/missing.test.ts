@@ -36,8 +36,8 @@ it.each([
   ['logs web-1', 'instance web-1', 'web-1 was replaced by web-7'],
   ['describe instance web-2', 'instance web-2', 'web-2 no longer exists'],
   ['logs ap', 'service ap', 'did you mean api?'],
-  ['delete svc till-10', 'service till-10', 'did you mean parent:till?'],
-  ['logs fixed', 'service fixed', 'did you mean parent:fixed?'],
+  ['delete svc till-10', 'service till-10', 'did you mean till?'],
+  ['logs fixd', 'service fixd', 'did you mean fixed?'],
   ['describe cluster shop-12', 'site shop-12', 'shop-12 is a node'],
   ['scale wbe 3', 'service wbe', 'did you mean web?'],
   [

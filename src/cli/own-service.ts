@@ -1,4 +1,5 @@
 /** Reads the name of the service that a command wants to change. */
+import { splitServiceKey } from '../core/base/parent-key.ts';
 import type { ApiClient } from './api/api-client.ts';
 import { checkPrefix } from './kinds.ts';
 import { fullNameIn } from './namespaces.ts';
@@ -6,5 +7,13 @@ import { fullNameIn } from './namespaces.ts';
 /** Resolves with the full name of the service. */
 export async function ownService(client: ApiClient, text: string): Promise<string> {
   checkPrefix(text, ['service']);
-  return fullNameIn(client, 'service', text);
+  return shownServiceName(client, fullNameIn(client, 'service', text));
+}
+
+/**
+ * Returns the name under which lists and watches show a service. For a key such as `parent:pos`,
+ * this is `pos` unless the site has its own service of that name.
+ */
+export async function shownServiceName(client: ApiClient, name: string): Promise<string> {
+  return splitServiceKey(name).level === 0 ? name : (await client.service(name)).name;
 }

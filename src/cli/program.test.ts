@@ -57,8 +57,8 @@ describe('tables', () => {
     );
     expect(await ok('get svc web -o wide')).toBe(
       [
-        'NAME   STATE     READY   RUNTIME   CPU    MEMORY   GENERATION   OWNER   LABELS    AGE     REASON',
-        'web    RUNNING   2/2     process   250m   64Mi     3            user    app=web   3h10m   -',
+        'NAME   STATE     READY   RUNTIME   CPU    MEMORY   GENERATION   LABELS    AGE     REASON',
+        'web    RUNNING   2/2     process   250m   64Mi     3            app=web   3h10m   -',
         '',
       ].join('\n'),
     );

@@ -53,7 +53,8 @@ export async function waitUntilDeleted(
   if (names.length === 0) return;
   const left = await waitForNone(client, shell, timeoutMs, (watched) =>
     names
-      .filter((name) => watched.service.has(name))
+      // Once the site's own service is gone, its name may refer to a service of the parent.
+      .filter((name) => watched.service.get(name)?.owner === 'user')
       .flatMap((name): Remainder[] => {
         const own = [...watched.instance.values()].filter(({ service }) => service === name);
         if (own.length > 0) return own.map((instance) => deleting(instance, watched));

@@ -76,7 +76,7 @@ test('moves users, adds an instance and ends one, without the root', async () =>
   await site.until('one of two instances has ended', async () => (await running()) === 1, 30_000);
   user?.stop();
   expect(player.failures).toEqual([]);
-  const { stdout } = await site.cli('--context', 'city', 'describe', 'service', 'parent:game');
+  const { stdout } = await site.cli('--context', 'city', 'describe', 'service', 'game');
   expect(stdout).toMatch(/Moved users:\n.*\n.* game-1\.1 +game-1\.2\n/);
 
   await network.heal();

@@ -8,6 +8,7 @@ import { serviceKind } from '../../core/kinds/service/kind.ts';
 import type { ChildKind } from '../../core/model/messages/membership.ts';
 import type { ChildView, InstanceView, ResourceView } from '../../core/model/views/views.ts';
 import type { Backend } from '../backend.ts';
+import { ServiceNames } from './service-names.ts';
 import {
   seesChild,
   seesInstance,
@@ -31,17 +32,22 @@ export interface Listing<View> {
 export class Listings {
   readonly #backend: Backend;
   readonly #principal: Principal;
+  readonly #serviceNames: ServiceNames;
 
   constructor(backend: Backend, principal: Principal) {
     this.#backend = backend;
     this.#principal = principal;
+    this.#serviceNames = new ServiceNames(backend, principal);
   }
 
   instances(service?: string): Listing<InstanceView> {
     return listingOf(
       this.#backend.names({ of: 'instances', service }),
       (id) => seesInstance(this.#principal, id),
-      (id) => this.#backend.instance(id),
+      (id) => {
+        const view = this.#backend.instance(id);
+        return view && this.#serviceNames.showInstance(view);
+      },
     );
   }
 
@@ -67,10 +73,15 @@ export class Listings {
       byName ? [...byName.keys()] : this.#backend.names({ of: 'services' }),
       (name) => seesResource(this.#principal, kind, name),
       (name) => {
-        const view = byName ? byName.get(name) : this.#backend.resource(kind, name);
+        const view = byName ? byName.get(name) : this.#service(name);
         return view ? visibleResource(this.#principal, kind, view) : null;
       },
     );
+  }
+
+  #service(key: string): ResourceView | null {
+    const view = this.#backend.service(key);
+    return view && this.#serviceNames.showService(view);
   }
 }
 

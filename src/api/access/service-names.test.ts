@@ -1,7 +1,8 @@
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { serviceView } from '../../cli/testing/views.ts';
 import { AccessIndex } from '../../core/access/access-index.ts';
-import { type ApiRig, call, startApi } from '../testing/api-rig.ts';
+import { must } from '../../core/base/assert.ts';
+import { type ApiRig, begin, call, EventReader, response, startApi } from '../testing/api-rig.ts';
 import { bindingOf } from '../testing/team-rig.ts';
 
 let site: ApiRig;
@@ -45,4 +46,54 @@ test('a service of the parent cannot be deleted at the site', async () => {
   const remove = (options = {}) => call(site, '/v1/services/pos', { method: 'DELETE', ...options });
   expect((await remove()).json.error.message).toContain('the parent owns service pos');
   expect((await remove({ token: 'local' })).status).toBe(404);
+});
+
+test('views and events have the name, and the key only while the name is taken', async () => {
+  site.backend.putEvent('changed', 'service/parent:pos');
+  const lists = async () => {
+    const paths = ['services', 'instances', 'events'];
+    return (await Promise.all(paths.map((path) => read(path, '')))).map(({ json }) => json.items);
+  };
+  expect(await lists()).toMatchObject([
+    [{ name: 'pos', level: 1 }],
+    [{ service: 'pos' }],
+    [{ subject: 'service/pos' }],
+  ]);
+  site.backend.addService(serviceView({ name: 'pos' }));
+  expect(await lists()).toMatchObject([
+    [{ name: 'parent:pos' }, { name: 'pos' }],
+    [{ service: 'parent:pos' }],
+    [{ subject: 'service/parent:pos' }],
+  ]);
+});
+
+test("a site can roll back its parent's service, unless the user belongs to the site", async () => {
+  const rollback = (options = {}) =>
+    call(site, '/v1/services/pos/rollback', { body: {}, ...options });
+  expect((await rollback()).json).toEqual({ effect: 'changed', name: 'pos' });
+  expect((await rollback({ token: 'local' })).status).toBe(404);
+  expect(site.backend.submitted).toMatchObject([{ name: 'parent:pos' }, { name: 'pos' }]);
+});
+
+test.each([
+  ['an administrator', undefined, ['pos user', 'parent:pos parent', 'parent:pos', 'pos parent']],
+  ["a site's own user", 'local', ['pos user', 'pos']],
+])('the watch of %s follows a name between services', async (_who, token, expected) => {
+  const outgoing = begin(site, '/v1/watch?kind=service,event', token ? { token } : {});
+  const watch = new EventReader(await response(outgoing.end()));
+  await watch.until('synced');
+  const seen: string[] = [];
+  for (const request of [
+    { type: 'applyService', name: 'pos', labels: {}, spec: serviceView().spec },
+    { type: 'deleteService', name: 'pos' },
+  ] as const) {
+    await site.backend.submit(request);
+    site.backend.putEvent('done', 'service/pos');
+    for (;;) {
+      const { data } = must(await watch.next(), 'a message');
+      if (data.kind === 'event') break;
+      seen.push([data.name, data.view?.owner].join(' ').trim());
+    }
+  }
+  expect(seen).toEqual(expected);
 });

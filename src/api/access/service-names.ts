@@ -1,19 +1,31 @@
 /**
  * A service has the same name at every level, although a site stores the services of its parent
  * under keys that no user can declare. Routes convert names to keys here, before any permission is
- * checked, because the scope of a service follows from its key.
+ * checked, because the scope of a service follows from its key. Views get their names here last,
+ * after they have been filtered. A key is shown only if a nearer service has taken the name.
  */
 import type { Principal } from '../../core/access/principal.ts';
 import { scopeOfName } from '../../core/access/scopes.ts';
+import { PARENT_KEY_SOURCE, splitServiceKey } from '../../core/base/parent-key.ts';
 import { CodedError } from '../../core/model/errors.ts';
+import type {
+  EventView,
+  InstanceView,
+  ServiceView,
+  ViewChange,
+} from '../../core/model/views/views.ts';
 import type { Backend } from '../backend.ts';
 import { seesService } from './visibility.ts';
 
+type NamedServices = Pick<Backend, 'instance' | 'names' | 'service' | 'serviceKeys'>;
+
+const PARENT_KEYS = new RegExp(PARENT_KEY_SOURCE, 'g');
+
 export class ServiceNames {
-  readonly #backend: Pick<Backend, 'serviceKeys'>;
+  readonly #backend: NamedServices;
   readonly #principal: Principal;
 
-  constructor(backend: Pick<Backend, 'serviceKeys'>, principal: Principal) {
+  constructor(backend: NamedServices, principal: Principal) {
     this.#backend = backend;
     this.#principal = principal;
   }
@@ -24,8 +36,7 @@ export class ServiceNames {
    * no service (access/no-existence-leak).
    */
   keyOf(name: string): string {
-    const [nearest] = this.#keysOf(name);
-    return nearest !== undefined && seesService(this.#principal, nearest) ? nearest : name;
+    return this.#keysOf(name)[0] ?? name;
   }
 
   /** Like `keyOf`, but throws `conflict` unless the service was declared at this orchestrator. */
@@ -35,10 +46,90 @@ export class ServiceNames {
     throw new CodedError('conflict', `the parent owns service ${name}; change it there`);
   }
 
-  /** Returns the keys of the services with this name, nearest first. */
+  /** The inverse of `keyOf`. It also works for a service that no longer exists. */
+  nameOf(key: string): string {
+    const { level, name } = splitServiceKey(key);
+    if (level === 0) return key;
+    const [nearest = key] = this.#keysOf(name);
+    return nearest === key ? name : key;
+  }
+
+  /** Replaces the keys in a message with names. */
+  showText(text: string): string {
+    return text.replace(PARENT_KEYS, (key) => this.nameOf(key));
+  }
+
+  showService(view: ServiceView): ServiceView {
+    const { level } = splitServiceKey(view.name);
+    if (level === 0) return view;
+    return { ...view, name: this.nameOf(view.name), level, reason: this.showText(view.reason) };
+  }
+
+  showInstance(view: InstanceView): InstanceView {
+    const service = this.nameOf(view.service);
+    return service === view.service ? view : { ...view, service };
+  }
+
+  showEvent(view: EventView): EventView {
+    const subject = this.showText(view.subject);
+    return subject === view.subject ? view : { ...view, subject };
+  }
+
+  /**
+   * Returns a function that converts each visible change for one watch. When a name passes from one
+   * service to another, the result also has the changes that rename the other service.
+   */
+  watchChanges(): (change: ViewChange) => ViewChange[] {
+    /** For each name that a service of the parent has: the keys that the client knows. */
+    const known = new Map<string, readonly string[]>();
+    for (const key of this.#backend.names({ of: 'services' })) {
+      const { level, name } = splitServiceKey(key);
+      if (level > 0) known.set(name, this.#keysOf(name));
+    }
+    return (change) => {
+      if (change.kind === 'event') return [{ ...change, view: this.showEvent(change.view) }];
+      if (change.kind === 'instance' && change.view)
+        return [{ ...change, view: this.showInstance(change.view) }];
+      if (change.kind !== 'service') return [change];
+      const { level, name } = splitServiceKey(change.name);
+      const before = known.get(name);
+      if (before === undefined && level === 0) return [change];
+      const now = this.#keysOf(name);
+      if (now.some((key) => key !== name)) known.set(name, now);
+      else known.delete(name);
+      if (before?.join() !== now.join()) return this.#rename(name, before ?? [], now);
+      const view = change.view && this.showService(change.view);
+      return view ? [{ kind: 'service', name: view.name, view }] : [];
+    };
+  }
+
+  /** Returns the changes for a client that knows the keys `before`, which are now `now`. */
+  #rename(name: string, before: readonly string[], now: readonly string[]): ViewChange[] {
+    const namesOf = (keys: readonly string[]) => keys.map((key, at) => (at === 0 ? name : key));
+    const gone = namesOf(before).filter((one) => !namesOf(now).includes(one));
+    return [
+      ...gone.map((one) => ({ kind: 'service', name: one, view: null }) as const),
+      ...now.flatMap((key) => this.#resend(key)),
+    ];
+  }
+
+  /** Returns changes that send a service and its instances again, with their current names. */
+  #resend(key: string): ViewChange[] {
+    const service = this.#backend.service(key);
+    if (service === null) return [];
+    const instances = this.#backend.names({ of: 'instances', service: key }).flatMap((id) => {
+      const view = this.#backend.instance(id);
+      return view ? ({ kind: 'instance', name: id, view: this.showInstance(view) } as const) : [];
+    });
+    const view = this.showService(service);
+    return [{ kind: 'service', name: view.name, view }, ...instances];
+  }
+
+  /** Returns the keys of the visible services with this name, nearest first. */
   #keysOf(name: string): string[] {
     return this.#backend
       .serviceKeys(name)
+      .filter((key) => seesService(this.#principal, key))
       .toSorted((a, b) => scopeOfName(a).level - scopeOfName(b).level);
   }
 }

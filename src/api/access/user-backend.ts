@@ -17,6 +17,7 @@ import { limits } from '../../core/base/limits/limits.ts';
 import { namespaceOfId } from '../../core/base/namespaces.ts';
 import { refused } from '../../core/base/result.ts';
 import type { Declaration, ResourceKind } from '../../core/kinds/kind.ts';
+import { serviceKind } from '../../core/kinds/service/kind.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type { ClientRequest } from '../../core/model/requests.ts';
 import type { Sender } from '../../core/model/views/audit.ts';
@@ -139,6 +140,7 @@ export class UserBackend implements Omit<Backend, Internal> {
   }
 
   resource(kind: ResourceKind, name: string) {
+    if (kind === serviceKind) return this.service(name);
     const view = this.#reading(kind, name).resource(kind, name);
     return view && visibleResource(this.principal, kind, view);
   }
@@ -167,11 +169,15 @@ export class UserBackend implements Omit<Backend, Internal> {
   }
 
   services() {
-    return this.#backend.services().filter(({ name }) => seesService(this.principal, name));
+    return this.#backend
+      .services()
+      .filter(({ name }) => seesService(this.principal, name))
+      .map((view) => this.serviceNames.showService(view));
   }
 
   service(name: string) {
-    return this.#readingService(name).service(name);
+    const view = this.#readingService(name).service(name);
+    return view && this.serviceNames.showService(view);
   }
 
   versions(service: string) {
@@ -195,7 +201,8 @@ export class UserBackend implements Omit<Backend, Internal> {
   }
 
   instance(id: string) {
-    return this.#with('services.read', scopeOfInstance(id)).instance(id);
+    const view = this.#with('services.read', scopeOfInstance(id)).instance(id);
+    return view && this.serviceNames.showInstance(view);
   }
 
   /**
@@ -247,7 +254,10 @@ export class UserBackend implements Omit<Backend, Internal> {
   }
 
   events(afterSequence: number) {
-    return this.#backend.events(afterSequence).filter((event) => seesEvent(this.principal, event));
+    return this.#backend
+      .events(afterSequence)
+      .filter((event) => seesEvent(this.principal, event))
+      .map((event) => this.serviceNames.showEvent(event));
   }
 
   decisions(limit: number, after?: number) {
@@ -280,9 +290,10 @@ export class UserBackend implements Omit<Backend, Internal> {
   }
 
   subscribe(listener: (change: ViewChange) => void) {
+    const show = this.serviceNames.watchChanges();
     return this.#backend.subscribe((change) => {
       const visible = visibleChange(this.principal, change);
-      if (visible) listener(visible);
+      if (visible) for (const shown of show(visible)) listener(shown);
     });
   }
 

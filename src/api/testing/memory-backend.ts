@@ -4,7 +4,7 @@ import type { Duplex, Readable } from 'node:stream';
 import { AccessIndex } from '../../core/access/access-index.ts';
 import { type Identity, type Principal, principalOfRole } from '../../core/access/principal.ts';
 import { must } from '../../core/base/assert.ts';
-import { parentKey } from '../../core/base/parent-key.ts';
+import { splitServiceKey } from '../../core/base/parent-key.ts';
 import { ok, type Result, refused } from '../../core/base/result.ts';
 import type { Declaration, ResourceKind } from '../../core/kinds/kind.ts';
 import { rateLimitOf } from '../../core/kinds/namespace/rules.ts';
@@ -149,7 +149,8 @@ export class MemoryBackend implements Backend {
 
   services = () => [...this.#services.values()];
   service = (name: string) => this.#services.get(name) ?? null;
-  serviceKeys = (name: string) => [name, parentKey(name)].filter((key) => this.#services.has(key));
+  serviceKeys = (name: string) =>
+    this.services().flatMap((view) => (splitServiceKey(view.name).name === name ? view.name : []));
   names: Backend['names'] = (list) => {
     if (list.of === 'services') return this.services().map(({ name }) => name);
     if (list.of === 'children')

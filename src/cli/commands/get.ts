@@ -21,6 +21,7 @@ import { type CellContext, type Grid, SITE_HEAD } from '../output/columns.ts';
 import { type NamespaceLayout, withNamespace } from '../output/namespace-rows.ts';
 import { painter } from '../output/painter.ts';
 import { COLUMN_GAP, formatTable, widthsOf } from '../output/table.ts';
+import { shownServiceName } from '../own-service.ts';
 import { checkReadable } from '../readable-namespaces.ts';
 import { printable, type Shell, wantsColour } from '../shell.ts';
 import { loadViewSource, type ViewEntry, type ViewSource } from '../view-source.ts';
@@ -102,9 +103,9 @@ export async function show(
 ): Promise<void> {
   const source = await loadViewSource(kind);
   const { namespace } = client.transport;
-  const names = written.map((name) => fullNameIn(client, kind, name));
+  const names = await Promise.all(written.map((name) => listedName(client, kind, name)));
   const service =
-    flags.service === undefined ? undefined : fullNameIn(client, 'service', flags.service);
+    flags.service === undefined ? undefined : await listedName(client, 'service', flags.service);
   if (service !== undefined && !source.hasService)
     throw new CodedError('invalid_request', '--service works only with `get instances`');
   if (flags.selector && (kind === 'token' || kind === 'event'))
@@ -157,6 +158,11 @@ export async function show(
       `There are no ${pluralOf(kind)}${filterText(names, flags)}${placeText(kind, within)}.\n`,
     );
   for (const note of notes) shell.stderr.write(`warning: ${printable(note)}\n`);
+}
+
+async function listedName(client: ApiClient, kind: KindName, written: string): Promise<string> {
+  const name = fullNameIn(client, kind, written);
+  return kind === 'service' ? shownServiceName(client, name) : name;
 }
 
 function filterText(names: readonly string[], { selector }: GetFlags): string {

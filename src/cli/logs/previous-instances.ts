@@ -3,6 +3,7 @@ import { limits } from '../../core/base/limits/limits.ts';
 import type { InstanceView } from '../../core/model/views/views.ts';
 import type { ApiClient } from '../api/api-client.ts';
 import { HintedError } from '../hinted-error.ts';
+import { keyOfService } from '../texts/services.ts';
 
 /**
  * Returns the instance itself if it has terminated or has an earlier run, and otherwise its
@@ -47,11 +48,13 @@ async function hasEndedRun(client: ApiClient, instance: InstanceView): Promise<b
 
 /** The instances of the service that were placed and no longer exist, oldest first. */
 async function findEnded(client: ApiClient, service: string): Promise<readonly string[]> {
-  const [decisions, instances] = await Promise.all([
+  const [decisions, instances, services] = await Promise.all([
     client.decisions(limits.decisionRecords),
     client.instances(service),
+    client.services(),
   ]);
-  const ended = new Set(decisions.flatMap((one) => (one.service === service ? one.instance : [])));
+  const key = keyOfService(services.find(({ name }) => name === service) ?? { name: service });
+  const ended = new Set(decisions.flatMap((one) => (one.service === key ? one.instance : [])));
   for (const { id } of instances) ended.delete(id);
   return [...ended];
 }

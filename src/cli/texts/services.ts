@@ -2,7 +2,7 @@
 
 import { levelOf } from '../../core/base/ids.ts';
 import { idPrefixOf } from '../../core/base/namespaces.ts';
-import { splitServiceKey } from '../../core/base/parent-key.ts';
+import { parentKey, splitServiceKey } from '../../core/base/parent-key.ts';
 import { wordForUsers } from '../../core/base/site-word.ts';
 import type { ChildKind } from '../../core/model/messages/membership.ts';
 import type { InstanceView, ServiceView, VersionView } from '../../core/model/views/views.ts';
@@ -11,11 +11,19 @@ import type { InstanceView, ServiceView, VersionView } from '../../core/model/vi
  * Whether an event's subject is the service or one of its instances. Instances that no longer exist
  * are included, because their last events explain why they terminated.
  */
-export function isOfService(subject: string, { name: key }: Pick<ServiceView, 'name'>): boolean {
-  const { level, name } = splitServiceKey(key);
+export function isOfService(
+  subject: string,
+  { level = 0, name: shown }: Pick<ServiceView, 'level' | 'name'>,
+): boolean {
+  const { name } = splitServiceKey(shown);
   const instances = `instance/${idPrefixOf(name)}-`;
   const numbers = subject.startsWith(instances) ? subject.slice(instances.length) : '';
-  return subject === `service/${key}` || (/^[\d.]+$/.test(numbers) && levelOf(numbers) === level);
+  return subject === `service/${shown}` || (/^[\d.]+$/.test(numbers) && levelOf(numbers) === level);
+}
+
+/** Returns the key under which the orchestrator stores the service, as in decision records. */
+export function keyOfService({ level, name }: Pick<ServiceView, 'level' | 'name'>): string {
+  return level === undefined ? name : parentKey(splitServiceKey(name).name, level);
 }
 
 /**

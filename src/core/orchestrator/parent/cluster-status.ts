@@ -344,6 +344,18 @@ function stateOfPlaces(
   };
 }
 
+/** Returns the path of the node that runs all the copies, or an empty string if there is none. */
+function commonNode(copies: readonly InstanceRecord[], context: ViewContext): string {
+  let common = '';
+  for (const copy of copies) {
+    if (copy.leaving !== null || copy.child === null) continue;
+    const path = nodePath(copy, context.observations.reportOf(copy), context);
+    if (path === '' || (common !== '' && path !== common)) return '';
+    common = path;
+  }
+  return common.slice(0, limits.nodePathLength);
+}
+
 const WARNINGS_SHOWN = 5;
 
 /** The distinct warnings of running instances, such as their disk use. Empty if there are none. */
@@ -433,6 +445,7 @@ function upwardReport(
   if (isForEachPlace(wantedSpec(service, assignment)))
     return {
       ...blank,
+      node: commonNode(copies, context),
       ...stateOfPlaces(service, assignment, context),
       ...newestFailure(copies, context),
       copies: copiesOf(service, context),

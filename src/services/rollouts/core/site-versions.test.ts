@@ -68,6 +68,10 @@ class Shop {
 }
 
 describe('a site', () => {
+  it('reports the node of a per-site service', () => {
+    expect(new Shop().site.reportToParent('db-1')).toMatchObject({ node: 'box' });
+  });
+
   it('rolls back a crashing version without its uplink, and reports it later', () => {
     const shop = new Shop();
     shop.assign(2, 'bad');

@@ -25,8 +25,9 @@ export function rebalanceRoute(api: Api): void {
       config: { permission: 'services.write', errors: ['not_found', 'conflict'] },
     },
     async (request) => {
-      const { backend } = request;
-      const plan = await backend.planRebalance(request.body);
+      const { backend, body } = request;
+      const service = body.service && backend.serviceNames.keyOf(body.service);
+      const plan = await backend.planRebalance({ ...body, service });
       if (!plan.ok) throw refusalError(plan.error);
       if (request.query.dryRun) return plan.value;
       const migrate = async (move: RebalanceMove) => {

@@ -6,6 +6,7 @@ import { type Field, formatFields } from '../../../cli/output/fields.ts';
 import { formatTable } from '../../../cli/output/table.ts';
 import { printable } from '../../../cli/shell.ts';
 import { CAUSES, moduleScoreOf, othersOf, policyOf, whyOf } from '../../../cli/texts/decisions.ts';
+import { splitServiceKey } from '../../../core/base/parent-key.ts';
 import type {
   CandidateFacts,
   ChainVerdict,
@@ -42,7 +43,7 @@ export function formatDecision(record: DecisionRecord, context: CellContext): st
     .join(', ');
   const fields: Field[] = [
     ['Decision', `${record.number}, ${timeOf(record.atMs)} UTC`],
-    ['Instance', `${record.instance}, of service ${record.service}`],
+    ['Instance', `${record.instance}, of service ${splitServiceKey(record.service).name}`],
     ['Cause', `${record.cause}: ${CAUSES[record.cause]}`],
     ...(record.replaces === null ? [] : [['Replaces', record.replaces] as const]),
     ...(record.request === null ? [] : [['Request', record.request] as const]),

@@ -84,8 +84,8 @@ async function rebalance(
       shell.stdout.write(`${printable(line)}\n`);
   }
   if (!wait || dryRun || moves.length === 0) return;
-  // Look up the services by instance id, because in a cluster, an instance assigned by the parent
-  // belongs to a service with a different name.
+  // Look up the services by instance id, because a site and its parent may each have a service with
+  // the name in the plan.
   const ids = new Set(moves.map(({ instance }) => instance));
   const moved = (await client.instances()).filter(({ id }) => ids.has(id));
   const { waitForServices } = await import('../../../cli/wait-running.ts');

@@ -28,7 +28,7 @@ export function surveyForRebalance(
 ): RebalanceSurvey {
   const { state } = context;
   const services = [...state.services.values()].filter(
-    ({ deleting, service }) => !deleting && (wanted === undefined || service === wanted),
+    ({ deleting, key }) => !deleting && (wanted === undefined || key === wanted),
   );
   if (wanted !== undefined && services.length === 0)
     return refuseRequest('not_found', `service ${wanted}`);
