@@ -13,6 +13,7 @@ import { type TaskSpec, workOf } from '../core/task.ts';
 import type { TaskWork } from '../core/task-messages.ts';
 import type { RunReader } from './readable-runs.ts';
 import {
+  readRunParamsSchema,
   runParamsSchema,
   runQuerySchema,
   runSchema,
@@ -58,7 +59,7 @@ function readRoutes(api: Api, { clock }: RouteContext, runsOf: RunsOfUser): void
         description:
           'With waitMs, the response is sent when the run finishes or this time has passed.',
         tags,
-        params: runParamsSchema,
+        params: readRunParamsSchema,
         querystring: runQuerySchema,
         response: { 200: runViewSchema },
       },

@@ -9,6 +9,7 @@ import { fullNameSchema } from '../../../core/model/names.ts';
 import { checkSelect } from '../../../core/model/selector-schema.ts';
 import { taskLimits } from '../core/limits.ts';
 import { checkProgram, taskSpecSchema } from '../core/task.ts';
+import { attemptIdSchema } from '../core/task-messages.ts';
 
 /** A run id, such as `backup-7`, or `shop_backup-7` in the namespace `shop`. */
 const runIdSchema = z
@@ -19,7 +20,10 @@ const runIdSchema = z
       `expected ${NAME_HINT}`,
     ),
   );
+/** A site also has the runs of its parent, whose ids are those of the parent's attempts. */
+const listedIdSchema = z.union([runIdSchema, attemptIdSchema.check(z.regex(/\.\d+\.\d+$/))], `expected ${NAME_HINT}`);
 export const runParamsSchema = z.strictObject({ name: runIdSchema });
+export const readRunParamsSchema = z.strictObject({ name: listedIdSchema });
 
 export const runSchema = z.strictObject({
   /** The id also determines the namespace of the run. */
@@ -37,7 +41,7 @@ export const submitRunsBodySchema = z.strictObject({
 });
 
 export const runsQuerySchema = z.strictObject({
-  after: z.optional(runIdSchema),
+  after: z.optional(listedIdSchema),
   limit: z.optional(integerText(1_000)),
   task: z.optional(fullNameSchema),
   newest: z.optional(flag),
