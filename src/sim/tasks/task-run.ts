@@ -126,10 +126,10 @@ function checkLateResults(world: TasksWorld, { accepted, orchestrator }: TaskCli
       const prefix = `${id.replace(/\.\d+$/, '')}.`;
       const has = (attempts: ReadonlySet<string>) =>
         [...attempts].some((attempt) => attempt.startsWith(prefix));
-      const name = node.split('/').at(-1);
-      const isOnOneNode = parallel === 'per-node' && world.nodes.some((one) => one.name === name);
+      // The nodes of a cluster share the id of its attempt.
+      const isOnOneNode = parallel === 'per-node' && node.includes('/');
       for (const { host, name: where } of world.nodes) {
-        if (isOnOneNode && where !== name) continue;
+        if (isOnOneNode && where !== node) continue;
         // Within a site, another node may take over a per-site part.
         const wasStopped = parallel === 'per-node' && has(host.tasks.stopped);
         if (wasStopped || (state === 'MISSED' && has(host.tasks.succeeded)))
