@@ -21,7 +21,10 @@ const runIdSchema = z
     ),
   );
 /** A site also has the runs of its parent, whose ids are those of the parent's attempts. */
-const listedIdSchema = z.union([runIdSchema, attemptIdSchema.check(z.regex(/\.\d+\.\d+$/))], `expected ${NAME_HINT}`);
+const listedIdSchema = z.union(
+  [runIdSchema, attemptIdSchema.check(z.regex(/\.\d+\.\d+$/))],
+  `expected ${NAME_HINT}`,
+);
 export const runParamsSchema = z.strictObject({ name: runIdSchema });
 export const readRunParamsSchema = z.strictObject({ name: listedIdSchema });
 
