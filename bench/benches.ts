@@ -46,6 +46,11 @@ export const benches: readonly BenchEntry[] = [
     load: async () => (await import('./everywhere.ts')).everywhere,
   },
   {
+    name: 'sites',
+    summary: 'a root with 1,000 simulated sites: memory of its core, and the time of `get sites`',
+    load: async () => (await import('./sites.ts')).sites,
+  },
+  {
     name: 'scale',
     summary: 'load of each level of a tree with up to 100,000 nodes, on virtual time',
     load: async () => (await import('./scale.ts')).scale,

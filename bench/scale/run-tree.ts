@@ -75,7 +75,7 @@ function releaseCores({ members }: VirtualTree): Record<LevelName, number> {
   return { cluster, region: release('region'), root: release('root') };
 }
 
-function usedHeapBytes(): number {
+export function usedHeapBytes(): number {
   setFlagsFromString('--expose-gc');
   const collectGarbage: () => void = runInNewContext('gc');
   // Array buffers count as freed only after the second collection.

@@ -8,8 +8,8 @@ import type { VirtualTree } from './virtual-tree.ts';
 const SERVICE = 'shop';
 /** Clusters report their readings once in this time. */
 const IDLE_MS = 3_000;
-/** Nodes report the last changes of a scenario within this time. */
-const SETTLE_MS = 2_500;
+/** The last changes of a scenario are reported, and stored as the status of sites, in this time. */
+const SETTLE_MS = 7_000;
 
 export const SCENARIOS = {
   join: joinAll,

@@ -2,7 +2,7 @@
  * A root, its regions, their clusters, and the nodes of these, on virtual time. A message takes up
  * to one tick. The clocks of neighbours differ by up to two days.
  */
-import { assert, must } from '../../src/core/base/assert.ts';
+import { assert } from '../../src/core/base/assert.ts';
 import { Prng } from '../../src/core/base/prng.ts';
 import { Level, type LevelName } from './level.ts';
 import { VirtualNode } from './virtual-node.ts';
@@ -14,6 +14,7 @@ const DAY_MS = 86_400_000;
 const PATIENCE_MS = 300_000;
 
 export interface TreeShape {
+  /** Without regions, the clusters are children of the root. */
   readonly regions: number;
   readonly clusters: number;
   readonly nodes: number;
@@ -37,11 +38,12 @@ export class VirtualTree {
     this.root = this.#addOrchestrator('root', 'root', null);
     for (let at = 0; at < regions; at += 1) this.#addOrchestrator('region', `r${at}`, this.root);
     for (let at = 0; at < clusters; at += 1) {
-      const region = must(this.members.region[at % regions], 'a region');
+      const place = at % Math.max(1, regions);
+      const region = this.members.region[place] ?? this.root;
       const cluster = this.#addOrchestrator('cluster', `c${at}`, region);
       const position = {
-        latitude: 35 + 4 * ((at % regions) % 6) + 3 * this.#random.next(),
-        longitude: 6 * Math.floor((at % regions) / 6) + 5 * this.#random.next(),
+        latitude: 35 + 4 * (place % 6) + 3 * this.#random.next(),
+        longitude: 6 * Math.floor(place / 6) + 5 * this.#random.next(),
       };
       const first = this.nodes.length;
       for (let number = at; number < nodes; number += clusters) {

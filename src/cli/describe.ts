@@ -358,7 +358,7 @@ function refusals(instance: InstanceView, context: CellContext): string {
   );
 }
 
-function eventSection(
+export function eventSection(
   events: readonly EventView[],
   subjects: ReadonlySet<string>,
   context: CellContext,

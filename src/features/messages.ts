@@ -28,7 +28,7 @@ export const FEATURE_FIELDS = {
    * shares with its other replicas.
    */
   observed: { ...microCloudFields.observed },
-  peerReport: { ...taskFields.peerReport },
+  peerReport: { ...taskFields.peerReport, ...siteFields.peerReport },
 };
 
 /** The state of a child's features, from which their reporters build `hello` and `report`. */

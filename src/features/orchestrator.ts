@@ -1,10 +1,12 @@
 /** The features in the core of an orchestrator. Their controllers decide in this order. */
+import { sites } from '../services/sites/core/feature.ts';
+import type { StoreSites } from '../services/sites/core/site-store.ts';
 import { type AlertTypes, alerts } from './alerts/core/feature.ts';
 import { artifacts } from './artifacts/core/feature.ts';
 import { type MicroCloudTypes, microClouds } from './micro-clouds/core/orchestrator/feature.ts';
 import { type TaskTypes, tasks } from './tasks/core/orchestrator/feature.ts';
 
-export const ORCHESTRATOR_FEATURES = [microClouds, alerts, tasks, artifacts] as const;
+export const ORCHESTRATOR_FEATURES = [microClouds, sites, alerts, tasks, artifacts] as const;
 
 interface FeatureTypes {
   readonly alerts: AlertTypes;
@@ -12,7 +14,7 @@ interface FeatureTypes {
   readonly tasks: TaskTypes;
 }
 
-export type FeatureCommand = FeatureTypes[keyof FeatureTypes]['command'];
+export type FeatureCommand = FeatureTypes[keyof FeatureTypes]['command'] | StoreSites;
 export type FeatureInput = FeatureTypes[keyof FeatureTypes]['input'];
 export type FeatureEffect = FeatureTypes[keyof FeatureTypes]['effect'];
 /** The settings that features add to `OrchestratorInit`. All are optional. */

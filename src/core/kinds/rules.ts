@@ -4,7 +4,6 @@
  */
 
 import { ORCHESTRATOR_FEATURES } from '../../features/orchestrator.ts';
-import { siteRules } from '../../services/sites/core/rules.ts';
 import { valueSetRules } from '../../services/values/core/rules.ts';
 import { cleanupRules } from './cleanup/rules.ts';
 import { configRules } from './config/rules.ts';
@@ -20,7 +19,6 @@ export const RULES: ReadonlyMap<string, ResourceRules> = new Map([
   ['Config', configRules as ResourceRules],
   ['Namespace', namespaceRules as ResourceRules],
   ['Secret', secretRules as ResourceRules],
-  ['Site', siteRules as ResourceRules],
   ['ValueSet', valueSetRules as ResourceRules],
   ['User', userRules as ResourceRules],
   ['Role', roleRules as ResourceRules],

@@ -19,6 +19,7 @@ import type { Decider } from './rounds.ts';
 import type { AppliedChanges, Changes } from './state/changes.ts';
 import type { Command } from './state/commands.ts';
 import type { OrchestratorState } from './state/state.ts';
+import type { ViewContext } from './views/views.ts';
 
 /** `C` is the type of the log entries that the feature proposes. */
 export interface OrchestratorFeature<C extends { readonly type: string } = never> {
@@ -89,7 +90,7 @@ export interface FeatureController extends Decider {
    */
   checkChildren?(): readonly string[];
   /** The feature's part of what this cluster reports. Called after each input, so keep it cheap. */
-  statusForParent?(): FeatureStatus;
+  statusForParent?(context: ViewContext): FeatureStatus;
   /**
    * Returns the log entry for the parent's messages with orders (`MessageFeature.hasOrders`), or
    * null if none is for this feature. If the log drops the entry, the session is restarted.

@@ -16,6 +16,7 @@ import type {
 } from '../../core/orchestrator/state/records.ts';
 import { instanceView, type ViewContext } from '../../core/orchestrator/views/views.ts';
 import { currentVersion, lastWorking, versionOf } from '../../services/rollouts/core/versions.ts';
+import { SiteStore } from '../../services/sites/core/site-store.ts';
 import { hasVolumes, volumePlaces } from '../../services/volumes/core/volumes.ts';
 import type { NodeMachine, OrchestratorMachine } from '../node-machine.ts';
 import type { DeploymentWorld } from './deployment-world.ts';
@@ -30,6 +31,9 @@ export function whyNotSettled(world: DeploymentWorld): string[] {
     ...world.orchestrators.flatMap((orchestrator) => checkServices(world, orchestrator)),
     ...world.clusters.flatMap((cluster) => checkDelegation(world, cluster)),
     ...world.nodes.flatMap((node) => checkNode(world, node)),
+    ...world.orchestrators
+      .filter((machine) => !coreOf(machine).local(SiteStore).isCurrent)
+      .map(({ name }) => `${name} has not stored the status of its sites`),
   ];
 }
 

@@ -9,6 +9,7 @@ import type { ClientRequest } from '../../core/model/requests.ts';
 import { serviceSpecSchema } from '../../core/model/spec/service.ts';
 import { sha256 } from '../../drivers/sha256.ts';
 import type { Uplink } from '../../ports/uplink.ts';
+import { SiteStore } from '../../services/sites/core/site-store.ts';
 import type { ProcessLifetime } from '../kernel/machine-clock.ts';
 import { OrchestratorMachine, SECRET_HASH, type TreeMachineComponents } from '../node-machine.ts';
 import { textOf } from '../service-model.ts';
@@ -85,6 +86,10 @@ export class GroupParent {
     this.#isCalm = true;
     this.#world.network.heal(NAME, CHILD);
     this.#machine.start();
+  }
+
+  get hasStoredSites(): boolean {
+    return this.#machine.driver?.core.local(SiteStore).isCurrent ?? false;
   }
 
   whyNotSettled(): string[] {

@@ -123,6 +123,9 @@ async function idle(world: GroupWorld): Promise<void> {
     );
   await world.until(areVersionsJudged, SETTLED_WITHIN_MS, 'all rollouts are complete');
   await world.run(2_000); // the last acknowledgements
+  const isStored = (): boolean => world.parent?.hasStoredSites ?? true;
+  await world.until(isStored, SETTLED_WITHIN_MS, 'the parent has stored the status of the group');
+  await world.run(1_000);
   const frames = world.replicas.map((replica) => ({ replica, before: replica.frames }));
   const syncs = world.machines().map(({ name, disk }) => ({ name, disk, before: disk.syncs }));
   await world.run(IDLE_MS);

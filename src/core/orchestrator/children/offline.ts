@@ -41,3 +41,8 @@ export function isLongOffline(child: string, { nowMs, observations }: OfflineCon
   const link = observations.children.get(child);
   return link?.session === null && roundAgeMs(nowMs - link.lastHeardMs) > 0;
 }
+
+/** Removes the ages from a reason that is kept for a long time, in which they would go stale. */
+export function withoutOfflineAges(reason: string): string {
+  return reason.replace(/has been offline for (?:[a-z]+ )*\d\w*/g, 'is offline');
+}

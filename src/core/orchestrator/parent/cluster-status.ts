@@ -171,7 +171,7 @@ export class ClusterStatus {
     if (hasNewVersion) this.#summary.versionChanged();
     this.#refreshReports(context, settled, hasNewVersion);
     for (const feature of this.#features)
-      Object.assign(this.#featureStatus, feature.statusForParent?.());
+      Object.assign(this.#featureStatus, feature.statusForParent?.(context));
     return {
       epoch,
       version,

@@ -32,6 +32,16 @@ export interface StateQueries {
    * otherwise.
    */
   managedCluster?(state: OrchestratorState): ManagedCluster | null;
+  /** The tasks that were declared here and whose last run has failed. */
+  failedTasks?(state: OrchestratorState): readonly FailedTask[];
+}
+
+interface FailedTask {
+  readonly name: string;
+  /** The id of the run. */
+  readonly run: string;
+  readonly reason: string;
+  readonly atMs: number;
 }
 
 export interface DeclaredProgram {

@@ -30,6 +30,8 @@ export interface VersionRecord {
    * How the rollout of this version ended. `worked` means that all instances ran it and were ready.
    */
   outcome: 'open' | 'worked' | 'failed';
+  /** For a service of the parent: the number that the parent has given this version. */
+  parentVersion?: number | undefined;
   /** Why the version failed. */
   reason?: string | undefined;
 }

@@ -247,6 +247,7 @@ export class TestOrchestrator {
       | 'published'
       | 'publishedAt'
       | 'readings'
+      | 'sites'
       | 'summary'
       | 'tasks'
       | 'use'

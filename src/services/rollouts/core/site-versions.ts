@@ -107,6 +107,7 @@ function acceptVersion(
     addVersion(service, { spec, declared: undefined, cause, sameAs, atMs }, changes);
     service.updatedAtMs = atMs;
     if (isRestart) service.restartedAt = service.generation;
+    recordParentVersion(service);
     return;
   }
   // The parent may have rolled back too, in which case it now wants the program that runs.
@@ -114,6 +115,19 @@ function acceptVersion(
   if (!current) noteVersion(service, { cause: 'apply', declared: undefined, atMs });
   if (change === 'settings') changeSettings(state, service, spec, changes);
   else service.specs.set(service.generation, spec);
+  recordParentVersion(service);
+}
+
+function recordParentVersion(service: ServiceRecord): void {
+  must(currentVersion(service), 'current version').parentVersion = service.parentVersion;
+}
+
+/** The parent's number for one of this cluster's versions, or null if it is no longer known. */
+export function parentVersionOf(service: ServiceRecord, generation: number): number | null {
+  const { parentVersion, sameAs } = versionOf(service, generation) ?? {};
+  if (parentVersion !== undefined) return parentVersion;
+  if (sameAs !== undefined) return parentVersionOf(service, sameAs);
+  return activeAssignments(service).find((one) => one.generation === generation)?.version ?? null;
 }
 
 /**

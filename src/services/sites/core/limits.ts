@@ -37,5 +37,5 @@ export const siteLimits = {
   /** Times that the status of one site is stored in quick succession. Protects the disk. */
   storesAtOnce: 10,
   /** Time between further stores. Protects the disk from a link that keeps flapping. */
-  storeEachMs: 10 * 60_000,
+  storeEachMs: 2 * 60_000,
 } as const;

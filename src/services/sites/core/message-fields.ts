@@ -9,6 +9,7 @@ import * as z from 'zod/mini';
 import { maxItems } from '../../../core/base/length-checks.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import type { FieldReporter, MessageFeature } from '../../../core/model/messages/feature-fields.ts';
+import { nameSchema } from '../../../core/model/spec/service.ts';
 import { siteLimits } from './limits.ts';
 import {
   overviewSchema,
@@ -42,6 +43,18 @@ export type SiteChanges = z.output<typeof siteChangesSchema>;
 export const siteFields = {
   hello: { sites: z.optional(siteChangesSchema) },
   report: { sites: z.optional(siteChangesSchema) },
+  peerReport: {
+    /** Everything that is known about the clusters whose sessions this replica has. */
+    sites: z.optional(
+      z.array(
+        z.strictObject({
+          child: nameSchema,
+          session: z.string(),
+          reports: z.array(siteReportSchema),
+        }),
+      ),
+    ),
+  },
 };
 
 export interface ReportedSites {

@@ -5,8 +5,12 @@
  *  - sites/online-needs-session: A site is online only if it was reported as online in the current
  *    session of the child that leads to it.
  */
+import { scopeOfName } from '../../../core/access/scopes.ts';
 import { isEqual } from '../../../core/base/equal.ts';
 import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
+import type { ChildState } from '../../../core/orchestrator/state/records.ts';
+import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { parentVersionOf } from '../../rollouts/core/site-versions.ts';
 import { siteLimits } from './limits.ts';
 import type { SiteChanges, SiteReport } from './message-fields.ts';
 import {
@@ -23,6 +27,8 @@ const SAME_CONTACT_MS = 60_000;
 
 /** What one child has reported. Paths are relative to the child. */
 interface ChildSites {
+  /** Still names the stored sites after the child has been removed. */
+  readonly member: ChildState;
   /** Null while the child is offline. */
   session: string | null;
   /** Null hides the stored status of a cluster that has been removed. */
@@ -41,6 +47,7 @@ export class SiteIndex {
   /** When a region first reported a site as unconfirmed. */
   readonly #unconfirmedSince = new WeakMap<SiteStatus, number>();
   #changed = new Set<string>();
+  #resetAtMs = 0;
 
   constructor(context: OrchestratorContext) {
     this.#context = context;
@@ -49,14 +56,10 @@ export class SiteIndex {
   /** Returns null if no cluster is known at this path. */
   statusOf(path: string): SiteStatus | null {
     const [child, below] = splitSitePath(path);
-    const member = this.#context.state.children.get(child);
-    if (member?.record.kind !== 'cluster') return null;
+    const { state } = this.#context;
+    if (!state.children.has(child)) return null;
     const reported = this.#children.get(child)?.statuses.get(below);
-    if (reported !== undefined) return reported;
-    if (member.sites && Object.hasOwn(member.sites, below)) return member.sites[below] ?? null;
-    if (below !== '') return null;
-    const lastContactMs = member.record.joinedAtMs;
-    return { contact: 'unconfirmed', lastContactMs, software: '', overview: EMPTY_OVERVIEW };
+    return reported === undefined ? storedStatusOf(state, path) : reported;
   }
 
   /** The clusters that have reported at any time, including regions, by path. */
@@ -81,7 +84,10 @@ export class SiteIndex {
   /** Since when this replica has known that an `unconfirmed` site is not connected. */
   unconfirmedSinceMs(path: string): number {
     const status = this.statusOf(path);
-    return (status && this.#unconfirmedSince.get(status)) ?? this.#context.observingSinceMs;
+    return (
+      (status && this.#unconfirmedSince.get(status)) ??
+      Math.max(this.#resetAtMs, this.#context.observingSinceMs)
+    );
   }
 
   /** Returns the paths whose status has changed since the last call. */
@@ -94,14 +100,12 @@ export class SiteIndex {
   /** Follows the start and the end of a child's session (sites/online-needs-session). */
   followSession(child: string): void {
     const { nowMs, observations, state } = this.#context;
-    if (state.children.get(child)?.record.kind !== 'cluster') {
-      this.#forget(child);
-      return;
-    }
+    const member = state.children.get(child);
+    if (this.#children.get(child)?.member !== member) this.#forget(child);
+    if (member?.record.kind !== 'cluster') return;
+    const sites = this.#children.get(child) ?? this.#add(member);
     const link = observations.children.get(child);
-    const known = this.#children.get(child);
-    if (!link || link.session === (known?.session ?? null)) return;
-    const sites = known ?? this.#add(child);
+    if (!link || link.session === sites.session) return;
     for (const [below, status] of sites.statuses) {
       if (status?.contact !== 'online') continue;
       this.#set(child, sites, below, {
@@ -135,6 +139,13 @@ export class SiteIndex {
       if (!mentioned.has(below)) this.#remove(child, sites, below);
   }
 
+  /** Records everything that another replica knows about a child whose session it has. */
+  replaceAll(child: string, changed: SiteReport[]): void {
+    const sites = this.#children.get(child);
+    if (sites) sites.mentioned = new Set(['']);
+    this.reported(child, { changed, gone: [], isComplete: true });
+  }
+
   /** Drops the marker for a removed cluster, once the log no longer has its status. */
   removalStored(path: string): void {
     const [child, below] = splitSitePath(path);
@@ -143,40 +154,55 @@ export class SiteIndex {
   }
 
   reset(): void {
+    this.#resetAtMs = this.#context.nowMs;
     for (const child of [...this.#children.keys()]) this.#forget(child);
+    for (const member of this.#context.state.children.values())
+      if (member.record.kind === 'cluster') this.#add(member);
   }
 
-  #add(child: string): ChildSites {
+  #add(member: ChildState): ChildSites {
+    const child = member.record.name;
     let bytesBelow = 0;
     for (const [below, status] of this.statusesOf(child))
       if (below !== '') bytesBelow += sizeOfStatus(status);
     const statuses = new Map<string, SiteStatus | null>();
-    const sites = { session: null, statuses, mentioned: null, bytesBelow, hasWarned: false };
+    const sites = {
+      member,
+      session: null,
+      statuses,
+      mentioned: null,
+      bytesBelow,
+      hasWarned: false,
+    };
     this.#children.set(child, sites);
     return sites;
   }
 
   #forget(child: string): void {
-    for (const below of this.#children.get(child)?.statuses.keys() ?? [])
+    const sites = this.#children.get(child);
+    if (!sites) return;
+    for (const below of ['', ...sites.statuses.keys(), ...Object.keys(sites.member.sites ?? {})])
       this.#changed.add(joinSitePath(child, below));
     this.#children.delete(child);
   }
 
   /** Only the overview counts, because the session itself shows that the child is online. */
-  #ownReported(child: string, sites: ChildSites, overview: SiteOverview): void {
+  #ownReported(child: string, sites: ChildSites, reported: SiteOverview): void {
     const before = sites.statuses.get('');
+    const overview = this.#adopt(reported, 1);
     if (before && !isEqual(before.overview, overview))
-      this.#set(child, sites, '', { ...before, overview: this.#share(overview) });
+      this.#set(child, sites, '', { ...before, overview });
   }
 
   #reportedBelow(child: string, sites: ChildSites, report: SiteReport): void {
     const { nowMs } = this.#context;
-    const { contact, overview, path: below, silentMs, software } = report;
+    const { contact, path: below, silentMs, software } = report;
     const path = joinSitePath(child, below); // sites/own-subtree-only
     if (!isSitePath(path)) return;
     const before = this.statusOf(path);
     const lastContactMs = Math.max(0, nowMs - silentMs);
-    const status = { contact, lastContactMs, software, overview: this.#share(overview) };
+    const overview = this.#adopt(report.overview, path.split('/').length);
+    const status = { contact, lastContactMs, software, overview };
     const growth = sizeOfStatus(status) - (before ? sizeOfStatus(before) : 0);
     if (growth > 0 && !this.#hasCapacity(child, sites, growth)) {
       this.#remove(child, sites, below);
@@ -205,13 +231,13 @@ export class SiteIndex {
   }
 
   #remove(child: string, sites: ChildSites, below: string): void {
-    const before = this.statusOf(joinSitePath(child, below));
+    const path = joinSitePath(child, below);
+    const before = this.statusOf(path);
     if (!before) return;
     sites.bytesBelow -= sizeOfStatus(before);
     sites.mentioned?.delete(below);
     this.#set(child, sites, below, null);
-    const stored = this.#context.state.children.get(child)?.sites ?? {};
-    if (!Object.hasOwn(stored, below)) sites.statuses.delete(below);
+    if (!storedStatusOf(this.#context.state, path)) sites.statuses.delete(below);
   }
 
   #set(child: string, sites: ChildSites, below: string, status: SiteStatus | null): void {
@@ -219,10 +245,14 @@ export class SiteIndex {
     this.#changed.add(joinSitePath(child, below));
   }
 
-  /** Most sites run the same services in the same state, so they can use the same objects. */
-  #share(overview: SiteOverview): SiteOverview {
+  /**
+   * Prepares the overview of a site `depth` levels below for keeping. Most sites run the same
+   * services in the same state, so they can use the same objects.
+   */
+  #adopt(overview: SiteOverview, depth: number): SiteOverview {
     if (this.#shared.size > siteLimits.sharedServices) this.#shared.clear();
-    const services = overview.services.map((service) => {
+    const services = overview.services.map((reported) => {
+      const service = withParentVersion(this.#context.state, reported, reported.level - depth);
       const key = `${service.name} ${service.level} ${service.version} ${service.state}`;
       const shared = this.#shared.get(key);
       if (shared && isEqual(shared, service)) return shared;
@@ -231,6 +261,31 @@ export class SiteIndex {
     });
     return { ...overview, services };
   }
+}
+
+/**
+ * A region numbers the versions of its parent's services itself, so it converts the number that a
+ * site reports. `level` is how far above this orchestrator the service was declared.
+ */
+function withParentVersion(state: OrchestratorState, service: OverviewService, level: number) {
+  if (level <= 0 || service.version === null) return service;
+  const own = state
+    .servicesOfParent(service.name)
+    .find(({ key }) => scopeOfName(key).level === level);
+  return { ...service, version: own ? parentVersionOf(own, service.version) : null };
+}
+
+/**
+ * The status in the log, or null if there is none. A cluster that has joined was in contact at that
+ * time, even if no status has been stored for it.
+ */
+export function storedStatusOf(state: OrchestratorState, path: string): SiteStatus | null {
+  const [child, below] = splitSitePath(path);
+  const { record, sites = {} } = state.children.get(child) ?? {};
+  if (Object.hasOwn(sites, below)) return sites[below] ?? null;
+  if (below !== '' || record?.kind !== 'cluster') return null;
+  const lastContactMs = record.joinedAtMs;
+  return { contact: 'unconfirmed', lastContactMs, software: '', overview: EMPTY_OVERVIEW };
 }
 
 export function isSameStatus(a: SiteStatus, b: SiteStatus): boolean {

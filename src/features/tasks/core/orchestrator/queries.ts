@@ -38,6 +38,16 @@ export const taskQueries: StateQueries = {
         for (const { outputs = [] } of resultsOfPlaces(parts)) yield* outputs.map(blobOf);
   },
 
+  failedTasks: (state) =>
+    state.resourcesOf('Task').flatMap(({ name }) => {
+      const run = state.part(TaskQueue).lastRunOf(name);
+      const { end } =
+        run?.parts.find(
+          (part) => part.end?.state === 'FAILED' || part.end?.state === 'TIMED_OUT',
+        ) ?? {};
+      return run && end ? { name, run: run.id, reason: end.reason ?? '', atMs: end.atMs } : [];
+    }),
+
   useIn: (state, namespace) => state.part(TaskQueue).leases.useOf(namespace),
 
   workIn: (state, namespace) =>

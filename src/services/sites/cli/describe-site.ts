@@ -1,0 +1,85 @@
+/** Formats the output of `tendril describe site`. */
+import { eventSection } from '../../../cli/describe.ts';
+import { formatAge, formatTime } from '../../../cli/output/age.ts';
+import { type CellContext, gridOf, toColumn } from '../../../cli/output/columns.ts';
+import { type Field, formatFields, section } from '../../../cli/output/fields.ts';
+import { toneOf } from '../../../cli/output/painter.ts';
+import { formatTable } from '../../../cli/output/table.ts';
+import { formatLabels, type KindColumn } from '../../../core/kinds/kind.ts';
+import type { EventView } from '../../../core/model/views/views.ts';
+import type { SiteServiceView, SiteView } from '../core/schema.ts';
+
+const NODE_COLUMNS: readonly KindColumn<SiteView['nodes'][number]>[] = [
+  { head: 'NAME', value: ({ name }) => name },
+  { head: 'STATE', value: ({ state }) => ({ state }) },
+];
+
+const SERVICE_COLUMNS: readonly KindColumn<SiteServiceView>[] = [
+  { head: 'NAME', value: ({ name }) => name },
+  { head: 'STATE', value: ({ state }) => ({ state }) },
+  { head: 'READY', value: ({ ready, wanted }) => `${ready}/${wanted}` },
+  { head: 'VERSION', value: ({ version }) => String(version ?? '') },
+  { head: 'DECLARED', value: ({ declaredAt }) => declaredAt },
+  { head: 'REASON', value: ({ reason }) => ({ reason }) },
+];
+
+const TASK_COLUMNS: readonly KindColumn<SiteView['failedTasks'][number]>[] = [
+  { head: 'NAME', value: ({ name }) => name },
+  { head: 'RUN', value: ({ run }) => run },
+  { head: 'AGE', value: ({ atMs }) => ({ sinceMs: atMs }) },
+  { head: 'REASON', value: ({ reason }) => ({ reason }) },
+];
+
+export function formatSite(
+  site: SiteView,
+  events: readonly EventView[],
+  context: CellContext,
+): string {
+  const { counts, failedTasks, name, nodes, services, spec } = site;
+  const values = Object.entries(spec.values ?? {});
+  const list = <Row>(title: string, columns: readonly KindColumn<Row>[], rows: Row[], all = 0) => {
+    const table = formatTable(gridOf(columns.map(toColumn), rows, context));
+    const rest = all > rows.length ? `and ${all - rows.length} more\n` : '';
+    return section(title + ageNote(site, context), rows.length > 0 ? table + rest : 'none\n');
+  };
+  const reported = [
+    list('Nodes', NODE_COLUMNS, nodes, counts.nodes),
+    list('Services', SERVICE_COLUMNS, services, counts.services),
+    failedTasks.length > 0 ? list('Failed tasks', TASK_COLUMNS, failedTasks) : '',
+  ];
+  return [
+    formatFields(fieldsOf(site, context).filter(([, value]) => value !== '')),
+    values.length > 0 ? section('Values', formatFields(values)) : '',
+    ...(site.state === 'never-connected' ? [] : reported),
+    eventSection(events, new Set([`site/${name}`, `cluster/${name}`, `child/${name}`]), context),
+  ].join('');
+}
+
+function fieldsOf(site: SiteView, context: CellContext): Field[] {
+  const { health, spec, state } = site;
+  const painted = (word: string) => context.paint[toneOf(word)](word);
+  return [
+    ['Name', site.name],
+    ['State', state === 'online' ? `${painted(state)}, ${painted(health)}` : painted(state)],
+    ['Reason', site.reason],
+    ['Last contact', describeContact(site, context)],
+    ['Version', site.software],
+    ['Declared', site.isDeclared ? '' : 'no; apply a Site to give it labels and values'],
+    ['Labels', formatLabels(site.labels)],
+    ['Time zone', spec.timeZone ?? ''],
+    ['Position', spec.position ? `${spec.position.latitude}, ${spec.position.longitude}` : ''],
+  ];
+}
+
+function describeContact({ lastContactMs, offlineSinceMs }: SiteView, { nowMs }: CellContext) {
+  if (lastContactMs === null) return '';
+  const ago = `${formatAge(nowMs - lastContactMs)} ago`;
+  return offlineSinceMs !== null && offlineSinceMs > lastContactMs
+    ? `between ${ago} and ${formatAge(nowMs - offlineSinceMs)} ago`
+    : `${formatTime(lastContactMs)}, ${ago}`;
+}
+
+function ageNote({ lastContactMs, state }: SiteView, { nowMs }: CellContext): string {
+  if (state !== 'offline' || lastContactMs === null) return '';
+  return ` (as of ${formatAge(nowMs - lastContactMs)} ago)`;
+}

@@ -1,0 +1,170 @@
+/** Builds the overview that a cluster reports about itself. Only what has changed is looked at. */
+import { scopeOfName } from '../../../core/access/scopes.ts';
+import { minBy } from '../../../core/base/collections/min-by.ts';
+import { isEqual } from '../../../core/base/equal.ts';
+import { reportedReason } from '../../../core/model/messages/messages.ts';
+import { withoutOfflineAges } from '../../../core/orchestrator/children/offline.ts';
+import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
+import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts';
+import { childState, type ViewContext } from '../../../core/orchestrator/views/views.ts';
+import { serviceView } from '../../reconcile/core/service-views.ts';
+import { parentVersionOf } from '../../rollouts/core/site-versions.ts';
+import { siteLimits } from './limits.ts';
+import { EMPTY_OVERVIEW, type OverviewService, type SiteOverview } from './overview.ts';
+import { healthOfService, isServiceReady } from './site-health.ts';
+
+export class OwnOverview {
+  readonly #nodes = new Map<string, string>();
+  /** By service key. */
+  readonly #services = new Map<string, OverviewService>();
+  readonly #touchedChildren: Set<string>;
+  readonly #touchedServices: Set<string>;
+  #mayHaveNewRuns = true;
+  #overview = EMPTY_OVERVIEW;
+
+  constructor({ feed, state }: Pick<OrchestratorContext, 'feed' | 'state'>) {
+    this.#touchedChildren = new Set(state.children.keys());
+    this.#touchedServices = new Set(state.services.keys());
+    const touch = (key: string) => this.#touchedServices.add(key);
+    feed.subscribe({
+      serviceChanged: touch,
+      refusalsChanged: touch,
+      serviceRemoved: touch,
+      childChanged: (name) => this.#touchedChildren.add(name),
+      observationsReset: () => {
+        for (const name of [...this.#nodes.keys(), ...state.children.keys()])
+          this.#touchedChildren.add(name);
+        for (const key of [...this.#services.keys(), ...state.services.keys()]) touch(key);
+        this.#mayHaveNewRuns = true;
+      },
+    });
+  }
+
+  entryApplied(): void {
+    this.#mayHaveNewRuns = true;
+  }
+
+  /** Returns the same object until something in the overview changes. */
+  refresh(context: ViewContext): SiteOverview {
+    const hasNewNodes = this.#refreshNodes(context);
+    const hasNewServices = this.#refreshServices(context);
+    const before = this.#overview;
+    const failedTasks = this.#mayHaveNewRuns ? failedTasksOf(context) : before.failedTasks;
+    this.#mayHaveNewRuns = false;
+    if (!hasNewNodes && !hasNewServices && isEqual(failedTasks, before.failedTasks)) return before;
+    const nodes = [...this.#nodes].map(([name, state]) => ({ name, state }));
+    // A region only passes its parent's services on, and its sites report them.
+    const services = [...this.#services.values()].filter(
+      ({ level }) => nodes.length > 0 || level === 0,
+    );
+    const fresh = {
+      counts: {
+        nodes: nodes.length,
+        onlineNodes: nodes.filter(({ state }) => state !== 'offline').length,
+        services: services.length,
+        readyServices: services.filter(isServiceReady).length,
+      },
+      nodes: listWorst(nodes, ({ state }) => (state === 'offline' ? 0 : 1)),
+      services: listWorst(services, (service) => WORST_FIRST.indexOf(healthOfService(service))),
+      failedTasks,
+    };
+    if (!isEqual(fresh, before)) this.#overview = fresh;
+    return this.#overview;
+  }
+
+  #refreshNodes(context: ViewContext): boolean {
+    let hasChanged = false;
+    for (const name of this.#touchedChildren) {
+      const state = stateOfNode(name, context);
+      if (state === this.#nodes.get(name)) continue;
+      hasChanged = true;
+      if (state === undefined) this.#nodes.delete(name);
+      else this.#nodes.set(name, state);
+      for (const { service } of context.state.instancesOn(name)) this.#touchedServices.add(service);
+    }
+    this.#touchedChildren.clear();
+    return hasChanged;
+  }
+
+  #refreshServices(context: ViewContext): boolean {
+    let hasChanged = false;
+    for (const key of this.#touchedServices) {
+      const service = context.state.services.get(key);
+      const fresh = service && overviewOfService(service, context);
+      if (isEqual(fresh, this.#services.get(key))) continue;
+      hasChanged = true;
+      if (fresh) this.#services.set(key, fresh);
+      else this.#services.delete(key);
+    }
+    this.#touchedServices.clear();
+    return hasChanged;
+  }
+}
+
+const WORST_FIRST: readonly string[] = ['failed', 'degraded', 'updating', 'healthy'];
+
+/** Sorts the items by name. If there are too many, the ones with the lowest rank are kept. */
+function listWorst<Item extends { readonly name: string }>(
+  items: Item[],
+  rankOf: (item: Item) => number,
+): Item[] {
+  const byName = (a: Item, b: Item) => Number(a.name > b.name) - Number(a.name < b.name);
+  if (items.length > siteLimits.listedItems)
+    items.sort((a, b) => rankOf(a) - rankOf(b) || byName(a, b));
+  return items.slice(0, siteLimits.listedItems).sort(byName);
+}
+
+/** Returns undefined unless the child is a node that runs this cluster's work. */
+function stateOfNode(name: string, context: ViewContext): string | undefined {
+  const record = context.state.children.get(name)?.record;
+  if (record?.kind !== 'node' || record.isFree) return undefined;
+  const state = childState(name, context);
+  return state === 'ready' || state === 'cordoned' || state === 'draining' ? state : 'offline';
+}
+
+function overviewOfService(service: ServiceRecord, context: ViewContext): OverviewService {
+  const { phase, reason, running, wanted } = serviceView(service, context);
+  const rollback = phase === 'RUNNING' ? service.rejected : undefined;
+  return {
+    name: service.service,
+    level: scopeOfName(service.key).level,
+    version: runningVersionOf(service, context),
+    state: rollback ? 'DEGRADED' : phase,
+    ready: running,
+    wanted,
+    reason: shortReason(
+      rollback
+        ? `rolled back version ${service.parentVersion}: ${rollback.reason}`
+        : withoutOfflineAges(reason),
+    ),
+  };
+}
+
+/**
+ * The oldest version that still serves or, if no instance is ready, the oldest that a node is trying
+ * to run. For a service of the parent, it is the parent's number.
+ */
+function runningVersionOf(service: ServiceRecord, { observations, state }: ViewContext) {
+  const placed = state
+    .instancesOf(service.key)
+    .filter(({ child, isStaging, leaving }) => child !== null && !isStaging && leaving === null);
+  const ready = placed.filter((instance) => observations.isReady(instance));
+  const oldest = minBy(ready.length > 0 ? ready : placed, ({ generation }) => generation);
+  if (!oldest) return null;
+  const { generation } = oldest;
+  return service.owner === 'user' ? generation : parentVersionOf(service, generation);
+}
+
+function failedTasksOf({ state }: ViewContext): SiteOverview['failedTasks'] {
+  return state.queries
+    .flatMap((feature) => feature.failedTasks?.(state) ?? [])
+    .sort((a, b) => b.atMs - a.atMs)
+    .slice(0, siteLimits.listedTasks)
+    .map((task) => ({ ...task, reason: shortReason(task.reason) }));
+}
+
+function shortReason(reason: string): string {
+  const line = reportedReason(reason);
+  const { reasonLength } = siteLimits;
+  return line.length <= reasonLength ? line : `${line.slice(0, reasonLength - 4)} ...`;
+}

@@ -1,0 +1,67 @@
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { type Deployment, startDeployment } from '../rig/deployment.ts';
+
+let fleet: Deployment;
+
+beforeAll(async () => {
+  fleet = await startDeployment();
+  await fleet.addOrchestrator('south', 'root', false);
+  await fleet.addOrchestrator('ulm', 'south', true);
+}, 120_000);
+
+afterAll(() => fleet?.close(), 60_000);
+
+const MANIFEST = `
+apiVersion: tendril/v1
+kind: Site
+metadata: { name: ulm, labels: { size: large } }
+spec: { region: south, timeZone: Europe/Berlin }
+---
+apiVersion: tendril/v1
+kind: Site
+metadata: { name: jena }
+`;
+
+async function atRoot(...words: string[]): Promise<string> {
+  const { stderr, stdout } = await fleet.cli('--context', 'root', ...words);
+  return stdout + stderr;
+}
+
+function untilShown(words: string, pattern: RegExp) {
+  const isShown = async () => pattern.test(await atRoot(...words.split(' ')));
+  return fleet.until(`${words} shows ${pattern}`, isShown, 60_000);
+}
+
+test('the root lists a site below a region, and remembers it across a power cut', async () => {
+  const file = join(fleet.directory, 'sites.yaml');
+  await writeFile(file, MANIFEST);
+  expect(await atRoot('apply', '-f', file)).toContain('site/south/ulm created');
+  expect(await atRoot('apply', '-f', file)).toContain('site/south/ulm unchanged');
+  await fleet.apply('root', 'pos', { replicas: 'per-site' });
+  await untilShown('get sites', /south\/ulm +healthy +1\/1 /);
+  expect(await atRoot('get', 'sites')).toMatch(
+    /^NAME .*\njena +never-connected .*\nsouth\/ulm .*\n$/,
+  );
+  expect(await atRoot('get', 'sites', '-l', 'size=large', '-o', 'name')).toBe('site/south/ulm\n');
+
+  await fleet.apply('ulm', 'printer', { command: ['sh', '-c', 'exit 3'] });
+  await untilShown('get sites', /south\/ulm +failed +1\/2 .*printer: /);
+
+  await fleet.node('south').kill();
+  await untilShown('get sites', /south\/ulm +offline .*region south is offline/);
+  const logIndex = async () => (await fleet.api('root').status()).log.index;
+  const before = await logIndex();
+  await fleet.until('the status is stored', async () => (await logIndex()) > before, 30_000);
+  await fleet.root.kill();
+  await fleet.root.start();
+  const described = await atRoot('describe', 'site', 'south/ulm');
+  expect(described).toMatch(/State: +offline\n/);
+  expect(described).toMatch(/Services \(as of \w+ ago\):\n.*\n +pos +RUNNING +1\/1 +1 +here/);
+  expect(described).toMatch(/printer .* 0\/1 +1 +site/);
+
+  expect(await atRoot('delete', '-f', file)).toContain('site/south/ulm deleted, it stays a member');
+  await fleet.node('south').start();
+  await untilShown('describe site south/ulm', /State: +online.*Declared: +no/s);
+}, 240_000);
