@@ -3,6 +3,7 @@
  * parent.
  */
 
+import { withSharedTable } from '../../values/core/site-table.ts';
 import { must } from '../../../core/base/assert.ts';
 import { namespaceOf } from '../../../core/base/namespaces.ts';
 import { isForEachPlace, replicasOf } from '../../../core/model/spec/replica-count.ts';
@@ -83,7 +84,8 @@ export function changeService(
   changes: Changes,
 ): void {
   const present = must(service.specs.get(service.generation), 'present spec');
-  const spec = withContents(state, declaredSpec, namespaceOf(service.service));
+  const complete = withContents(state, declaredSpec, namespaceOf(service.service));
+  const spec = withSharedTable(complete, present);
   if (!spec.selfOrganising) service.moves = service.additions = service.awaited = undefined;
   const declared = spec === declaredSpec ? undefined : declaredSpec;
   const change = changeOf(present, spec);

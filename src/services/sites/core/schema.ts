@@ -108,6 +108,9 @@ const siteServiceViewSchema = z.strictObject({
 });
 export type SiteServiceView = z.output<typeof siteServiceViewSchema>;
 
+/** `source` is the resource that wins, and `sites` says which sites that resource is for. */
+const inputSchema = z.strictObject({ name: z.string(), source: z.string(), sites: z.string() });
+
 export const siteViewSchema = z.strictObject({
   /** The site's path: `ulm`, or `south/ulm` below a region. */
   name: z.string(),
@@ -151,6 +154,15 @@ export const siteViewSchema = z.strictObject({
   /** The state of a node is `ready`, `cordoned`, `draining` or `offline`. */
   nodes: z.array(z.strictObject({ name: z.string(), state: z.string() })),
   services: z.array(siteServiceViewSchema),
+  /** The services whose current version the site does not get, because it lacks an input. */
+  skippedServices: z.optional(z.array(z.strictObject({ name: z.string(), reason: z.string() }))),
+  /** The values and the names of the secrets that are declared for the site. Absent in lists. */
+  inputs: z.optional(
+    z.strictObject({
+      values: z.array(z.extend(inputSchema, { value: z.string() })),
+      secrets: z.array(inputSchema),
+    }),
+  ),
   /** Tasks that were declared at the site, and whose last run has failed. */
   failedTasks: z.array(
     z.strictObject({ name: z.string(), run: z.string(), reason: z.string(), atMs: z.number() }),

@@ -3,7 +3,7 @@ import type { SiteServiceView, SiteView } from './schema.ts';
 
 type ServiceFacts = Pick<SiteServiceView, 'name' | 'state' | 'ready' | 'wanted' | 'reason'>;
 
-interface SiteFacts extends Pick<SiteView, 'counts' | 'nodes' | 'failedTasks'> {
+interface SiteFacts extends Pick<SiteView, 'counts' | 'nodes' | 'failedTasks' | 'skippedServices'> {
   readonly services: readonly ServiceFacts[];
 }
 
@@ -25,7 +25,7 @@ export function healthOfService(service: ServiceFacts): SiteView['health'] {
 
 /** The health of an online site. An offline node is named first, because it explains the rest. */
 export function healthOfSite(site: SiteFacts): Pick<SiteView, 'health' | 'reason'> {
-  const { counts, failedTasks, nodes, services } = site;
+  const { counts, failedTasks, nodes, services, skippedServices = [] } = site;
   if (counts.nodes === 0) return { health: 'unknown', reason: 'has reported no nodes of its own' };
   const having = (health: SiteView['health']) =>
     services.filter((service) => healthOfService(service) === health).map(describeService);
@@ -36,6 +36,7 @@ export function healthOfSite(site: SiteFacts): Pick<SiteView, 'health' | 'reason
       .map(({ name }) => `node ${name} is offline`),
     ...failed,
     ...having('degraded'),
+    ...skippedServices.map(({ name, reason }) => `${reason} for ${name}`),
     ...failedTasks.map(({ name, reason }) => `task ${name} failed${reason && `: ${reason}`}`),
   ];
   if (problems.length > 0) {

@@ -5,6 +5,9 @@
  *  - sites/no-namespace-leak: The view that a user gets says nothing about services that the user
  *    may not read, not even in its health, reason and counts.
  */
+import { scopeOfName } from '../../../core/access/scopes.ts';
+import type { Permission } from '../../../core/access/permissions.ts';
+import { findSkippedServices, inputsOfSite, type SkippedServices } from '../../values/core/site-inputs.ts';
 import { isAllowed, type Principal } from '../../../core/access/principal.ts';
 import { namespaceOf } from '../../../core/base/namespaces.ts';
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
@@ -19,11 +22,17 @@ import { regionOfSite, splitSitePath } from './site-path.ts';
 export function siteViews(context: ViewContext): SiteView[] {
   const paths = new Set(declaredSites(context.state).map(({ name }) => name));
   for (const path of context.local(SiteIndex).statuses().keys()) paths.add(path);
-  return [...paths].sort().flatMap((path) => siteView(path, context) ?? []);
+  const skipped = findSkippedServices(context.state);
+  return [...paths].sort().flatMap((path) => listedSite(path, context, skipped) ?? []);
 }
 
 /** Returns null unless the path is that of a declared Site, or of a cluster with its own nodes. */
 export function siteView(path: string, context: ViewContext): SiteView | null {
+  const site = listedSite(path, context, findSkippedServices(context.state));
+  return site && { ...site, inputs: inputsOfSite(context.state, path) };
+}
+
+function listedSite(path: string, context: ViewContext, skipped: SkippedServices): SiteView | null {
   const declared = declaredSite(context.state, path);
   const status = context.local(SiteIndex).statusOf(path);
   const { counts, failedTasks, nodes, services } = status?.overview ?? EMPTY_OVERVIEW;
@@ -32,7 +41,8 @@ export function siteView(path: string, context: ViewContext): SiteView | null {
   const region = regionOfSite(path);
   const depth = path.split('/').length;
   const { health, lastContactMs, offlineSinceMs, reason, state } = contactOf(path, status, context);
-  return {
+  const skippedServices = skipped.get(path);
+  const view: SiteView = {
     name: path,
     labels: declared?.labels ?? {}, // sites/declared-labels-only
     isDeclared: declared !== undefined,
@@ -50,6 +60,9 @@ export function siteView(path: string, context: ViewContext): SiteView | null {
     services: services.map((service) => serviceAtSite(service, depth)),
     failedTasks,
   };
+  if (!skippedServices) return view;
+  const site = { ...view, skippedServices };
+  return state === 'online' ? { ...site, ...healthOfSite(site) } : site;
 }
 
 type SiteContact = Pick<
@@ -113,7 +126,9 @@ export function visibleSite(site: SiteView, principal: Principal): SiteView {
   const seesValues = isAllowed(principal, 'configs.read') || isAllowed(principal, 'system.write');
   const seesServices = isAllowed(principal, 'services.read');
   const seesTasks = isAllowed(principal, 'tasks.read');
-  if (seesValues && seesServices && seesTasks) return site;
+  if (seesValues && seesServices && seesTasks && isAllowed(principal, 'secrets.read')) return site;
+  const mayRead = (permission: Permission) => (one: { readonly name: string }) =>
+    isAllowed(principal, permission, scopeOfName(one.name));
   const { values: _, ...withoutValues } = site.spec;
   const services = site.services.filter(
     ({ declaredAt, name }) =>
@@ -129,6 +144,11 @@ export function visibleSite(site: SiteView, principal: Principal): SiteView {
       ? site.counts
       : { ...site.counts, services: services.length, readyServices },
     services,
+    skippedServices: site.skippedServices?.filter(mayRead('services.read')),
+    inputs: site.inputs && {
+      values: seesValues ? site.inputs.values : [],
+      secrets: site.inputs.secrets.filter(mayRead('secrets.read')),
+    },
     failedTasks: seesTasks ? site.failedTasks : [],
   };
   return site.state === 'online' ? { ...visible, ...healthOfSite(visible) } : visible;

@@ -1,4 +1,6 @@
 /** Builds the table of a spec, and looks up the row of a site. */
+import { isEqual } from '../../../core/base/equal.ts';
+import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import type { SiteItem, SiteRow, SiteTable } from './table-schema.ts';
 
 type TableHead = Pick<SiteTable, 'inputs' | 'uses' | 'configVariables'>;
@@ -21,6 +23,11 @@ export function createTable(head: TableHead, rows: ReadonlyMap<string, SiteRow>)
   for (const path of paths)
     for (const item of rows.get(path) ?? []) cells.push(item === null ? -1 : indexOf(item));
   return { inputs, uses, configVariables, paths, cells, items };
+}
+
+/** Reuses the table of the previous version if it is the same, to save the memory of the root. */
+export function withSharedTable(spec: ServiceSpec, { siteTable }: ServiceSpec): ServiceSpec {
+  return siteTable && isEqual(siteTable, spec.siteTable) ? { ...spec, siteTable } : spec;
 }
 
 export function rowAt({ cells, inputs, items }: SiteTable, index: number): SiteRow {

@@ -33,8 +33,7 @@ export function findSkippedSites(
   if (isForEachPlace(spec))
     for (const [path, problem] of problems) {
       const [child = '', below] = path.split('/');
-      if (below === undefined || !children.has(child)) continue;
-      skipped.set(path, problem);
+      if (below !== undefined && children.has(child)) skipped.set(path, problem);
     }
   return skipped;
 }

@@ -1,4 +1,6 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: these are templates of services
+import type { SiteView } from '../../sites/core/schema.ts';
+import { siteView, visibleSite } from '../../sites/core/site-views.ts';
 import { describe, expect, it } from 'vitest';
 import { must } from '../../../core/base/assert.ts';
 import { kindNamed } from '../../../core/kinds/registry.ts';
@@ -84,6 +86,10 @@ class Fleet {
   get service() {
     const context = this.root.core.viewContext(this.root.nowMs);
     return serviceView(must(context.state.services.get('pos'), 'pos'), context);
+  }
+
+  site(path: string): SiteView {
+    return must(siteView(path, this.root.core.viewContext(this.root.nowMs)), path);
   }
 
   /** The variable as each child's program would see it. */
@@ -348,6 +354,9 @@ describe('a site that lacks a value (values/skip-if-missing)', () => {
     expect(fleet.sent.graz).toBe(graz);
     expect(fleet.service.failedUpdate).toBeNull();
     expect(fleet.service.reason).toContain('graz lacks the value TILLS');
+    expect(fleet.site('graz').skippedServices).toEqual([
+      { name: 'pos', reason: 'lacks the value TILLS' },
+    ]);
     fleet.apply('Site', 'graz', { values: { TILLS: '2' } });
     fleet.run();
     expect(fleet.env('TILLS')).toEqual({ graz: '2', ulm: '3' });
@@ -379,5 +388,28 @@ describe('a site that lacks a value (values/skip-if-missing)', () => {
     fleet.pos({ env: { VAT: '${site.values.VAT}'.repeat(9) } });
     expect(fleet.warning).toContain('ulm has values that make VAT too long');
     expect(fleet.root.on('ulm')).toEqual([]);
+  });
+});
+
+describe('the view of a site', () => {
+  it('shows where each value and secret comes from, and never a secret', () => {
+    const site = shops().site('ulm');
+    expect(site.inputs).toEqual({
+      values: [{ name: 'VAT', value: '19', source: 'valueset/defaults', sites: 'default' }],
+      secrets: [{ name: 'payment', source: 'secret/payment-ulm', sites: 'site ulm' }],
+    });
+    expect(JSON.stringify(site)).not.toContain('key-');
+  });
+
+  it('shows a user of one namespace only the secrets of that namespace', () => {
+    const fleet = shops();
+    fleet.apply('Namespace', 'team', {});
+    fleet.apply('Secret', 'db.team', { data: { KEY: 'key-team' } });
+    const permissions = ['nodes.read', 'configs.read', 'secrets.read'] as const;
+    const ann = { name: 'ann', grants: [{ permissions, namespaces: ['team'], level: 0 }] };
+    expect(visibleSite(fleet.site('ulm'), ann).inputs).toEqual({
+      values: [],
+      secrets: [{ name: 'db.team', source: 'secret/db.team', sites: 'default' }],
+    });
   });
 });
