@@ -18,17 +18,17 @@ export const objectKeySchema = boundedString(limits.objectKeyLength).check(
   z.regex(KEY_PATTERN, KEY_HINT),
 );
 
-const PLACE = /\$\{(cluster|node)\.name\}/g;
-/** A key in which `${node.name}` and `${cluster.name}` stand for the node that has run a task. */
+const PLACE = /\$\{(site|cluster|node)\.name\}/g;
+/** A key in which `${node.name}` and `${site.name}` stand for the node that has run a task. */
 export const placeKeySchema = boundedString(limits.objectKeyLength).check(
   z.refine(
     (text) => KEY_PATTERN.test(text.replace(PLACE, 'x')),
-    `${KEY_HINT}; \${node.name} and \${cluster.name} are also allowed`,
+    `${KEY_HINT}; \${node.name} and \${site.name} are also allowed`,
   ),
 );
 
 /**
- * Expands `${node.name}` and `${cluster.name}` in an object key. `node` is the node's path below
+ * Expands `${node.name}` and `${site.name}` in an object key. `node` is the node's path below
  * the orchestrator named `root`, such as `garching/n2`.
  */
 export function keyAt(key: string, root: string, node: string): string {

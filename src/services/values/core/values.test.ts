@@ -26,6 +26,7 @@ class Fleet {
   /** Children whose instances fail whatever they are sent. */
   readonly broken = new Set<string>();
   warning: string | null = null;
+  readonly #programs = new Map<string, string>();
 
   constructor(...children: string[]) {
     for (const child of children) this.join(child);
@@ -67,11 +68,14 @@ class Fleet {
     const { root } = this;
     for (let passed = 0; passed < ms; passed += 500) {
       for (const child of this.children) {
-        const reports = [...(root.told.get(child)?.values() ?? [])].map(({ id, spec }) =>
-          this.broken.has(child) || JSON.stringify(spec).includes('crash')
-            ? { ...reportOf(id, 'FAILED', 'exited with code 1'), restarts: 9, exitCode: 1 }
-            : reportOf(id, 'RUNNING'),
-        );
+        const reports = [...(root.told.get(child)?.values() ?? [])].map(({ id, spec }) => {
+          const program = JSON.stringify(spec);
+          const isNew = this.#programs.get(id) !== program;
+          this.#programs.set(id, program);
+          if (this.broken.has(child) || program.includes('crash'))
+            return { ...reportOf(id, 'FAILED', 'exited with code 1'), restarts: 9, exitCode: 1 };
+          return reportOf(id, isNew ? 'STARTING' : 'RUNNING');
+        });
         root.report(child, reports);
       }
       root.pass(500);

@@ -250,7 +250,7 @@ describe('tasks', () => {
   it('have succeeded when their output files are stored, which become objects', () => {
     const site = new TaskSite();
     site.cluster('garching', ['g1']);
-    site.submit('a', { outputs: [{ path: 'sum', object: `sums/\${cluster.name}/\${node.name}` }] });
+    site.submit('a', { outputs: [{ path: 'sum', object: `sums/\${site.name}/\${node.name}` }] });
     const outputs = [{ sha256: 'ab'.repeat(32), bytes: 3 }];
     site.result('garching', 'a.0.1', { outputs, node: 'g1' });
     expect(site.run('a').state).toBe('RUNNING');
