@@ -43,7 +43,10 @@ function tillWith(shop: string, key: string): Promise<unknown> {
 
 /** Everything that the site has on its disk, and what its API shows of the service. */
 async function knownAt(shop: string): Promise<string> {
-  const entries = await readdir(site.cluster(shop).directory, { recursive: true, withFileTypes: true });
+  const entries = await readdir(site.cluster(shop).directory, {
+    recursive: true,
+    withFileTypes: true,
+  });
   const files = entries
     .filter((entry) => entry.isFile())
     .map(({ name, parentPath }) => readFile(join(parentPath, name), 'latin1').catch(() => ''));

@@ -7,7 +7,11 @@ import { createTable } from '../../services/values/core/site-table.ts';
 import { hasSecrets, resealMessage } from './sealed-texts.ts';
 
 test('a region gets the secret of each site sealed separately to its own key', () => {
-  const secretOf = (key: string) => ({ digest: key, keys: ['K'], texts: [`root:[{"K":"${key}"}]`] });
+  const secretOf = (key: string) => ({
+    digest: key,
+    keys: ['K'],
+    texts: [`root:[{"K":"${key}"}]`],
+  });
   const uses = [{ name: 'payment', onChange: 'restart' as const, isImageLogin: false }];
   const siteTable = createTable(
     { inputs: ['secrets.payment'], uses, configVariables: [] },

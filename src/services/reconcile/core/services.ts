@@ -3,7 +3,6 @@
  * parent.
  */
 
-import { withSharedTable } from '../../values/core/site-table.ts';
 import { must } from '../../../core/base/assert.ts';
 import { namespaceOf } from '../../../core/base/namespaces.ts';
 import { isForEachPlace, replicasOf } from '../../../core/model/spec/replica-count.ts';
@@ -18,6 +17,7 @@ import {
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { addVersion, currentVersion, dropUnusedSpecs } from '../../rollouts/core/versions.ts';
 import { changeAtChild, isChangedElsewhere, pathOfChild } from '../../values/core/child-specs.ts';
+import { withSharedTable } from '../../values/core/site-table.ts';
 import { withContents } from './contents.ts';
 
 /**

@@ -5,12 +5,17 @@
  *  - sites/no-namespace-leak: The view that a user gets says nothing about services that the user
  *    may not read, not even in its health, reason and counts.
  */
-import { scopeOfName } from '../../../core/access/scopes.ts';
+
 import type { Permission } from '../../../core/access/permissions.ts';
-import { findSkippedServices, inputsOfSite, type SkippedServices } from '../../values/core/site-inputs.ts';
 import { isAllowed, type Principal } from '../../../core/access/principal.ts';
+import { scopeOfName } from '../../../core/access/scopes.ts';
 import { namespaceOf } from '../../../core/base/namespaces.ts';
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
+import {
+  findSkippedServices,
+  inputsOfSite,
+  type SkippedServices,
+} from '../../values/core/site-inputs.ts';
 import { declaredSite, declaredSites } from './declared-sites.ts';
 import { EMPTY_OVERVIEW, type OverviewService, type SiteStatus } from './overview.ts';
 import type { SiteServiceView, SiteView } from './schema.ts';

@@ -1,6 +1,5 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: these are templates of services
-import type { SiteView } from '../../sites/core/schema.ts';
-import { siteView, visibleSite } from '../../sites/core/site-views.ts';
+
 import { describe, expect, it } from 'vitest';
 import { must } from '../../../core/base/assert.ts';
 import { kindNamed } from '../../../core/kinds/registry.ts';
@@ -11,6 +10,8 @@ import { readSpec, writeSpec } from '../../../core/model/spec/stored-spec.ts';
 import { withNodeValues } from '../../../core/model/spec/templates.ts';
 import { reportOf, TestOrchestrator } from '../../../core/orchestrator/testing/site.ts';
 import { serviceView } from '../../reconcile/core/service-views.ts';
+import type { SiteView } from '../../sites/core/schema.ts';
+import { siteView, visibleSite } from '../../sites/core/site-views.ts';
 
 /** Leaves the values readable, so that a test can search messages for them. */
 const cipher: SecretCipher = {
