@@ -30,13 +30,36 @@ const TASK_COLUMNS: readonly KindColumn<SiteView['failedTasks'][number]>[] = [
   { head: 'REASON', value: ({ reason }) => ({ reason }) },
 ];
 
+type SiteInputs = NonNullable<SiteView['inputs']>;
+
+const SECRET_COLUMNS: readonly KindColumn<SiteInputs['secrets'][number]>[] = [
+  { head: 'NAME', value: ({ name }) => name },
+  { head: 'FROM', value: ({ source }) => source },
+  { head: 'FOR', value: ({ sites }) => sites },
+];
+
+const VALUE_COLUMNS: readonly KindColumn<SiteInputs['values'][number]>[] = [
+  ...SECRET_COLUMNS.slice(0, 1),
+  // Quote a value with line breaks, which would break the table.
+  { head: 'VALUE', value: ({ value }) => (/\p{Cc}/u.test(value) ? JSON.stringify(value) : value) },
+  ...SECRET_COLUMNS.slice(1),
+];
+
+const SKIPPED_COLUMNS: readonly KindColumn<{ name: string; reason: string }>[] = [
+  { head: 'NAME', value: ({ name }) => name },
+  { head: 'REASON', value: ({ reason }) => ({ reason }) },
+];
+
 export function formatSite(
   site: SiteView,
   events: readonly EventView[],
   context: CellContext,
 ): string {
-  const { counts, failedTasks, name, nodes, services, spec } = site;
-  const values = Object.entries(spec.values ?? {});
+  const { counts, failedTasks, name, nodes, services, inputs, skippedServices } = site;
+  const declared = <Row>(title: string, columns: readonly KindColumn<Row>[], rows: Row[] = []) =>
+    rows.length > 0
+      ? section(title, formatTable(gridOf(columns.map(toColumn), rows, context)))
+      : '';
   const list = <Row>(title: string, columns: readonly KindColumn<Row>[], rows: Row[], all = 0) => {
     const table = formatTable(gridOf(columns.map(toColumn), rows, context));
     const rest = all > rows.length ? `and ${all - rows.length} more\n` : '';
@@ -49,7 +72,9 @@ export function formatSite(
   ];
   return [
     formatFields(fieldsOf(site, context).filter(([, value]) => value !== '')),
-    values.length > 0 ? section('Values', formatFields(values)) : '',
+    declared('Values', VALUE_COLUMNS, inputs?.values),
+    declared('Secrets', SECRET_COLUMNS, inputs?.secrets),
+    declared('Skipped services', SKIPPED_COLUMNS, skippedServices),
     ...(site.state === 'never-connected' ? [] : reported),
     eventSection(events, new Set([`site/${name}`, `cluster/${name}`, `child/${name}`]), context),
   ].join('');
