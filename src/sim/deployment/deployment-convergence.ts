@@ -3,6 +3,7 @@
  * its orchestrator has recorded, what the child has reported, and what runs on the machines.
  */
 
+import { isUpdatingCopies } from '../../services/self-organising/core/copy-updates.ts';
 import { must } from '../../core/base/assert.ts';
 import { fits, requirementOf, subtract } from '../../core/capacity/vectors.ts';
 import { isForEachPlace, OWN_NODES } from '../../core/model/spec/replica-count.ts';
@@ -122,7 +123,11 @@ function isUpdateOpen(
 ): boolean {
   if (currentVersion(service)?.outcome !== 'open' || instances.length === 0) return false;
   const isComplete = instances.every(
-    (one) => one.generation === service.generation && observations.isReady(one),
+    (one) =>
+      one.generation === service.generation &&
+      observations.isReady(one) &&
+      !isUpdatingCopies(one, observations) &&
+      !observations.reportOf(one)?.rolledBack,
   );
   // An update passes over cordoned places.
   const isFailing = instances.some(
@@ -210,7 +215,10 @@ function possibleNodes(
   const target = isMove ? instance.target : null;
   const cluster = target?.cluster ?? spec.placement.cluster ?? null;
   const nodeName = target?.node ?? spec.placement.node ?? null;
-  const keepers = hasVolumes(state, instance) ? volumePlaces(state, instance).keepers : [];
+  const old = instance.isStaging ? state.instances.get(instance.replaces ?? '') : undefined;
+  const free = hasVolumes(state, instance) ? volumePlaces(state, instance).keepers : [];
+  // An update leaves an instance with its data.
+  const keepers = old?.child && hasVolumes(state, old) ? [old.child] : free;
   const isUsable = (member: ChildState | undefined): boolean =>
     member !== undefined && !member.cordoned && !member.draining;
   return [...state.children.values()]
