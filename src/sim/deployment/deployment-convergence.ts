@@ -3,7 +3,6 @@
  * its orchestrator has recorded, what the child has reported, and what runs on the machines.
  */
 
-import { isUpdatingCopies } from '../../services/self-organising/core/copy-updates.ts';
 import { must } from '../../core/base/assert.ts';
 import { fits, requirementOf, subtract } from '../../core/capacity/vectors.ts';
 import { isForEachPlace, OWN_NODES } from '../../core/model/spec/replica-count.ts';
@@ -17,6 +16,7 @@ import type {
 } from '../../core/orchestrator/state/records.ts';
 import { instanceView, type ViewContext } from '../../core/orchestrator/views/views.ts';
 import { currentVersion, lastWorking, versionOf } from '../../services/rollouts/core/versions.ts';
+import { isUpdatingCopies } from '../../services/self-organising/core/copy-updates.ts';
 import { SiteStore } from '../../services/sites/core/site-store.ts';
 import { hasVolumes, volumePlaces } from '../../services/volumes/core/volumes.ts';
 import type { NodeMachine, OrchestratorMachine } from '../node-machine.ts';

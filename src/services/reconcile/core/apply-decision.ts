@@ -36,13 +36,9 @@ import {
 } from '../../self-organising/core/apply-users.ts';
 import {
   claimVolumes,
-  deletingVolume,
-  hasVolumes,
-  inheritsVolumes,
+  findVolumeConflict,
   keepVolumes,
   leaveVolumes,
-  ownerOf,
-  volumePlaces,
 } from '../../volumes/core/volumes.ts';
 import { adoptInstance, finishAssignment, finishService, reviseAssignment } from './services.ts';
 
@@ -393,12 +389,7 @@ function addToDesiredState(
   const member = state.children.get(child);
   if (!member) return;
   // Enforces state/exclusive-volumes, even if the state has changed since the decision.
-  if (
-    hasVolumes(state, instance) &&
-    ((!inheritsVolumes(state, instance, child) &&
-      volumePlaces(state, instance).userAt(child, member.record.kind, state.specOf(instance))) ||
-      deletingVolume(state, ownerOf(state, instance), state.specOf(instance), child))
-  ) {
+  if (findVolumeConflict(state, instance, member.record) !== null) {
     changes.capacityFreed = true;
     return;
   }

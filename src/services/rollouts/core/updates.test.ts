@@ -251,3 +251,15 @@ test('a refusal counts once, however often it is looked at', () => {
   site.report('n1', [reportOf('web-1', 'REFUSED', 'no capacity')]);
   expect(site.states()).toEqual({ 'web-1': 'REQUESTED' });
 });
+
+test('an update that adds a volume waits for a node without proposing a place again and again', () => {
+  const site = new TestOrchestrator();
+  site.node('n1');
+  site.request(web());
+  site.converge('n1');
+  site.request(web({ volumes: [{ name: 'data', path: 'data' }], update: { maxParallel: 2 } }));
+  const { length: entries } = site.entries;
+  site.pass(5_000, 'n1');
+  expect(site.entries).toHaveLength(entries);
+  expect(site.view('web-4').reason).toContain('uses the same volumes');
+});

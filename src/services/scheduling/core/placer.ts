@@ -35,6 +35,7 @@ import { placementHintsOf } from '../../reconcile/core/assignments.ts';
 import { PlaceFinder, type Places } from '../../reconcile/core/places.ts';
 import { excludeLackingChildren } from '../../values/core/child-specs.ts';
 import { VolumePlacer } from '../../volumes/core/volume-placer.ts';
+import { findVolumeConflict } from '../../volumes/core/volumes.ts';
 import { Candidates } from './candidates.ts';
 import { DemandCache, type PlacementDemand } from './demands.ts';
 import type { ModulePlacer } from './module-placer.ts';
@@ -296,6 +297,10 @@ export class Placer {
         kind === 'cluster' && reason.startsWith(NO_CAPACITY) && !successor.isStaging;
       if (!wasBesideOld) exclude.set(child, `refused it: ${reason}`);
     }
+    // A cluster that updates the instance itself hands the volumes over, too.
+    const staged = { ...successor, isStaging: true } as const;
+    const conflict = kind === 'node' && findVolumeConflict(this.#state, staged, candidate);
+    if (conflict) exclude.set(name, conflict);
     const oldSpec = this.#state.specOf(old);
     const { hostPorts } = this.#demands.of(oldSpec).demand;
     const usedHostPorts = new Set(

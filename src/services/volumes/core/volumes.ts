@@ -284,6 +284,24 @@ export function deletingVolume(
   return volume ? `${owner}/${volume}` : null;
 }
 
+/**
+ * Why the instance cannot have its volumes at the child now (state/exclusive-volumes), or null if
+ * it can.
+ */
+export function findVolumeConflict(
+  state: OrchestratorState,
+  instance: InstanceRecord,
+  { kind, name: child }: { readonly kind: 'node' | 'cluster'; readonly name: string },
+): string | null {
+  if (!hasVolumes(state, instance)) return null;
+  const spec = state.specOf(instance);
+  const deleting = deletingVolume(state, ownerOf(state, instance), spec, child);
+  if (deleting !== null) return `is deleting the volume ${deleting}`;
+  if (inheritsVolumes(state, instance, child)) return null;
+  const user = volumePlaces(state, instance).userAt(child, kind, spec);
+  return user && `still runs ${user}, which uses the same volumes`;
+}
+
 export interface VolumePlaces {
   /**
    * The children that hold unused volumes for the instance. If empty, it can be placed anywhere and
