@@ -9,6 +9,7 @@ dockerd:docker.io
 docker:docker.io
 busybox:busybox-static
 mosquitto:mosquitto
+prometheus-alertmanager:prometheus-alertmanager
 pg_ctlcluster:postgresql
 etcd:etcd-server
 etcdctl:etcd-client
