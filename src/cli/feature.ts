@@ -17,8 +17,20 @@ export interface CliFeature {
   readonly commands: readonly CommandEntry[];
   readonly listings?: readonly ListingEntry[];
   readonly resources?: readonly ResourceEntry[];
+  /** Reads what the feature adds to `tendril status`. */
+  statusPart?(
+    client: ApiClient,
+    context: Pick<CellContext, 'nowMs' | 'paint'>,
+  ): Promise<StatusPart>;
   /** The exit codes for the feature's own error codes, where they are not 1. */
   readonly exitCodes?: Readonly<Partial<Record<ErrorCode, ExitName>>>;
+}
+
+export interface StatusPart {
+  /** Added to the JSON output. */
+  readonly fields: object;
+  /** Printed after the other lines. May be empty. */
+  readonly text: string;
 }
 
 /** A kind that `get` and `describe` show, but that users do not declare in manifests. */

@@ -1,6 +1,7 @@
 /** What features add to the command line. Their code loads only when a command needs it. */
 import type { CliFeature } from '../cli/feature.ts';
 import { siteCli } from '../services/sites/cli/feature.ts';
+import { alertCli } from './alerts/cli/feature.ts';
 import { artifactCli } from './artifacts/cli/feature.ts';
 import { debugCli } from './debug/cli/feature.ts';
 import { microCloudCli } from './micro-clouds/cli/feature.ts';
@@ -12,4 +13,5 @@ export const CLI_FEATURES: readonly CliFeature[] = [
   debugCli,
   microCloudCli,
   siteCli,
+  alertCli,
 ];

@@ -3,6 +3,7 @@
 import type { StateQueries } from '../core/orchestrator/state/queries.ts';
 import type { StatePartClass } from '../core/orchestrator/state/state.ts';
 import { AlertTable } from './alerts/core/alerts.ts';
+import { alertQueries } from './alerts/core/queries.ts';
 import { ObjectTable } from './artifacts/core/object-table.ts';
 import { artifactQueries } from './artifacts/core/queries.ts';
 import { Formations } from './micro-clouds/core/orchestrator/formations.ts';
@@ -19,6 +20,7 @@ export const FEATURE_STATE: Readonly<Record<string, StatePartClass>> = {
 };
 
 export const FEATURE_QUERIES: readonly StateQueries[] = [
+  alertQueries,
   artifactQueries,
   formationQueries,
   taskQueries,

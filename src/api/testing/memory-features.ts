@@ -2,6 +2,8 @@
 
 import { systemClock } from '../../adapters/system-clock/clock.ts';
 import { CodedError } from '../../core/model/errors.ts';
+import { createAlertApi } from '../../features/alerts/api/index.ts';
+import type { Problem } from '../../features/alerts/core/problems.ts';
 import type { BlobService } from '../../features/artifacts/api/components.ts';
 import { createArtifactApi } from '../../features/artifacts/api/index.ts';
 import { BlobCache } from '../../features/artifacts/node/blob-cache.ts';
@@ -18,12 +20,14 @@ import type { MemoryBackend } from './memory-backend.ts';
 export interface FeatureOptions {
   readonly clock?: Clock;
   readonly blobs?: BlobService;
+  readonly problems?: readonly Problem[];
   readonly upgrades?: Partial<UpgradeRouter>;
 }
 
 export function memoryFeatures(backend: MemoryBackend, options: FeatureOptions = {}): ApiFeature[] {
   const { blobs = memoryBlobs(), clock = systemClock } = options;
   return [
+    createAlertApi(() => options.problems ?? []),
     createArtifactApi({ blobs, clock, objects: () => backend.objects }),
     createDebugApi(fail, { name: '', read: fail }),
     createMicroCloudApi({

@@ -243,6 +243,7 @@ const SYSTEM_ROWS = [
   row('GET /v1/whoami', USERS),
   row('GET /v1/status', USERS),
   row('GET /v1/events', USERS),
+  row('GET /v1/active-alerts', USERS),
   row('GET /v1/watch', USERS, { query: `kind=${WATCH_KINDS.join()}` }),
   row('GET /openapi.json', USERS),
   ...['GET', 'POST', 'PUT', 'DELETE'].map((method) =>

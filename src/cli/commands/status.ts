@@ -5,6 +5,7 @@ import { wordForUsers } from '../../core/base/site-word.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type { GroupView } from '../../core/model/views/replicas.ts';
 import type { StatusView } from '../../core/model/views/views.ts';
+import { CLI_FEATURES } from '../../features/cli.ts';
 import { withClient } from '../connect.ts';
 import { Exit } from '../exit-codes.ts';
 import { addExamples, addOutputOption } from '../options.ts';
@@ -17,7 +18,9 @@ import { type Shell, wantsColour } from '../shell.ts';
 export function register(program: Command, shell: Shell): void {
   const command = program
     .command('status')
-    .description('Shows the orchestrator, its replicas, its parent, its nodes and its services.');
+    .description(
+      'Shows the orchestrator, its replicas, its parent, its nodes, its services and its alerts.',
+    );
   addOutputOption(command, ['text', 'json']);
   addExamples(command, 'tendril status', 'tendril --site garching status -o json').action(
     (flags: { output: string }, called: Command) =>
@@ -36,16 +39,21 @@ export function register(program: Command, shell: Shell): void {
           );
           throw new Exit('failed');
         }
+        const context = { nowMs: shell.nowMs(), paint: painter(wantsColour(shell)) };
+        const parts = await Promise.all(
+          CLI_FEATURES.flatMap((feature) => feature.statusPart?.(client, context) ?? []),
+        );
+        const all = Object.assign({}, status, ...parts.map(({ fields }) => fields));
         shell.stdout.write(
           flags.output === 'json'
-            ? `${JSON.stringify(status, null, 2)}\n`
+            ? `${JSON.stringify(all, null, 2)}\n`
             : formatStatus(
                 status,
                 client.transport.destination,
-                shell.nowMs(),
-                painter(wantsColour(shell)),
+                context.nowMs,
+                context.paint,
                 await readableNamespaces(client, 'services.read'),
-              ),
+              ) + parts.map(({ text }) => text).join(''),
         );
       }),
   );

@@ -33,7 +33,8 @@ export interface OrchestratorFeature<C extends { readonly type: string } = never
   withSpecs?(command: Command, convert: ConvertSpec): object | null;
   /** Applies a step from `FeatureController.findExpired`, and ignores all other steps. */
   readonly cleanUp?: CommandHandler<CleanupStep>;
-  createController?(context: OrchestratorContext): FeatureController;
+  /** `views` returns the context of views for the current input. */
+  createController?(context: OrchestratorContext, views: () => ViewContext): FeatureController;
   /**
    * Returns the feature's fields of a peer report, trimmed to fit. `budget` covers the whole
    * report, so a feature may use only a share of it.

@@ -99,7 +99,7 @@ export class Orchestrator {
     this.#services = new ServiceDecider(context, this.#queue);
     this.#serviceRounds = new Rounds(this.#services, this.#proposals);
     this.#features = ORCHESTRATOR_FEATURES.flatMap(
-      (feature) => feature.createController?.(context) ?? [],
+      (feature) => feature.createController?.(context, () => this.viewContext(context.nowMs)) ?? [],
     );
     const self = context.self ?? null;
     this.#parent = new ParentSession({ software: init.software, self, isOnDemand });

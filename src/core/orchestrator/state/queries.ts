@@ -34,6 +34,18 @@ export interface StateQueries {
   managedCluster?(state: OrchestratorState): ManagedCluster | null;
   /** The tasks that were declared here and whose last run has failed. */
   failedTasks?(state: OrchestratorState): readonly FailedTask[];
+  /** The names of the declared tasks whose last run has not ended. */
+  runningTasks?(state: OrchestratorState): readonly string[];
+  /** The alerts that fire for what this orchestrator observes itself, oldest first. */
+  ownAlerts?(state: OrchestratorState): readonly OwnAlert[];
+}
+
+interface OwnAlert {
+  readonly type: string;
+  /** The name of the subject, and how many levels above this orchestrator it was declared. */
+  readonly name: string;
+  readonly level: number;
+  readonly reason: string;
 }
 
 interface FailedTask {

@@ -1,14 +1,17 @@
 /** Checks the conditions of alerts every few seconds, and proposes what has changed. */
 import * as z from 'zod/mini';
+import type { Report } from '../../../core/model/messages/messages.ts';
 import type { PeerReport } from '../../../core/model/messages/peer-report.ts';
 import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
 import type { ControllerInput } from '../../../core/orchestrator/contract.ts';
 import type { FeatureController } from '../../../core/orchestrator/feature.ts';
 import type { AppliedChanges } from '../../../core/orchestrator/state/changes.ts';
 import type { Command } from '../../../core/orchestrator/state/commands.ts';
+import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
 import { AlertWebhooks } from './alert-webhooks.ts';
-import { type AlertStep, AlertTable } from './alerts.ts';
+import type { AlertStep } from './alerts.ts';
 import { type AlertContext, alertsByUse, decideAlerts, type NodeAlerts } from './decide-alerts.ts';
+import { ProblemTracker } from './problem-tracker.ts';
 
 const CHECK_MS = 5_000;
 
@@ -27,13 +30,19 @@ export class AlertController implements FeatureController {
    * again.
    */
   #changes: readonly AlertStep[] = [];
+  readonly #problems: ProblemTracker;
+  #hasProblemSteps = false;
   #checkedMs = Number.NEGATIVE_INFINITY;
 
-  constructor(context: OrchestratorContext) {
+  constructor(context: OrchestratorContext, views: () => ViewContext) {
     this.#context = context;
     this.#webhooks = new AlertWebhooks(context);
+    this.#problems = new ProblemTracker(context, views);
     context.feed.subscribe({
-      observationsReset: () => this.#atPeers.clear(),
+      observationsReset: () => {
+        this.#atPeers.clear();
+        this.#hasProblemSteps = false;
+      },
       childChanged: (name) => {
         if (!context.state.children.has(name)) this.#atPeers.delete(name);
       },
@@ -41,25 +50,35 @@ export class AlertController implements FeatureController {
   }
 
   get isAnyDue(): boolean {
-    return this.#changes.length > 0 || this.#webhooks.isAnyDue;
+    return this.#changes.length > 0 || this.#hasProblemSteps || this.#webhooks.isAnyDue;
   }
 
   decide(): Command | null {
     this.#webhooks.callWhenDue();
-    const steps = [...this.#changes, ...this.#webhooks.deliveries()];
+    // Check again, because with leadership on demand the votes have brought newer observations.
+    const ofProblems = this.#hasProblemSteps ? this.#problems.check() : [];
+    this.#hasProblemSteps = false;
+    this.#problems.proposed(ofProblems);
+    const steps = [...this.#changes, ...ofProblems, ...this.#webhooks.deliveries()];
     if (steps.length === 0) return null;
     this.#changes = [];
     return { type: 'alert', steps };
   }
 
   recheck(): void {
-    const { nowMs, state } = this.#context;
-    if (state.part(AlertTable).records.size === 0 || Math.abs(nowMs - this.#checkedMs) < CHECK_MS)
-      return;
+    const { init, leadership, nowMs, observingSinceMs } = this.#context;
+    if (Math.abs(nowMs - this.#checkedMs) < CHECK_MS) return;
     this.#checkedMs = nowMs;
+    this.#webhooks.repeatWhenDue();
+    const isObserving = observingSinceMs > 0 && (leadership.leads || init.leading === 'on-demand');
+    this.#hasProblemSteps = isObserving && this.#problems.check().length > 0;
     this.#changes = decideAlerts(this.#alertContext);
     // With leadership on demand, the leader may not have the readings that caused these changes.
     if (this.#changes.length > 0) this.#context.emit({ type: 'reportToLeader' });
+  }
+
+  reportReceived(child: string, { sites }: Report): void {
+    if (sites) this.#problems.finder.childChanged(child);
   }
 
   inputReceived(input: ControllerInput): void {

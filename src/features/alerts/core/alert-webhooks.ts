@@ -5,13 +5,21 @@
 
 import { backOffMs } from '../../../core/base/back-off.ts';
 import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
-import { type AlertChange, type AlertRecord, type AlertStep, AlertTable } from './alerts.ts';
-import { describeCondition, describeNodes, writtenAlert } from './condition.ts';
+import {
+  type AlertChange,
+  type AlertRecord,
+  type AlertStep,
+  AlertTable,
+  isHealthAlert,
+} from './alerts.ts';
 import { alertLimits } from './limits.ts';
+import { webhookBody } from './messages.ts';
 import type { StoredAlertSpec } from './schema.ts';
 
 const PAUSE_MS = 5_000;
 const PAUSE_MAX_MS = 600_000;
+/** How often Alertmanager gets the firing alerts again. It is also the longest back-off there. */
+const REPEAT_MS = 60_000;
 /**
  * With leadership on demand: how long the other replicas wait before they call the webhook, which
  * gives the replica that led at the time of the change the first chance.
@@ -39,6 +47,7 @@ interface CallState {
   isUnderWay: boolean;
   failures: number;
   failedAtMs: number;
+  calledAtMs: number;
   /** The numbers of the last change that was sent, and of the last one that was accepted. */
   sentUpTo: number;
   deliveredUpTo: number;
@@ -69,24 +78,46 @@ export class AlertWebhooks {
   }
 
   callWhenDue(): void {
-    const { state } = this.#context;
-    for (const [name, alert] of this.#dueAlerts()) {
-      const spec = state.resource('Alert', name)?.spec as StoredAlertSpec | undefined;
-      const calls = this.#callsOf(alert);
-      const changes = undeliveredBy(alert, calls).slice(0, alertLimits.webhookChanges);
-      const upTo = changes.at(-1)?.number;
-      if (!spec?.webhook || upTo === undefined) continue;
-      calls.isUnderWay = true;
-      calls.sentUpTo = upTo;
-      const body = JSON.stringify(messageOf(name, spec, changes, state.name));
-      this.#context.emitForFeature({
-        type: 'callWebhook',
-        alert: name,
-        upTo,
-        to: spec.webhook.text,
-        body,
-      });
+    for (const [name, record] of this.#dueAlerts()) {
+      const changes = undeliveredBy(record, this.#callsOf(record));
+      this.#call(name, record, changes.slice(0, alertLimits.webhookChanges));
     }
+  }
+
+  /**
+   * Repeats the firing alerts to Alertmanager, which would otherwise resolve them. This writes
+   * nothing to the log, so with leadership on demand the last leader does it without an election.
+   */
+  repeatWhenDue(): void {
+    const { init, leadership, nowMs, self, state } = this.#context;
+    const { leader, leads, quiescedLeader } = leadership;
+    const wasLeader = init.leading === 'on-demand' && !leader && (quiescedLeader ?? self) === self;
+    if (!leads && !wasLeader) return;
+    const { problems, records } = state.part(AlertTable);
+    for (const [name, record] of records) {
+      if (this.#specOf(name)?.format !== 'alertmanager' || record.undelivered.length > 0) continue;
+      const { calledAtMs, isUnderWay } = this.#callsOf(record);
+      const firing = isHealthAlert(state, name) ? problems.size : record.firing.length;
+      if (firing > 0 && !isUnderWay && Math.abs(nowMs - calledAtMs) >= REPEAT_MS)
+        this.#call(name, record, []);
+    }
+  }
+
+  #call(alert: string, record: AlertRecord, changes: readonly AlertChange[]): void {
+    const { nowMs, state } = this.#context;
+    const spec = this.#specOf(alert);
+    if (!spec?.webhook) return;
+    const calls = this.#callsOf(record);
+    const upTo = changes.at(-1)?.number ?? calls.deliveredUpTo;
+    calls.isUnderWay = true;
+    calls.calledAtMs = nowMs;
+    calls.sentUpTo = upTo;
+    const body = webhookBody({ alert, spec, record, changes, state, nowMs });
+    this.#context.emitForFeature({ type: 'callWebhook', alert, upTo, to: spec.webhook.text, body });
+  }
+
+  #specOf(alert: string): StoredAlertSpec | undefined {
+    return this.#context.state.resource('Alert', alert)?.spec as StoredAlertSpec | undefined;
   }
 
   answered({ alert: name, problem, upTo }: WebhookResult): void {
@@ -113,14 +144,15 @@ export class AlertWebhooks {
 
   #dueAlerts(): (readonly [string, AlertRecord])[] {
     const { leadership, nowMs, state } = this.#context;
-    return [...state.part(AlertTable).records].filter(([, alert]) => {
+    return [...state.part(AlertTable).records].filter(([name, alert]) => {
       const [oldest] = alert.undelivered;
       if (!oldest) return false;
       const calls = this.#callsOf(alert);
       const { failedAtMs, failures, isUnderWay, sentUpTo } = calls;
       const isOurs = leadership.leads || oldest.number <= sentUpTo;
       if (isUnderWay || !(isOurs || nowMs - oldest.atMs > OTHERS_WAIT_MS)) return false;
-      const pauseMs = failures > 0 ? backOffMs(failures - 1, PAUSE_MS, PAUSE_MAX_MS) : 0;
+      const maxMs = this.#specOf(name)?.format === 'alertmanager' ? REPEAT_MS : PAUSE_MAX_MS;
+      const pauseMs = failures > 0 ? backOffMs(failures - 1, PAUSE_MS, maxMs) : 0;
       const isPaused = Math.abs(nowMs - failedAtMs) < pauseMs;
       return !isPaused && undeliveredBy(alert, calls).length > 0;
     });
@@ -129,7 +161,13 @@ export class AlertWebhooks {
   #callsOf(alert: AlertRecord): CallState {
     const known = this.#calls.get(alert);
     if (known) return known;
-    const none = { failures: 0, failedAtMs: 0, sentUpTo: 0, deliveredUpTo: 0 };
+    const none = {
+      failures: 0,
+      failedAtMs: 0,
+      calledAtMs: -Infinity,
+      sentUpTo: 0,
+      deliveredUpTo: 0,
+    };
     const calls = { isUnderWay: false, ...none };
     this.#calls.set(alert, calls);
     return calls;
@@ -141,29 +179,4 @@ function undeliveredBy(
   { deliveredUpTo }: CallState,
 ): readonly AlertChange[] {
   return undelivered.filter(({ number }) => number > deliveredUpTo);
-}
-
-function messageOf(
-  alert: string,
-  spec: StoredAlertSpec,
-  changes: readonly AlertChange[],
-  orchestrator: string,
-) {
-  const firing = changes.filter(({ phase }) => phase === 'firing');
-  const resolved = changes.filter(({ phase }) => phase === 'resolved');
-  const parts = [
-    ...(firing.length > 0 ? [`fires for ${describeNodes(firing)}`] : []),
-    ...(resolved.length > 0 ? [`is resolved for ${describeNodes(resolved)}`] : []),
-  ];
-  return {
-    text: `${alert} (${describeCondition(writtenAlert(spec))}) ${parts.join(', and ')}`,
-    alert,
-    orchestrator,
-    changes: changes.map(({ atMs, name, phase, value }) => ({
-      node: name,
-      state: phase,
-      atMs,
-      value: value === null ? null : Math.round(value),
-    })),
-  };
 }

@@ -3,10 +3,12 @@ import { formatDuration } from '../../../core/base/duration.ts';
 import type { AlertView, StoredAlertSpec } from './schema.ts';
 
 const NODES_NAMED = 5;
+export const DEFAULT_WINDOW_MS = 300_000;
 
 export function writtenAlert({
   above,
-  for: windowMs,
+  for: windowMs = DEFAULT_WINDOW_MS,
+  format,
   metric,
   select,
   webhook,
@@ -15,13 +17,15 @@ export function writtenAlert({
     ...(select !== '' && { select }),
     metric,
     ...(above !== undefined && { above: `${above}%` }),
-    for: formatDuration(windowMs),
+    ...(metric !== 'health' && { for: formatDuration(windowMs) }),
     ...(webhook && { webhook: webhook.shown }),
+    ...(format && { format }),
   };
 }
 
 /** Describes an alert's condition, such as `cpu above 90% for 5m` or `silent for 1m`. */
 export function describeCondition({ above, for: window, metric }: AlertView['spec']): string {
+  if (metric === 'health') return 'any default alert';
   return `${metric}${above === undefined ? '' : ` above ${above}`} for ${window}`;
 }
 

@@ -18,7 +18,8 @@ import { claimOn } from '../../../core/orchestrator/state/queries.ts';
 import type { ChildState, ResourceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import type { NodeUses } from '../../../core/orchestrator/views/node-uses.ts';
-import { type AlertStep, AlertTable, type WatchedNode } from './alerts.ts';
+import { type AlertStep, AlertTable, isHealthAlert, type WatchedNode } from './alerts.ts';
+import { DEFAULT_WINDOW_MS } from './condition.ts';
 import type { StoredAlertSpec } from './schema.ts';
 
 /**
@@ -52,9 +53,13 @@ interface Verdict {
 
 const QUIET: Verdict = { isFiring: false, value: null };
 
+function nodeAlertsOf(state: OrchestratorState): ResourceRecord[] {
+  return state.resourcesOf('Alert').filter(({ name }) => !isHealthAlert(state, name));
+}
+
 export function decideAlerts(context: AlertContext): AlertStep[] {
   const { state } = context;
-  return state.resourcesOf('Alert').flatMap((resource): AlertStep[] => {
+  return nodeAlertsOf(state).flatMap((resource): AlertStep[] => {
     const judge = new AlertJudge(resource, context);
     const firing: WatchedNode[] = [];
     const resolved: WatchedNode[] = judge.removedNodes();
@@ -81,8 +86,7 @@ export function decideAlerts(context: AlertContext): AlertStep[] {
  */
 export function alertsByUse(context: AlertContext): (node: string) => NodeAlerts {
   const { children } = context.state;
-  const judges = context.state
-    .resourcesOf('Alert')
+  const judges = nodeAlertsOf(context.state)
     .filter(({ spec }) => (spec as StoredAlertSpec).metric !== 'silent')
     .map((resource) => [resource.name, new AlertJudge(resource, context)] as const);
   return (node) => {
@@ -158,14 +162,15 @@ class AlertJudge {
     if (observations.hasSession(child)) return QUIET;
     const link = observations.children.get(child);
     if (!link) return null;
-    const patienceMs = link.hasConnected ? this.#spec.for : Math.max(this.#spec.for, CONNECT_MS);
+    const { for: windowMs = DEFAULT_WINDOW_MS } = this.#spec;
+    const patienceMs = link.hasConnected ? windowMs : Math.max(windowMs, CONNECT_MS);
     return nowMs - link.lastHeardMs > patienceMs ? { isFiring: true, value: null } : null;
   }
 
   #useOf(node: string): Verdict | null {
-    const { above = 100, for: windowMs, metric } = this.#spec;
+    const { above = 100, for: windowMs = DEFAULT_WINDOW_MS, metric } = this.#spec;
     const { atPeers, nowMs, observations, uses } = this.#context;
-    if (metric === 'silent') return null;
+    if (metric === 'silent' || metric === 'health') return null;
     if (typeof observations.children.get(node)?.via === 'string') {
       const alerts = atPeers.get(node) ?? null;
       const isFiring = alerts !== null && Object.hasOwn(alerts, this.#alert);

@@ -17,5 +17,5 @@ export const alerts: OrchestratorFeature<AlertTypes['command']> = {
       for (const step of steps) applyAlertStep(state, step, atMs, changes);
     },
   },
-  createController: (context) => new AlertController(context),
+  createController: (context, views) => new AlertController(context, views),
 };

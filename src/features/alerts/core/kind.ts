@@ -1,7 +1,7 @@
 import type { ResourceKind } from '../../../core/kinds/kind.ts';
 import type { ResourceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
-import { AlertTable } from './alerts.ts';
+import { AlertTable, isHealthAlert } from './alerts.ts';
 import { alertColumns } from './columns.ts';
 import { writtenAlert } from './condition.ts';
 import {
@@ -22,7 +22,7 @@ export const alertKind: ResourceKind<AlertSpec, AlertView, StoredAlertSpec> = {
   plural: 'alerts',
   short: [],
   permissions: { read: 'system.read', write: 'nodes.write' },
-  summary: 'notifications for nodes that are overloaded, out of disk space or offline',
+  summary: 'a webhook for the default alerts, or a condition on the usage of nodes',
   schema: alertSchema,
   viewSchema: alertViewSchema,
   columns: alertColumns,
@@ -51,6 +51,11 @@ export const alertKind: ResourceKind<AlertSpec, AlertView, StoredAlertSpec> = {
     return isNew ? { ...written, webhook: `${written.webhook} (a new address)` } : written;
   },
   impact: () => [],
+  warning({ name, spec: { metric } }, { state }) {
+    const hasSites = [...state.children.values()].some(({ record }) => record.kind === 'cluster');
+    if (!hasSites || metric === 'silent' || metric === 'health') return null;
+    return `alert ${name} does not watch the nodes inside sites. To watch them, apply it there with --site NAME; it then also fires here`;
+  },
 };
 
 function alertView(
@@ -63,8 +68,16 @@ function alertView(
     labels,
     createdAtMs,
     updatedAtMs,
-    firing: [...firing],
+    firing: isHealthAlert(state, name) ? firingTypes(state) : [...firing],
     undelivered: undelivered.length,
     spec: writtenAlert(spec as StoredAlertSpec), // sealed when it was applied
   };
+}
+
+/** Names no subjects, because the users who may read an Alert may not see every service. */
+function firingTypes(state: OrchestratorState): AlertView['firing'] {
+  const types = new Map<string, number>();
+  for (const { sinceMs, type } of state.part(AlertTable).problems.values())
+    types.set(type, Math.min(sinceMs, types.get(type) ?? sinceMs));
+  return [...types].map(([name, sinceMs]) => ({ name, sinceMs, value: null }));
 }

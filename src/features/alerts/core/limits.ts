@@ -17,6 +17,14 @@ export const alertLimits = {
    * Changes in one message to a webhook; the rest follow in later messages. Protects the receiver.
    */
   webhookChanges: 100,
+  /** Default alerts that fire at the same time. Protects the size of snapshots. */
+  problems: 4_000,
+  /** Sites that one default alert names. Protects the size of snapshots. */
+  problemSources: 1_000,
+  /** Sites that a change names while it waits for a webhook. Protects the size of snapshots. */
+  waitingSites: 50,
+  /** Default alerts that one log entry raises or resolves. Protects other requests. */
+  problemSteps: 200,
   /** Time for a webhook to respond. Protects the leader from servers that hang. */
   webhookTimeoutMs: 10_000,
 } as const;

@@ -6,8 +6,9 @@
 import { isEqual } from '../../../core/base/equal.ts';
 import { ok, refused } from '../../../core/base/result.ts';
 import type { ResourceRules } from '../../../core/kinds/kind.ts';
-import { AlertTable } from './alerts.ts';
+import { AlertTable, isHealthAlert, queueProblem } from './alerts.ts';
 import { alertLimits } from './limits.ts';
+import { activeAlertOf } from './problems.ts';
 import type { StoredAlertSpec } from './schema.ts';
 
 const KIND = 'Alert';
@@ -23,6 +24,7 @@ export const alertRules: ResourceRules<StoredAlertSpec> = {
         what: `an orchestrator can have at most ${alertLimits.alerts} alerts`,
         details: [],
       });
+    const wasHealth = isHealthAlert(state, name);
     const createdAtMs = present?.createdAtMs ?? atMs;
     state.putResource({ kind: KIND, name, labels, spec, createdAtMs, updatedAtMs: atMs });
     const alert = state.part(AlertTable).records.get(name) ?? {
@@ -30,7 +32,13 @@ export const alertRules: ResourceRules<StoredAlertSpec> = {
       undelivered: [],
       lastNumber: 0,
     };
-    if (!spec.webhook) alert.undelivered = [];
+    const isHealth = spec.metric === 'health';
+    if (!spec.webhook || isHealth !== wasHealth) alert.undelivered = [];
+    if (isHealth && !wasHealth) {
+      alert.firing = [];
+      for (const problem of state.part(AlertTable).problems.values())
+        queueProblem(alert, activeAlertOf(problem), 'firing', atMs);
+    }
     state.part(AlertTable).records.set(name, alert);
     changes.changedResources.add(`${KIND}/${name}`);
     changes.event(`alert/${name}`, present ? 'changed' : 'created');

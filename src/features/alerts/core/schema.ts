@@ -1,4 +1,4 @@
-/** An Alert: notifies people that nodes are busy, full or silent. */
+/** An Alert: sends the default alerts to a webhook, or watches for busy, full or silent nodes. */
 
 import * as z from 'zod/mini';
 import { DURATION_PATTERN, parseDurationMs } from '../../../core/base/duration.ts';
@@ -12,7 +12,8 @@ import { API_VERSION, nameSchema } from '../../../core/model/spec/service.ts';
 import { alertLimits } from './limits.ts';
 import { HIDDEN_PATH, isWebhookAddress } from './webhook.ts';
 
-export const ALERT_METRICS = [...USED_RESOURCES, 'silent'] as const;
+export const ALERT_METRICS = [...USED_RESOURCES, 'silent', 'health'] as const;
+const formatSchema = z.enum(['json', 'alertmanager']);
 
 const windowSchema = quantity(
   parseDurationMs,
@@ -34,23 +35,34 @@ export const alertSpecSchema = z
   .strictObject({
     /** A label selector for the nodes to watch. Defaults to all nodes. */
     select: z._default(boundedString(limits.selectorLength), ''),
+    /** `health` stands for all default alerts. */
     metric: z.enum(ALERT_METRICS),
     /** The threshold in percent. */
     above: z.optional(percentSchema),
-    for: z._default(windowSchema, 300_000),
+    /** Defaults to five minutes. */
+    for: z.optional(windowSchema),
     /** The webhook that receives each change as JSON. */
     webhook: z.optional(webhookSchema),
+    /** The format that the webhook expects. Defaults to `json`. */
+    format: z.optional(formatSchema),
   })
   .check((context) => {
-    const { above, metric, select } = context.value;
+    const { above, for: windowMs, format, metric, select, webhook } = context.value;
+    const isUsage = metric !== 'silent' && metric !== 'health';
     const refuse = (field: string, message: string) =>
       context.issues.push({ code: 'custom', path: [field], message, input: context.value });
     const selector = parseSelector(select);
     if (!selector.ok) refuse('select', selector.error);
-    if (metric === 'silent' && above !== undefined)
+    if (!isUsage && above !== undefined)
       refuse('above', 'applies only to cpu, memory and disk; remove it');
-    if (metric !== 'silent' && above === undefined)
+    if (isUsage && above === undefined)
       refuse('above', 'is missing; expected a percentage such as 90%');
+    if (webhook === undefined && (metric === 'health' || format !== undefined))
+      refuse('webhook', 'is missing; expected the URL that receives the alerts');
+    if (metric === 'health' && select !== '')
+      refuse('select', 'does not apply to health; remove it');
+    if (metric === 'health' && windowMs !== undefined)
+      refuse('for', 'does not apply to health; remove it');
   });
 export type AlertSpec = z.output<typeof alertSpecSchema>;
 
@@ -80,7 +92,7 @@ export const alertViewSchema = z.strictObject({
   labels: labelsSchema,
   createdAtMs: z.number(),
   updatedAtMs: z.number(),
-  /** The nodes and clusters for which the alert is firing. */
+  /** The nodes and clusters for which the alert is firing or, for `health`, the types of alerts. */
   firing: z.array(
     z.strictObject({
       name: z.string(),
@@ -96,8 +108,9 @@ export const alertViewSchema = z.strictObject({
     select: z.optional(z.string()),
     metric: z.enum(ALERT_METRICS),
     above: z.optional(z.string()),
-    for: z.string(),
+    for: z.optional(z.string()),
     webhook: z.optional(z.string()),
+    format: z.optional(formatSchema),
   }),
 });
 export type AlertView = z.output<typeof alertViewSchema>;

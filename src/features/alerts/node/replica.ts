@@ -1,12 +1,15 @@
-/** Alerts on a replica: calls the webhooks that the controller asks for. */
+/** Alerts on a replica: lists them, and calls the webhooks that the controller asks for. */
 import type { ReplicaFeature } from '../../../server/orchestrator/replica-feature.ts';
+import { createAlertApi } from '../api/index.ts';
+import { AlertTable } from '../core/alerts.ts';
 import { WebhookCaller } from './webhook-caller.ts';
 
 export const alertsOnReplica: ReplicaFeature = {
-  create({ clock, identity }) {
+  create({ clock, core, identity }) {
     const openWebhook = async () => (await import('./http-webhook.ts')).webhook;
     const caller = new WebhookCaller({ cipher: () => identity.cipher, clock, openWebhook });
     return {
+      api: createAlertApi(() => core.state.part(AlertTable).problems.values()),
       effects: {
         carryOut(effect, respond) {
           if (effect.type === 'callWebhook') void caller.call(effect).then(respond);

@@ -76,6 +76,17 @@ describe('a service at every site', () => {
     });
   });
 
+  test('does not wait for an offline site that has rolled back an earlier version', () => {
+    const root = twoSites();
+    const rolledBack = { version: 1, reason: 'it crashed' };
+    root.report('ulm', [{ ...reportOf(idAt(root, 'ulm'), 'RUNNING'), rolledBack }]);
+    root.pass(10_000, 'jena');
+    root.request(version('2'));
+    root.converge('jena');
+    root.pass(12_000, 'jena');
+    expect(viewOf(root).skipped).toMatchObject({ count: 1 });
+  });
+
   test('skips a site that is offline when the service is created', () => {
     const root = new TestOrchestrator();
     for (const name of ['jena', 'ulm']) root.cluster(name, ['box']);

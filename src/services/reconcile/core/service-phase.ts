@@ -11,6 +11,7 @@ import { canProgress, explainUnavailable } from '../../rollouts/core/availabilit
 import { explainHalt, isOnTrial } from '../../rollouts/core/halts.ts';
 import { isUpdatingCopies } from '../../self-organising/core/copy-updates.ts';
 import { explainSkippedSite } from '../../values/core/rollouts.ts';
+import { wantedGeneration } from './assignments.ts';
 import { explainDeletion } from './deletion-reasons.ts';
 import { explainNoPlace } from './places.ts';
 import {
@@ -82,9 +83,8 @@ function causeOf({ context, isEverywhere, problems }: PhaseFacts): string {
 }
 
 function isOutdated(instance: InstanceRecord, { context, service }: PhaseFacts): boolean {
-  return (
-    instance.generation !== service.generation || isUpdatingCopies(instance, context.observations)
-  );
+  const generation = wantedGeneration(service, context.state.assignmentOf(instance));
+  return instance.generation !== generation || isUpdatingCopies(instance, context.observations);
 }
 
 /** Null if no update is under way. `isDone` means that only skipped places lack the version. */

@@ -48,6 +48,9 @@ export function explainHalt(
   { observations }: ViewContext,
 ): string {
   const { generation, key, owner, parentVersion, specs } = service;
+  const { rejected } = service;
+  if (rejected && currentVersion(service)?.cause === 'failure')
+    return `rolled back version ${parentVersion}: ${rejected.reason}`;
   const isManual = specs.get(generation)?.update.rollback === 'manual';
   if (isOnTrial(service) && !isManual) return ''; // a failure rolls the whole service back
   const version = owner === 'parent' ? parentVersion : generation;

@@ -34,10 +34,15 @@ export function judgeVersion(plan: ServicePlan): boolean {
   const { key } = service;
   const present = kept.filter((one) => one.generation === generation && plan.isUpdatable(one));
   const isDeferred = (one: InstanceRecord) => plan.context.observations.reportOf(one)?.isDeferred;
+  // The last report of an offline site may be about an earlier version.
+  const hasRolledBack = (one: InstanceRecord) =>
+    plan.isUpdatable(one)
+      ? plan.context.observations.reportOf(one)?.rolledBack
+      : rollbackAtSite(plan, one);
   const isComplete =
     present.length >= replicas &&
     present.every((one) => plan.isProven(one) && hasHeldUp(plan, one)) &&
-    !kept.some((one) => plan.context.observations.reportOf(one)?.rolledBack) &&
+    !kept.some(hasRolledBack) &&
     kept.some((one) => one.generation === generation && plan.isProven(one) && !isDeferred(one)) &&
     !kept.some((one) => one.generation !== generation && plan.isUpdatable(one));
   if (isComplete) {

@@ -12,6 +12,8 @@ export const siteLimits = {
   listedItems: 100,
   /** Failed tasks in the overview of a site. Protects the same as `listedItems`. */
   listedTasks: 10,
+  /** Alerts in the overview of a site. Protects the same as `listedItems`. Newer ones wait. */
+  listedAlerts: 50,
   /** Characters of a reason in an overview. Protects the same as `listedItems`. */
   reasonLength: 200,
   /**

@@ -52,6 +52,12 @@ export const overviewSchema = z.strictObject({
       }),
     )
     .check(maxItems(siteLimits.listedTasks)),
+  /** The cluster's own alerts, which the orchestrators above merge with theirs (ADR 0071). */
+  alerts: z.optional(
+    z
+      .array(z.strictObject({ type: state, name: fullNameSchema, level: count, reason }))
+      .check(maxItems(siteLimits.listedAlerts)),
+  ),
 });
 export type SiteOverview = z.output<typeof overviewSchema>;
 

@@ -19,7 +19,7 @@ export class OwnOverview {
   readonly #services = new Map<string, OverviewService>();
   readonly #touchedChildren: Set<string>;
   readonly #touchedServices: Set<string>;
-  #mayHaveNewRuns = true;
+  #hasNewEntries = true;
   #overview = EMPTY_OVERVIEW;
 
   constructor({ feed, state }: Pick<OrchestratorContext, 'feed' | 'state'>) {
@@ -35,13 +35,13 @@ export class OwnOverview {
         for (const name of [...this.#nodes.keys(), ...state.children.keys()])
           this.#touchedChildren.add(name);
         for (const key of [...this.#services.keys(), ...state.services.keys()]) touch(key);
-        this.#mayHaveNewRuns = true;
+        this.#hasNewEntries = true;
       },
     });
   }
 
   entryApplied(): void {
-    this.#mayHaveNewRuns = true;
+    this.#hasNewEntries = true;
   }
 
   /** Returns the same object until something in the overview changes. */
@@ -49,9 +49,11 @@ export class OwnOverview {
     const hasNewNodes = this.#refreshNodes(context);
     const hasNewServices = this.#refreshServices(context);
     const before = this.#overview;
-    const failedTasks = this.#mayHaveNewRuns ? failedTasksOf(context) : before.failedTasks;
-    this.#mayHaveNewRuns = false;
-    if (!hasNewNodes && !hasNewServices && isEqual(failedTasks, before.failedTasks)) return before;
+    const failedTasks = this.#hasNewEntries ? failedTasksOf(context) : before.failedTasks;
+    const alerts = this.#hasNewEntries ? alertsOf(context) : before.alerts;
+    this.#hasNewEntries = false;
+    const isSame = isEqual([failedTasks, alerts], [before.failedTasks, before.alerts]);
+    if (!hasNewNodes && !hasNewServices && isSame) return before;
     const nodes = [...this.#nodes].map(([name, state]) => ({ name, state }));
     // A region only passes its parent's services on, and its sites report them.
     const services = [...this.#services.values()].filter(
@@ -67,6 +69,7 @@ export class OwnOverview {
       nodes: listWorst(nodes, ({ state }) => (state === 'offline' ? 0 : 1)),
       services: listWorst(services, (service) => WORST_FIRST.indexOf(healthOfService(service))),
       failedTasks,
+      ...(alerts && { alerts }),
     };
     if (!isEqual(fresh, before)) this.#overview = fresh;
     return this.#overview;
@@ -161,6 +164,14 @@ function failedTasksOf({ state }: ViewContext): SiteOverview['failedTasks'] {
     .sort((a, b) => b.atMs - a.atMs)
     .slice(0, siteLimits.listedTasks)
     .map((task) => ({ ...task, reason: shortReason(task.reason) }));
+}
+
+function alertsOf({ state }: ViewContext): SiteOverview['alerts'] {
+  const alerts = state.queries
+    .flatMap((feature) => feature.ownAlerts?.(state) ?? [])
+    .slice(0, siteLimits.listedAlerts)
+    .map((alert) => ({ ...alert, reason: shortReason(alert.reason) }));
+  return alerts.length > 0 ? alerts : undefined;
 }
 
 function shortReason(reason: string): string {

@@ -48,6 +48,12 @@ export const taskQueries: StateQueries = {
       return run && end ? { name, run: run.id, reason: end.reason ?? '', atMs: end.atMs } : [];
     }),
 
+  runningTasks: (state) =>
+    state.resourcesOf('Task').flatMap(({ name }) => {
+      const run = state.part(TaskQueue).lastRunOf(name);
+      return run && run.endedAtMs === undefined ? name : [];
+    }),
+
   useIn: (state, namespace) => state.part(TaskQueue).leases.useOf(namespace),
 
   workIn: (state, namespace) =>

@@ -1,0 +1,95 @@
+/**
+ * The problems for which every orchestrator raises an alert without any manifest (ADR 0071).
+ *
+ *  - alerts/one-per-outage: A problem is identified by its type and its subject, never by a place or
+ *    an instance. The same problem at another site joins the alert that is already firing.
+ */
+
+import type { Permission } from '../../../core/access/permissions.ts';
+import type { Scope } from '../../../core/access/principal.ts';
+import { namespaceOf } from '../../../core/base/namespaces.ts';
+import { listNames } from '../../../services/reconcile/core/service-health.ts';
+import type { ActiveAlert, AlertType } from './active-alert.ts';
+
+/** The `level` of a subject that belongs to a cluster below this orchestrator. */
+export const BELOW = -1;
+/** The source of what this orchestrator has observed itself. */
+export const OWN_SOURCE = '';
+
+export interface ProblemSubject {
+  readonly type: AlertType;
+  readonly name: string;
+  /** How many levels above this orchestrator the subject was declared, or `BELOW`. */
+  readonly level: number;
+}
+
+export interface Problem extends ProblemSubject {
+  /** The paths of the clusters that report the problem, sorted, so `OWN_SOURCE` comes first. */
+  readonly sources: readonly string[];
+  /** The cause at the first source. */
+  readonly reason: string;
+  readonly sinceMs: number;
+}
+
+interface ProblemType extends Pick<ActiveAlert, 'kind' | 'severity'> {
+  readonly predicate: string;
+  readonly permission: Permission;
+}
+
+const machine = { permission: 'system.read' } as const;
+const service = { kind: 'service', permission: 'services.read' } as const;
+
+export const PROBLEM_TYPES: Readonly<Record<AlertType, ProblemType>> = {
+  ServiceDown: { ...service, severity: 'critical', predicate: 'is failing' },
+  UpdateFailed: { ...service, severity: 'warning', predicate: 'failed to update' },
+  TaskFailed: { kind: 'task', permission: 'tasks.read', severity: 'warning', predicate: 'failed' },
+  SiteOffline: { ...machine, kind: 'site', severity: 'critical', predicate: 'is offline' },
+  NodeOffline: { ...machine, kind: 'node', severity: 'critical', predicate: 'is offline' },
+  DiskFull: { ...machine, kind: 'node', severity: 'critical', predicate: 'has a full disk' },
+  Declared: { ...machine, kind: 'alert', severity: 'warning', predicate: 'is firing' },
+};
+
+export function idOf({ level, name, type }: ProblemSubject): string {
+  const origin = level === 0 ? '' : level === BELOW ? ':below' : `:above${level}`;
+  return `${type}:${name}${origin}`;
+}
+
+/** Whether the subject is a site or a node, whose name is its whole path. */
+export function isMachine(type: AlertType): boolean {
+  const { kind } = PROBLEM_TYPES[type];
+  return kind === 'site' || kind === 'node';
+}
+
+/**
+ * Undefined if only a user of all namespaces may see the problem. That includes what a site has
+ * declared itself, because its `shop` is another namespace than ours.
+ */
+export function scopeOfProblem({ level, name, type }: ProblemSubject): Scope | undefined {
+  const isNamespaced = PROBLEM_TYPES[type].permission !== 'system.read';
+  return isNamespaced && level !== BELOW ? { namespace: namespaceOf(name), level } : undefined;
+}
+
+export function activeAlertOf(problem: Problem): ActiveAlert {
+  const { level, name, reason, sinceMs, sources, type } = problem;
+  const { kind, permission, predicate, severity } = PROBLEM_TYPES[type];
+  const sites = kind === 'site' ? [name] : sources.filter((source) => source !== OWN_SOURCE);
+  const places = sources.map((source) => source || 'its own nodes');
+  const where = sites.length > 0 && !isMachine(type) ? ` at ${listNames(places)}` : '';
+  return {
+    id: idOf(problem),
+    type,
+    severity,
+    kind,
+    name,
+    declaredAt: level === 0 ? 'here' : level === BELOW ? 'below' : 'above',
+    namespace: permission === 'system.read' ? null : namespaceOf(name),
+    sites,
+    summary: `${kind} ${name} ${predicate}${where}`,
+    reason,
+    sinceMs,
+  };
+}
+
+export function describeAlert({ reason, summary }: ActiveAlert): string {
+  return reason === '' ? summary : `${summary}: ${reason}`;
+}

@@ -1,0 +1,230 @@
+/**
+ * Finds what is wrong right now. An orchestrator judges only its own nodes, the instances on them,
+ * and its links to its children. Each cluster below does the same and reports its alerts, so a site
+ * also raises alerts while it is offline. Only what has changed or is unhealthy gets looked at.
+ */
+
+import { scopeOfName } from '../../../core/access/scopes.ts';
+import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
+import type { ChildState, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
+import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
+import {
+  assessHealth,
+  describeProblems,
+  type InstanceProblem,
+} from '../../../services/reconcile/core/service-health.ts';
+import { currentVersion } from '../../../services/rollouts/core/versions.ts';
+import { SiteIndex } from '../../../services/sites/core/site-index.ts';
+import { joinSitePath } from '../../../services/sites/core/site-path.ts';
+import { ALERT_TYPES, type AlertType } from './active-alert.ts';
+import { AlertTable } from './alerts.ts';
+import { describeCondition, describeNodes, writtenAlert } from './condition.ts';
+import { CrashCounter } from './crash-counter.ts';
+import { BELOW, idOf, isMachine, OWN_SOURCE, type ProblemSubject } from './problems.ts';
+import type { StoredAlertSpec } from './schema.ts';
+
+const MINUTE_MS = 60_000;
+/** Longer than a restart, and than the crashes of a program that waits for its database. */
+const DOWN_MS = MINUTE_MS;
+/** A download over a slow link can take this long. */
+const STARTING_MS = 15 * MINUTE_MS;
+/** Longer than a reboot, and than the gaps of a mobile link. */
+const OFFLINE_MS = 5 * MINUTE_MS;
+/** Gives the parent time to roll back everywhere, which ends the site's own rollback. */
+const SITE_ROLLBACK_MS = 30_000;
+/** Lets the alerts of several sites arrive, so that the first notification names them all. */
+const GROUP_MS = 10_000;
+/** The service works again after a rollback, so its alert ends even without another update. */
+const ROLLBACK_SHOWN_MS = 24 * 60 * MINUTE_MS;
+
+export interface Symptom extends ProblemSubject {
+  readonly source: string;
+  readonly reason: string;
+  /** How long the symptom must last. Infinity if it only keeps an alert that is already firing. */
+  readonly delayMs: number;
+  /** When the problem began, if that was before it was first found. */
+  readonly sinceMs?: number | undefined;
+}
+
+export class SymptomFinder {
+  readonly #context: OrchestratorContext;
+  /** The services and children that have changed, or that had symptoms at the last check. */
+  readonly #services = new Set<string>();
+  readonly #children = new Set<string>();
+  readonly #crashes = new Map<string, CrashCounter>();
+
+  constructor(context: OrchestratorContext) {
+    this.#context = context;
+    const touch = (key: string) => this.#services.add(key);
+    context.feed.subscribe({
+      serviceChanged: touch,
+      refusalsChanged: touch,
+      serviceRemoved: (key) => {
+        this.#services.delete(key);
+        this.#crashes.delete(key);
+      },
+      childChanged: (name) => this.childChanged(name),
+    });
+  }
+
+  childChanged(name: string): void {
+    this.#children.add(name);
+  }
+
+  touchAll(): void {
+    const { children, services } = this.#context.state;
+    for (const key of services.keys()) this.#services.add(key);
+    for (const name of children.keys()) this.#children.add(name);
+  }
+
+  find(views: ViewContext): Symptom[] {
+    const { children, services } = views.state;
+    const symptoms = [...findFailedTasks(views), ...findDeclared(views)];
+    for (const key of this.#services) {
+      const service = services.get(key);
+      const found = service && !service.deleting ? this.#findAtService(service, views) : [];
+      if (found.length === 0) this.#services.delete(key);
+      symptoms.push(...found);
+    }
+    for (const name of this.#children) {
+      const child = children.get(name);
+      const found = child ? [...findAtChild(child, views), ...findReported(name, views)] : [];
+      if (found.length === 0) this.#children.delete(name);
+      for (const symptom of found) symptoms.push(symptom);
+    }
+    return symptoms;
+  }
+
+  #findAtService(service: ServiceRecord, views: ViewContext): Symptom[] {
+    const crashes = this.#crashes.get(service.key) ?? new CrashCounter();
+    this.#crashes.set(service.key, crashes);
+    const down = findDown(service, crashes, views);
+    const { level } = scopeOfName(service.key);
+    const id = idOf({ type: 'ServiceDown', name: service.service, level });
+    const update = findFailedUpdate(service, views.state.part(AlertTable).problems.has(id), views);
+    return [down, update].flatMap((found) =>
+      found ? { ...found, name: service.service, level, source: OWN_SOURCE } : [],
+    );
+  }
+}
+
+type Finding = Pick<Symptom, 'type' | 'reason' | 'delayMs'>;
+
+function findDown(
+  { key }: ServiceRecord,
+  crashes: CrashCounter,
+  views: ViewContext,
+): Finding | null {
+  const { observations, state } = views;
+  const isCluster = (child: string | null) =>
+    state.children.get(child ?? '')?.record.kind === 'cluster';
+  // A cluster judges an instance itself, unless it has found no node for it.
+  const instances = state.instancesOf(key).filter((one) => {
+    const report = observations.reportOf(one);
+    return !isCluster(one.child) || (report?.state === 'SCHEDULED_CLUSTER' && !report.problem);
+  });
+  const crash = crashes.count(instances, views);
+  const { problems } = assessHealth(instances, views);
+  const found = (delayMs: number, reason: string) =>
+    ({ type: 'ServiceDown', delayMs, reason }) as const;
+  const describe = (some: readonly InstanceProblem[]) => describeProblems(some, views, true);
+  const down = problems.filter(({ kind }) => kind === 'down' || kind === 'unplaced');
+  if (crash?.isLoop) return found(0, `crash-looping: ${crash.reason}`);
+  if (down.length > 0) return found(DOWN_MS, describe(down));
+  if (crash) return found(DOWN_MS, crash.reason);
+  const starting = problems.filter(({ kind }) => kind === 'starting');
+  if (starting.length > 0) return found(STARTING_MS, describe(starting) || 'not ready');
+  // An offline node has its own alert, and nobody knows whether the service has recovered there.
+  return problems.some(({ place }) => !isCluster(place)) ? found(Infinity, '') : null;
+}
+
+function findFailedUpdate(
+  service: ServiceRecord,
+  isDown: boolean,
+  { nowMs, observations }: ViewContext,
+): Finding | null {
+  const type = 'UpdateFailed';
+  const { generation, key, owner, parentVersion, rejected, versions } = service;
+  const halt = observations.halts.get(key);
+  // A halted version is usually down too, and that alert comes first (alerts/one-per-outage).
+  if (halt?.generation === generation) {
+    const reason = `the rollout is halted: ${halt.reason}`;
+    return { type, delayMs: isDown ? Infinity : 2 * DOWN_MS, reason };
+  }
+  const failed = versions?.findLast(({ outcome }) => outcome === 'failed');
+  if (!failed) return null;
+  const rolledBack = (version: number | undefined, delayMs: number) =>
+    ({ type, delayMs, reason: `version ${version} was rolled back: ${failed.reason}` }) as const;
+  if (rejected?.generation === failed.generation)
+    return rolledBack(parentVersion, SITE_ROLLBACK_MS);
+  const current = currentVersion(service);
+  const isRecent = current?.cause === 'failure' && nowMs - current.createdAtMs < ROLLBACK_SHOWN_MS;
+  return owner === 'user' && isRecent ? rolledBack(failed.generation, 0) : null;
+}
+
+function findAtChild(child: ChildState, { nowMs, observations }: ViewContext): Symptom[] {
+  const { isFree, kind, name } = child.record;
+  const link = observations.children.get(name);
+  // A free node has no session while it works in a formed cluster, which then watches it.
+  if (!link || isFree) return [];
+  const found = (type: AlertType, delayMs: number, sinceMs?: number): Symptom[] => [
+    { type, name, level: 0, source: OWN_SOURCE, reason: '', delayMs, sinceMs },
+  ];
+  if (link.session !== null)
+    return kind === 'node' && link.summary?.isDiskFull ? found('DiskFull', DOWN_MS) : [];
+  if (child.cordoned || child.draining) return []; // planned maintenance
+  const delayMs = nowMs - link.lastHeardMs > OFFLINE_MS ? 0 : Infinity;
+  return found(kind === 'node' ? 'NodeOffline' : 'SiteOffline', delayMs, link.lastHeardMs);
+}
+
+/** The alerts that the child, and the clusters below it, report while they are online. */
+function findReported(child: string, { local, state }: ViewContext): Symptom[] {
+  if (state.children.get(child)?.record.kind !== 'cluster') return [];
+  return [...local(SiteIndex).statusesOf(child)].flatMap(([below, { contact, overview }]) => {
+    if (contact !== 'online' || !overview.alerts) return [];
+    const source = joinSitePath(child, below);
+    const depth = source.split('/').length;
+    return overview.alerts.flatMap(({ level, name, reason, type: reported }) => {
+      const type = ALERT_TYPES.find((one) => one === reported);
+      if (!type) return []; // from a newer version
+      const isOfSite = isMachine(type) || level < depth;
+      return {
+        type,
+        name: isMachine(type) ? `${source}/${name}` : name,
+        level: isOfSite ? BELOW : level - depth,
+        source,
+        reason,
+        delayMs: GROUP_MS,
+      };
+    });
+  });
+}
+
+function findFailedTasks({ state }: ViewContext): Symptom[] {
+  const found = (name: string, reason: string, delayMs: number, sinceMs?: number): Symptom => ({
+    type: 'TaskFailed',
+    name,
+    level: 0,
+    source: OWN_SOURCE,
+    reason,
+    delayMs,
+    sinceMs,
+  });
+  return state.queries.flatMap((feature) => [
+    // The next run ends the alert only when it has succeeded.
+    ...(feature.runningTasks?.(state) ?? []).map((name) => found(name, '', Infinity)),
+    ...(feature.failedTasks?.(state) ?? []).map(({ atMs, name, reason, run }) =>
+      found(name, reason === '' ? `run ${run}` : `${reason} (run ${run})`, 0, atMs),
+    ),
+  ]);
+}
+
+/** The Alert resources that are firing. One about silence would repeat the alert for the outage. */
+function findDeclared({ state }: ViewContext): Symptom[] {
+  return [...state.part(AlertTable).records].flatMap(([name, { firing }]) => {
+    const spec = state.resource('Alert', name)?.spec as StoredAlertSpec | undefined;
+    if (!spec || spec.metric === 'silent' || firing.length === 0) return [];
+    const reason = `${describeCondition(writtenAlert(spec))} on ${describeNodes(firing)}`;
+    return { type: 'Declared', name, level: 0, source: OWN_SOURCE, reason, delayMs: 0 };
+  });
+}
