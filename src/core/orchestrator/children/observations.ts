@@ -52,6 +52,14 @@ interface AssignmentRefusal {
   ignoreChangesUntilMs: number;
 }
 
+interface UnprovenInstance {
+  readonly generation: number;
+  /** Both are null while the instance is not placed. */
+  readonly child: string | null;
+  readonly session: string | null;
+  readonly sinceMs: number;
+}
+
 export class Observations {
   readonly children = new Map<string, ObservedChild>();
   /** The names of the voting replicas, or null if they are unknown. */
@@ -64,9 +72,9 @@ export class Observations {
   readonly #loads = new Map<string, number>();
   /**
    * The instances that have not yet stayed ready for `provenAfter`, by id, with the time at which
-   * this replica first noticed that.
+   * this replica first noticed that in the current session of their child.
    */
-  readonly #unproven = new Map<string, { readonly generation: number; readonly sinceMs: number }>();
+  readonly #unproven = new Map<string, UnprovenInstance>();
   #refusalsCheckedMs = 0;
   readonly #isInstance: (id: string) => boolean;
 
@@ -112,8 +120,8 @@ export class Observations {
       }
     }
     this.#refusalsCheckedMs += ms;
-    for (const [id, { generation, sinceMs }] of this.#unproven)
-      this.#unproven.set(id, { generation, sinceMs: sinceMs + ms });
+    for (const [id, unproven] of this.#unproven)
+      this.#unproven.set(id, { ...unproven, sinceMs: unproven.sinceMs + ms });
   }
 
   /**
@@ -235,8 +243,12 @@ export class Observations {
       return nowMs;
     }
     const known = this.#unproven.get(id);
-    const sinceMs = known?.generation === generation ? Math.min(known.sinceMs, nowMs) : nowMs;
-    this.#unproven.set(id, { generation, sinceMs });
+    // A rollout skips an offline place without asking here, so only a new session shows the gap.
+    const session = this.children.get(child ?? '')?.session ?? null;
+    const hasReturned = known?.child === child && known.session !== session;
+    const isSame = known?.generation === generation && !hasReturned;
+    const sinceMs = isSame ? Math.min(known.sinceMs, nowMs) : nowMs;
+    this.#unproven.set(id, { generation, child, session, sinceMs });
     return sinceMs;
   }
 

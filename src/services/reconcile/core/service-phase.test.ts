@@ -87,6 +87,16 @@ describe('a service at every site', () => {
     expect(viewOf(root).skipped).toMatchObject({ count: 1 });
   });
 
+  test('keeps a version whose site was offline for longer than the deadline', () => {
+    const root = twoSites();
+    root.request(version('2', { deadline: '30s' }));
+    root.report('jena', [reportOf(idAt(root, 'jena'), 'STARTING')]);
+    root.pass(50_000);
+    root.cluster('jena', ['box']);
+    root.pass(1_000, 'jena');
+    expect(viewOf(root).failedUpdate).toBeNull();
+  });
+
   test('skips a site that is offline when the service is created', () => {
     const root = new TestOrchestrator();
     for (const name of ['jena', 'ulm']) root.cluster(name, ['box']);
