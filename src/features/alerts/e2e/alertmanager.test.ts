@@ -1,4 +1,4 @@
-/** A failing service at a site reaches Debian's Alertmanager, with real processes. */
+/** A failed task that a site has declared reaches Debian's Alertmanager, with real processes. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
@@ -59,22 +59,25 @@ test('Alertmanager gets an alert when it is reachable, again after a restart, an
   const alert = { apiVersion: 'tendril/v1', kind: 'Alert', metadata: { name: 'am' }, spec };
   const applied = await deployment.cliWithInput(JSON.stringify(alert), 'apply', '-f', '-');
   expect(applied).toMatchObject({ exitCode: 0, stderr: '' });
-  await deployment.apply('root', 'pos', { replicas: 'per-site', command: ['sh', '-c', 'exit 3'] });
+  const program = { runtime: 'process', command: ['sh', '-c', 'exit 3'] };
+  const task = { ...alert, kind: 'Task', metadata: { name: 'backup' }, spec: program };
+  await deployment.cliWithInput(JSON.stringify(task), '--site', 'ulm', 'apply', '-f', '-');
+  await deployment.cli('--site', 'ulm', 'task', 'run', 'backup');
   await deployment.until(
     'the delivery has failed',
     async () =>
       (await deployment.api('root').events()).some(({ message }) =>
         message.endsWith('will be retried: connection refused'),
       ),
-    120_000,
+    60_000,
   );
   expect((await deployment.cli('status')).stdout).toMatch(
-    /\n +critical +\w+ +service pos is failing at ulm: .*exited with code 3/,
+    /\n +warning +\w+ +task backup failed at ulm: .*exited with code 3/,
   );
 
   startAlertmanager();
   const expected = {
-    labels: { alertname: 'ServiceDown', service: 'pos', orchestrator: 'root' },
+    labels: { alertname: 'TaskFailed', task: 'backup', orchestrator: 'root' },
     annotations: { sites: 'ulm', description: expect.stringContaining('exited with code 3') },
     status: { state: 'active' },
   };
@@ -82,11 +85,12 @@ test('Alertmanager gets an alert when it is reachable, again after a restart, an
 
   // Alertmanager keeps alerts only in memory, so this needs the repetition from the new leader.
   await stopAlertmanager();
-  startAlertmanager();
   await deployment.root.kill();
-  await deployment.root.start();
-  expect(await alertsOnceThereAre(1, 80_000)).toMatchObject([expected]);
-
-  await deployment.remove('root', 'pos');
+  startAlertmanager();
   await alertsOnceThereAre(0, 20_000);
-}, 300_000);
+  await deployment.root.start();
+  expect(await alertsOnceThereAre(1, 20_000)).toMatchObject([expected]);
+
+  await deployment.api('ulm').transport.json('DELETE', '/v1/tasks/backup');
+  await alertsOnceThereAre(0, 60_000);
+}, 200_000);
