@@ -134,6 +134,18 @@ export const COMMANDS: readonly CommandEntry[] = [
     load: () => import('../services/rollouts/cli/restart.ts'),
   },
   {
+    name: 'stop',
+    group: 'Change:',
+    summary: 'stop a service, keeping its data and its place',
+    load: () => import('../services/rollouts/cli/stop.ts'),
+  },
+  {
+    name: 'start',
+    group: 'Change:',
+    summary: 'start a stopped service',
+    load: () => import('../services/rollouts/cli/start.ts'),
+  },
+  {
     name: 'scale',
     group: 'Change:',
     summary: 'change the number of instances of a service',

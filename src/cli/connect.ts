@@ -46,6 +46,11 @@ export async function withTransport<T>(
   }
 }
 
+/** Names the site at which the command acts, if any. Uses standard error to keep pipes clean. */
+export function announceSite({ stderr }: Shell, { cluster }: ApiTransport): void {
+  if (cluster.length > 0) stderr.write(`Using the site ${cluster.join('/')}.\n`);
+}
+
 /** Returns the command's namespace without connecting to the orchestrator. */
 export async function chooseNamespace(shell: Shell, command: Command): Promise<string> {
   try {

@@ -3,7 +3,6 @@ import { nearest } from '../core/base/nearest.ts';
 
 const APPLY = 'tendril apply -f FILE --wait';
 const PREVIEW = 'tendril diff -f FILE, or tendril apply -f FILE --dry-run';
-const STOP = 'tendril scale NAME 0, or tendril delete service NAME';
 const SERVICES = 'tendril get services';
 const INSTANCES = 'tendril get instances';
 const NODES = 'tendril get nodes';
@@ -36,7 +35,6 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   explain: 'docs/reference/services.md explains all fields of a service',
   port: 'tendril get instances shows the address of each instance',
   // Declaring
-  start: `${APPLY}; for a node: tendril up`,
   create: APPLY,
   deploy: APPLY,
   job: TASKS,
@@ -53,8 +51,7 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   validate: PREVIEW,
   secret: 'tendril apply -f FILE, with kind: Secret (docs/how-to/secrets.md)',
   // Changing
-  stop: STOP,
-  kill: STOP,
+  kill: 'tendril stop NAME, or tendril delete service NAME',
   rm: 'tendril delete service NAME',
   remove: 'tendril delete service NAME; for a node: tendril node remove NAME',
   down: 'tendril delete -f FILE',

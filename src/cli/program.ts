@@ -173,7 +173,7 @@ function withTailOption(words: readonly string[]): string[] {
 }
 
 /** Commands that are never suggested for a mistyped word, because their effects are drastic. */
-const DRASTIC = new Set(['up', 'upgrade', 'recover', 'delete', 'remove', 'revoke']);
+const DRASTIC = new Set(['up', 'upgrade', 'recover', 'delete', 'remove', 'revoke', 'stop']);
 
 /** Adds hints to the errors of commander. */
 function addHints(command: Command): void {

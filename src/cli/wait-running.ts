@@ -20,8 +20,9 @@ const SHOWN_MAX = 8;
 
 /** Returns the message to print for a service once `waitForServices` has succeeded. */
 export async function runningMessage(client: ApiClient, name: string): Promise<string> {
-  const { isCanaryReady, reason, skipped, wanted } = await client.service(name);
+  const { isCanaryReady, phase, reason, skipped, wanted } = await client.service(name);
   if (isCanaryReady) return `service/${name} ${reason}`;
+  if (phase === 'STOPPED') return `service/${name} stays stopped (${printable(reason)})`;
   if (skipped) {
     const { count, reasons } = skipped;
     const more = count > reasons.length ? [`${count - reasons.length} more`] : [];
@@ -181,7 +182,7 @@ function throwHalted(names: readonly string[], services: ReadonlyMap<string, Ser
 
 function runs(service: ServiceView | undefined): boolean {
   if (!service) return false;
-  if (service.isCanaryReady) return true; // the next step is the user's
+  if (service.isCanaryReady || service.phase === 'STOPPED') return true; // the next step is the user's
   if (service.skipped) return true; // the remaining sites catch up when they return
   const settled =
     service.phase === 'RUNNING' || (service.wanted === 0 && service.phase !== 'REQUESTED');
@@ -216,6 +217,7 @@ class ReadySince {
   /** The time until all instances count as stable, or Infinity if too few of them are ready. */
   lacksMs(service: ServiceView | undefined, instances: ReadonlyMap<string, InstanceView>): number {
     if (!service) return Number.POSITIVE_INFINITY;
+    if (service.phase === 'STOPPED') return 0;
     const running = instancesOf(service.name, instances).flatMap(
       ({ id }) => this.#runs.get(id) ?? [],
     );

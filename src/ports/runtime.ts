@@ -213,6 +213,8 @@ export interface CommandRequest {
   readonly signal: AbortSignal;
   /** If undefined, the command has no input and `output` includes its standard error. */
   readonly streams?: CommandStreams | undefined;
+  /** Runs the command even if the program has stopped, if the runtime is able to. */
+  readonly mayBeStopped?: boolean | undefined;
 }
 
 export interface TerminalSize {
@@ -320,8 +322,8 @@ export interface Runtime {
    */
   writablePlaces?(id: string): Promise<readonly WritablePlace[]>;
   /**
-   * Gives access to the files of an instance that may not have `sh` or `tar`. `signal` aborts any
-   * transfers.
+   * Gives access to the files of an instance that is stopped, or may not have `sh` or `tar`.
+   * `signal` aborts any transfers.
    */
   archives?(id: string, signal: AbortSignal): Promise<InstanceArchives>;
   stop(id: string, graceMs: number): Promise<void>;

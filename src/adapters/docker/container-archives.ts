@@ -26,16 +26,22 @@ const FOLDER_MODE = 2 ** 31;
 
 export async function openArchives(
   engine: EngineCalls,
-  containerId: string,
+  name: string,
   signal: AbortSignal,
 ): Promise<InstanceArchives> {
-  const inspection = { method: 'GET', path: `/containers/${containerId}/json` } as const;
+  const inspection = { method: 'GET', path: `/containers/${name}/json` } as const;
   const { text } = succeeded(await engine.call(inspection));
   const { Config, HostConfig } = parseReply(configSchema, text);
-  const pid = parseReply(containerSchema, text).State.Pid;
+  const { Id: containerId, State } = parseReply(containerSchema, text);
+  const pid = State.Pid;
   // Without CAP_DAC_OVERRIDE, even root is subject to file permissions.
   const isLimited = HostConfig.CapDrop?.some((name) => /ALL|DAC_OVERRIDE/i.test(name));
   const isRoot = /^(|root|0)(:|$)/.test(Config.User) && !isLimited;
+  if (pid === 0 && !isRoot)
+    throw new CodedError(
+      'copy_failed',
+      "the container is stopped and does not run as root, so this node cannot check its user's permissions; copy while it runs",
+    );
   const user = isRoot ? null : ContainerUser.of(isHere({ containerId, pid }) ? pid : null);
   const archiveAt = (path: string) =>
     ({ path: `/containers/${containerId}/archive`, query: { path }, signal }) as const;

@@ -284,7 +284,8 @@ export class ContainerRuntime implements Runtime {
 
   async archives(id: string, signal: AbortSignal) {
     const { openArchives } = await import('./container-archives.ts');
-    return openArchives(this.#engine.calls, this.#instances.runningContainerOf(id), signal);
+    await this.#reachEngine();
+    return openArchives(this.#engine.calls, containerName(this.#node, id), signal);
   }
 
   async stop(id: string, graceMs: number): Promise<void> {

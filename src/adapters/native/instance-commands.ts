@@ -25,6 +25,9 @@ import { signalProcess } from './linux/proc.ts';
 import { endProcessTree, killProcessTree, type ProcessTree } from './linux/process-tree.ts';
 import { execute, exitOf, type ProcessScope, runOf, startFailure } from './run.ts';
 
+/** The control groups of a stopped instance are gone. */
+const NO_SCOPE: ProcessScope = { cgroups: [], uid: null };
+
 export class InstanceCommands {
   readonly #clock: Clock;
   readonly #isolation: Isolation;
@@ -69,9 +72,11 @@ export class InstanceCommands {
     // Do not await between this check and the start, because a stop terminates only the processes
     // that it finds.
     if (this.#isClosed) throw new CodedError('unavailable', 'the runtime is closed');
-    const { run } = instance;
-    if (run === null || run.exit !== null || run.stopRequested)
-      throw new CodedError('conflict', `instance ${id} is not running`);
+    const hasEnded = instance.run === null || instance.run.exit !== null;
+    const run = hasEnded
+      ? request.mayBeStopped && NO_SCOPE
+      : !instance.run?.stopRequested && instance.run;
+    if (!run) throw new CodedError('conflict', `instance ${id} is not running`);
     this.#started += 1;
     const cgroup = createInnerGroup(run.cgroups, `command-${this.#started}`);
     const cgroups = run.cgroups.map((group) => (cgroup?.startsWith(`${group}/`) ? cgroup : group));

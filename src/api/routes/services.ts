@@ -81,6 +81,8 @@ function versionRoutes(api: Api): void {
 
   const changes = [
     ['restart', 'restartService', 'Restarts a service by replacing its instances one at a time'],
+    ['stop', 'stopService', 'Stops a service, keeping its instances in place'],
+    ['start', 'startService', 'Starts a stopped service'],
     ['promote', 'promoteService', 'Promotes a canary, continuing the rollout'],
   ] as const;
   for (const [word, type, summary] of changes)
@@ -96,8 +98,12 @@ function versionRoutes(api: Api): void {
         },
         config: { permission: 'services.write', errors: ['not_found', 'conflict'] },
       },
-      (request): Promise<RequestOutcome> =>
-        submit(request, { type, name: request.backend.serviceNames.ownKeyOf(request.params.name) }),
+      (request): Promise<RequestOutcome> => {
+        const { backend, params } = request;
+        // A site may operate its parent's service, but only the parent can promote a canary.
+        const resolve = type === 'promoteService' ? 'ownKeyOf' : 'keyOf';
+        return submit(request, { type, name: backend.serviceNames[resolve](params.name) });
+      },
     );
 }
 

@@ -343,6 +343,8 @@ export class MemoryBackend implements Backend {
       case 'wakeService':
       case 'rollbackService':
       case 'restartService':
+      case 'stopService':
+      case 'startService':
       case 'promoteService':
         return this.service(request.name)
           ? changed(request.name)

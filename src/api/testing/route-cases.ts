@@ -161,6 +161,8 @@ const WORK_ROWS = [
   row('POST /v1/services/:name/scale', WRITERS, { ...service, body: { replicas: 0 } }),
   row('POST /v1/services/:name/rollback', WRITERS, { ...service, body: {} }),
   row('POST /v1/services/:name/restart', WRITERS, service),
+  row('POST /v1/services/:name/stop', WRITERS, service),
+  row('POST /v1/services/:name/start', WRITERS, service),
   row('POST /v1/services/:name/promote', WRITERS, service),
   row('POST /v1/apply', WRITERS, { body: (one) => ({ resources: [manifestOf('Config', one)] }) }),
   row('POST /v1/rebalance', WRITERS, { body: (one) => ({ service: fullNameOf(one) }) }),

@@ -164,6 +164,14 @@ export class ApiClient {
     return this.#write(outcomeSchema, 'POST', `${servicePath(service)}/restart`);
   }
 
+  stop(service: string): Promise<ApplyOutcome> {
+    return this.#write(outcomeSchema, 'POST', `${servicePath(service)}/stop`);
+  }
+
+  start(service: string): Promise<ApplyOutcome> {
+    return this.#write(outcomeSchema, 'POST', `${servicePath(service)}/start`);
+  }
+
   promote(service: string): Promise<ApplyOutcome> {
     return this.#write(outcomeSchema, 'POST', `${servicePath(service)}/promote`);
   }

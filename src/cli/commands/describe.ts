@@ -3,7 +3,7 @@
 import type { Command } from 'commander';
 import { CodedError } from '../../core/model/errors.ts';
 import type { ApiClient } from '../api/api-client.ts';
-import { withClient } from '../connect.ts';
+import { announceSite, withClient } from '../connect.ts';
 import { describeChild, describeInstance, describeResource, describeService } from '../describe.ts';
 import {
   DESCRIBABLE,
@@ -35,6 +35,7 @@ export function register(program: Command, shell: Shell): void {
       if (references.length === 0)
         throw new CodedError('invalid_request', `a name is missing: tendril describe ${kind} NAME`);
       await withClient(shell, called, async (client) => {
+        announceSite(shell, client.transport);
         const context = cellContext(shell, 'wide');
         for (const [index, reference] of references.entries()) {
           if (index > 0) shell.stdout.write('\n');

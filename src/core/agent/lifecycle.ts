@@ -13,6 +13,7 @@ import {
   isHeldByMigration,
   noteProcess,
 } from '../../services/live-migration/core/migration-orders.ts';
+import { describeStop } from '../../services/rollouts/core/stops.ts';
 import { isEqual } from '../base/equal.ts';
 import { limits } from '../base/limits/limits.ts';
 import type { Random } from '../base/prng.ts';
@@ -83,6 +84,7 @@ export class InstanceLifecycle {
       if (instance.runtimeAssignment !== null) this.#remove(instance);
       return;
     }
+    if (this.#followStop(instance, nowMs)) return;
     this.#components.absence.suspendWhenDue(instance, nowMs);
     if (instance.isSuspended) {
       if (instance.isProcessRunning) this.#stop(instance);
@@ -108,6 +110,25 @@ export class InstanceLifecycle {
     const mustWait =
       this.#crashedStarts.mustWait(instance, nowMs) || this.#areVolumesInUse(instance);
     if (isStartDue && !mustWait) this.#start(instance, nowMs);
+  }
+
+  /** Stops or resumes the instance as an operator has asked. Returns whether it stays stopped. */
+  #followStop(instance: InstanceOnNode, nowMs: number): boolean {
+    const { stop } = instance.assignment;
+    if (stop === undefined) {
+      if (instance.state === 'STOPPED') instance.setState('SCHEDULED_NODE', nowMs);
+      return false;
+    }
+    const reason = reportedReason(describeStop(stop.by));
+    if (instance.isProcessRunning) this.#stop(instance);
+    else if (instance.state !== 'STOPPED' || instance.report.reason !== reason) {
+      // Forget earlier failures, so that the start neither backs off nor counts towards a rollback.
+      instance.failures = instance.nextStartAtMs = 0;
+      instance.restartReason = '';
+      instance.stage = null;
+      instance.setState('STOPPED', nowMs, { reason, restarts: 0, exitCode: null });
+    }
+    return true;
   }
 
   /**
@@ -157,6 +178,7 @@ export class InstanceLifecycle {
         wakeMs = Math.min(wakeMs, instance.endsAtMs(nowMs));
         continue;
       }
+      if (instance.assignment.stop) continue;
       if (this.staging.holdsBack(instance)) {
         wakeMs = Math.min(wakeMs, this.staging.nextAttemptMs(instance));
         continue;
@@ -285,6 +307,11 @@ export class InstanceLifecycle {
     // An instance that was stopped after a failed health check is already FAILED, and keeps its
     // reason.
     if (!instance || instance.state === 'FAILED') return;
+    if (instance.assignment.stop || !instance.isSuspended) {
+      // `#followStop` adds the reason, or starts the instance if the stop has been lifted meanwhile.
+      instance.setState('STOPPED', nowMs);
+      return;
+    }
     const reason = 'stopped: the orchestrator was unreachable for longer than stopOnNodeAfter';
     instance.setState('FAILED', nowMs, { reason, endpoints: [] });
   }

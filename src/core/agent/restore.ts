@@ -68,6 +68,8 @@ function restoreState(
   if (running) {
     instance.startedAtMs = nowMs;
     instance.setState(isUnready ? 'STARTING' : 'RUNNING', nowMs, { endpoints: [...endpoints] });
+  } else if (instance.assignment.stop) {
+    instance.setState('STOPPED', nowMs, { endpoints: [...endpoints] });
   } else {
     instance.setState('FAILED', nowMs, {
       reason: 'exited while tendril was not running',

@@ -3,7 +3,7 @@
 import * as z from 'zod/mini';
 import { CodedError } from '../model/errors.ts';
 import { migrationOrderSchema } from '../model/messages/live-migration.ts';
-import type { Assignment } from '../model/messages/messages.ts';
+import { type Assignment, serviceStopSchema } from '../model/messages/messages.ts';
 import { knownVolumesSchema } from '../model/messages/volume-ids.ts';
 import { readPlainSpec, writeSpec } from '../model/spec/stored-spec.ts';
 
@@ -48,6 +48,7 @@ const storedAssignmentsList = z.array(
     replaces: z.optional(z.string()),
     isStaging: z.optional(z.literal(true)),
     knownVolumes: z.optional(knownVolumesSchema),
+    stop: z.optional(serviceStopSchema),
   }),
 );
 const storedAssignmentsSchema = z.object({
@@ -68,6 +69,7 @@ export function writeStoredAssignments(stored: StoredAssignments): string {
     replaces,
     service,
     spec,
+    stop,
   }: Assignment) => ({
     id,
     service,
@@ -76,6 +78,7 @@ export function writeStoredAssignments(stored: StoredAssignments): string {
     replaces,
     isStaging,
     knownVolumes,
+    stop,
   });
   const { assignments, leaving } = stored;
   return JSON.stringify({

@@ -12,6 +12,7 @@ export const INSTANCE_STATES = [
   'STARTING', // its node starts it, or waits until it is ready
   'RUNNING',
   'FAILED', // ended by itself; its node restarts it after a back-off
+  'STOPPED', // stopped by an operator; it keeps its place until it is started
   'LOST', // its node or cluster cannot be reached, so it may run or not
   'MIGRATING', // runs until its replacement runs on another child
   'SCALING', // runs, but will stop because the service needs fewer instances
@@ -37,6 +38,7 @@ const NEXT: Readonly<Record<InstanceState, readonly InstanceState[]>> = {
     'LOST',
     'MIGRATING',
     'SCALING',
+    'STOPPED',
     'STOPPING',
     'TERMINATED',
   ],
@@ -50,6 +52,7 @@ const NEXT: Readonly<Record<InstanceState, readonly InstanceState[]>> = {
     'LOST',
     'MIGRATING',
     'SCALING',
+    'STOPPED',
     'STOPPING',
     'TERMINATED',
   ],
@@ -65,6 +68,7 @@ const NEXT: Readonly<Record<InstanceState, readonly InstanceState[]>> = {
     'LOST',
     'MIGRATING',
     'SCALING',
+    'STOPPED',
     'STOPPING',
     'TERMINATED',
   ],
@@ -78,6 +82,7 @@ const NEXT: Readonly<Record<InstanceState, readonly InstanceState[]>> = {
     'LOST',
     'MIGRATING',
     'SCALING',
+    'STOPPED',
     'STOPPING',
     'TERMINATED',
   ],
@@ -91,6 +96,7 @@ const NEXT: Readonly<Record<InstanceState, readonly InstanceState[]>> = {
     'LOST',
     'MIGRATING',
     'SCALING',
+    'STOPPED',
     'STOPPING',
     'TERMINATED',
   ],
@@ -104,6 +110,7 @@ const NEXT: Readonly<Record<InstanceState, readonly InstanceState[]>> = {
     'LOST',
     'MIGRATING',
     'SCALING',
+    'STOPPED',
     'STOPPING',
     'TERMINATED',
   ],
@@ -117,6 +124,7 @@ const NEXT: Readonly<Record<InstanceState, readonly InstanceState[]>> = {
     'REFUSED',
     'MIGRATING',
     'SCALING',
+    'STOPPED',
     'STOPPING',
     'TERMINATED',
   ],
@@ -130,9 +138,11 @@ const NEXT: Readonly<Record<InstanceState, readonly InstanceState[]>> = {
     'REFUSED',
     'LOST',
     'SCALING',
+    'STOPPED',
     'STOPPING',
     'TERMINATED',
   ],
+  STOPPED: INSTANCE_STATES,
   SCALING: ['LOST', 'STOPPING', 'TERMINATED'],
   STOPPING: ['LOST', 'TERMINATED'],
   TERMINATED: [],

@@ -55,6 +55,7 @@ const INSTANCES: Readonly<Record<InstanceState, HealthLevel>> = {
   STARTING: 'busy',
   RUNNING: 'good',
   FAILED: 'bad',
+  STOPPED: 'idle',
   LOST: 'bad',
   MIGRATING: 'busy',
   SCALING: 'busy',
@@ -77,6 +78,7 @@ const SERVICES: Readonly<Record<ServiceView['phase'], HealthLevel>> = {
   DEGRADED: 'warning',
   FAILED: 'bad',
   STOPPING: 'busy',
+  STOPPED: 'idle',
   TERMINATED: 'idle',
 };
 

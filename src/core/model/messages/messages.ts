@@ -81,6 +81,11 @@ const reason = boundedString(limits.reasonLength).check(printable);
 /** Why an instance exited or failed to start, and when, by the clock of its node. */
 export const failureSchema = z.strictObject({ reason, atMs: z.number().check(z.minimum(0)) });
 
+const stopId = z.int().check(z.minimum(0));
+/** An operator's order to stop a service (ADR 0070). `by` names the operator. */
+export const serviceStopSchema = z.strictObject({ id: stopId, by: reason });
+export type ServiceStop = z.output<typeof serviceStopSchema>;
+
 /** The observed state of an instance, from the child that runs it. */
 export const instanceReportSchema = z.strictObject({
   id: instanceId,
@@ -156,6 +161,10 @@ export const instanceReportSchema = z.strictObject({
       isPartial: z.boolean(),
     }),
   ),
+  /** Set while a stop that was requested at this cluster or below it applies to all copies. */
+  stoppedBy: z.optional(reason),
+  /** The id of the parent's stop, if an operator has started the service here despite it. */
+  overriddenStop: z.optional(stopId),
   /** Present while the instance's assignment orders a live migration. */
   migration: z.optional(migrationReportSchema),
 });
@@ -213,6 +222,8 @@ export const assignmentSchema = z.strictObject({
    * a `per-node` or `per-site` service, or of the `max` of a self-organising one.
    */
   allowedCopies: z.optional(copyCount),
+  /** Set while the service is stopped: the child keeps the instance, but ends its program. */
+  stop: z.optional(serviceStopSchema),
   /** The instance's role in a live migration. Present only while one is in progress. */
   migration: z.optional(migrationOrderSchema),
   /** The volumes of this service that the child has reported before. Absent if there are none. */

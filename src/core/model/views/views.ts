@@ -26,6 +26,7 @@ export const SERVICE_PHASES = [
   'DEGRADED', // some instances or sites are down or offline, or the rollout has halted
   'FAILED', // an instance has failed, and none serves
   'STOPPING',
+  'STOPPED', // an operator has stopped every instance
   'TERMINATED',
 ] as const;
 export type ServicePhase = (typeof SERVICE_PHASES)[number];
@@ -55,6 +56,8 @@ export const serviceViewSchema = z.strictObject({
   spec: shownSpecSchema,
   /** The last update, if it failed and the service rolled back to an earlier version. */
   failedUpdate: z.nullable(z.strictObject({ generation: z.int(), reason: z.string() })),
+  /** The child clusters at which an operator has stopped the service. Absent if there are none. */
+  stoppedSites: z.optional(z.array(z.string())),
   /** Whether the service's update is waiting for `tendril promote`. */
   isCanaryReady: z.boolean(),
   /** Set if the service was deleted, and is listed only until its instances have stopped. */

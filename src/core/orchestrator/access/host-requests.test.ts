@@ -66,6 +66,7 @@ const WITH_ACCESS: Record<string, ClientRequest> = {
   'a service': service('new.shop', AS_PI),
   'more replicas': { type: 'scaleService', name: 'gpio.shop', replicas: 2 },
   'a restart': { type: 'restartService', name: 'gpio.shop' },
+  'a start': { type: 'startService', name: 'gpio.shop' },
   'a promotion': { type: 'promoteService', name: 'gpio.shop' },
   'a rollback': { type: 'rollbackService', name: 'was.shop', to: 1 },
   'a rollback by one': { type: 'rollbackService', name: 'was.shop' },
@@ -102,6 +103,7 @@ test('host-access/stopping-is-allowed: a developer can stop, replace and delete 
   const { state } = startShop().core;
   for (const request of [
     { type: 'scaleService', name: 'gpio.shop', replicas: 0 },
+    { type: 'stopService', name: 'gpio.shop' },
     { type: 'deleteService', name: 'gpio.shop' },
     { type: 'deleteResource', kind: 'Task', name: 'flash.shop' },
     service('gpio.shop', PLAIN),

@@ -96,6 +96,7 @@ function hostUsersOf(state: OrchestratorState, request: ClientRequest): readonly
       return [ofSpec(request.name, request.spec)];
     case 'scaleService':
     case 'restartService':
+    case 'startService':
     case 'promoteService':
     case 'rollbackService': {
       const service = state.services.get(request.name);
@@ -120,7 +121,9 @@ function ofService({ generation, key, specs }: ServiceRecord): HostUser {
 
 function ofRelease(
   service: ServiceRecord,
-  request: RequestOf<'scaleService' | 'restartService' | 'promoteService' | 'rollbackService'>,
+  request: RequestOf<
+    'scaleService' | 'restartService' | 'startService' | 'promoteService' | 'rollbackService'
+  >,
 ): HostUser[] {
   // Scaling down starts nothing, so it needs no permission for host access
   // (host-access/stopping-is-allowed).

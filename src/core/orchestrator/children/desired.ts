@@ -6,6 +6,7 @@
 
 import { placementHintsOf } from '../../../services/reconcile/core/assignments.ts';
 import { specOfAssignment } from '../../../services/reconcile/core/services.ts';
+import { stopOf } from '../../../services/rollouts/core/stops.ts';
 import { replacedInstances } from '../../../services/rollouts/core/versions.ts';
 import { specForChild } from '../../../services/values/core/child-specs.ts';
 import { knownVolumesOf } from '../../../services/volumes/core/volume-ids.ts';
@@ -38,6 +39,7 @@ export function assignmentFor(
   const old = replacedInstances(state, instance).find(({ child }) => child === instance.child);
   const isNear = isCluster && instance.avoid === null && old?.id === instance.replaces;
   const knownVolumes = knownVolumesOf(state, instance);
+  const stop = stopOf(service);
   return {
     id: instance.id,
     service: service.service,
@@ -45,6 +47,7 @@ export function assignmentFor(
     ...(old && (isNear || instance.isStaging) ? { replaces: old.id } : {}),
     ...(instance.isStaging && { isStaging: true as const }),
     ...(knownVolumes && { knownVolumes }),
+    ...(stop && { stop }),
     ...(instance.migration && { migration: instance.migration }),
     ...(isCluster && fieldsForCluster(state, service, instance)),
   };

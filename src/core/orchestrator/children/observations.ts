@@ -163,6 +163,8 @@ export class Observations {
     link.instances.set(report.id, report);
     // Count the instance as ready only once a cluster has finished updating all of its instances,
     // so that `provenAfter` starts from then.
+    // The deadline of an update begins anew when a stopped instance starts (stops/keep-place).
+    if (report.state === 'STOPPED') this.#unproven.delete(report.id);
     if (!isReadyIn(report) || report.updateFailures !== undefined) link.runs.delete(report.id);
     else if (link.runs.get(report.id)?.restarts !== report.restarts)
       link.runs.set(report.id, { restarts: report.restarts, sinceMs: nowMs });

@@ -15,6 +15,7 @@ import {
   isAvailable,
 } from '../../../services/rollouts/core/availability.ts';
 import { reportRollback } from '../../../services/rollouts/core/site-versions.ts';
+import { reportStop } from '../../../services/rollouts/core/stops.ts';
 import { clusterUsage } from '../../../services/self-organising/core/cluster-usage.ts';
 import {
   isUpdatingCopies,
@@ -239,6 +240,8 @@ export class ClusterStatus {
       ...report,
       ...reportProblem(context.state.instancesOfAssignment(id), context),
       ...reportRollback(service, assignment),
+      ...(!assignment.removal &&
+        reportStop(service, context.state.instancesOfAssignment(id), context)),
       ...(usage ? { usage } : {}),
       ...(readyCopies ? { readyCopies } : {}),
       ...(isUnheard(id, context) ? { isUnheard: true as const } : {}),
@@ -285,6 +288,7 @@ const UPWARD_RANK: readonly InstanceState[] = [
   'MIGRATING',
   'STARTING',
   'FAILED',
+  'STOPPED',
   'SCHEDULED_NODE',
   'SCHEDULED_CLUSTER',
   'REFUSED',
@@ -392,13 +396,14 @@ function stateOfDeferred(
   const child = waiting.child ?? (waiting.place || kept.find((one) => one.child)?.child);
   const own = stateOf(waiting, context);
   const isChildOffline = child && !isAvailable(context, child);
+  const reason = own.state === 'STOPPED' ? `${child}: ${own.reason}` : own.reason;
   const isRunning = kept.some((one) => context.observations.isReady(one));
   const isLost =
     kept.every((one) => one.lost || one.child === null) && kept.some((one) => one.lost);
   const isUpdating = !isPresent(waiting) || isUpdatingCopies(waiting, context.observations);
   return {
     state: isRunning ? 'RUNNING' : isLost ? 'LOST' : own.state === 'FAILED' ? 'FAILED' : 'STARTING',
-    reason: reportedReason(isChildOffline ? explainUnavailable(context, child) : own.reason),
+    reason: reportedReason(isChildOffline ? explainUnavailable(context, child) : reason),
     isDeferred: true,
     ...(isUpdating ? { updateFailures: 0 } : {}),
   };

@@ -7,6 +7,7 @@ import type { SiteStatus } from '../../../services/sites/core/overview.ts';
 import type { LabelChanges } from '../../model/labels.ts';
 import type { MigrationOrder, MigrationReport } from '../../model/messages/live-migration.ts';
 import type { ChildRecord } from '../../model/messages/membership.ts';
+import type { ServiceStop } from '../../model/messages/messages.ts';
 import type { KnownVolume } from '../../model/messages/volume-ids.ts';
 import type { RequestOutcome, RequestRefusal } from '../../model/requests.ts';
 import type { Position, ServiceSpec } from '../../model/spec/service.ts';
@@ -91,6 +92,12 @@ export interface ServiceRecord {
    * the quota for the replacement.
    */
   reservedPlaces?: readonly string[] | undefined;
+  /** Set while an operator has stopped the service at this orchestrator (stops.ts). */
+  stop?: ServiceStop | undefined;
+  /** For a service of the parent: the stop in its latest assignment. */
+  parentStop?: ServiceStop | undefined;
+  /** The id of `parentStop`, once an operator has started the service here despite it. */
+  overriddenStop?: number | undefined;
   /** For a service of the parent: the restart number from its latest assignment. */
   parentRestart?: number | undefined;
   /** For a service of the parent: the highest version among its assignments. */

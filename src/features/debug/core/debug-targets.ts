@@ -9,6 +9,7 @@
 import type { Scope } from '../../../core/access/principal.ts';
 import { scopeOfInstance, scopeOfName } from '../../../core/access/scopes.ts';
 import { CodedError } from '../../../core/model/errors.ts';
+import type { InstanceState } from '../../../core/model/instance-state.ts';
 import { isForEachPlace } from '../../../core/model/spec/replica-count.ts';
 import { refuseEntry } from '../../../core/orchestrator/access/host-requests.ts';
 import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts';
@@ -82,9 +83,12 @@ export function chooseTarget(
   const pathTo = (child: string) => (order.path ? `${order.path}/${child}` : child);
   checkOneSite(state, instances, what, pathTo);
   const views = instances.map((instance) => instanceView(instance, context));
+  // Files can also be copied while the service is stopped, which is how a database is restored.
+  const isCopy = order.action.type === 'upload' || order.action.type === 'download';
+  const isUsable = (state: InstanceState) => state === 'RUNNING' || (isCopy && state === 'STOPPED');
   const running = views
     // A cluster reports the worst state of its copies, so let it decide whether one of them runs.
-    .filter(({ child, copies, state }) => child !== null && (state === 'RUNNING' || copies))
+    .filter(({ child, copies, state }) => child !== null && (isUsable(state) || copies))
     .sort((a, b) => Number(b.ready) - Number(a.ready));
   const online = running.filter(({ child }) => observations.hasSession(child ?? ''));
   const refusals = online.map(({ child, id }) =>

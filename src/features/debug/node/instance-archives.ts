@@ -48,6 +48,7 @@ export async function archivesOf(
       secrets,
       signal,
       streams,
+      mayBeStopped: assignment.stop !== undefined,
     });
     yield* output;
     const { exitCode, reason } = await exit;

@@ -138,7 +138,7 @@ export class NodeDebugger {
       await archives.write(isFolder ? path : posix.dirname(path), session.input);
       return 0;
     } catch (error) {
-      await this.#checkRunning(declared);
+      if (!declared.stop) await this.#checkRunning(declared);
       const isFull = error instanceof Error && /no space left on device/i.test(error.message);
       throw isFull ? new CodedError('disk_full', `${path} in the instance is incomplete`) : error;
     }

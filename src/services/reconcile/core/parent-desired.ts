@@ -10,6 +10,7 @@ import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts'
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { passOrderOn } from '../../live-migration/core/live-move-requests.ts';
 import { followParentVersions } from '../../rollouts/core/site-versions.ts';
+import { followParentStop } from '../../rollouts/core/stop-requests.ts';
 import { takeKnownVolumes } from '../../volumes/core/volume-ids.ts';
 import { activeAssignments, recountReplicas } from './assignments.ts';
 import {
@@ -113,6 +114,7 @@ function storeAssignment(
   assignment.copies = Math.max(1, Math.min(assignment.copies, assignment.allowedCopies ?? 1));
   service.allowedCopies = isForEachPlace(spec) ? allowedCopies : undefined;
   passOrderOn(state, assignment, sent.migration, changes);
+  followParentStop(state, service, sent.stop, changes);
   takeKnownVolumes(state, service, sent.knownVolumes, changes);
   changes.changedAssignments.add(id);
 }

@@ -47,6 +47,7 @@ import type { OrchestratorState } from '../../../core/orchestrator/state/state.t
 import { advanceLiveMoves } from '../../live-migration/core/live-moves.ts';
 import { findHalt } from '../../rollouts/core/halts.ts';
 import { advanceStaging, placeInstance } from '../../rollouts/core/staging.ts';
+import { stopOf } from '../../rollouts/core/stops.ts';
 import {
   adoptSameProgram,
   failureOf,
@@ -114,7 +115,7 @@ function reconcileGroup(plan: ServicePlan): void {
   updateOutdated(plan);
   advanceStaging(plan);
   placeWaiting(plan);
-  for (const part of parts) organiseForUsers(part);
+  if (!stopOf(plan.service)) for (const part of parts) organiseForUsers(part);
 }
 
 function forgetStopped(plan: ServicePlan): void {

@@ -30,6 +30,7 @@ import {
   restartService,
   rollbackService,
 } from '../../rollouts/core/release-requests.ts';
+import { startService, stopService } from '../../rollouts/core/stop-requests.ts';
 import { rollbackTarget, specOf } from '../../rollouts/core/versions.ts';
 import { withContents } from './contents.ts';
 import {
@@ -101,6 +102,23 @@ export const SERVICE_REQUESTS = {
     quota: null,
     createsIn: null,
     apply: restartService,
+  },
+  stopService: {
+    since: 1,
+    needs,
+    audit: auditAs('service', 'stop'),
+    quota: null,
+    createsIn: null,
+    apply: stopService,
+  },
+  // A stopped service keeps its share of the quota, so a start needs none.
+  startService: {
+    since: 1,
+    needs,
+    audit: auditAs('service', 'start'),
+    quota: null,
+    createsIn: null,
+    apply: startService,
   },
   promoteService: {
     since: 1,

@@ -10,6 +10,7 @@ import { OWN_NODES } from '../../../core/model/spec/replica-count.ts';
 import { describeOffline } from '../../../core/orchestrator/children/offline.ts';
 import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts';
 import { stateOf, type ViewContext } from '../../../core/orchestrator/views/views.ts';
+import { stoppedBy } from '../../rollouts/core/stops.ts';
 
 /** In order of severity. `offline` includes a site whose nodes are all in maintenance. */
 const PROBLEM_KINDS = ['down', 'unplaced', 'offline', 'starting'] as const;
@@ -39,6 +40,7 @@ export function assessHealth(
   let serving = 0;
   for (const instance of instances) {
     if (instance.leaving !== null || state.successorOf(instance.id)?.leaving === null) continue;
+    if (stoppedBy(context, instance) !== undefined) continue; // it is meant not to serve
     const replaced = state.instances.get(instance.replaces ?? '');
     const old = replaced?.leaving === null ? replaced : undefined;
     const ready = [instance, old].find((one) => one && observations.isReady(one));

@@ -9,6 +9,7 @@ import { stateOf, type ViewContext } from '../../../core/orchestrator/views/view
 import { explainWaitingCopies } from '../../../core/quotas/allowed-copies.ts';
 import { canProgress, explainUnavailable } from '../../rollouts/core/availability.ts';
 import { explainHalt, isOnTrial } from '../../rollouts/core/halts.ts';
+import { describeStop, isStillRunning, stopOf, stoppedBy } from '../../rollouts/core/stops.ts';
 import { isUpdatingCopies } from '../../self-organising/core/copy-updates.ts';
 import { explainSkippedSite } from '../../values/core/rollouts.ts';
 import { wantedGeneration } from './assignments.ts';
@@ -24,7 +25,7 @@ import {
   type ServiceHealth,
 } from './service-health.ts';
 
-type PhaseView = Pick<ServiceView, 'phase' | 'reason' | 'halted' | 'skipped'>;
+type PhaseView = Pick<ServiceView, 'phase' | 'reason' | 'halted' | 'skipped' | 'stoppedSites'>;
 
 interface PhaseFacts extends ServiceHealth {
   readonly service: ServiceRecord;
@@ -46,6 +47,66 @@ export function phaseOf(
   context: ViewContext,
 ): PhaseView {
   if (service.deleting) return { phase: 'STOPPING', reason: explainDeletion(instances, context) };
+  const isStopped = (one: InstanceRecord) => stoppedBy(context, one) !== undefined;
+  const stopped = instances.filter((one) => one.leaving === null && isStopped(one));
+  if (stopped.length === 0 && (!stopOf(service) || instances.some((one) => one.leaving === null)))
+    return phaseOfActive(service, instances, wanted, context);
+  const sites = stopped.filter((one) => context.observations.reportOf(one)?.stoppedBy);
+  const stoppedSites =
+    sites.length > 0 ? [...new Set(sites.map(({ child }) => child ?? ''))] : undefined;
+  const active = instances.filter((one) => !isStopped(one));
+  if (active.every(({ leaving }) => leaving !== null))
+    return { ...phaseOfStopped(service, stopped, context), stoppedSites };
+  // The phase is that of the other places, and the stopped ones count as skipped.
+  const places = stopped.filter(({ id }) => context.state.successorOf(id) === null);
+  const rest = phaseOfActive(service, active, wanted - places.length, context);
+  const reasons = explainStopped(places, context);
+  const skipped = (rest.skipped || rest.phase === 'RUNNING') && {
+    count: (rest.skipped?.count ?? 0) + places.length,
+    reasons: [...(rest.skipped?.reasons ?? []), ...reasons].slice(0, SKIPPED_SHOWN),
+  };
+  const reason = [rest.reason, listNames(reasons)].filter((part) => part !== '').join('; ');
+  return { ...rest, reason, skipped: skipped || undefined, stoppedSites };
+}
+
+/** The phase of a service all of whose instances are meant to be stopped. */
+function phaseOfStopped(
+  service: ServiceRecord,
+  stopped: readonly InstanceRecord[],
+  context: ViewContext,
+): PhaseView {
+  const stop = stopOf(service);
+  const reason = stop ? describeStop(stop.by) : listNames(explainStopped(stopped, context));
+  if (stopped.some((one) => isStillRunning(context, one))) return { phase: 'STOPPING', reason };
+  const isUnconfirmed = (one: InstanceRecord) =>
+    context.observations.reportOf(one)?.state !== 'STOPPED';
+  const offline = [...new Set(stopped.filter(isUnconfirmed).flatMap(({ child }) => child ?? []))];
+  if (offline.length === 0) return { phase: 'STOPPED', reason };
+  const reasons = offline.slice(0, SKIPPED_SHOWN).map((child) => describeOffline(child, context));
+  return {
+    phase: 'STOPPED',
+    reason: `${reason}; offline, and may still run: ${listNames(offline)}`,
+    skipped: { count: offline.length, reasons },
+  };
+}
+
+function explainStopped(stopped: readonly InstanceRecord[], context: ViewContext): string[] {
+  const explain = (one: InstanceRecord) =>
+    describeProblem(
+      { place: one.child ?? '', reason: describeStop(stoppedBy(context, one) ?? '') },
+      context,
+      true,
+    );
+  return [...new Set(stopped.map(explain))];
+}
+
+/** The phase of the instances that are meant to run. */
+function phaseOfActive(
+  service: ServiceRecord,
+  instances: readonly InstanceRecord[],
+  wanted: number,
+  context: ViewContext,
+): PhaseView {
   const kept = instances.filter((instance) => instance.leaving === null);
   const spec = must(service.specs.get(service.generation), 'current spec');
   const isEverywhere = isForEachPlace(spec);

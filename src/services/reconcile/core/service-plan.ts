@@ -24,6 +24,7 @@ import type { OrchestratorState } from '../../../core/orchestrator/state/state.t
 import { canProgress } from '../../rollouts/core/availability.ts';
 import type { RolloutHalt } from '../../rollouts/core/halts.ts';
 import { findResumedGeneration } from '../../rollouts/core/site-versions.ts';
+import { stoppedBy } from '../../rollouts/core/stops.ts';
 import { versionOf } from '../../rollouts/core/versions.ts';
 import type { PlacementRequest, PlacementResult } from '../../scheduling/core/placer.ts';
 import { isUpdatingCopies } from '../../self-organising/core/copy-updates.ts';
@@ -288,7 +289,13 @@ export class ServicePlan {
 
   /** Whether the instance is replaced when it is lost. */
   isReplaceable(instance: InstanceRecord): boolean {
-    return this.context.state.specOf(instance).disconnect.replace && !this.isBound(instance);
+    const { replace } = this.context.state.specOf(instance).disconnect;
+    return replace && !this.isBound(instance) && !this.isHeld(instance);
+  }
+
+  /** Whether an operator has stopped the instance (stops/keep-place). */
+  isHeld(instance: InstanceRecord): boolean {
+    return stoppedBy(this.context, instance) !== undefined;
   }
 
   /**

@@ -28,7 +28,12 @@ export function serviceView(service: ServiceRecord, context: ViewContext): Servi
     service.declared ?? must(service.specs.get(service.generation), 'spec'),
   );
   const wanted = wantedOf(service, spec, instances);
-  const { halted, phase, reason, skipped } = phaseOf(service, instances, wanted, context);
+  const { halted, phase, reason, skipped, stoppedSites } = phaseOf(
+    service,
+    instances,
+    wanted,
+    context,
+  );
   return {
     name: service.key,
     labels: service.labels,
@@ -51,6 +56,7 @@ export function serviceView(service: ServiceRecord, context: ViewContext): Servi
     isDeleted: service.deleting || undefined,
     ...(halted && { halted }),
     ...(skipped && { skipped }),
+    ...(stoppedSites && { stoppedSites }),
     ...(spec.publish.length > 0 && { openPorts: [...context.published.openPortsOf(service.key)] }),
   };
 }

@@ -165,6 +165,8 @@ export function adoptInstance(
 export function markDeleting(service: ServiceRecord, changes: Changes): void {
   service.deleting = true;
   service.deletedBy = changes.actor;
+  // A service that is applied under the same name is a new one (reconcile/deleted-stays-deleted).
+  if (service.owner === 'user') service.stop = undefined;
   changes.changedServices.add(service.key);
   changes.event(`service/${service.key}`, 'is being deleted');
 }

@@ -9,11 +9,11 @@ export function register(program: Command, shell: Shell): void {
     .command('restart')
     .description(
       'Replaces all instances of a service one at a time, as in a rolling update. ' +
-        'If a new instance does not become ready, the remaining old ones keep running.',
+        'If a new instance does not become ready, the remaining old ones keep running. With --site, only that site restarts.',
     )
     .argument('<service>', 'name of the service');
   addWaitOptions(command, 'all instances are new');
-  addExamples(command, 'tendril restart web', 'tendril restart web --wait').action(
+  addExamples(command, 'tendril restart web', 'tendril restart pos --site ulm --wait').action(
     (service: string, flags: WaitFlags, called: Command) =>
       updateService({ shell, command: called }, service, flags, 'restarts', (client, name) =>
         client.restart(name),

@@ -4,7 +4,7 @@
  */
 
 import { must } from '../../../core/base/assert.ts';
-import { OWN_NODES } from '../../../core/model/spec/replica-count.ts';
+import { isForEachPlace, OWN_NODES } from '../../../core/model/spec/replica-count.ts';
 import { mayHaveWork } from '../../../core/orchestrator/children/children.ts';
 import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
@@ -12,6 +12,7 @@ import { wantedSpec } from '../../reconcile/core/assignments.ts';
 import { placeOfInstance } from '../../reconcile/core/places.ts';
 import { explainSkippedSite } from '../../values/core/rollouts.ts';
 import { isBoundToData } from '../../volumes/core/shared-folders.ts';
+import { stopOf, stoppedBy } from './stops.ts';
 
 type AvailabilityContext = Pick<ViewContext, 'observations' | 'state'>;
 
@@ -27,8 +28,8 @@ export function explainUnavailable({ state }: AvailabilityContext, name: string)
 }
 
 /**
- * Whether a rollout should wait for the instance. It skips an instance whose only place is offline
- * or cordoned, at this level or further down the tree.
+ * Whether a rollout should wait for the instance. It skips an instance that is stopped, or whose
+ * only place is offline or cordoned, at this level or further down the tree.
  */
 export function canProgress(
   context: AvailabilityContext,
@@ -39,10 +40,13 @@ export function canProgress(
   if (hasCurrentVersion && observations.reportOf(instance)?.isDeferred) return false;
   if (explainSkippedSite(state, instance) !== null) return false;
   const service = must(state.services.get(instance.service), 'service');
+  const spec = wantedSpec(service, state.assignmentOf(instance));
+  // A site that has stopped the service by itself still receives the version, so that it can
+  // update at its start even if it is offline by then (stops/keep-place).
+  const isReleased = !hasCurrentVersion && isForEachPlace(spec) && !stopOf(service);
+  if (!isReleased && stoppedBy(context, instance) !== undefined) return false;
   const isBound = !hasCurrentVersion && isBoundToData(state, instance);
-  const place = isBound
-    ? instance.child
-    : placeOfInstance(state, wantedSpec(service, state.assignmentOf(instance)), instance);
+  const place = isBound ? instance.child : placeOfInstance(state, spec, instance);
   if (place === undefined || place === null) {
     // An offline cluster still runs the instance, and updates it when it returns.
     const isOnCluster = state.children.get(instance.child ?? '')?.record.kind === 'cluster';

@@ -10,6 +10,7 @@ import {
 import { withActor } from '../../../core/orchestrator/state/changes.ts';
 import { findOwnService } from '../../reconcile/core/services.ts';
 import { forgetUndoneRollback } from './site-versions.ts';
+import { describeStop, stopOf } from './stops.ts';
 import { addVersion, dropUnusedSpecs, returnTo, rollbackTarget, specOf } from './versions.ts';
 
 export const rollbackService: RequestHandler<'rollbackService'> = (
@@ -45,10 +46,23 @@ export const restartService: RequestHandler<'restartService'> = (
   changes,
   atMs,
 ) => {
-  const service = findOwnService(state, name);
-  if (!service) return refuseRequest('not_found', `service ${name}`);
+  const service = state.services.get(name);
+  if (!service || service.deleting) return refuseRequest('not_found', `service ${name}`);
+  const stop = stopOf(service);
+  if (stop)
+    return refuseRequest(
+      'conflict',
+      `service ${service.service} was ${describeStop(stop.by)}; use tendril start`,
+    );
   const spec = must(service.specs.get(service.generation), 'present spec');
-  addVersion(service, { spec, declared: service.declared, cause: 'restart', atMs }, changes);
+  // A site does not put its parent's version on trial again, because a failure would count as a
+  // rollback and halt the parent's rollout.
+  const sameAs = service.owner === 'parent' ? service.generation : undefined;
+  addVersion(
+    service,
+    { spec, declared: service.declared, cause: 'restart', sameAs, atMs },
+    changes,
+  );
   service.restartedAt = service.generation;
   service.promoted = service.generation;
   service.updatedAtMs = atMs;

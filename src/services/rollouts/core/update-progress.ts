@@ -175,7 +175,14 @@ export function adoptSameProgram(plan: ServicePlan): void {
 export function finishReplacements(plan: ServicePlan): void {
   for (const [oldId, successor] of plan.successors) {
     const old = plan.find(oldId);
-    if (!old || plan.stopped.has(oldId) || !plan.isReady(successor)) continue;
+    if (!old || plan.stopped.has(oldId)) continue;
+    // A stopped service has nothing to hand over, so a drain need not wait for its start.
+    const isIdleMove =
+      old.generation === successor.generation &&
+      successor.child !== null &&
+      plan.isHeld(old) &&
+      plan.isHeld(successor);
+    if (!isIdleMove && !plan.isReady(successor)) continue;
     // Skip a lost instance. If it returns, reconcile/resolve-returning-instance decides which of
     // the two stays.
     if (plan.lost.has(oldId)) continue;
@@ -184,7 +191,8 @@ export function finishReplacements(plan: ServicePlan): void {
     if (isUpdate && !plan.hasCurrentVersion(successor)) continue;
     const hasToLeave = old.move !== null || plan.isDraining(old);
     if (isUpdate && plan.isCanaryWaiting && !hasToLeave) continue;
-    if (plan.isReady(old) && !plan.isProven(successor)) continue; // reconcile/prove-version-first
+    // reconcile/prove-version-first
+    if (!isIdleMove && plan.isReady(old) && !plan.isProven(successor)) continue;
     plan.withdraw(old, stopReasonOf(plan, old));
   }
 }
@@ -208,7 +216,7 @@ export function recreatedInstances(plan: ServicePlan): readonly InstanceRecord[]
   const { instances } = plan.whole.group;
   const isAtOneChild = runsAtOneChild(plan);
   return instances
-    .filter((one) => !plan.hasCurrentVersion(one) && plan.mayReport(one))
+    .filter((one) => !plan.hasCurrentVersion(one) && plan.mayReport(one) && !plan.isHeld(one))
     .filter(
       (one) =>
         !one.isStaging && !(isOnCluster(plan, one) && (isAtOneChild || isForEachPlace(plan.spec))),

@@ -16,7 +16,7 @@ export function isServiceReady({ ready, state, wanted }: ServiceFacts): boolean 
 export function healthOfService(service: ServiceFacts): SiteView['health'] {
   const { reason, state } = service;
   if (state === 'FAILED') return service.ready > 0 ? 'degraded' : 'failed';
-  if (state === 'DEGRADED') return 'degraded';
+  if (state === 'DEGRADED' || state === 'STOPPED') return 'degraded';
   if (CHANGING.includes(state)) return 'updating';
   if (isServiceReady(service)) return 'healthy';
   // An unplaced instance has a reason only if no node can take it.
