@@ -10,7 +10,7 @@ export const siteColumns: readonly KindColumn<SiteView>[] = [
     value: ({ counts }) => (counts.nodes > 0 ? `${counts.onlineNodes}/${counts.nodes}` : ''),
   },
   {
-    head: 'SERVICES',
+    head: 'READY',
     value: ({ counts }) => (counts.nodes > 0 ? `${counts.readyServices}/${counts.services}` : ''),
   },
   { head: 'VERSION', value: ({ software }) => software },
