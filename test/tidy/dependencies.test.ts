@@ -88,7 +88,7 @@ const rules: Readonly<Record<string, Rule>> = {
   },
   cli: {
     modules: [...MODEL, 'api', 'formats', 'io'],
-    packages: ['zod/mini', 'cli-table3', 'commander', 'diff', 'picocolors', 'ws', 'yaml'],
+    packages: ['zod/mini', 'commander', 'diff', 'picocolors', 'ws', 'yaml'],
     node: true,
   },
   node: {

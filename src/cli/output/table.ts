@@ -1,41 +1,33 @@
 /** Tables as in kubectl: no borders, three spaces between columns. */
 import { stripVTControlCharacters } from 'node:util';
-import Table from 'cli-table3';
 import type { Grid } from './columns.ts';
 
 export const COLUMN_GAP = 3;
 
-const NO_BORDER = {
-  top: '',
-  'top-mid': '',
-  'top-left': '',
-  'top-right': '',
-  bottom: '',
-  'bottom-mid': '',
-  'bottom-left': '',
-  'bottom-right': '',
-  left: '',
-  'left-mid': '',
-  mid: '',
-  'mid-mid': '',
-  right: '',
-  'right-mid': '',
-  middle: ' '.repeat(COLUMN_GAP),
-};
-
-/** Formats a table. An empty cell is shown as `-`, so that scripts can split the columns. */
+/**
+ * Formats a table. An empty cell is shown as `-`, so that scripts can split the columns. With
+ * `widths`, the columns are at least that wide and the head is left out.
+ */
 export function formatTable(grid: Grid, widths: readonly number[] = []): string {
-  const head = widths.length > 0 ? [] : [...grid.head];
-  const table = new Table({
-    head,
-    chars: NO_BORDER,
-    // By default cli-table3 colours heads and borders, even in a pipe.
-    style: { head: [], border: [], 'padding-left': 0, 'padding-right': 0, compact: true },
-  });
-  for (const row of grid.rows)
-    table.push(row.map((cell, index) => padded(cell === '' ? '-' : cell, widths[index] ?? 0)));
-  const lines = table.toString().split('\n');
-  return `${lines.map((line) => line.trimEnd()).join('\n')}\n`;
+  const head = widths.length > 0 || grid.head.length === 0 ? [] : [grid.head];
+  const rows = grid.rows.map((row) => row.map((cell) => (cell === '' ? '-' : cell)));
+  const lines = [...head, ...rows].flatMap(splitLines);
+  const used = [...widths];
+  for (const line of lines)
+    for (const [index, cell] of line.entries())
+      used[index] = Math.max(used[index] ?? 0, visibleLength(cell));
+  const gap = ' '.repeat(COLUMN_GAP);
+  const format = (line: readonly string[]) =>
+    line.map((cell, index) => padded(cell, used[index] ?? 0)).join(gap);
+  return `${lines.map((line) => format(line).trimEnd()).join('\n')}\n`;
+}
+
+/** A cell with line breaks continues in its own column. */
+function splitLines(row: readonly string[]): (readonly string[])[] {
+  if (!row.some((cell) => cell.includes('\n'))) return [row];
+  const cells = row.map((cell) => cell.split('\n'));
+  const length = Math.max(...cells.map((lines) => lines.length));
+  return Array.from({ length }, (_, at) => cells.map((lines) => lines[at] ?? ''));
 }
 
 /** The width of each column, to align rows that are printed later. */
