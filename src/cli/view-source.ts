@@ -77,6 +77,7 @@ export interface ViewSource {
     names: readonly string[],
     service: string | undefined,
     notes: string[],
+    needsDetails?: boolean,
   ): Promise<ViewEntry[]>;
   /**
    * Converts a change from a watch to an entry. Returns null if the change belongs to another kind.
@@ -98,6 +99,7 @@ interface ViewDefinition<V> {
     client: ApiClient,
     service: string | undefined,
     notes: string[],
+    needsDetails: boolean,
   ) => Promise<readonly V[]>;
   readonly one: (client: ApiClient, name: string) => Promise<V>;
   readonly watchKind: string | null;
@@ -119,10 +121,10 @@ function sourceOf<V extends object>(definition: ViewDefinition<V>): ViewSource {
     watchKind: definition.watchKind,
     hasService: definition.service !== undefined,
     head: (context) => gridOf(definition.columns, [], context),
-    load: async (client, names, service, notes) => {
+    load: async (client, names, service, notes, needsDetails = false) => {
       const views =
         names.length === 0
-          ? await definition.all(client, service, notes)
+          ? await definition.all(client, service, notes, needsDetails)
           : await Promise.all(names.map((name) => definition.one(client, name)));
       return views.map(entry);
     },
@@ -164,7 +166,7 @@ function resourceSource(kind: ResourceKind): ViewSource {
     labels: (view) => [view.labels],
     namespace: (view) => namesOfKind(kind.singular)?.namespaceOf(view.name),
     document: (view) => writtenResource(kind.kind, view.name, view),
-    all: (client) => client.resources(kind),
+    all: (client, _service, _notes, needsDetails) => client.resources(kind, !needsDetails),
     one: (client, name) => client.resource(kind, name),
     watchKind: kind.singular,
     ofChange: (change) => {

@@ -46,6 +46,8 @@ test('the root lists a site below a region, and remembers it across a power cut'
   );
   expect(await atRoot('get', 'sites', '-l', 'size=large', '-o', 'name')).toBe('site/south/ulm\n');
 
+  expect(await atRoot('get', 'sites', '-o', 'json')).toContain('"name": "pos"');
+
   await fleet.apply('ulm', 'printer', { command: ['sh', '-c', 'exit 3'] });
   await untilShown('get sites', /south\/ulm +failed +1\/2 .*printer: /);
 

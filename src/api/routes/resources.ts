@@ -19,6 +19,8 @@ import { nameParamsSchema, outcomeSchema, page, readParamsSchema } from '../sche
 
 const listQuerySchema = z.strictObject({
   namespace: z.optional(namespaceNameSchema),
+  /** Leaves out the nodes, services and tasks of sites. Other kinds ignore it. */
+  brief: z.optional(z.literal('true')),
   ...pageFields,
 });
 
@@ -58,7 +60,11 @@ function readRoutes(kind: ResourceKind, api: Api, context: RouteContext): void {
       const isWanted = (name: string) =>
         query.namespace === undefined || scopeOfResource(kind, name)?.namespace === query.namespace;
       const chosen = pageOf(narrow(backend.listings.resources(kind), isWanted), query);
-      return sendList(context, reply, viewsOf(chosen), { next: chosen.next });
+      const viewOf = (name: string) => {
+        const view = chosen.viewOf(name);
+        return view && query.brief && kind.briefView ? kind.briefView(view) : view;
+      };
+      return sendList(context, reply, viewsOf({ ...chosen, viewOf }), { next: chosen.next });
     },
   );
 

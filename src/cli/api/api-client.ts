@@ -93,8 +93,9 @@ export class ApiClient {
     return this.#get(statusViewSchema, '/v1/status');
   }
 
-  async resources(kind: ResourceKind): Promise<readonly ResourceView[]> {
-    return this.#list(page(kind.viewSchema), `/v1/${kind.plural}`);
+  async resources(kind: ResourceKind, isBrief = false): Promise<readonly ResourceView[]> {
+    const query = isBrief && kind.briefView ? '?brief=true' : '';
+    return this.#list(page(kind.viewSchema), `/v1/${kind.plural}${query}`);
   }
 
   resource(kind: ResourceKind, name: string): Promise<ResourceView> {

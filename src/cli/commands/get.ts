@@ -133,7 +133,9 @@ export async function show(
 
   const notes: string[] = [];
   const loadAt = async (at: ApiClient, only: readonly string[]) =>
-    (await source.load(at, only, service, notes)).filter(await filterAt(at));
+    (await source.load(at, only, service, notes, flags.output === 'json')).filter(
+      await filterAt(at),
+    );
   const found = isOfAll
     ? await loadEverywhere(client, (at) => loadAt(at, []), flags, notes)
     : (await loadAt(client, names)).map((entry) => ({ entry, cluster: null }));

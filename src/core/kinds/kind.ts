@@ -113,6 +113,8 @@ export interface ResourceKind<
   deleteRequest(name: string): ClientRequest;
   views(context: ViewContext): readonly View[];
   view(name: string, context: ViewContext): View | null;
+  /** Drops the details that no column shows. Needed only if they make a long list slow. */
+  briefView?(view: View): View;
   /** Removes what the user may not read. Needed only if a view describes other resources. */
   visibleView?(view: View, principal: Principal): View;
   /** Returns the spec as views would show it. Needed only if that differs from the stored spec. */
