@@ -1,6 +1,7 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { follow } from '../../src/cli/api/follow.ts';
 import { type Deployment, startDeployment } from '../rig/deployment.ts';
 
 let fleet: Deployment;
@@ -51,10 +52,13 @@ test('the root lists a site below a region, and remembers it across a power cut'
   await fleet.apply('ulm', 'printer', { command: ['sh', '-c', 'exit 3'] });
   await untilShown('get sites', /south\/ulm +failed +1\/2 .*printer: /);
 
-  await fleet.node('south').kill();
-  await untilShown('get sites', /south\/ulm +offline .*region south is offline/);
+  for await (const message of follow(fleet.api('root'), ['site'], {})) {
+    if (message.kind === 'synced') await fleet.node('south').kill();
+    else if (JSON.stringify(message).includes('region south is offline')) break;
+  }
   const logIndex = async () => (await fleet.api('root').status()).log.index;
   const before = await logIndex();
+  await untilShown('get sites', /south\/ulm +offline .*region south is offline/);
   await fleet.until('the status is stored', async () => (await logIndex()) > before, 30_000);
   await fleet.root.kill();
   await fleet.root.start();
