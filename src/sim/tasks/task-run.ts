@@ -1,8 +1,8 @@
 /**
  * One simulated run of tasks in a deployment, under faults. tasks/one-result,
  * tasks/one-state-per-part and tasks/unique-attempts hold all the time, and no final result
- * changes. After the last fault, every accepted run ends, tasks/late-result-counts holds, and nothing
- * is left of the runs on the machines.
+ * changes. After the last fault, every accepted run ends, tasks/late-result-counts holds, and
+ * nothing is left of the runs on the machines.
  */
 import { Prng } from '../../core/base/prng.ts';
 import type { Print } from '../../core/raft/testing/digest.ts';

@@ -55,7 +55,7 @@ export interface PartRecord {
    * part keeps its lease, and any other part is parked outside the queue.
    */
   wait?: { readonly sinceMs: number; readonly reason: string } | undefined;
-  /** Whether the part has ever had a `wait`. Such a part does not hold up the next scheduled run. */
+  /** Whether the part has ever had a `wait`. If so, it does not hold up the next run. */
   isDelayed?: true | undefined;
   /** Whether the labels of the part's place were unknown when the run started. */
   isTentative?: true | undefined;

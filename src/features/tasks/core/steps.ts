@@ -72,7 +72,7 @@ export interface TaskStepContext {
 /** Keeps a task that crashes its nodes from being retried forever. */
 const INTERRUPTIONS_MAX = 10;
 const NO_PLACE = 'no node has the labels and the runtime that it needs';
-export const RETRY_BACK_OFF_MAX_MS = 3_600_000;
+const RETRY_BACK_OFF_MAX_MS = 3_600_000;
 
 export function applyTaskStep(context: TaskStepContext, step: TaskStep): void {
   const { changes, queue } = context;
@@ -341,13 +341,19 @@ function store(context: TaskStepContext, run: TaskRun, child: string, report: Ta
 
 function failed(context: TaskStepContext, one: PartOfRun, child: string, report: TaskReport): void {
   const { atMs, changes, queue } = context;
-  const { retries, retryAfter } = queue.workOf(one.run).rules;
+  const { retries } = queue.workOf(one.run).rules;
   const { part } = one;
   const failures = (part.failures ?? 0) + (report.failures ?? 1);
   part.failures = failures;
   if (failures > retries)
     end(context, one, report.outcome === 'timedOut' ? 'TIMED_OUT' : 'FAILED', child, report);
-  else queue.pause(one, atMs + backOffMs(failures - 1, retryAfter, RETRY_BACK_OFF_MAX_MS), changes);
+  else queue.pause(one, atMs + retryBackOffMs(queue, one), changes);
+}
+
+/** The back-off after the part's latest failure. */
+export function retryBackOffMs(queue: TaskQueue, { part, run }: PartOfRun): number {
+  const { retryAfter } = queue.workOf(run).rules;
+  return backOffMs((part.failures ?? 1) - 1, retryAfter, RETRY_BACK_OFF_MAX_MS);
 }
 
 function interrupted(context: TaskStepContext, one: PartOfRun, reason: string): void {

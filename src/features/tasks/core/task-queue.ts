@@ -298,7 +298,7 @@ export class TaskQueue implements StatePart {
     noteChange(run, changes);
   }
 
-  /** Stops waiting for the part. If it is leased, its attempt goes on (tasks/late-result-counts). */
+  /** Stops waiting for the part. A leased attempt goes on (tasks/late-result-counts). */
   miss(one: PartOfRun, why: string, atMs: number, changes: TaskChanges): void {
     const { child, place, progress } = one.part;
     const missed = { outcome: 'missed', reason: reportedReason(why) } as const;

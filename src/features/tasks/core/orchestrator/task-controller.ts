@@ -18,7 +18,7 @@ import { planLeases } from '../plan-leases.ts';
 import { attemptId } from '../records.ts';
 import { firstThatFit } from '../result-size.ts';
 import type { BeginTask, TaskStep } from '../steps.ts';
-import { RETRY_BACK_OFF_MAX_MS } from '../steps.ts';
+import { retryBackOffMs } from '../steps.ts';
 import type { TaskReport } from '../task-messages.ts';
 import { TaskQueue } from '../task-queue.ts';
 import { planWaits } from './plan-waits.ts';
@@ -176,8 +176,11 @@ export class TaskController implements FeatureController {
 
   #pausesThatEnd(): TaskStep[] {
     const { nowMs, state } = this.#context;
-    const attempts = [...state.part(TaskQueue).paused.values()]
-      .filter(({ part }) => !isPending(part.pausedUntilMs ?? 0, nowMs, 2 * RETRY_BACK_OFF_MAX_MS))
+    const tasks = state.part(TaskQueue);
+    const attempts = [...tasks.paused.values()]
+      .filter(
+        (one) => !isPending(one.part.pausedUntilMs ?? 0, nowMs, 2 * retryBackOffMs(tasks, one)),
+      )
       .map((one) => attemptId(one))
       .slice(0, taskLimits.taskLeases);
     return attempts.length > 0 ? [{ do: 'resume', attempts }] : [];

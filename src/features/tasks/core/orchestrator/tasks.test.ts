@@ -128,6 +128,16 @@ describe('tasks', () => {
     expect(site.run('a')).toMatchObject({ state: 'FAILED', parts: [{ attempt: 3, exitCode: 1 }] });
   });
 
+  it('are repeated on time after the clock was set back', () => {
+    const site = new TaskSite();
+    site.node('n1');
+    site.submit('a', { retries: 1, retryAfter: 1_000 });
+    site.result('n1', 'a.0.1', { outcome: 'failed', exitCode: 1 });
+    site.nowMs -= 600_000;
+    site.pass(2_000, 'n1');
+    expect(site.leased()).toEqual(['a.0.1', 'a.0.2']);
+  });
+
   it('are leased ahead to a quick node, but only as many as it has just ended', () => {
     const site = new TaskSite();
     site.node('n1');
