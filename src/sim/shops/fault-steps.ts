@@ -1,7 +1,12 @@
 /** What goes wrong in the chain of shops. */
+import { must } from '../../core/base/assert.ts';
 import { integerBetween, pick } from '../../core/base/prng.ts';
+import { runViews } from '../../features/tasks/core/run-views.ts';
+import { TaskQueue } from '../../features/tasks/core/task-queue.ts';
 import type { Range } from '../kernel/fault-injector.ts';
 import type { Round } from './round.ts';
+import { NIGHTLY_TASK } from './shop-services.ts';
+import type { ShopWorld } from './shop-world.ts';
 
 const HOUR_MS = 3_600_000;
 const SKIPPED_MS = 6 * HOUR_MS;
@@ -41,10 +46,24 @@ export async function stayOfflineForDays(round: Round): Promise<void> {
   const days = world.knobs.ticksThroughDays ? 2 : pick(random, [2, 3, 8]);
   for (let ms = 0; ms < days * 24 * HOUR_MS; ms += SKIPPED_MS) {
     if (world.knobs.ticksThroughDays) await round.wait([SKIPPED_MS, SKIPPED_MS]);
-    else for (const { clock } of world.boxes) clock.jump(SKIPPED_MS);
+    else skipHours(world);
     await round.wait([10_000, 10_000]);
   }
   repair();
+  if (round.isUndisturbed) round.checks.push(() => findMissedNight(world));
+}
+
+function skipHours(world: ShopWorld): void {
+  for (const { clock } of world.boxes) clock.jump(SKIPPED_MS);
+  world.fleetView.restartTimers();
+}
+
+function findMissedNight(world: ShopWorld): string | null {
+  const queue = must(world.viewOf(world.root), 'the root').state.part(TaskQueue);
+  const [last] = runViews(queue, { task: NIGHTLY_TASK, newest: true, limit: 1 });
+  const succeeded = last?.parts.filter(({ state }) => state === 'SUCCEEDED').length;
+  if (succeeded === world.sites.length) return null;
+  return `the last nightly run has succeeded at ${succeeded} sites: ${JSON.stringify(last)}`;
 }
 
 /** The micro cloud replaces a member that has been gone for ten minutes. */

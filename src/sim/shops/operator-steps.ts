@@ -9,9 +9,6 @@ import type { ReleaseDefect, ServiceName } from './shop-services.ts';
 import type { ShopWorld } from './shop-world.ts';
 import type { Site } from './site.ts';
 
-/** The default `update.deadline`, after which a version that crashes is rolled back. */
-const DEADLINE_MS = 300_000;
-
 export function pickPerSiteService({ random }: Round): ServiceName {
   return pick(random, ['db', 'db', 'till']);
 }
@@ -26,8 +23,10 @@ export async function update(round: Round, service: ServiceName): Promise<void> 
 /** A release that cannot even start stops nothing, so only one that crashes is allowed to. */
 export async function releaseBadVersion(round: Round, defect: ReleaseDefect): Promise<void> {
   const service = pickPerSiteService(round);
-  if (defect.crashesAt) round.allowed.change(service, DEADLINE_MS);
+  if (defect.crashesAt) round.allowed.change(service);
   const version = await round.release(service, defect);
+  // The other sites keep a version that worked for them while the one site was skipped.
+  if (defect.crashesAt === round.site.name && !round.isUndisturbed) return;
   round.checks.push(() => (round.versionOf(service) === version ? `${version} is kept` : null));
 }
 
@@ -79,7 +78,8 @@ export async function upgrade(round: Round): Promise<void> {
 export async function deleteAndApply(round: Round): Promise<void> {
   const { world } = round;
   const name = pickPerSiteService(round);
-  round.allowed.change(name, Number.POSITIVE_INFINITY);
+  round.allowed.change(name);
+  round.allowed.deleted.add(name);
   await round.submit(world.root, { type: 'deleteService', name });
   await round.wait([0, 20_000]);
   await round.release(name);
@@ -131,9 +131,12 @@ async function whileRootIsStopped<T>(round: Round, work: () => T): Promise<T> {
   return result;
 }
 
-export async function runTask(round: Round, parallel: 1 | 'per-site'): Promise<void> {
+export async function runTask(
+  round: Round,
+  parallel: 1 | 'per-site',
+  id = round.world.newId('run'),
+): Promise<void> {
   const { world } = round;
-  const id = world.newId('run');
   const spec = { runtime: 'process', command: ['sleep', '15000', '0'], retries: 3, parallel };
   const works = [workOf(taskSpecSchema.parse(spec))];
   await round.submit(world.root, { type: 'submitRuns', works, runs: [{ id, name: id, work: 0 }] });
@@ -149,7 +152,7 @@ export async function runTask(round: Round, parallel: 1 | 'per-site'): Promise<v
   const hasSucceeded = run.parts.every(({ end }) => end?.state === 'SUCCEEDED');
   const wanted = parallel === 1 ? 1 : world.sites.length;
   round.checks.push(() => {
-    if (!hasSucceeded) return round.isUndisturbed ? `${id} has failed` : null;
+    if (!hasSucceeded) return round.has('offlineForDays') ? null : `${id} has failed`;
     return ranAt.size < wanted ? `${id} has succeeded, but ran at ${ranAt.size} sites` : null;
   });
 }

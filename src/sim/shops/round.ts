@@ -8,7 +8,7 @@ import type { Box, Shutdown } from './box.ts';
 import { type ReleaseDefect, releaseRequests, type ServiceName } from './shop-services.ts';
 import type { ShopWorld } from './shop-world.ts';
 import type { Site } from './site.ts';
-import type { RoundPlan } from './steps.ts';
+import type { RoundPlan, StepName } from './steps.ts';
 import { Allowances } from './uptime.ts';
 
 export class Round {
@@ -20,12 +20,18 @@ export class Round {
   readonly isUndisturbed: boolean;
   /** Each returns what is wrong with the result of a step, once the round has settled. */
   readonly checks: (() => string | null)[] = [];
+  readonly #steps: readonly StepName[];
 
   constructor(world: ShopWorld, random: Random, { site, steps }: RoundPlan) {
     this.world = world;
     this.random = random;
     this.site = world.siteNamed(site);
     this.isUndisturbed = steps.length === 1;
+    this.#steps = steps;
+  }
+
+  has(step: StepName): boolean {
+    return this.#steps.includes(step);
   }
 
   pickBox(): Box {
@@ -38,6 +44,13 @@ export class Round {
 
   async waitUntil(holds: () => boolean): Promise<void> {
     while (!holds()) await sleep(this.world.clock, 1_000);
+  }
+
+  /** Waits for something that another step may prevent. Resolves with whether it has happened. */
+  async waitAtMost(limitMs: number, holds: () => boolean, everyMs = 1_000): Promise<boolean> {
+    for (let ms = 0; ms < limitMs && !holds(); ms += everyMs)
+      await sleep(this.world.clock, everyMs);
+    return holds();
   }
 
   /** Sends a request that has to be accepted. */
@@ -58,8 +71,7 @@ export class Round {
 
   /** The `VERSION` that the root wants. */
   versionOf(name: ServiceName): string | undefined {
-    const service = this.world.viewOf(this.world.root)?.state.services.get(name);
-    return service?.specs.get(service.generation)?.env.VERSION;
+    return this.world.specOf(name)?.env.VERSION;
   }
 
   async keepOff(box: Box, how: Shutdown, forMs: Range): Promise<void> {

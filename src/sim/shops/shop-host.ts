@@ -3,6 +3,7 @@ import type { Assignment, Endpoint } from '../../core/model/messages/messages.ts
 import type { StartRequest } from '../../ports/runtime.ts';
 import { Host, type SimulatedRuntime } from '../runtime.ts';
 import type { Box } from './box.ts';
+import { checkSettings } from './shop-settings.ts';
 import type { ShopWorld } from './shop-world.ts';
 
 const TOTAL = { cpuMilli: 4_000, memoryBytes: 2 ** 32, diskBytes: 2 ** 36 };
@@ -14,6 +15,8 @@ export interface ShopProgram {
   /** The `source` of its volume, if it has one. */
   readonly volume: string | undefined;
   readonly isCrashing: boolean;
+  /** Its payment key and its tax rate, if it has them. */
+  readonly settings: readonly string[];
 }
 
 export class ShopHost extends Host {
@@ -38,7 +41,7 @@ export class ShopHost extends Host {
   }
 
   override start(runtime: SimulatedRuntime, request: StartRequest): Promise<readonly Endpoint[]> {
-    const { assignment, volumes } = request;
+    const { assignment, secrets, volumes } = request;
     const box = this.#box;
     const crashesAt = assignment.spec.env.CRASHES_AT;
     const isCrashing = crashesAt === 'everywhere' || crashesAt === box.site?.name;
@@ -47,6 +50,7 @@ export class ShopHost extends Host {
       assignment,
       volume: volumes?.[0]?.source,
       isCrashing,
+      settings: [secrets?.env.PAYMENT_KEY, assignment.spec.env.VAT].flatMap((one) => one ?? []),
     });
     return super.start(runtime, request);
   }
@@ -61,6 +65,7 @@ export class ShopHost extends Host {
     const program = this.#programs.get(id);
     if (!program) return;
     this.#world.sales.checkStart(program);
+    checkSettings(this.#world, program);
     if (program.isCrashing) this.#world.clock.startTimer(CRASHES_AFTER_MS, () => this.crash(id));
   }
 }

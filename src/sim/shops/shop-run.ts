@@ -1,7 +1,8 @@
 /**
  * One simulated run of the shop journey (ADR 0060). It has several rounds, in each of which a few
- * operator actions and faults overlap. shops/no-lost-sale (sales.ts) and shops/no-needless-downtime
- * (uptime.ts) hold all the time, and shops/accurate-root-view (root-view.ts) after each round.
+ * operator actions and faults overlap. shops/no-lost-sale (sales.ts), shops/no-needless-downtime
+ * (uptime.ts) and shops/accurate-fleet-view (fleet-view.ts) hold all the time. After each round,
+ * shops/accurate-root-view (root-view.ts) and shops/own-secrets-only (shop-settings.ts) hold too.
  */
 import { Prng, type Random } from '../../core/base/prng.ts';
 import type { Print } from '../../core/raft/testing/digest.ts';
@@ -10,7 +11,8 @@ import type { RunSummary } from '../kernel/simulated-world.ts';
 import { findDifferences } from './root-view.ts';
 import { Round } from './round.ts';
 import { type ShopKnobs, shopKnobsOf } from './shop-knobs.ts';
-import { SERVICES } from './shop-services.ts';
+import { nightlyRequest, SERVICES } from './shop-services.ts';
+import { findForeignSettings, keyRequest, valueRequest } from './shop-settings.ts';
 import { ShopWorld } from './shop-world.ts';
 import { planRound, type RoundPlan, STEPS } from './steps.ts';
 
@@ -49,6 +51,7 @@ async function play(world: ShopWorld): Promise<ShopResult> {
   const tick = (): void => {
     sales.sell();
     uptime.checkServices();
+    world.fleetView.check();
     clock.startTimer(SALE_EVERY_MS, tick);
   };
   tick();
@@ -66,6 +69,11 @@ async function play(world: ShopWorld): Promise<ShopResult> {
 
 async function open(round: Round): Promise<void> {
   await round.world.join();
+  const { root, sites } = round.world;
+  for (const site of sites)
+    for (const request of [valueRequest(site, 'first'), keyRequest(site, 'first')])
+      await round.submit(root, request);
+  await round.submit(root, nightlyRequest());
   for (const service of SERVICES) await round.release(service);
 }
 
@@ -94,6 +102,7 @@ async function playRound(world: ShopWorld, random: Random, plan: RoundPlan): Pro
           ? `shops/no-needless-downtime: ${site.name} cannot sell`
           : [],
       ),
+      ...findForeignSettings(world),
       ...round.checks.flatMap((check) => check() ?? []),
     ];
     if (problems.length > 0) throw new SimulationFailure(problems.join('\n'));

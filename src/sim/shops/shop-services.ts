@@ -2,6 +2,7 @@
 import type { ClientRequest } from '../../core/model/requests.ts';
 import { serviceSpecSchema } from '../../core/model/spec/service.ts';
 import { sha256 } from '../../drivers/sha256.ts';
+import { taskKind } from '../../features/tasks/core/kinds/task/kind.ts';
 import type { ShopKnobs } from './shop-knobs.ts';
 
 /** The services that run from the start. */
@@ -14,6 +15,7 @@ export const SITE_NAMES = ['ulm', 'jena', 'graz', 'chain-south-linz'] as const;
 export type SiteName = (typeof SITE_NAMES)[number];
 /** The only site that runs `reports`. */
 export const HEAD_OFFICE = 'ulm';
+export const NIGHTLY_TASK = 'nightly';
 /** Boxes with these labels may run the services. */
 export const SHOP_LABELS = { shop: 'yes' };
 /** The hash of an artifact that no site can download. */
@@ -27,6 +29,29 @@ export interface ReleaseDefect {
   readonly hasMissingArtifact?: true;
 }
 
+/** The hash of a release's artifact. */
+export function blobOf(name: ServiceName, version: string): string {
+  return sha256(`${name}-${version}`);
+}
+
+/** Declares a task that runs at every site each night, and waits for a site until the next one. */
+export function nightlyRequest(): ClientRequest {
+  const { metadata, spec } = taskKind.schema.parse({
+    apiVersion: 'tendril/v1',
+    kind: 'Task',
+    metadata: { name: NIGHTLY_TASK },
+    spec: {
+      runtime: 'process',
+      command: ['sleep', '1000', '0'],
+      parallel: 'per-site',
+      retries: 3,
+      schedule: { cron: '0 3 * * *' },
+      offlineDeadline: '30h',
+    },
+  });
+  return taskKind.applyRequest({ ...metadata, spec });
+}
+
 export function releaseRequests(
   { tillReplicas }: ShopKnobs,
   name: ServiceName,
@@ -34,12 +59,21 @@ export function releaseRequests(
   defect: ReleaseDefect = {},
 ): readonly ClientRequest[] {
   const artifact = `${name}-${version}`;
-  const blob = { sha256: defect.hasMissingArtifact ? MISSING_BLOB : sha256(artifact), bytes: 1e7 };
+  const blob = {
+    sha256: defect.hasMissingArtifact ? MISSING_BLOB : blobOf(name, version),
+    bytes: 1e7,
+  };
   const labels = defect.hasMisspeltLabel ? { shop: 'yse' } : SHOP_LABELS;
   const volumes = [{ name: 'data', path: 'data' }];
+  const env = { VERSION: version, CRASHES_AT: defect.crashesAt ?? '' };
   const own = {
     db: { replicas: 'per-site', volumes, ports: [{ name: 'sql' }] },
-    till: { replicas: tillReplicas, uses: [{ service: 'db' }] },
+    till: {
+      replicas: tillReplicas,
+      uses: [{ service: 'db' }],
+      env: { ...env, VAT: `\${site.values.VAT}` },
+      secrets: [{ name: 'payment' }],
+    },
     reports: { replicas: 1, volumes, placement: { labels, cluster: HEAD_OFFICE } },
     kiosk: { replicas: 'per-site', artifacts: [] },
     signs: { replicas: 'per-site', artifacts: [] },
@@ -47,7 +81,7 @@ export function releaseRequests(
   const spec = serviceSpecSchema.parse({
     runtime: 'process',
     command: [name],
-    env: { VERSION: version, CRASHES_AT: defect.crashesAt ?? '' },
+    env,
     artifacts: [{ name: artifact, path: 'program' }],
     placement: { labels },
     ...own,

@@ -6,12 +6,14 @@
 import { sleep } from '../../async/sleep.ts';
 import { must } from '../../core/base/assert.ts';
 import type { ClientRequest } from '../../core/model/requests.ts';
+import type { ServiceSpec } from '../../core/model/spec/service.ts';
 import type { RequestResult } from '../../core/orchestrator/state/changes.ts';
 import type { ViewContext } from '../../core/orchestrator/views/views.ts';
 import type { Print } from '../../core/raft/testing/digest.ts';
 import { topologySpecSchema } from '../../features/micro-clouds/core/topology.ts';
 import { NodeWorld } from '../node-world.ts';
 import { Box } from './box.ts';
+import { FleetView } from './fleet-view.ts';
 import { joinRequests } from './joining.ts';
 import { PoolBox } from './pool-box.ts';
 import { Sales } from './sales.ts';
@@ -26,6 +28,7 @@ const REQUEST_TIMEOUT_MS = 2_000;
 export class ShopWorld extends NodeWorld<ShopKnobs> {
   readonly sales = new Sales(this);
   readonly uptime = new Uptime(this);
+  readonly fleetView = new FleetView(this);
   readonly root: Box;
   readonly sites: readonly Site[];
   protected readonly command = 'npm run sim -- shops';
@@ -78,6 +81,12 @@ export class ShopWorld extends NodeWorld<ShopKnobs> {
   /** What the orchestrator on the box knows. Null: none runs there. */
   viewOf(box: Box | undefined): ViewContext | null {
     return box?.orchestrator?.core.viewContext(box.clock.nowMs()) ?? null;
+  }
+
+  /** The spec that the root wants. Undefined while the root is down. */
+  specOf(name: string): ServiceSpec | undefined {
+    const service = this.viewOf(this.root)?.state.services.get(name);
+    return service?.specs.get(service.generation);
   }
 
   /** The programs of the service that run at the site. */

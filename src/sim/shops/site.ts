@@ -78,6 +78,10 @@ export class Site {
     return !this.uplink.isCut && this.#world.root.orchestrator !== null;
   }
 
+  hasDownloaded(hash: string): boolean {
+    return (this.#downloadedMs.get(hash) ?? 0) >= this.#world.knobs.downloadMs;
+  }
+
   /** `clock`: that of the process which downloads. */
   artifactPlacer(clock: Clock): ArtifactPlacer {
     const unused = () => Promise.reject(new Error('simulated programs have no files'));
@@ -94,9 +98,8 @@ export class Site {
   }
 
   async #download(clock: Clock, name: string, hash: string): Promise<void> {
-    for (;;) {
+    while (!this.hasDownloaded(hash)) {
       const doneMs = this.#downloadedMs.get(hash) ?? 0;
-      if (doneMs >= this.#world.knobs.downloadMs) return;
       await sleep(clock, DOWNLOAD_STEP_MS);
       if (!this.reachesRoot || hash === MISSING_BLOB)
         throw new CodedError('artifact_unavailable', name);

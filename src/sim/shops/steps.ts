@@ -1,21 +1,19 @@
 /**
  * The steps of the simulated shop journey, and which of them may overlap. To cover a new operation
- * or fault, add a row to `STEPS`. To cover a combination that Tendril has learnt to handle, delete
- * its row from `KNOWN_GAPS`.
+ * or fault, add a row to `STEPS`.
  */
 import { integerBetween, pick, type Random } from '../../core/base/prng.ts';
 import * as faults from './fault-steps.ts';
 import * as operator from './operator-steps.ts';
 import type { Round } from './round.ts';
 import { SITE_NAMES, type SiteName } from './shop-services.ts';
+import * as site from './site-steps.ts';
 
 /**
- * - `isolates`: a site and the root lose each other.
- * - `defers`: a site cannot start instances for a while, so that a rollout skips it.
  * - `releases`: it uploads an artifact and applies a service.
  * - `restores`: the root returns to an earlier state.
  */
-type StepTrait = 'isolates' | 'defers' | 'releases' | 'restores';
+type StepTrait = 'releases' | 'restores';
 
 interface ShopStep {
   readonly traits: readonly StepTrait[];
@@ -25,8 +23,7 @@ interface ShopStep {
 
 const step = (traits: ShopStep['traits'], run: ShopStep['run']): ShopStep => ({ traits, run });
 const RELEASE = ['releases'] as const;
-const OUTAGE = ['isolates', 'defers'] as const;
-const RESTORE = [...OUTAGE, ...RELEASE, 'restores'] as const;
+const RESTORE = [...RELEASE, 'restores'] as const;
 
 const OPERATOR_STEPS = {
   update: step(RELEASE, (r) => operator.update(r, operator.pickPerSiteService(r))),
@@ -41,29 +38,35 @@ const OPERATOR_STEPS = {
   ),
   rollback: step([], (r) => operator.replaceInstances(r, 'rollbackService')),
   restartService: step([], (r) => operator.replaceInstances(r, 'restartService')),
-  cordonBox: step(['defers'], (r) => operator.cordon(r, r.site, r.pickBox().name)),
-  cordonSite: step(['defers'], (r) => operator.cordon(r, r.world.root, r.site.name)),
-  drain: step(['defers'], operator.drain),
-  restartBox: step(OUTAGE, (r) => r.keepOff(r.pickBox(), 'orderly', [1_000, 10_000])),
-  upgrade: step(OUTAGE, operator.upgrade),
+  cordonBox: step([], (r) => operator.cordon(r, r.site, r.pickBox().name)),
+  cordonSite: step([], (r) => operator.cordon(r, r.world.root, r.site.name)),
+  drain: step([], operator.drain),
+  restartBox: step([], (r) => r.keepOff(r.pickBox(), 'orderly', [1_000, 10_000])),
+  upgrade: step([], operator.upgrade),
   deleteAndApply: step(RELEASE, operator.deleteAndApply),
   restoreCopy: step(RESTORE, (r) => operator.backUpAndRestore(r, 'copy')),
   restoreSnapshot: step(RESTORE, (r) => operator.backUpAndRestore(r, 'snapshot')),
   task: step([], (r) => operator.runTask(r, 1)),
   taskAtEverySite: step([], (r) => operator.runTask(r, 'per-site')),
+  uplinkCutInUpdate: step(RELEASE, (r) => site.interruptUpdate(r, 'uplink')),
+  powerCutInUpdate: step(RELEASE, (r) => site.interruptUpdate(r, 'power')),
+  rollbackWhileOffline: step(RELEASE, site.rollBackOffline),
+  changeOneShop: step([], site.changeSettings),
+  stopAtSite: step([], site.stopAndStart),
+  taskWhileOffline: step([], site.runTaskOffline),
 };
 
 const FAULT_STEPS = {
-  cutUplink: step(OUTAGE, (r) => faults.cutUplink(r, [5_000, 400_000])),
+  cutUplink: step([], (r) => faults.cutUplink(r, [5_000, 400_000])),
   slowUplink: step([], faults.slowUplink),
-  offlineForDays: step(OUTAGE, faults.stayOfflineForDays),
-  cutLan: step(['defers'], faults.cutLan),
-  killBox: step(OUTAGE, (r) => r.keepOff(r.pickBox(), 'kill', [500, 20_000])),
-  powerCut: step(OUTAGE, (r) => r.keepOff(r.pickBox(), 'powerCut', [5_000, 180_000])),
-  rootPowerCut: step(OUTAGE, (r) => r.keepOff(r.world.root, 'powerCut', [5_000, 180_000])),
-  loseCloudWorker: step(['defers'], faults.loseCloudWorker),
+  offlineForDays: step([], faults.stayOfflineForDays),
+  cutLan: step([], faults.cutLan),
+  killBox: step([], (r) => r.keepOff(r.pickBox(), 'kill', [500, 20_000])),
+  powerCut: step([], (r) => r.keepOff(r.pickBox(), 'powerCut', [5_000, 180_000])),
+  rootPowerCut: step([], (r) => r.keepOff(r.world.root, 'powerCut', [5_000, 180_000])),
+  loseCloudWorker: step([], faults.loseCloudWorker),
   crashDatabase: step([], faults.crashDatabase),
-  bootWithoutDisk: step(OUTAGE, faults.bootWithoutDisk),
+  bootWithoutDisk: step([], faults.bootWithoutDisk),
 };
 
 export const STEPS = { ...OPERATOR_STEPS, ...FAULT_STEPS };
@@ -75,25 +78,10 @@ interface ExcludedOverlap {
   readonly because: string;
 }
 
-/** Combinations that Tendril does not handle yet. Nothing else is excluded for that reason. */
-const KNOWN_GAPS: readonly ExcludedOverlap[] = [
-  {
-    pair: ['updateSingleInstance', 'isolates'],
-    because: 'the root stops the old instance, and needs the uplink to activate the new one',
-  },
-  {
-    pair: ['crashingUpdate', 'isolates'],
-    because: 'only the root rolls back, so an offline site keeps a version that crashes',
-  },
-  {
-    pair: ['crashingAtOneSite', 'defers'],
-    because: 'a version that has worked elsewhere is not rolled back when a skipped site tries it',
-  },
-];
-
 /** Combinations in which the operator's own requests contradict each other. */
 const CONTRADICTIONS: readonly ExcludedOverlap[] = [
   { pair: ['deleteAndApply', 'releases'], because: 'the service is being deleted' },
+  { pair: ['deleteAndApply', 'stopAtSite'], because: 'the new service is not stopped' },
   { pair: ['restores', 'releases'], because: 'the restore may remove the artifact' },
   { pair: ['restores', 'cordonSite'], because: 'the restore may bring the cordon back' },
 ];
@@ -127,7 +115,7 @@ export function planRound(random: Random): RoundPlan {
 function mayOverlap(one: StepName, other: StepName): boolean {
   const is = (name: StepName, what: string) =>
     name === what || STEPS[name].traits.some((trait) => trait === what);
-  const isExcluded = [...KNOWN_GAPS, ...CONTRADICTIONS].some(
+  const isExcluded = CONTRADICTIONS.some(
     ({ pair: [a, b] }) => (is(one, a) && is(other, b)) || (is(one, b) && is(other, a)),
   );
   return one !== other && !isExcluded;

@@ -20,17 +20,27 @@ const OUTAGE_MAX_MS = 45_000;
 
 /** What the steps of the current round have asked for. Everything else is a violation. */
 export class Allowances {
-  /** By service: how many steps have asked to replace its instances. */
-  readonly changes = new Map<string, number>();
-  /** By service: how long it may be down, if longer than usual. */
-  readonly outageMs = new Map<string, number>();
+  /** Services that were deleted, and so may be down while a site downloads them again. */
+  readonly deleted = new Set<string>();
+  /** The service that an operator has stopped, until it is started again. */
+  stopped: { readonly service: ServiceName; readonly site: Site } | null = null;
   readonly drained = new Set<Box>();
   /** Boxes that were offline, so that others may have taken over their stateless instances. */
   readonly failedOver = new Set<Box>();
+  /** `SERVICE` or `SITE/SERVICE`. */
+  readonly #changes = new Set<string>();
 
-  change(service: ServiceName, outageMs = 0): void {
-    this.changes.set(service, (this.changes.get(service) ?? 0) + 1);
-    this.outageMs.set(service, Math.max(outageMs, this.outageMs.get(service) ?? 0));
+  /** Allows the service's instances to be replaced at one site, or at all sites. */
+  change(service: ServiceName, site?: Site): void {
+    this.#changes.add(site ? `${site.name}/${service}` : service);
+  }
+
+  isChanged(service: string, site: Site | null): boolean {
+    return this.#changes.has(service) || this.#changes.has(`${site?.name}/${service}`);
+  }
+
+  isStopped(service: string, site: Site): boolean {
+    return this.stopped?.service === service && this.stopped.site === site;
   }
 }
 
@@ -46,8 +56,9 @@ export class Uptime {
 
   checkStop(program: ShopProgram): void {
     const { assignment, box, isCrashing } = program;
-    const { changes, drained } = this.allowed;
-    if (isCrashing || changes.has(assignment.service) || drained.has(box)) return;
+    const { allowed } = this;
+    if (isCrashing || allowed.isChanged(assignment.service, box.site) || allowed.drained.has(box))
+      return;
     if (!this.#isSurplus(program))
       this.#fail(`${assignment.id} on ${box.name} is stopped without an update or a request`);
   }
@@ -58,13 +69,15 @@ export class Uptime {
       for (const site of sitesOf(this.#world, service)) {
         const key = `${site.name} has been without ${service}`;
         const isUp = this.#world.programsAt(site, service).some(({ isCrashing }) => !isCrashing);
-        if (isUp || !this.#couldRun(site, service)) {
+        const isWanted =
+          !this.allowed.isStopped(service, site) && !this.allowed.deleted.has(service);
+        if (isUp || !isWanted || !this.#couldRun(site, service)) {
           this.#downSinceMs.delete(key);
           continue;
         }
         const sinceMs = this.#downSinceMs.get(key) ?? nowMs;
         this.#downSinceMs.set(key, sinceMs);
-        if (nowMs - sinceMs > OUTAGE_MAX_MS + (this.allowed.outageMs.get(service) ?? 0))
+        if (nowMs - sinceMs > OUTAGE_MAX_MS)
           this.#fail(`${key} for ${(nowMs - sinceMs) / 1000} s, although it could run it`);
       }
   }
