@@ -1,11 +1,11 @@
-/** The three services of a shop, their releases, and which release the operator wants. */
+/** What the operator declares: the services and their releases, the Sites and the nightly task. */
 import { randomBytes } from 'node:crypto';
 import { copyFile, mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { MOSQUITTO_DATA } from '../../rig/mosquitto-image.ts';
 import { POSTGRES_DATA } from '../../rig/postgres-image.ts';
 import { BROKER_LABEL, type ShopChain } from './chain.ts';
-import type { ShopService, StorageKind } from './layout.ts';
+import { HEAD_OFFICE, type ShopName, type ShopService, SITES, type StorageKind } from './layout.ts';
 import { HOST_FOLDERS } from './machine.ts';
 
 /** Each release has an artifact of this size, which takes several seconds on a slow link. */
@@ -20,9 +20,18 @@ export interface ShopSettings {
 /** `crashes`: the program exits at once. `fits nowhere`: no node has a label that it needs. */
 export type BadRelease = 'crashes' | 'fits nowhere';
 
+/** While this file is in the evidence folder, the nightly task does not finish. */
+export const HOLD_FILE = 'hold-nightly';
+
+/** Matches a shop's secret or value, and captures the shop. */
+export const SETTING_PATTERN = '(key|vat)@([a-z]+)@';
+
 export class Application {
   /** The release of each service that all sites should converge to. */
-  wanted: Record<ShopService, number> = { db: 0, mqtt: 0, till: 0 };
+  wanted: Record<ShopService, number> = { db: 0, mqtt: 0, till: 0, reports: 0 };
+  /** The services for which a bad release was applied, or a site was rolled back. */
+  readonly rolledBack = new Set<ShopService>();
+  readonly #editions: Record<ShopName, number> = { ulm: 1, graz: 1, jena: 1 };
   readonly #chain: ShopChain;
   readonly #init: ShopSettings & { readonly folder: string; readonly evidence: string };
   #releases = 0;
@@ -44,17 +53,61 @@ export class Application {
     if (service === 'till')
       await copyFile(join(import.meta.dirname, 'till.py'), join(folder, 'till.py'));
     const spec = this.#specOf(service, release, defect);
-    const metadata = { name: service };
-    const manifest = { apiVersion: 'tendril/v1', kind: 'Service', metadata, spec };
-    await writeFile(`${folder}.json`, JSON.stringify(manifest));
+    await writeFile(`${folder}.json`, manifestOf('Service', service, spec));
     await this.#chain.tendril('artifact', 'put', `${service}-${release}`, folder);
-    if (!defect) this.wanted[service] = release;
+    if (defect) this.rolledBack.add(service);
+    else this.wanted[service] = release;
     await this.#chain.tendril('apply', '-f', `${folder}.json`);
   }
 
   /** Applies the manifest of the wanted release again. */
   async reapply(service: ShopService): Promise<void> {
     await this.#chain.tendril('apply', '-f', `${this.#pathOf(service, this.wanted[service])}.json`);
+  }
+
+  /** Declares each Site with its value and its secret, and the nightly task. */
+  declare(): Promise<void> {
+    const { evidence } = this.#init;
+    const script = `echo >> ${evidence}/$SHOP.nightly
+while [ -e ${evidence}/${HOLD_FILE} ]; do sleep 0.2; done
+echo "closed the books of $SHOP"`;
+    const nightly = manifestOf('Task', 'nightly', {
+      runtime: 'process',
+      command: ['sh', '-c', `umask 0; ${script}`],
+      env: { SHOP: `\${site.name}` },
+      parallel: 'per-site',
+      // On 29 February, so that only the journey starts it.
+      schedule: { cron: '0 3 29 2 *' },
+      retries: 3,
+      retryAfter: '100ms',
+    });
+    return this.#apply('sites', [...SITES.flatMap((site) => this.#manifestsOf(site)), nightly]);
+  }
+
+  /** Gives one shop a new payment key and a new tax rate. */
+  changeSettings(site: ShopName): Promise<void> {
+    this.#editions[site] += 1;
+    return this.#apply(site, this.#manifestsOf(site));
+  }
+
+  /** The secret and the value that are declared for the shop. */
+  settingsOf(site: ShopName): readonly [key: string, vat: string] {
+    const edition = this.#editions[site];
+    return [`key@${site}@${edition}`, `vat@${site}@${edition}`];
+  }
+
+  #manifestsOf(site: ShopName): string[] {
+    const [PAYMENT_KEY, VAT] = this.settingsOf(site);
+    return [
+      manifestOf('Site', site, { values: { VAT } }),
+      manifestOf('Secret', `payment-${site}`, { provides: 'payment', site, data: { PAYMENT_KEY } }),
+    ];
+  }
+
+  async #apply(name: string, manifests: readonly string[]): Promise<void> {
+    const path = join(this.#init.folder, `${name}.yaml`);
+    await writeFile(path, manifests.join('\n---\n'));
+    await this.#chain.tendril('apply', '-f', path);
   }
 
   #pathOf(service: ShopService, release: number): string {
@@ -64,21 +117,24 @@ export class Application {
   #specOf(service: ShopService, release: number, defect?: BadRelease): object {
     const { evidence, maxParallel, storage } = this.#init;
     const isBroken = defect === 'crashes';
-    const program = service === 'till' ? TILL : CONTAINERS[service](storage[service], isBroken);
     return {
-      ...program,
       replicas: 'per-site',
+      ...PROGRAMS[service](isBroken, storage),
       env: {
         RELEASE: String(release),
         ...(isBroken && { BROKEN: 'yes' }),
         ...(service === 'db' && { POSTGRES_HOST_AUTH_METHOD: 'trust' }),
-        // biome-ignore lint/suspicious/noTemplateCurlyInString: Tendril expands this template.
-        ...(service === 'till' && { SHOP: '${cluster.name}', EVIDENCE: evidence }),
+        ...(service === 'till' && {
+          SHOP: `\${site.name}`,
+          VAT: `\${site.values.VAT}`,
+          EVIDENCE: evidence,
+        }),
       },
       artifacts: [
-        { name: `${service}-${release}`, path: service === 'till' ? 'release' : '/release' },
+        { name: `${service}-${release}`, path: service in storage ? '/release' : 'release' },
       ],
       placement: {
+        ...(service === 'reports' && { site: HEAD_OFFICE }),
         labels: {
           ...(service === 'mqtt' && { [BROKER_LABEL]: 'yes' }),
           ...(defect === 'fits nowhere' && { disk: 'sdd' }),
@@ -97,17 +153,30 @@ export const COMMANDS: Readonly<Record<ShopService, readonly string[]>> = {
   db: ['postgres', '-c', 'shared_buffers=16MB'],
   mqtt: ['mosquitto', '-c', '/mosquitto/config/mosquitto.conf'],
   till: ['/usr/bin/python3', 'release/till.py'],
+  reports: ['/usr/bin/sleep', 'infinity'],
 };
 
-const TILL = {
-  runtime: 'process',
-  command: COMMANDS.till,
-  ports: [{ name: 'http' }],
-  uses: [{ service: 'db' }, { service: 'mqtt' }],
-};
+function manifestOf(kind: string, name: string, spec: object): string {
+  return JSON.stringify({ apiVersion: 'tendril/v1', kind, metadata: { name }, spec });
+}
 
-const CONTAINERS = {
-  db: (storage: StorageKind, isBroken: boolean) => ({
+type ProgramFields = (isBroken: boolean, storage: ShopSettings['storage']) => object;
+
+const PROGRAMS: Readonly<Record<ShopService, ProgramFields>> = {
+  till: () => ({
+    runtime: 'process',
+    command: COMMANDS.till,
+    ports: [{ name: 'http' }],
+    uses: [{ service: 'db' }, { service: 'mqtt' }],
+    secrets: [{ name: 'payment' }],
+  }),
+  reports: (isBroken) => ({
+    runtime: 'process',
+    command: isBroken ? ['/usr/bin/false'] : COMMANDS.reports,
+    replicas: 1,
+    volumes: [{ name: 'data', path: 'data' }],
+  }),
+  db: (isBroken, storage) => ({
     runtime: 'container',
     image: 'localhost/postgres:test',
     command: isBroken ? ['postgres', '-c', 'shared_bufers=16MB'] : COMMANDS.db,
@@ -118,14 +187,14 @@ const CONTAINERS = {
         text: 'create table sales (shop text, id text primary key);\n',
       },
     ],
-    ...storageFields(storage, 'db', POSTGRES_DATA),
+    ...storageFields(storage.db, 'db', POSTGRES_DATA),
   }),
-  mqtt: (storage: StorageKind, isBroken: boolean) => ({
+  mqtt: (isBroken, storage) => ({
     runtime: 'container',
     image: 'localhost/mosquitto:test',
     command: isBroken ? ['mosquitto', '-c', '/missing.conf'] : COMMANDS.mqtt,
     ports: [{ name: 'mqtt', containerPort: 1883 }],
-    ...storageFields(storage, 'mqtt', MOSQUITTO_DATA),
+    ...storageFields(storage.mqtt, 'mqtt', MOSQUITTO_DATA),
   }),
 };
 

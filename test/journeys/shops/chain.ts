@@ -100,7 +100,7 @@ export class ShopChain {
     const { address } = this.machine(site);
     await start(site, siteToken, '--parent', urlOf(this.#access.address), '--advertise', address);
     for (const worker of BOXES[site].slice(1)) {
-      const token = await this.tendril('--cluster', site, 'token', 'create', '--role', 'worker');
+      const token = await this.tendril('--site', site, 'token', 'create', '--role', 'worker');
       await start(worker, token, '--join', urlOf(address));
     }
   }
@@ -119,13 +119,22 @@ export class ShopChain {
   }
 
   /** Runs the command line at the root once. Rejects with its output if it fails. */
-  async tryTendril(...words: string[]): Promise<string> {
-    const { address, token } = this.#access;
-    const command = `$ tendril ${words.join(' ')}`.replaceAll(`${this.#paths.disks}/`, '');
+  tryTendril(...words: string[]): Promise<string> {
+    return this.#run(HQ, this.#access.token, words);
+  }
+
+  /** Runs the command line once on a site's own box, which needs no uplink. */
+  tryTendrilAt(site: ShopName, ...words: string[]): Promise<string> {
+    return this.#run(site, this.machine(site).readDocument('admin-token').trim(), words);
+  }
+
+  async #run(name: MachineName, token: string, words: readonly string[]): Promise<string> {
+    const { address } = this.machine(name);
+    const command = `${name}$ tendril ${words.join(' ')}`.replaceAll(`${this.#paths.disks}/`, '');
     const env = [`TENDRIL_SERVER=${urlOf(address)}`, `TENDRIL_TOKEN=${token}`, 'HOME=/run'];
     this.#timeline.note(command);
     try {
-      return await this.machine(HQ).run(
+      return await this.machine(name).run(
         'env',
         ...env,
         process.execPath,

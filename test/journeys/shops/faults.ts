@@ -4,7 +4,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { chance, pick, type Random } from '../../../src/core/base/prng.ts';
 import { routerOf } from './chain.ts';
 import type { Journey } from './journey.ts';
-import { BOXES, HQ, type MachineName, SERVICES, type ShopName, siteOf } from './layout.ts';
+import { BOXES, HQ, type MachineName, type ShopName, servicesAt, siteOf } from './layout.ts';
 
 /** How long a rebooted box may take to try starting its database, on a loaded machine. */
 const START_ATTEMPT_MS = 60_000;
@@ -16,6 +16,8 @@ export interface ShopFault {
   readonly locks: readonly string[];
   /** `uplink`: a site runs, but cannot reach the root. `box`: a box is down or has no `tendril`. */
   readonly outage?: 'uplink' | 'box';
+  /** The site that cannot reach the root, or whose orchestrator is down. */
+  readonly isolates?: ShopName | undefined;
   /** The site that is not expected to sell until this fault heals. */
   readonly closes?: ShopName;
   /** Runs before the operator acts. */
@@ -44,17 +46,7 @@ export const FAULTS = {
     };
   },
 
-  'power cut'(random, site) {
-    const name = pickMachine(random, site);
-    return {
-      ...machineOutage(name),
-      strike: (journey) => cutPower(journey, name),
-      async heal({ chain }) {
-        await chain.machine(name).powerOn();
-        await chain.machine(name).startTendril();
-      },
-    };
-  },
+  'power cut': (random, site) => powerCut(pickMachine(random, site)),
 
   /** The box reboots before the disk with its volumes is mounted. */
   'late disk'(random, site) {
@@ -62,6 +54,7 @@ export const FAULTS = {
     const volumesOf = ({ chain }: Journey) => join(chain.machine(name).dataDirectory, 'volumes');
     return {
       ...machineOutage(name),
+      isolates: undefined,
       async strike(journey) {
         const machine = journey.chain.machine(name);
         const isDatabaseRunning = () =>
@@ -95,7 +88,7 @@ export const FAULTS = {
   },
 
   'kill instance'(random, site) {
-    const service = pick(random, ['db', ...SERVICES] as const);
+    const service = pick(random, ['db', ...servicesAt(site)] as const);
     return {
       target: `${service} at ${site}`,
       locks: BOXES[site],
@@ -112,11 +105,23 @@ export const FAULTS = {
 
 export type FaultName = keyof typeof FAULTS;
 
-function cutLink(site: ShopName) {
+export function powerCut(name: MachineName): ShopFault {
+  return {
+    ...machineOutage(name),
+    strike: (journey) => cutPower(journey, name),
+    async heal({ chain }) {
+      await chain.machine(name).powerOn();
+      await chain.machine(name).startTendril();
+    },
+  };
+}
+
+export function cutLink(site: ShopName) {
   return {
     target: site,
     locks: [routerOf(site)],
     outage: 'uplink',
+    isolates: site,
     strike: ({ chain }) => chain.network.setCut(routerOf(site), HQ, true),
     heal: ({ chain }) => chain.network.setCut(routerOf(site), HQ, false),
   } satisfies ShopFault;
@@ -146,7 +151,8 @@ function pickMachine(random: Random, site: ShopName): MachineName {
 function machineOutage(name: MachineName): ShopFault {
   const site = siteOf(name);
   const fault = { target: name, locks: [name] };
-  return site ? { ...fault, outage: 'box', closes: site } : { ...fault, outage: 'uplink' };
+  if (!site) return { ...fault, outage: 'uplink' };
+  return { ...fault, outage: 'box', closes: site, isolates: name === site ? site : undefined };
 }
 
 async function cutPower({ chain, monitor }: Journey, name: MachineName): Promise<void> {

@@ -8,11 +8,19 @@ import { Network } from '../../rig/network.ts';
 import { ensureBuilt, PROGRAM } from '../../rig/tendril-process.ts';
 import { Application, type ShopSettings } from './application.ts';
 import { ShopChain, settleAll } from './chain.ts';
+import type { ShopFault } from './faults.ts';
 import { BOXES, SERVICES, SITES } from './layout.ts';
 import { HOST_FOLDERS } from './machine.ts';
 import { Monitor } from './monitor.ts';
 import { describeRound, type JourneyRound, type PlannedFault, planJourney } from './plan.ts';
-import { checkSales, waitForConvergence, waitForSales } from './properties.ts';
+import {
+  checkAlerts,
+  checkSales,
+  checkSecrets,
+  waitForConvergence,
+  waitForOutages,
+  waitForSales,
+} from './properties.ts';
 import { Timeline } from './timeline.ts';
 
 /**
@@ -30,6 +38,8 @@ export interface Journey {
   readonly application: Application;
   readonly monitor: Monitor;
   readonly timeline: Timeline;
+  /** The faults that have struck, and have not healed yet. */
+  readonly faults: Set<ShopFault>;
   /** The folder with the files that the tills write. */
   readonly evidence: string;
   /** A folder for the operator's files, which all machines can read. */
@@ -97,37 +107,50 @@ async function createJourney(
   await chmod(evidence, 0o777);
   const application = new Application(chain, { ...settings, folder: scratch, evidence });
   const monitor = new Monitor(chain, timeline);
-  return { chain, timeline, application, monitor, evidence, scratch };
+  return { chain, timeline, application, monitor, faults: new Set(), evidence, scratch };
 }
 
 async function deploy(journey: Journey): Promise<void> {
   const { application, chain } = journey;
   for (const box of Object.values(BOXES).flat())
     await chain.machine(box).run('mkdir', `${HOST_FOLDERS}/db`, `${HOST_FOLDERS}/mqtt`);
+  await application.declare();
   for (const service of SERVICES) await application.release(service);
   await checkProperties(journey);
 }
 
 async function runRound(journey: Journey, { actions, faults }: JourneyRound): Promise<void> {
-  const { monitor, timeline } = journey;
+  const { application, monitor, timeline } = journey;
+  // A rollback also restores a till's earlier settings, and the next apply replaces them again.
+  monitor.permit(
+    ({ service, settings, site }) =>
+      service === 'till' && settings.join() !== application.settingsOf(site).join(),
+  );
   const strike = async (fault: PlannedFault) => {
     await delay(fault.delayMs ?? 0);
     timeline.note(`FAULT ${fault.name} (${fault.target})`);
+    journey.faults.add(fault);
     await fault.strike?.(journey);
   };
   for (const step of [...actions, ...faults]) await step.prepare?.(journey);
   await settleAll(faults.filter(({ delayMs }) => delayMs === null).map(strike));
   for (const action of actions) await action.run?.(journey);
+  await actions.at(-1)?.reachMoment?.(journey);
   await settleAll(faults.filter(({ delayMs }) => delayMs !== null).map(strike));
-  await delay(FAULT_MS_MIN);
+  await settleAll([
+    delay(FAULT_MS_MIN),
+    waitForOutages(journey),
+    ...actions.map(async (action) => action.duringFaults?.(journey)),
+  ]);
 
   // Faults heal one by one, so a site may have to come back from a power cut without its uplink.
   for (const [index, fault] of faults.entries()) {
-    const closed = [...actions, ...faults.slice(index)].map(({ closes }) => closes);
+    const closed = [...actions, ...faults.slice(index)].flatMap(({ closes }) => closes ?? []);
     const open = SITES.filter((site) => !closed.includes(site));
     await waitForSales(journey, open);
     timeline.note(`HEAL ${fault.name} (${fault.target})`);
     await fault.heal?.(journey);
+    journey.faults.delete(fault);
   }
   // One action may wait for another: a restart continues only when the cordon is lifted.
   await settleAll(actions.map(async (action) => action.finish?.(journey)));
@@ -139,7 +162,8 @@ async function runRound(journey: Journey, { actions, faults }: JourneyRound): Pr
 async function checkProperties(journey: Journey): Promise<void> {
   await waitForConvergence(journey);
   await waitForSales(journey, SITES);
-  await checkSales(journey);
+  await settleAll([checkSales(journey), checkSecrets(journey), checkAlerts(journey)]);
+  journey.timeline.throwIfViolated();
 }
 
 async function explainFailure(

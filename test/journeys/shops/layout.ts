@@ -15,12 +15,23 @@ export const BOXES = {
 export type BoxName = (typeof BOXES)[ShopName][number];
 export type MachineName = BoxName | typeof HQ;
 
-export const SERVICES = ['db', 'mqtt', 'till'] as const;
+export const SERVICES = ['db', 'mqtt', 'till', 'reports'] as const;
 export type ShopService = (typeof SERVICES)[number];
 
 /** Where a container keeps its data: in `volumes`, in `mounts`, or in its image's `VOLUME`. */
 export const STORAGE_KINDS = ['volume', 'host folder', 'image volume'] as const;
 export type StorageKind = (typeof STORAGE_KINDS)[number];
+
+/** The only site that runs `reports`, which has `replicas: 1`. */
+export const HEAD_OFFICE = 'ulm';
+
+export function sitesOf(service: ShopService): readonly ShopName[] {
+  return service === 'reports' ? [HEAD_OFFICE] : SITES;
+}
+
+export function servicesAt(site: ShopName): readonly ShopService[] {
+  return SERVICES.filter((service) => sitesOf(service).includes(site));
+}
 
 export function isStateful(service: ShopService): boolean {
   return service !== 'till';

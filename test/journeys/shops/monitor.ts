@@ -28,6 +28,8 @@ export interface ServiceProcess {
   readonly release: number;
   /** The id of its instance at its site. A restarted program keeps it. */
   readonly instance: string;
+  /** A till's payment key and tax rate. */
+  readonly settings: readonly string[];
 }
 
 export type StopPermit = (process: ServiceProcess) => boolean;
@@ -55,6 +57,12 @@ export class Monitor {
   listInstances(service: ShopService): string[] {
     this.scan();
     return this.#history.filter((one) => one.service === service).map(({ instance }) => instance);
+  }
+
+  /** How many processes of the service have started at the site so far. */
+  countStarts(site: ShopName, service: ShopService): number {
+    this.scan();
+    return this.#history.filter((one) => one.site === site && one.service === service).length;
   }
 
   /** Accepts the stop of matching processes, until the round ends. */
@@ -94,9 +102,11 @@ export class Monitor {
   }
 
   #checkStart(started: ServiceProcess): void {
-    const { box, service, site } = started;
+    const { box, service, settings, site } = started;
     this.#timeline.note(`  started ${describeProcess(started)}`);
     this.#history.push(started);
+    if (service === 'till' && settings.filter((one) => one.includes(`@${site}@`)).length !== 2)
+      this.#timeline.reportViolation(`property 4: the till at ${site} has [${settings}]`);
     if (!isStateful(service)) return;
     const home = this.#history.find((one) => one.site === site && one.service === service)?.box;
     if (home !== box)
@@ -126,7 +136,7 @@ export function describeProcess({ box, instance, release, service }: ServiceProc
 function identify(
   root: string,
   pid: number,
-): Pick<ServiceProcess, 'service' | 'release' | 'instance'> | null {
+): Pick<ServiceProcess, 'service' | 'release' | 'instance' | 'settings'> | null {
   const commandLine = readProcess(root, pid, 'cmdline');
   const service = SERVICES.find((name) => commandLine === `${COMMANDS[name].join('\0')}\0`);
   if (service === undefined) return null;
@@ -136,7 +146,8 @@ function identify(
   const env = new Map(variables.map((one) => [one.split('=')[0], one.split('=')[1]]));
   const instance = env.get('TENDRIL_INSTANCE');
   if (instance === undefined || env.has('BROKEN')) return null;
-  return { service, release: Number(env.get('RELEASE')), instance };
+  const settings = ['PAYMENT_KEY', 'VAT'].flatMap((name) => env.get(name) ?? []);
+  return { service, release: Number(env.get('RELEASE')), instance, settings };
 }
 
 /** Returns an empty string if the process has exited. */

@@ -1,10 +1,11 @@
 /** What the operator does. Every seed runs each entry of `OPERATIONS` once. */
 import { setTimeout as delay } from 'node:timers/promises';
 import { must } from '../../../src/core/base/assert.ts';
-import { chance, pick, type Random } from '../../../src/core/base/prng.ts';
+import { chance, pick } from '../../../src/core/base/prng.ts';
 import type { ServiceView, VersionView } from '../../../src/core/model/views/views.ts';
 import { readBackupGuide } from '../../rig/backup-guide.ts';
 import { buildPackage, changePackage } from '../../rig/packages.ts';
+import { type Operation, permitReplacement, update } from './action.ts';
 import type { Journey } from './journey.ts';
 import {
   BOXES,
@@ -14,45 +15,41 @@ import {
   SERVICES,
   type ShopName,
   type ShopService,
+  SITES,
+  servicesAt,
 } from './layout.ts';
 import { describeProcess } from './monitor.ts';
-import { waitForConvergence } from './properties.ts';
+import { waitForAlert, waitForConvergence } from './properties.ts';
+import { interruptUpdate, SITE_OPERATIONS } from './site-operations.ts';
 
-/** One use of an operation. Each step is optional. */
-export interface OperatorAction {
-  /** What it acts on, for the timeline. */
-  readonly target: string;
-  /** Actions and faults share a round only if their locks differ. Machines are locked by name. */
-  readonly locks: readonly string[];
-  /** The site that is not expected to sell until the action finishes. */
-  readonly closes?: ShopName;
-  /** Runs before the faults of the round. */
-  prepare?(journey: Journey): Promise<void>;
-  /** Runs while sites have faults, and must not wait for a site. The root is up. */
-  run?(journey: Journey): Promise<void>;
-  /** Runs after all faults have healed. */
-  finish?(journey: Journey): Promise<void>;
-}
-
-/** `site`: where most faults of the round strike. */
-type Operation = (random: Random, site: ShopName) => OperatorAction;
+/** At a cordoned site, a service neither starts for the first time nor changes its version. */
+const CORDON_LOCKS = ['first start', 'new version'];
 
 export const OPERATIONS = {
-  update(random) {
-    const service = pick(random, ['db', 'db', 'mqtt', 'till'] as const);
-    return { target: service, locks: [service], run: (journey) => update(journey, service) };
+  ...SITE_OPERATIONS,
+
+  update(random, site) {
+    const service = pick(random, ['db', 'db', 'mqtt', 'till', 'reports', 'reports'] as const);
+    return {
+      target: service,
+      locks: [service],
+      ...interruptUpdate(random, site, service),
+      run: (journey) => update(journey, service),
+    };
   },
 
-  'bad update'(random) {
+  'bad update'(random, site) {
     const service = pick(random, SERVICES);
     return {
       target: service,
       locks: [service],
+      ...interruptUpdate(random, site, service),
       async run(journey) {
         // A till has no data, so it keeps running until its successor is ready.
         if (isStateful(service)) permitReplacement(journey, service);
         await journey.application.release(service, 'crashes');
       },
+      finish: (journey) => waitForAlert(journey, 'UpdateFailed', service),
     };
   },
 
@@ -105,10 +102,10 @@ export const OPERATIONS = {
 
   cordon(random, site) {
     const node = `${site}/${pick(random, BOXES[site])}`;
-    const [kind, name] = chance(random, 0.75) ? ['node', node] : ['cluster', site];
+    const [kind, name] = chance(random, 0.75) ? ['node', node] : ['site', site];
     return {
       target: `${kind} ${name}`,
-      locks: ['cordon'],
+      locks: CORDON_LOCKS,
       prepare: async ({ chain }) => void (await chain.tendril(kind, 'cordon', name)),
       finish: async ({ chain }) => void (await chain.tendril(kind, 'uncordon', name)),
     };
@@ -117,13 +114,13 @@ export const OPERATIONS = {
   drain(random, site) {
     const box = pick(random, BOXES[site]);
     // A site loses a service if no other box suits it. Otherwise, instances with data cannot leave.
-    const lost = SERVICES.filter((service) =>
+    const lost = servicesAt(site).filter((service) =>
       listSuitableBoxes(site, service).every((suitable) => suitable === box),
     );
     return {
       target: box,
-      ...(lost.length > 0 && { closes: site }),
-      locks: ['cordon'],
+      ...(lost.length > 0 && { closes: [site] }),
+      locks: CORDON_LOCKS,
       async prepare({ chain, monitor }) {
         monitor.permit(
           (one) => one.box === box && (lost.includes(one.service) || !isStateful(one.service)),
@@ -140,7 +137,7 @@ export const OPERATIONS = {
   },
 
   upgrade(random, site) {
-    const scope = chance(random, 0.75) ? ['--cluster', site] : [];
+    const scope = chance(random, 0.75) ? ['--site', site] : [];
     let command: string[];
     let attempt: Promise<boolean>;
     return {
@@ -168,17 +165,32 @@ export const OPERATIONS = {
 
   'delete and apply'(random) {
     const service = pick(random, ['db', 'db', 'mqtt', 'till'] as const);
+    const closes: ShopName[] = [];
     return {
       target: service,
-      // A cordoned site would get no new instance.
-      locks: [service, 'cordon'],
+      locks: [service, 'first start'],
+      closes,
       async run(journey) {
+        const { application, chain, faults, monitor, timeline } = journey;
         permitReplacement(journey, service);
-        await journey.chain.tendril('delete', 'service', service, '--ignore-not-found');
-        journey.monitor.scan();
-        for (const one of journey.monitor.find({ service }))
-          journey.timeline.reportViolation(`property 3: deleted, but ${describeProcess(one)} runs`);
-        await journey.application.reapply(service);
+        const old = monitor.find({ service });
+        const output = await chain.tendril('delete', 'service', service, '--ignore-not-found');
+        monitor.scan();
+        for (const one of monitor.find({ service }))
+          if (!output.includes(`will stop when ${one.site}`))
+            timeline.reportViolation(`property 3: deleted, but ${describeProcess(one)} runs`);
+        await application.reapply(service);
+        // A site that loses its uplink before it has the new service cannot run it.
+        const active = [...faults];
+        closes.push(...active.flatMap((fault) => fault.closes ?? []));
+        const reached = SITES.filter(
+          (site) => !active.some((fault) => [fault.closes, fault.isolates].includes(site)),
+        );
+        await timeline.waitFor('the service is back at the sites without an outage', () =>
+          reached.filter((site) =>
+            monitor.find({ site, service }).every((one) => old.includes(one)),
+          ),
+        );
       },
     };
   },
@@ -193,7 +205,7 @@ export const OPERATIONS = {
     let backedUp: number;
     return {
       target: `losing an update of ${lost}, then updating ${later}`,
-      locks: [...SERVICES, 'cordon', 'upgrade', HQ],
+      locks: [...SERVICES, ...CORDON_LOCKS, 'upgrade', 'nightly', HQ],
       async prepare(journey) {
         await backUp(journey);
         backedUp = journey.application.wanted[lost];
@@ -211,25 +223,6 @@ export const OPERATIONS = {
 } satisfies Record<string, Operation>;
 
 export type OperationName = keyof typeof OPERATIONS;
-
-/**
- * Permits the current instances of a service to stop, and those of a release that is no longer
- * wanted. Their successors must keep running. Returns the ids of the current instances.
- */
-function permitReplacement({ application, monitor }: Journey, service: ShopService): Set<string> {
-  const current = new Set(monitor.listInstances(service));
-  monitor.permit(
-    (one) =>
-      one.service === service &&
-      (current.has(one.instance) || one.release !== application.wanted[service]),
-  );
-  return current;
-}
-
-async function update(journey: Journey, service: ShopService): Promise<void> {
-  permitReplacement(journey, service);
-  await journey.application.release(service);
-}
 
 /** Returns to an earlier release. Without one, it starts an update and rolls that back at once. */
 async function rollBack(journey: Journey, service: ShopService): Promise<void> {

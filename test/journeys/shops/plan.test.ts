@@ -23,7 +23,7 @@ test('every seed runs each operation once, and each fault at least once', () => 
   }
 });
 
-test('every operation meets every fault, except for the known gaps', () => {
+test('every operation meets every fault', () => {
   const met = new Set(
     rounds.flatMap(({ actions, faults }) =>
       actions.flatMap((action) => faults.map((fault) => `${action.name} with ${fault.name}`)),
@@ -32,15 +32,7 @@ test('every operation meets every fault, except for the known gaps', () => {
   const all = Object.keys(OPERATIONS).flatMap((operation) =>
     Object.keys(FAULTS).map((fault) => `${operation} with ${fault}`),
   );
-  expect(all.filter((pair) => !met.has(pair))).toEqual([
-    'bad update with cut link',
-    'bad update with failing link',
-    'delete and apply with cut link',
-    'delete and apply with failing link',
-    'delete and apply with power cut',
-    'delete and apply with late disk',
-    'delete and apply with kill tendril',
-  ]);
+  expect(all.filter((pair) => !met.has(pair))).toEqual([]);
 });
 
 test('the root fails only after the commands of its round', () => {

@@ -1,12 +1,12 @@
 /** Turns a seed into rounds of operator actions and faults. It does no I/O. */
 import { chance, integerBetween, Prng, pick, type Random } from '../../../src/core/base/prng.ts';
+import type { OperatorAction } from './action.ts';
 import type { ShopSettings } from './application.ts';
-import { isExcluded } from './exclusions.ts';
 import { FAULTS, type FaultName, type ShopFault } from './faults.ts';
 import { HQ, type ShopName, SITES, STORAGE_KINDS } from './layout.ts';
-import { OPERATIONS, type OperationName, type OperatorAction } from './operations.ts';
+import { OPERATIONS, type OperationName } from './operations.ts';
 
-const ACTIONS_PER_ROUND_MAX = 3;
+const ACTIONS_PER_ROUND_MAX = 5;
 
 export interface PlannedAction extends OperatorAction {
   readonly name: OperationName;
@@ -57,18 +57,25 @@ export function describeRound({ actions, faults }: JourneyRound): string {
 
 /** Removes operations that can overlap from the queue. */
 function takeActions(random: Random, queue: OperationName[], site: ShopName): PlannedAction[] {
-  const count = integerBetween(random, 2, ACTIONS_PER_ROUND_MAX);
+  const count = integerBetween(random, 3, ACTIONS_PER_ROUND_MAX);
   const actions: PlannedAction[] = [];
   for (const name of [...queue]) {
-    const action = { name, ...OPERATIONS[name](random, site) };
-    if (actions.length === count || sharesLock(action, actions)) continue;
+    const action: PlannedAction = { name, ...OPERATIONS[name](random, site) };
+    const isBlocked =
+      sharesLock(action, [...actions, ...actions.flatMap(({ needs }) => needs ?? [])]) ||
+      (action.needs && sharesLock(action.needs, actions));
+    if (actions.length === count || isBlocked) continue;
     actions.push(action);
     queue.splice(queue.indexOf(name), 1);
   }
-  return actions;
+  // The fault that an action waits for has to strike right after that action's command.
+  return actions.sort((a, b) => Number('reachMoment' in a) - Number('reachMoment' in b));
 }
 
-/** Takes faults from the front of the queue and moves them to its end, so that all get a turn. */
+/**
+ * Starts with the faults that the actions need. Takes more from the front of the queue and moves
+ * them to its end, so that all get a turn.
+ */
 function takeFaults(
   random: Random,
   queue: FaultName[],
@@ -77,13 +84,18 @@ function takeFaults(
 ): PlannedFault[] {
   const count = integerBetween(random, 1, 3);
   const faults: PlannedFault[] = [];
+  for (const { needs } of actions) {
+    // Two actions that need the same cut share it.
+    if (!needs || sharesLock(needs, faults)) continue;
+    faults.push(needs);
+    queue.push(...queue.splice(queue.indexOf(needs.name), 1));
+  }
   for (const name of [...queue]) {
     const fault: ShopFault = FAULTS[name](
       random,
       chance(random, 0.75) ? site : pick(random, SITES),
     );
-    if (faults.length === count || sharesLock(fault, [...actions, ...faults])) continue;
-    if (actions.some((action) => isExcluded(action.name, fault))) continue;
+    if (faults.length >= count || sharesLock(fault, [...actions, ...faults])) continue;
     // The operator's commands need the root, and a fault that was prepared strikes later.
     const isEarly = !fault.prepare && fault.target !== HQ && chance(random, 0.4);
     faults.push({ name, ...fault, delayMs: isEarly ? null : integerBetween(random, 0, 2000) });

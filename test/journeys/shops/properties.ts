@@ -1,11 +1,13 @@
 /**
- * The three properties of the journey. The evidence is the tills' files, the rows in Postgres and
+ * The four properties of the journey. The evidence is the tills' files, the rows in Postgres and
  * the processes in `/proc`. Tendril's API is only ever compared with it.
  *
  *  1. Every acknowledged sale is in the database of its own shop.
  *  2. A healthy instance stops only for an update or on request (see monitor.ts), and a site never
  *     stays without a service that it could run.
- *  3. Once the links are back, what the root shows matches the processes that really run.
+ *  3. Once the links are back, what the root shows matches the processes that really run. While
+ *     faults last, it lists the right sites as offline. Each alert has a real cause.
+ *  4. A till has the secret and the value of its own shop, and no box holds another shop's.
  */
 import { execFile } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
@@ -13,13 +15,15 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { must } from '../../../src/core/base/assert.ts';
 import type {
-  ChildView,
   InstanceView,
   ServiceView,
   VersionView,
 } from '../../../src/core/model/views/views.ts';
+import type { ActiveAlert, AlertType } from '../../../src/features/alerts/core/active-alert.ts';
+import type { SiteView } from '../../../src/services/sites/core/schema.ts';
+import { SETTING_PATTERN } from './application.ts';
 import type { Journey } from './journey.ts';
-import { SERVICES, type ShopName, SITES } from './layout.ts';
+import { BOXES, HQ, SERVICES, type ShopName, SITES, servicesAt, sitesOf } from './layout.ts';
 import { describeProcess } from './monitor.ts';
 
 const run = promisify(execFile);
@@ -41,7 +45,6 @@ export async function checkSales(journey: Journey): Promise<void> {
     if (mixed) report(`the till at ${site} used a broker with the sales of ${mixed}`);
   }
   if (problems.length > 0) timeline.reportViolation(`property 1: ${problems.join('; ')}`);
-  timeline.throwIfViolated();
 }
 
 /** Property 2: waits until the tills of these sites reach their database and their broker. */
@@ -54,9 +57,9 @@ export async function waitForSales(journey: Journey, sites: readonly ShopName[])
   );
   await journey.timeline.waitFor('property 2: each site that can sell does', () => [
     ...sites.flatMap((site) =>
-      SERVICES.filter((service) => journey.monitor.find({ site, service }).length === 0).map(
-        (service) => `${site} has no ${service}`,
-      ),
+      servicesAt(site)
+        .filter((service) => journey.monitor.find({ site, service }).length === 0)
+        .map((service) => `${site} has no ${service}`),
     ),
     ...counters
       .filter(({ hasGrown }) => !hasGrown())
@@ -75,9 +78,76 @@ export async function waitForConvergence(journey: Journey): Promise<void> {
   });
 }
 
+/** Property 3: waits until the root lists exactly the isolated sites as offline, unless it is down. */
+export async function waitForOutages({ chain, faults, timeline }: Journey): Promise<void> {
+  if ([...faults].some(({ target }) => target === HQ)) return;
+  const isolated = [...faults].map(({ isolates }) => isolates);
+  await timeline.waitFor('property 3: the root knows which sites are offline', async () => {
+    const sites = await chain.tryList<SiteView>('sites');
+    return SITES.flatMap((site) => {
+      const shown = sites.find(({ name }) => name === site)?.state;
+      const actual = isolated.includes(site) ? 'offline' : 'online';
+      return shown === actual ? [] : `${site} is ${actual}, but listed as ${shown}`;
+    });
+  });
+}
+
+/** Property 3: waits until the root has raised this alert. */
+export function waitForAlert(journey: Journey, type: AlertType, name: string): Promise<void> {
+  return journey.timeline.waitFor('property 3: the root raises an alert', async () => {
+    const alerts = await journey.chain.tryList<ActiveAlert>('active-alerts');
+    return alerts.some((one) => one.type === type && one.name === name)
+      ? []
+      : [`no ${type} for ${name}`];
+  });
+}
+
+/**
+ * Property 3: no alert lacks a cause. Whether an outage lasts long enough for an alert depends on
+ * the speed of the machine, so src/sim/shops/fleet-view.ts checks the timing.
+ */
+export async function checkAlerts({
+  application,
+  chain,
+  monitor,
+  timeline,
+}: Journey): Promise<void> {
+  const hasCause = ({ name, sites, type }: ActiveAlert): boolean => {
+    const service = SERVICES.find((one) => one === name);
+    if (!service) return type === 'SiteOffline' || type === 'NodeOffline';
+    if (application.rolledBack.has(service)) return true;
+    const restarted: readonly string[] = SITES.filter(
+      (site) => monitor.countStarts(site, service) > 1,
+    );
+    return type === 'ServiceDown' && sites.every((site) => restarted.includes(site));
+  };
+  for (const alert of await chain.list<ActiveAlert>('active-alerts'))
+    if (!hasCause(alert))
+      timeline.reportViolation(`property 3: false alert: ${alert.summary}: ${alert.reason}`);
+}
+
+/**
+ * Property 4. Searches the data directory and the environments of all processes on each box. A
+ * stored secret is sealed, but the shop's value, which is sent together with it, is not.
+ */
+export async function checkSecrets({ chain, monitor, timeline }: Journey): Promise<void> {
+  for (const site of SITES)
+    for (const box of BOXES[site]) {
+      const machine = chain.machine(box);
+      const grep = `grep -rhoasE -D skip --exclude-dir=volumes '${SETTING_PATTERN}'`;
+      const search = `${grep} ${machine.dataDirectory} /proc/[0-9]*/environ | sort -u`;
+      const found = (await machine.run('sh', '-c', search)).split('\n').slice(0, -1);
+      const own = [`key@${site}@`, `vat@${site}@`];
+      // The search has to find the settings of the box's own till.
+      const isIncomplete = monitor.find({ box, service: 'till' }).length > 0 && found.length < 2;
+      if (isIncomplete || found.some((one) => !own.includes(one)))
+        timeline.reportViolation(`property 4: ${box} holds [${found}]`);
+    }
+}
+
 function compareWithWanted({ application, monitor }: Journey): string[] {
   return SITES.flatMap((site) =>
-    SERVICES.flatMap((service) => {
+    servicesAt(site).flatMap((service) => {
       const found = monitor.find({ site, service });
       const wanted = application.wanted[service];
       if (found.length === 1 && found[0]?.release === wanted) return [];
@@ -101,7 +171,8 @@ async function compareWithRoot({ application, chain, monitor }: Journey): Promis
         `${name} ${spec.env.RELEASE} ${phase} ${running}/${wanted}${reason && ` (${reason})`}`,
     ),
     SERVICES.map(
-      (name) => `${name} ${application.wanted[name]} RUNNING ${SITES.length}/${SITES.length}`,
+      (name) =>
+        `${name} ${application.wanted[name]} RUNNING ${sitesOf(name).length}/${sitesOf(name).length}`,
     ),
   );
   if (problems.length > 0) return problems;
@@ -110,11 +181,20 @@ async function compareWithRoot({ application, chain, monitor }: Journey): Promis
     const outcomes = versions.filter((one) => one.isPresent).map((one) => one.outcome);
     compare(`the current version of ${service} as`, outcomes, ['worked']);
   }
-  const clusters = await chain.tryList<ChildView>('clusters');
+  const sites = await chain.tryList<SiteView>('sites');
   compare(
     'the sites',
-    clusters.map(({ name, state }) => `${name} ${state}`),
-    SITES.map((site) => `${site} ready`),
+    sites.map(
+      ({ counts, health, name, state }) => `${name} ${state} ${health} ${counts.onlineNodes}`,
+    ),
+    SITES.map((site) => `${site} online healthy ${BOXES[site].length}`),
+  );
+  compare(
+    'the services of the sites',
+    sites.flatMap((site) =>
+      site.services.map(({ name, ready }) => `${site.name} ${name} ${ready}`),
+    ),
+    SITES.flatMap((site) => servicesAt(site).map((service) => `${site} ${service} 1`)),
   );
   for (const site of SITES) {
     const instances = await chain.tryList<InstanceView>(`clusters/${site}/api/instances`);
@@ -129,7 +209,12 @@ async function compareWithRoot({ application, chain, monitor }: Journey): Promis
 
 const SOURCES = { receipts: 'its database', broker: 'its broker' } as const;
 
-function readEvidence({ evidence }: Journey, site: ShopName, kind: keyof typeof SOURCES): string[] {
+/** The lines that a site's till or nightly task has written. */
+export function readEvidence(
+  { evidence }: Journey,
+  site: ShopName,
+  kind: keyof typeof SOURCES | 'nightly',
+): string[] {
   const path = join(evidence, `${site}.${kind}`);
   return existsSync(path) ? readFileSync(path, 'utf8').split('\n').slice(0, -1) : [];
 }

@@ -55,6 +55,12 @@ export class Timeline {
     return outcome.result;
   }
 
+  /** Waits for something that a fault may prevent, and continues without it after `limitMs`. */
+  async waitAtMost(limitMs: number, holds: () => boolean): Promise<void> {
+    const endMs = Date.now() + limitMs;
+    while (!holds() && Date.now() < endMs) await delay(20);
+  }
+
   /** Waits until `findProblems` returns none. */
   waitFor(goal: string, findProblems: () => string[] | Promise<string[]>): Promise<void> {
     return this.retry(goal, async () => {

@@ -1,0 +1,171 @@
+/** Operations that aim at one site: they change only that site, or need it to be cut off. */
+import { rm, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { chance, integerBetween, pick, type Random } from '../../../src/core/base/prng.ts';
+import type { ServiceView, VersionView } from '../../../src/core/model/views/views.ts';
+import type { RunView } from '../../../src/features/tasks/core/run-view.ts';
+import type { SiteView } from '../../../src/services/sites/core/schema.ts';
+import { type Operation, type OperatorAction, update } from './action.ts';
+import { HOLD_FILE } from './application.ts';
+import { cutLink, powerCut } from './faults.ts';
+import type { Journey } from './journey.ts';
+import {
+  BOXES,
+  HEAD_OFFICE,
+  isStateful,
+  type ShopName,
+  type ShopService,
+  SITES,
+  servicesAt,
+} from './layout.ts';
+import { describeProcess } from './monitor.ts';
+import { readEvidence } from './properties.ts';
+
+/** How long an action waits for the moment of its fault. Another fault may prevent that moment. */
+const MOMENT_LIMIT_MS = 10_000;
+
+export const SITE_OPERATIONS = {
+  /** The rollback has to work without the uplink, and to hold until the root has a new release. */
+  'rollback at an offline site'(random, site) {
+    const service = pick(random, servicesAt(site));
+    let earlier: number;
+    return {
+      target: `${service} at ${site}`,
+      locks: [service, 'new version', 'upgrade', ...BOXES[site]],
+      needs: { name: 'cut link', ...cutLink(site), delayMs: 0 },
+      async prepare(journey) {
+        earlier = journey.application.wanted[service];
+        await update(journey, service);
+        await waitForRelease(journey, site, service, journey.application.wanted[service]);
+        // Until then, the rollback of one site would fail the version at all sites.
+        await journey.timeline.waitFor('the version works', async () => {
+          const versions = await journey.chain.tryList<VersionView>(`services/${service}/versions`);
+          return versions
+            .filter((one) => one.isPresent && one.outcome !== 'worked')
+            .map((one) => one.outcome);
+        });
+      },
+      async duringFaults(journey) {
+        const [current] = journey.monitor.find({ site, service });
+        journey.monitor.permit((one) => one === current);
+        journey.application.rolledBack.add(service);
+        await journey.chain.tryTendrilAt(site, 'rollback', service);
+        await waitForRelease(journey, site, service, earlier);
+      },
+      async finish(journey) {
+        const { application, chain, monitor, timeline } = journey;
+        const rejected = application.wanted[service];
+        await timeline.waitFor('property 3: the root shows the rollback', async () => {
+          const services = await chain.tryList<ServiceView>('services');
+          const reason = services.find(({ name }) => name === service)?.reason ?? '';
+          return reason.includes(`${site} rolled back`) ? [] : [`its reason is "${reason}"`];
+        });
+        monitor.scan();
+        for (const one of monitor.find({ site, service, release: rejected }))
+          timeline.reportViolation(`property 3: rolled back, but ${describeProcess(one)} runs`);
+        await update(journey, service);
+      },
+    };
+  },
+
+  /** Only a till whose settings are out of date may stop, so the other shops restart nothing. */
+  'change the key of one shop': (_, site) => ({
+    target: site,
+    locks: ['till'],
+    run: ({ application }) => application.changeSettings(site),
+    finish: ({ application, monitor, timeline }) =>
+      timeline.waitFor('property 4: the till gets its new settings', () => {
+        const shown = monitor.find({ site, service: 'till' }).map(({ settings }) => settings);
+        return shown.join() === application.settingsOf(site).join() ? [] : [`it has [${shown}]`];
+      }),
+  }),
+
+  /** The service has to stay stopped through the faults, and to keep running at the other sites. */
+  'stop and start at one site'(random, site) {
+    const service = pick(random, servicesAt(site));
+    let starts: number;
+    return {
+      target: `${service} at ${site}`,
+      locks: [service],
+      closes: [site],
+      async prepare({ chain, monitor, timeline }) {
+        monitor.permit((one) => one.site === site && one.service === service);
+        await chain.tendril('stop', service, '--site', site);
+        starts = monitor.countStarts(site, service);
+        for (const one of monitor.find({ site, service }))
+          timeline.reportViolation(`property 3: stopped, but ${describeProcess(one)} runs`);
+      },
+      async finish({ chain, monitor, timeline }) {
+        await timeline.waitFor('property 3: the root shows the stop', async () => {
+          const view = (await chain.tryList<SiteView>('sites')).find(({ name }) => name === site);
+          const shown = view?.services.find(({ name }) => name === service)?.state;
+          return view?.state === 'online' && shown === 'STOPPED' ? [] : [`it is ${shown}`];
+        });
+        if (monitor.countStarts(site, service) > starts)
+          timeline.reportViolation(`property 2: ${service} has run at ${site} despite the stop`);
+        await chain.tendril('start', service, '--site', site);
+      },
+    };
+  },
+
+  /** The site loses its uplink during its part of the run, and the result has to count. */
+  'nightly task'(_, site) {
+    return {
+      target: site,
+      locks: ['nightly'],
+      needs: { name: 'cut link', ...cutLink(site), delayMs: 0 },
+      async run(journey) {
+        const { chain, evidence, timeline } = journey;
+        await writeFile(join(evidence, HOLD_FILE), '');
+        await chain.tendril('task', 'submit', 'nightly');
+        const hasStarted = () => readEvidence(journey, site, 'nightly').length > 0;
+        await timeline.waitAtMost(MOMENT_LIMIT_MS / 2, hasStarted);
+      },
+      duringFaults: ({ evidence }) => rm(join(evidence, HOLD_FILE)),
+      finish: ({ chain, timeline }) =>
+        timeline.waitFor('property 3: the result of each site counts', async () => {
+          const [run] = await chain.tryList<RunView>('runs');
+          if (run?.state !== 'SUCCEEDED') return [JSON.stringify(run)];
+          const outputs = run.parts.map(({ output }) => output.trim());
+          return SITES.filter((one) => !outputs.includes(`closed the books of ${one}`));
+        }),
+    };
+  },
+} satisfies Record<string, Operation>;
+
+/**
+ * Most updates lose the uplink or the power of a site, either soon after the apply or between the
+ * stop of the old instance and the start of the new one.
+ */
+export function interruptUpdate(
+  random: Random,
+  roundSite: ShopName,
+  service: ShopService,
+): Pick<OperatorAction, 'needs' | 'reachMoment'> {
+  if (chance(random, 0.2)) return {};
+  const site = service === 'reports' ? HEAD_OFFICE : roundSite;
+  const isInGap = isStateful(service) && chance(random, 0.6);
+  const delayMs = integerBetween(random, 0, isInGap ? 300 : 2000);
+  return {
+    needs: chance(random, 0.5)
+      ? { name: 'cut link', ...cutLink(site), delayMs }
+      : { name: 'power cut', ...powerCut(pick(random, BOXES[site])), delayMs },
+    async reachMoment({ monitor, timeline }) {
+      const [old] = monitor.find({ site, service });
+      const hasStopped = () => !old || monitor.find({ site, service })[0] !== old;
+      if (isInGap) await timeline.waitAtMost(MOMENT_LIMIT_MS, hasStopped);
+    },
+  };
+}
+
+function waitForRelease(
+  { monitor, timeline }: Journey,
+  site: ShopName,
+  service: ShopService,
+  release: number,
+): Promise<void> {
+  return timeline.waitFor(`${site} runs ${service} release ${release}`, () => {
+    const releases = monitor.find({ site, service }).map((one) => one.release);
+    return releases.join() === String(release) ? [] : [`it runs [${releases}]`];
+  });
+}
