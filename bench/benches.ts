@@ -47,7 +47,7 @@ export const benches: readonly BenchEntry[] = [
   },
   {
     name: 'sites',
-    summary: 'a root with 1,000 simulated sites: memory of its core, and the time of `get sites`',
+    summary: 'downtime of updates at an offline site, and a root with 1,000 simulated sites',
     load: async () => (await import('./sites.ts')).sites,
   },
   {

@@ -1,6 +1,7 @@
 /**
  * A root with 1,000 one-box sites that run 20 services each. Every orchestrator is a real core on
  * virtual time, and `get sites` is the real program, which queries the root's core over TLS.
+ * site-downtime.ts adds the downtime of updates at one real site.
  */
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
@@ -15,6 +16,7 @@ import { ensureBuilt, PROGRAM } from '../test/rig/tendril-process.ts';
 import { type Bench, figure, median, timeOf } from './bench.ts';
 import { usedHeapBytes } from './scale/run-tree.ts';
 import { VirtualTree } from './scale/virtual-tree.ts';
+import { measureSiteDowntime } from './site-downtime.ts';
 import { CLEARED_VARIABLES } from './with-deployment.ts';
 
 const SITES = 1_000;
@@ -22,7 +24,10 @@ const SERVICES = 20;
 const RUNS = 9;
 
 export const sites: Bench = {
-  async run({ logProgress }) {
+  async run(context) {
+    const { logProgress } = context;
+    // First, while this process is small and its probes are not delayed by garbage collection.
+    const downtimes = await measureSiteDowntime(context);
     logProgress(`${SITES} sites join and start ${SERVICES} services each`);
     const tree = startFleet();
     // The sites would slow down the garbage collector, and the root must not need them anyway.
@@ -33,6 +38,7 @@ export const sites: Bench = {
     tree.root.end();
     const size = SITES.toLocaleString('en');
     return [
+      ...downtimes,
       figure(
         {
           name: `retained heap of the root's core for ${size} simulated sites with ${SERVICES} services each`,
