@@ -56,7 +56,7 @@ export function phaseOf(
     sites.length > 0 ? [...new Set(sites.map(({ child }) => child ?? ''))] : undefined;
   const active = instances.filter((one) => !isStopped(one));
   if (active.every(({ leaving }) => leaving !== null))
-    return { ...phaseOfStopped(service, stopped, context), stoppedSites };
+    return { ...phaseOfStopped(service, stopped, instances, context), stoppedSites };
   // The phase is that of the other places, and the stopped ones count as skipped.
   const places = stopped.filter(({ id }) => context.state.successorOf(id) === null);
   const rest = phaseOfActive(service, active, wanted - places.length, context);
@@ -73,11 +73,13 @@ export function phaseOf(
 function phaseOfStopped(
   service: ServiceRecord,
   stopped: readonly InstanceRecord[],
+  instances: readonly InstanceRecord[],
   context: ViewContext,
 ): PhaseView {
   const stop = stopOf(service);
   const reason = stop ? describeStop(stop.by) : listNames(explainStopped(stopped, context));
-  if (stopped.some((one) => isStillRunning(context, one))) return { phase: 'STOPPING', reason };
+  // An instance that is leaving, for example after a drain, may still be writing to its volume.
+  if (instances.some((one) => isStillRunning(context, one))) return { phase: 'STOPPING', reason };
   const isUnconfirmed = (one: InstanceRecord) =>
     context.observations.reportOf(one)?.state !== 'STOPPED';
   const offline = [...new Set(stopped.filter(isUnconfirmed).flatMap(({ child }) => child ?? []))];

@@ -216,3 +216,13 @@ test('a drain moves a stopped instance without starting it', () => {
   for (const node of ['b', 'a']) obey(site, node);
   expect([site.on('a'), Object.values(site.states())]).toEqual([[], ['STOPPED']]);
 });
+
+test('a service is not stopped while a drained instance still runs', () => {
+  const chain = new Chain();
+  const { ulm } = chain.sites;
+  ulm.request({ type: 'drainChild', child: 'box', draining: true, isForced: true });
+  ulm.request({ type: 'stopService', name: 'parent:db' });
+  expect(viewOf(ulm, 'parent:db').phase).toBe('STOPPING');
+  chain.run(20_000);
+  expect(viewOf(ulm, 'parent:db').phase).toBe('STOPPED');
+});
