@@ -83,7 +83,7 @@ test('a developer works in her namespace, and nothing is refused', async () => {
 
 test('a provider sees machines, and nothing of their users', async () => {
   const { page, refused } = await openAs('pat', '--role', 'provider');
-  expect(await viewsOf(page)).toEqual(['Tendril', 'Overview', 'Nodes', 'Micro clouds', 'Events']);
+  expect(await viewsOf(page)).toEqual(['Tendril', 'Overview', 'Nodes', 'Events', 'Micro clouds']);
   const views = ['#/', '#/nodes', '#/micro-clouds', '#/events', '#/@ulm/nodes/ulm-1', '#/services'];
   expect(await buttonsAt(page, ...views)).toEqual(['Drain']);
   await page.getByText('Your roles do not allow this view').waitFor();

@@ -12,6 +12,7 @@ import { startClock } from './state/clock.ts';
 import { startLiveState } from './state/live.ts';
 import { startRouter } from './state/router.ts';
 import { applyTheme } from './state/theme.ts';
+import { loadPages } from './views/lazy-page.tsx';
 
 applyTheme();
 await startSession();
@@ -19,3 +20,4 @@ startRouter();
 startClock();
 startLiveState();
 render(<App />, document.body);
+void loadPages();

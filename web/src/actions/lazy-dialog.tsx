@@ -2,7 +2,7 @@
 import type { ComponentChildren } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { Dialog } from '../components/dialog.tsx';
-import { Loading, Notice } from '../components/states.tsx';
+import { Loading, NotLoaded } from '../components/states.tsx';
 import type { Closable } from './action-dialog.tsx';
 
 interface LazyDialogProps<Module> extends Closable {
@@ -16,12 +16,7 @@ export function LazyDialog<Module>({ title, load, onClose, children }: LazyDialo
   useEffect(() => {
     load().then(
       (module) => setContent(children(module)),
-      () =>
-        setContent(
-          <Notice health="bad" title="This part of the page cannot be loaded">
-            The connection was lost, or the orchestrator was upgraded. Reload the page.
-          </Notice>,
-        ),
+      () => setContent(<NotLoaded />),
     );
   }, []);
   return (

@@ -56,3 +56,12 @@ export function ErrorNotice({ error }: { readonly error: RequestError | null }) 
     </div>
   );
 }
+
+/** Replaces a part of the page whose code could not be downloaded. */
+export function NotLoaded() {
+  return (
+    <Notice health="bad" title="This part of the page cannot be loaded">
+      The connection was lost, or the orchestrator was upgraded. Reload the page.
+    </Notice>
+  );
+}

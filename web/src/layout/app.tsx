@@ -50,22 +50,27 @@ function focusFilter(event: KeyboardEvent): void {
 }
 
 function Navigation() {
+  const listed = [...VIEWS].filter(([view, { icon }]) => icon && mayOpen(view));
+  const links = (areAdvanced: boolean) =>
+    listed.map(
+      ([view, { title, icon, isAdvanced = false }]) =>
+        icon &&
+        isAdvanced === areAdvanced && (
+          <a key={view} href={href(view)} aria-current={view === route.value.view && 'page'}>
+            <Icon name={icon} />
+            {title}
+          </a>
+        ),
+    );
   return (
     <nav class="navigation" aria-label="Views">
       <a class="brand" href="#/">
         <span class="logo" />
         Tendril
       </a>
-      {[...VIEWS].map(
-        ([view, { title, icon }]) =>
-          icon &&
-          mayOpen(view) && (
-            <a key={view} href={href(view)} aria-current={view === route.value.view && 'page'}>
-              <Icon name={icon} />
-              {title}
-            </a>
-          ),
-      )}
+      {links(false)}
+      {listed.some(([, { isAdvanced }]) => isAdvanced) && <span class="menu-group">Advanced</span>}
+      {links(true)}
     </nav>
   );
 }

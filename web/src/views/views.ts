@@ -3,25 +3,14 @@ import type { ComponentType } from 'preact';
 import type { Permission } from '../../../src/core/access/permissions.ts';
 import type { IconName } from '../layout/icons.tsx';
 import { may } from '../state/user.ts';
-import { DecisionList } from './decisions/decision-list.tsx';
-import { DecisionPage } from './decisions/decision-page.tsx';
-import { EventList } from './events/event-list.tsx';
-import { InstancesView } from './instances/instance-list.tsx';
-import { InstancePage } from './instances/instance-page.tsx';
-import { TopologyList } from './micro-clouds/topology-list.tsx';
-import { TopologyPage } from './micro-clouds/topology-page.tsx';
-import { NodesView } from './nodes/node-list.tsx';
-import { NodePage } from './nodes/node-page.tsx';
-import { Overview } from './overview/overview.tsx';
-import { ServiceList } from './services/service-list.tsx';
-import { ServicePage } from './services/service-page.tsx';
-import { RunPage } from './tasks/run-page.tsx';
-import { TaskList, TaskPage } from './tasks/task-list.tsx';
+import { lazyPage } from './lazy-page.tsx';
 
 interface DashboardView {
   readonly title: string;
   /** A view without an icon does not appear in the navigation. */
   readonly icon?: IconName;
+  /** Listed apart from the everyday views, at the end of the navigation. */
+  readonly isAdvanced?: boolean;
   /** The list page, shown at `#/VIEW`. */
   readonly List: ComponentType;
   /** The detail page, shown at `#/VIEW/NAME`. */
@@ -29,21 +18,71 @@ interface DashboardView {
 }
 
 export const VIEWS: ReadonlyMap<string, DashboardView> = new Map<string, DashboardView>([
-  ['', { title: 'Overview', icon: 'overview', List: Overview }],
-  ['nodes', { title: 'Nodes', icon: 'nodes', List: NodesView, Detail: NodePage }],
-  ['services', { title: 'Services', icon: 'services', List: ServiceList, Detail: ServicePage }],
-  ['instances', { title: 'Instances', List: InstancesView, Detail: InstancePage }],
-  ['tasks', { title: 'Tasks', icon: 'tasks', List: TaskList, Detail: TaskPage }],
-  ['runs', { title: 'Runs', List: TaskList, Detail: RunPage }],
+  ['', { title: 'Overview', icon: 'overview', List: lazyPage((pages) => pages.Overview) }],
+  [
+    'services',
+    {
+      title: 'Services',
+      icon: 'services',
+      List: lazyPage((pages) => pages.ServiceList),
+      Detail: lazyPage((pages) => pages.ServicePage),
+    },
+  ],
+  [
+    'instances',
+    {
+      title: 'Instances',
+      List: lazyPage((pages) => pages.InstancesView),
+      Detail: lazyPage((pages) => pages.InstancePage),
+    },
+  ],
+  [
+    'nodes',
+    {
+      title: 'Nodes',
+      icon: 'nodes',
+      List: lazyPage((pages) => pages.NodesView),
+      Detail: lazyPage((pages) => pages.NodePage),
+    },
+  ],
+  [
+    'tasks',
+    {
+      title: 'Tasks',
+      icon: 'tasks',
+      List: lazyPage((pages) => pages.TaskList),
+      Detail: lazyPage((pages) => pages.TaskPage),
+    },
+  ],
+  [
+    'runs',
+    {
+      title: 'Runs',
+      List: lazyPage((pages) => pages.TaskList),
+      Detail: lazyPage((pages) => pages.RunPage),
+    },
+  ],
+  ['events', { title: 'Events', icon: 'events', List: lazyPage((pages) => pages.EventList) }],
   [
     'micro-clouds',
-    { title: 'Micro clouds', icon: 'clouds', List: TopologyList, Detail: TopologyPage },
+    {
+      title: 'Micro clouds',
+      icon: 'clouds',
+      isAdvanced: true,
+      List: lazyPage((pages) => pages.TopologyList),
+      Detail: lazyPage((pages) => pages.TopologyPage),
+    },
   ],
   [
     'decisions',
-    { title: 'Decisions', icon: 'decisions', List: DecisionList, Detail: DecisionPage },
+    {
+      title: 'Decisions',
+      icon: 'decisions',
+      isAdvanced: true,
+      List: lazyPage((pages) => pages.DecisionList),
+      Detail: lazyPage((pages) => pages.DecisionPage),
+    },
   ],
-  ['events', { title: 'Events', icon: 'events', List: EventList }],
 ]);
 
 /**

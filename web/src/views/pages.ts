@@ -1,0 +1,18 @@
+/**
+ * The pages that are not part of the first download. They form one chunk, because many small chunks
+ * compress badly. Import this file only with `await import()`.
+ */
+export { DecisionList } from './decisions/decision-list.tsx';
+export { DecisionPage } from './decisions/decision-page.tsx';
+export { EventList } from './events/event-list.tsx';
+export { InstancesView } from './instances/instance-list.tsx';
+export { InstancePage } from './instances/instance-page.tsx';
+export { TopologyList } from './micro-clouds/topology-list.tsx';
+export { TopologyPage } from './micro-clouds/topology-page.tsx';
+export { NodesView } from './nodes/node-list.tsx';
+export { NodePage } from './nodes/node-page.tsx';
+export { Overview } from './overview/overview.tsx';
+export { ServiceList } from './services/service-list.tsx';
+export { ServicePage } from './services/service-page.tsx';
+export { RunPage } from './tasks/run-page.tsx';
+export { TaskList, TaskPage } from './tasks/task-list.tsx';
