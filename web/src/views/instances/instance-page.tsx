@@ -39,7 +39,7 @@ export function InstancePage({ name: id }: { readonly name: string }) {
       actions={instance && <InstanceActions instance={instance} />}
     >
       {instance ? <Present instance={instance} /> : <Ended id={id} />}
-      {instance?.node !== '' && may('logs.read', namespaceOfId(id)) && (
+      {instance?.child !== null && may('logs.read', namespaceOfId(id)) && (
         <Section title="Logs" actions={<Command words={['logs', id, '-f']} />}>
           <Logs id={id} revision={`${instance?.state} ${instance?.restarts}`} />
         </Section>
