@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { formatAddress, parseAddress } from './address.ts';
+import { formatAddress, parseAddress, parseQuery } from './address.ts';
 
 test.each([
   [{ clusters: [], view: '', name: '' }, '#/'],
@@ -20,4 +20,11 @@ test('a name that is not valid Unicode has an address', () => {
   expect(formatAddress({ clusters: ['\ud800'], view: 'nodes', name: 'n\udc00' })).toBe(
     '#/@-/nodes/n-',
   );
+});
+
+test('the query is not part of the path', () => {
+  const fragment = '#/@eu/sites?label=tier%3Dgold&label=a=b&q=south/@ulm?';
+  expect(parseAddress(fragment)).toEqual({ clusters: ['eu'], view: 'sites', name: '' });
+  expect([...parseQuery(fragment).values()]).toEqual(['tier=gold', 'a=b', 'south/@ulm?']);
+  expect(parseQuery('#/sites').size).toBe(0);
 });

@@ -1,6 +1,7 @@
 /**
  * The address of a view, in the fragment: `#/@eu/@munich/services/web` shows the service web of the
- * cluster munich, which is a child of eu.
+ * cluster munich, which is a child of eu. A view keeps its filters in a query after the path, as in
+ * `#/sites?label=tier=gold`.
  */
 
 export interface ViewAddress {
@@ -13,12 +14,17 @@ export interface ViewAddress {
 }
 
 export function parseAddress(fragment: string): ViewAddress {
-  const parts = fragment.startsWith('#/') ? fragment.slice(2).split('/').filter(Boolean) : [];
+  const [path = ''] = fragment.split('?', 1);
+  const parts = path.startsWith('#/') ? path.slice(2).split('/').filter(Boolean) : [];
   const clusters = parts
     .filter((part) => part.startsWith('@'))
     .map((part) => decode(part.slice(1)));
   const [view = '', name = ''] = parts.filter((part) => !part.startsWith('@')).map(decode);
   return { clusters, view, name };
+}
+
+export function parseQuery(fragment: string): URLSearchParams {
+  return new URLSearchParams(/\?(.*)/s.exec(fragment)?.[1]);
 }
 
 export function formatAddress({ clusters, view, name }: ViewAddress): string {
