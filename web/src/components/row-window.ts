@@ -8,10 +8,13 @@ const VISIBLE_ROWS = 40;
 /** Rows before and after the visible ones, so that the Tab key finds the next link. */
 const MARGIN_ROWS = 10;
 
+/** A list of at most this many rows is drawn completely, so its rows may differ in height. */
+export const WINDOW_ROWS = VISIBLE_ROWS + 2 * MARGIN_ROWS;
+
 export function useRowWindow(count: number) {
   const [scrolledRows, setScrolledRows] = useState(0);
-  const first = Math.max(0, Math.min(scrolledRows, count - VISIBLE_ROWS) - MARGIN_ROWS);
-  const end = Math.min(count, first + VISIBLE_ROWS + 2 * MARGIN_ROWS);
+  const first = Math.max(0, Math.min(scrolledRows - MARGIN_ROWS, count - WINDOW_ROWS));
+  const end = Math.min(count, first + WINDOW_ROWS);
   return {
     first,
     end,

@@ -1,8 +1,11 @@
-/** A table for any number of rows, with a filter and sorting. Each row has one line. */
+/**
+ * A table for any number of rows, with a filter and sorting. A long table draws only the rows near
+ * its visible part, each on one line, unless it is paged.
+ */
 import type { ComponentChildren } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 import { compareNames } from '../state/live.ts';
-import { useRowWindow } from './row-window.ts';
+import { useRowWindow, WINDOW_ROWS } from './row-window.ts';
 import { Empty } from './states.tsx';
 
 export interface TableColumn<Row> {
@@ -15,6 +18,8 @@ export interface TableColumn<Row> {
   readonly width?: string;
   /** Hidden when the table is narrow. */
   readonly isOptional?: boolean;
+  /** Continues on further lines instead of being truncated, for causes and messages. */
+  readonly wraps?: boolean;
 }
 
 interface TableProps<Row> {
@@ -25,6 +30,10 @@ interface TableProps<Row> {
   readonly keyOf: (row: Row) => string | number;
   /** Shown if there are no rows. */
   readonly empty?: ComponentChildren;
+  /** Shows the first rows and a button for more, so that cells wrap in a table of any length. */
+  readonly isPaged?: boolean;
+  /** Replaces the table's own filter box, if the caller filters the rows. */
+  readonly toolbar?: ComponentChildren;
 }
 
 interface Sorting {
@@ -34,27 +43,32 @@ interface Sorting {
 
 /** The minimum number of rows for which a table shows its filter box. */
 const FILTER_FROM_ROWS = 8;
+const PAGE_ROWS = 50;
 
-export function Table<Row>({ label, rows, columns, keyOf, empty }: TableProps<Row>) {
+export function Table<Row>(props: TableProps<Row>) {
+  const { label, rows, columns, keyOf, empty, isPaged, toolbar } = props;
   const [filter, setFilter] = useState('');
   const [sorting, setSorting] = useState<Sorting | null>(null);
+  const [pageEnd, setPageEnd] = useState(PAGE_ROWS);
   const shown = useMemo(
     () => sortRows(filterRows(rows, columns, filter), columns, sorting),
     [rows, columns, filter, sorting],
   );
-  const { first, end, beforePx, afterPx, onScroll } = useRowWindow(shown.length);
-  if (rows.length === 0) return <>{empty ?? <Empty title={`No ${label}`} />}</>;
+  const { first, end, beforePx, afterPx, onScroll } = useRowWindow(isPaged ? 0 : shown.length);
+  if (rows.length === 0 && !toolbar) return <>{empty ?? <Empty title={`No ${label}`} />}</>;
+  const mayWrap = isPaged || shown.length <= WINDOW_ROWS;
   return (
-    <div class="table">
-      {(rows.length >= FILTER_FROM_ROWS || filter !== '') && (
-        <Filter
-          label={label}
-          filter={filter}
-          setFilter={setFilter}
-          shown={shown.length}
-          all={rows.length}
-        />
-      )}
+    <div class={`table ${isPaged ? 'paged' : ''} ${mayWrap ? 'wrapping' : ''}`}>
+      {toolbar ??
+        ((rows.length >= FILTER_FROM_ROWS || filter !== '') && (
+          <Filter
+            label={label}
+            filter={filter}
+            setFilter={setFilter}
+            shown={shown.length}
+            all={rows.length}
+          />
+        ))}
       {/* biome-ignore lint/a11y/noNoninteractiveTabindex: the keyboard scrolls it */}
       <section class="rows" aria-label={`Table of ${label}`} tabIndex={0} onScroll={onScroll}>
         <table aria-label={label} aria-rowcount={shown.length + 1}>
@@ -71,23 +85,35 @@ export function Table<Row>({ label, rows, columns, keyOf, empty }: TableProps<Ro
             </tr>
           </thead>
           <tbody style={{ '--before': `${beforePx}px`, '--after': `${afterPx}px` }}>
-            {shown.slice(first, end).map((row, index) => (
+            {shown.slice(first, isPaged ? pageEnd : end).map((row, index) => (
               <tr key={keyOf(row)} aria-rowindex={first + index + 2}>
-                {columns.map(({ title, value, cell, isOptional }) => (
-                  <td
-                    key={title}
-                    class={isOptional ? 'optional' : undefined}
-                    title={cell ? undefined : String(value(row))}
-                  >
-                    {(cell ?? value)(row)}
-                  </td>
+                {columns.map((column) => (
+                  <Cell key={column.title} column={column} row={row} />
                 ))}
               </tr>
             ))}
           </tbody>
         </table>
       </section>
+      {rows.length === 0 && empty}
+      {isPaged && shown.length > pageEnd && (
+        <button type="button" class="quiet more" onClick={() => setPageEnd(2 * pageEnd)}>
+          Show more ({(shown.length - pageEnd).toLocaleString('en')} remaining)
+        </button>
+      )}
     </div>
+  );
+}
+
+function Cell<Row>({ column, row }: { readonly column: TableColumn<Row>; readonly row: Row }) {
+  const { value, cell, isOptional, wraps } = column;
+  return (
+    <td
+      class={`${isOptional ? 'optional' : ''} ${wraps ? 'wraps' : ''}`}
+      title={cell ? undefined : String(value(row))}
+    >
+      {(cell ?? value)(row)}
+    </td>
   );
 }
 

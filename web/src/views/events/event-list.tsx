@@ -27,24 +27,30 @@ const COLUMNS: readonly TableColumn<EventView>[] = [
     value: ({ subject }) => subject,
     cell: ({ subject }) => <Subject subject={subject} />,
   },
-  { title: 'Message', value: ({ message }) => message },
+  { title: 'Message', wraps: true, value: ({ message }) => message },
 ];
 
 export function EventList() {
   return (
     <Page title="Events">
-      <EventTable events={chosen.events.value} />
+      <EventTable events={chosen.events.value} isPaged />
     </Page>
   );
 }
 
-/** Shows the events newest first. `events` must be ordered oldest first. */
-export function EventTable({ events }: { readonly events: readonly EventView[] }) {
+interface EventTableProps {
+  /** Oldest first. */
+  readonly events: readonly EventView[];
+  readonly isPaged?: boolean;
+}
+
+export function EventTable({ events, isPaged = false }: EventTableProps) {
   return (
     <Table
       label="events"
       rows={events.toReversed()}
       columns={COLUMNS}
+      isPaged={isPaged}
       keyOf={({ sequence }) => sequence}
     />
   );

@@ -25,7 +25,7 @@ const COLUMNS: readonly TableColumn<InstanceView>[] = [
   },
   { title: 'Restarts', width: '5rem', isOptional: true, value: (one) => one.restarts },
   { ...ageColumn((one: InstanceView) => one.createdAtMs), isOptional: true },
-  { title: 'Reason', width: '24%', isOptional: true, value: (one) => one.reason },
+  { title: 'Reason', width: '24%', wraps: true, value: (one) => one.reason },
 ];
 
 export function InstancesView() {

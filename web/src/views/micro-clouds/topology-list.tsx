@@ -43,7 +43,7 @@ const TOPOLOGY_COLUMNS: readonly TableColumn<TopologyView>[] = [
     value: ({ clusters }) => clusters.reduce((sum, { nodes }) => sum + nodes.length, 0),
   },
   { ...ageColumn((one: TopologyView) => one.createdAtMs), isOptional: true },
-  { title: 'Reason', width: '38%', isOptional: true, value: ({ reason }) => reason },
+  { title: 'Reason', width: '38%', wraps: true, value: ({ reason }) => reason },
 ];
 
 const POOL_COLUMNS: readonly TableColumn<FreeNodeView>[] = [
@@ -57,7 +57,7 @@ const POOL_COLUMNS: readonly TableColumn<FreeNodeView>[] = [
   amountColumn('Memory', 'memory'),
   { ...amountColumn('Disk', 'disk'), isOptional: true },
   { title: 'GPU', width: '6rem', isOptional: true, value: ({ labels }) => labels.gpu ?? '' },
-  { title: 'Labels', width: '38%', isOptional: true, value: otherLabelsOf },
+  { title: 'Labels', width: '38%', wraps: true, value: otherLabelsOf },
 ];
 
 function amountColumn(title: string, label: string): TableColumn<FreeNodeView> {

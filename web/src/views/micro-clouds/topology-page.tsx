@@ -45,7 +45,7 @@ const COLUMNS: readonly TableColumn<MemberRow>[] = [
     ),
   },
   { title: 'Role', width: '4.5rem', value: ({ member }) => (member.isVoter ? 'voter' : 'worker') },
-  { title: 'Problem', width: '38%', isOptional: true, value: ({ member }) => member.problem },
+  { title: 'Problem', width: '38%', wraps: true, value: ({ member }) => member.problem },
 ];
 
 export function TopologyPage({ name }: { readonly name: string }) {

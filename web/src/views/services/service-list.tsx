@@ -27,7 +27,7 @@ const COLUMNS: readonly TableColumn<ServiceView>[] = [
   { title: 'Runtime', width: '6.5rem', isOptional: true, value: ({ spec }) => runtimesOf(spec) },
   { title: 'Version', width: '4.5rem', isOptional: true, value: (one) => one.generation },
   { ...ageColumn((one: ServiceView) => one.createdAtMs), isOptional: true },
-  { title: 'Reason', width: '38%', isOptional: true, value: ({ reason }) => reason },
+  { title: 'Reason', width: '38%', wraps: true, value: ({ reason }) => reason },
 ];
 
 export function ServiceList() {
@@ -38,6 +38,7 @@ export function ServiceList() {
         label="services"
         rows={chosen.services.value}
         columns={COLUMNS}
+        isPaged
         keyOf={({ name }) => name}
         empty={<Empty title="No services">Apply a manifest or a Compose file to start one.</Empty>}
       />

@@ -42,7 +42,11 @@ export function VersionTable({ versions, instances }: VersionTableProps) {
         );
       },
     },
-    { title: 'Change', value: ({ change, reason }) => [change, reason].filter(Boolean).join('; ') },
+    {
+      title: 'Change',
+      wraps: true,
+      value: ({ change, reason }) => [change, reason].filter(Boolean).join('; '),
+    },
   ];
   return (
     <Table

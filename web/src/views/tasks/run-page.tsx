@@ -35,7 +35,7 @@ const PART_COLUMNS: readonly TableColumn<NumberedPart>[] = [
     value: ({ ranMs }) => ranMs ?? 0,
     cell: ({ ranMs }) => ranMs !== null && formatSeconds(ranMs),
   },
-  { title: 'Last output', width: '40%', isOptional: true, value: resultOf },
+  { title: 'Last output', width: '40%', wraps: true, value: resultOf },
 ];
 
 export function RunPage({ name: id }: { readonly name: string }) {
