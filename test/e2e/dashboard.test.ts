@@ -30,18 +30,21 @@ test('the link of `tendril dashboard` leads from the root to an instance', async
   const heading = (name: string | RegExp) =>
     page.getByRole('heading', { level: 1, name }).waitFor();
   await page.goto(link);
-  await heading('root');
+  await heading('Sites');
   expect(page.url(), 'dashboard/no-token-leak').not.toContain('code');
 
   await site.apply('root', 'large', { replicas: 2, resources: { cpu: 0.1, memory: '1200Mi' } });
   await page.getByRole('link', { name: /Service large .* not placed/ }).waitFor();
-  await page.getByRole('link', { name: 'garching/garching-1: ready' }).waitFor();
   expect(await findAccessibilityProblems(page)).toEqual([]);
   const { tookMs, bytes } = await measureFirstView(page);
   await annotate(`first view at 10 Mbit/s and 50 ms: ${Math.round(tookMs)} ms, ${bytes} bytes`);
 
-  const tree = page.getByRole('list', { name: 'Clusters and nodes' });
+  await page.getByRole('link', { name: 'Overview' }).click();
+  await page.getByRole('link', { name: 'garching/garching-1: ready' }).waitFor();
+  expect(await findAccessibilityProblems(page)).toEqual([]);
+  const tree = page.getByRole('list', { name: 'Sites and nodes' });
   await tree.getByRole('link', { name: 'garching', exact: true }).click();
+  await page.getByRole('link', { name: 'Open site dashboard' }).click();
   await heading('garching');
   await tree.getByRole('link', { name: 'garching-1', exact: true }).press('Enter');
   await heading('garching-1');
@@ -51,7 +54,7 @@ test('the link of `tendril dashboard` leads from the root to an instance', async
   await running.getByRole('link').first().click();
   await heading(/large/);
   await page.getByRole('navigation', { name: 'Breadcrumbs' }).getByText('root').click();
-  await heading('root');
+  await heading('Sites');
 });
 
 test('the page has at most 200 KB without the terminal, and starts with 50 KB', () => {

@@ -113,7 +113,7 @@ test('edits, promotes, rolls back and restarts a service inside a cluster', asyn
   await rowsWith(page, 'versions', /^2updating1env/).waitFor();
   dialog = await openDialog(page, 'Promote');
   await expectAccessible();
-  expect(await confirmAction(dialog)).toBe('tendril --cluster city promote web');
+  expect(await confirmAction(dialog)).toBe('tendril --site city promote web');
   await untilVersion(2);
   await expectAccessible();
 
@@ -152,15 +152,18 @@ test('migrates an instance from the root, and shows its end and the decision', a
   expect(await logs.textContent()).toMatch(/^2001\n/);
   await expectAccessible();
   let dialog = await openDialog(page, 'Migrate');
-  await dialog.getByLabel('Node or cluster').fill(to);
+  await dialog.getByLabel('Node or site').fill(to);
   await confirmAction(dialog);
   await page.locator('.page-head').getByText('ended').waitFor();
   expect(await runCommand(await commandIn(page))).toContain('\n3000\n');
   await page.locator('.facts').getByRole('link', { name: 'db-2' }).click();
-  await page.locator('.facts').getByRole('link', { name: to }).waitFor();
+  await page
+    .locator('.facts')
+    .getByRole('link', { name: to.replace('city/', '') })
+    .waitFor();
 
   dialog = await openDialog(page, 'Migrate');
-  await dialog.getByLabel('Node or cluster').fill(from);
+  await dialog.getByLabel('Node or site').fill(from);
   await runCommand(await commandIn(dialog));
   await goTo(page, '#/services/db');
   await rowsWith(page, 'instances', 'db-3', 'running', from).waitFor();
@@ -252,7 +255,7 @@ test('does not count a service without any place as complete', async () => {
   const { length: others } = await site.api('root').services();
   const resources = { devices: { lidar: 1 } };
   await site.apply('root', 'scanner', { replicas: 'per-node', resources });
-  await goTo(page, '#/');
+  await goTo(page, '#/overview');
   await page.getByText('no node has 1 device lidar').waitFor();
   const complete = new RegExp(`Services complete\\s*${others} of ${others + 1}`);
   await expect.poll(() => page.getByRole('main').textContent()).toMatch(complete);

@@ -44,8 +44,8 @@ function refusal(status: number, code: string, message: string) {
 
 test('each view opens in a cluster of the next release', async () => {
   const page = await openPage();
-  const lists = ['', 'nodes', 'services', 'instances', 'events', 'tasks', 'decisions'];
   const pages = ['nodes/newer-1', 'services/parent:web', 'instances/web-1.1', 'decisions/1'];
+  const lists = ['', 'sites', 'nodes', 'services', 'instances', 'events', 'tasks', 'decisions'];
   for (const view of [...lists, ...pages, 'micro-clouds']) {
     await showView(page, `#/@newer/${view}`);
     expect.soft(await page.locator('h1').textContent(), view).not.toMatch(/Not found|has failed/);
@@ -101,6 +101,6 @@ test('only a virtual machine has the option to migrate live', async () => {
   const dialog = await openDialog(page, 'Migrate');
   await dialog.getByLabel('Live').check();
   const sent = page.waitForRequest(/\/migrate$/);
-  expect(await confirmAction(dialog)).toBe('tendril --cluster newer migrate web-1 --live');
+  expect(await confirmAction(dialog)).toBe('tendril --site newer migrate web-1 --live');
   expect((await sent).postDataJSON()).toEqual({ live: true });
 });

@@ -11,7 +11,9 @@ import { ADMIN } from '../../src/api/testing/memory-backend.ts';
 import { must } from '../../src/core/base/assert.ts';
 import type { Summary } from '../../src/core/model/messages/summary.ts';
 import { PAGE_PATH } from '../../src/core/model/views/page.ts';
+import { siteViewOf } from '../../src/services/sites/testing/site-view.ts';
 import { goTo, TestBrowser } from '../rig/browser.ts';
+import { rowsWith } from '../rig/browser-actions.ts';
 import { ensureBuilt } from '../rig/tendril-process.ts';
 import { until } from '../rig/until.ts';
 
@@ -145,3 +147,48 @@ test('dashboard/no-html-injection: HTML in names, labels, events and addresses s
     expect(await page.locator('img, b').count(), address).toBe(0);
   }
 });
+
+function putShop(number: number, isOffline = number % 100 === 0): void {
+  const services = Array.from({ length: 20 }, (_, at) => ({
+    name: `service-${at}`,
+    declaredAt: 'here' as const,
+    version: 3,
+    state: 'RUNNING',
+    ready: 1,
+    wanted: 1,
+    reason: '',
+  }));
+  const site = siteViewOf(`shop-${number}`, {
+    labels: { wave: `${number % 4}` },
+    counts: { nodes: 1, onlineNodes: 1, services: 20, readyServices: 20 },
+    services,
+  });
+  if (isOffline) Object.assign(site, { state: 'offline', health: 'unknown', offlineSinceMs: 0 });
+  if (number === 777) Object.assign(site, { health: 'failed', reason: HTML });
+  rig.backend.putSite(site);
+}
+
+test('1,000 sites with 20 services each are listed problems first, and filtered', async ({
+  annotate,
+}) => {
+  for (let number = 1; number <= 1_000; number++) putShop(number);
+  await goTo(page, '#/');
+  const startMs = performance.now();
+  await page.reload();
+  await page.getByText('1,000 sites').waitFor();
+  await annotate(`first view of 1,000 sites: ${Math.round(performance.now() - startMs)} ms`);
+  const names = () => page.locator('.site-name').allTextContents();
+  expect((await names()).slice(0, 3)).toEqual(['shop-777', 'shop-100', 'shop-200']);
+  expect(await page.locator('*').count()).toBeLessThan(3_000);
+  expect(await page.locator('img, b').count(), 'dashboard/no-html-injection').toBe(0);
+
+  await page.getByRole('link', { name: '10 sites are offline' }).click();
+  await page.getByText('10 of 1,000 sites').waitFor();
+  putShop(999, true);
+  await rowsWith(page, 'sites', 'shop-999').getByRole('link', { name: 'wave=3' }).click();
+  await page.getByText('250 of 1,000 sites').waitFor();
+  await page.getByRole('button', { name: 'Show more (200 remaining)' }).click();
+  await expect.poll(async () => (await names()).length).toBe(100);
+  await page.keyboard.type('/shop-99');
+  await expect.poll(names).toEqual(['shop-999', 'shop-99', 'shop-991', 'shop-995']);
+}, 120_000);

@@ -100,6 +100,7 @@ test('dashboard/server-clock: ages are right in a browser whose clock is a year 
 
 test('the charts show readings, and a node that ends becomes a problem', async () => {
   const page = await browser.open(root);
+  await goTo(page, '#/overview');
   await page
     .getByRole('img', { name: 'Memory over time' })
     .locator('canvas')

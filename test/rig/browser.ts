@@ -123,7 +123,7 @@ export async function showView(page: Page, address: string): Promise<void> {
   page.off('request', begin).off('requestfinished', end).off('requestfailed', end);
 }
 
-/** Reloads the overview without a cache, at 10 Mbit/s and 50 ms, until it shows the tree. */
+/** Reloads the first page without a cache, at 10 Mbit/s and 50 ms, until it shows a site. */
 export async function measureFirstView(page: Page): Promise<{ tookMs: number; bytes: number }> {
   const session = await page.context().newCDPSession(page);
   let bytes = 0;
@@ -140,7 +140,7 @@ export async function measureFirstView(page: Page): Promise<{ tookMs: number; by
   });
   await page.reload({ waitUntil: 'commit' });
   const tookMs = await page.evaluate<number>(`new Promise(function look(resolve) {
-    if (document.querySelector('.tree li')) resolve(performance.now());
+    if (document.querySelector('.site-name')) resolve(performance.now());
     else requestAnimationFrame(() => look(resolve));
   })`);
   await session.detach();

@@ -22,6 +22,35 @@ spec:
   schedule: { cron: '0 3 * * *' }
 `;
 
+const SITES = `
+apiVersion: tendril/v1
+kind: ValueSet
+metadata: { name: germany }
+spec: { sites: country=de, values: { currency: EUR, vat: '19' } }
+---
+apiVersion: tendril/v1
+kind: Site
+metadata: { name: garching, labels: { country: de, size: large } }
+spec: { timeZone: Europe/Berlin, values: { tills: '4' } }
+---
+apiVersion: tendril/v1
+kind: Site
+metadata: { name: potsdam, labels: { country: de } }
+---
+apiVersion: tendril/v1
+kind: Site
+metadata: { name: ulm, labels: { country: de, size: small } }
+spec: { timeZone: Europe/Berlin, values: { tills: '1' } }
+---
+apiVersion: tendril/v1
+kind: Site
+metadata: { name: graz, labels: { country: at } }
+---
+apiVersion: tendril/v1
+kind: Site
+metadata: { name: linz, labels: { country: at } }
+`;
+
 const TOPOLOGY = `
 apiVersion: tendril/v1
 kind: Topology
@@ -52,6 +81,25 @@ export async function startShowcase(): Promise<Showcase> {
   }
 }
 
+/** Adds two one-box sites, of which one has a failing service and the other goes offline. */
+async function addShops(site: Deployment): Promise<void> {
+  const shops = ['graz', 'ulm'];
+  for (const shop of shops) await site.addOrchestrator(shop, 'root', true);
+  const resources = { cpu: 0.05, memory: '32Mi' };
+  await site.apply('root', 'pos', { replicas: 'per-site', resources });
+  await site.until(
+    'the shops run pos',
+    async () => {
+      const instances = await site.api('root').instances('pos');
+      return shops.every((shop) => instances.some(({ child, ready }) => child === shop && ready));
+    },
+    60_000,
+  );
+  const command = ['sh', '-c', 'echo "cannot open printer /dev/usb/lp0"; exit 3'];
+  await site.apply('graz', 'receipts', { command, resources });
+  await site.node('ulm').kill();
+}
+
 async function fill(site: Deployment): Promise<Showcase['views']> {
   const run = async (input: string, ...words: string[]): Promise<void> => {
     const { exitCode, stderr } = await site.cliWithInput(input, '--context', 'root', ...words);
@@ -64,7 +112,7 @@ async function fill(site: Deployment): Promise<Showcase['views']> {
   const resources = { cpu: 0.25, memory: '128Mi' };
   const command = ['sh', '-c', 'exec python3 -u -m http.server $PORT --bind 127.0.0.1'];
   await site.apply('root', 'web', { command, replicas: 4, resources, ports: [{ name: 'http' }] });
-  await site.apply('root', 'trainer', { replicas: 7, resources: { cpu: 0.5, memory: '1200Mi' } });
+  await site.apply('root', 'trainer', { replicas: 9, resources: { cpu: 0.5, memory: '1200Mi' } });
   await site.apply('root', 'game', {
     command,
     resources,
@@ -81,12 +129,18 @@ async function fill(site: Deployment): Promise<Showcase['views']> {
       (await site.api('root').clusters()).filter(({ state }) => state === 'ready').length === 3,
     60_000,
   );
+  await addShops(site);
+  await run(SITES, 'apply', '-f', '-');
   const {
     items: [submitted],
   } = (await site.api('root').transport.json('GET', '/v1/runs')) as { items: RunView[] };
   const [decision] = await site.api('root').decisions(1, 0);
   return {
-    overview: '#/',
+    sites: '#/',
+    site: '#/sites/garching',
+    'offline-site': '#/sites/ulm',
+    'per-site': '#/services/pos',
+    overview: '#/overview',
     cluster: '#/@garching',
     nodes: '#/nodes',
     node: '#/@garching/nodes/garching-1',

@@ -61,11 +61,14 @@ test('a developer works in her namespace, and nothing is refused', async () => {
   const { page, refused } = await openAs('ada', '--role', 'developer', '--namespace', 'shop');
   await page.getByText('ada (developer in shop)').waitFor();
   expect(await buttonsAt(page, '#/', '#/nodes', '#/micro-clouds', '#/events')).toEqual([]);
-  expect(await buttonsAt(page, '#/@ulm', '#/@ulm/nodes/ulm-1')).toEqual([]);
+  expect(
+    await buttonsAt(page, '#/sites/ulm', '#/overview', '#/@ulm', '#/@ulm/nodes/ulm-1'),
+  ).toEqual([]);
   const [instance] = await site.running('root', 'web.shop', 1);
   expect(await buttonsAt(page, '#/services/web.shop', `#/instances/${instance?.id}`)).toEqual([
     'Scale',
     'Restart',
+    'Stop',
     'Edit',
     'Terminal',
     'Migrate',
@@ -83,9 +86,25 @@ test('a developer works in her namespace, and nothing is refused', async () => {
 
 test('a provider sees machines, and nothing of their users', async () => {
   const { page, refused } = await openAs('pat', '--role', 'provider');
-  expect(await viewsOf(page)).toEqual(['Tendril', 'Overview', 'Nodes', 'Events', 'Micro clouds']);
-  const views = ['#/', '#/nodes', '#/micro-clouds', '#/events', '#/@ulm/nodes/ulm-1', '#/services'];
-  expect(await buttonsAt(page, ...views)).toEqual(['Drain']);
+  expect(await viewsOf(page)).toEqual([
+    'Tendril',
+    'Sites',
+    'Overview',
+    'Nodes',
+    'Events',
+    'Micro clouds',
+  ]);
+  const views = [
+    '#/',
+    '#/sites/ulm',
+    '#/overview',
+    '#/nodes',
+    '#/micro-clouds',
+    '#/events',
+    '#/@ulm/nodes/ulm-1',
+    '#/services',
+  ];
+  expect(await buttonsAt(page, ...views)).toEqual(['Remove', 'Drain']);
   await page.getByText('Your roles do not allow this view').waitFor();
   expect(refused).toEqual([]);
   await page.close();

@@ -46,6 +46,7 @@ import type { RunSelection } from '../../features/tasks/core/run-view.ts';
 import { runViews } from '../../features/tasks/core/run-views.ts';
 import { TaskQueue } from '../../features/tasks/core/task-queue.ts';
 import type { LogQuery } from '../../ports/runtime.ts';
+import type { SiteView } from '../../services/sites/core/schema.ts';
 import type { Backend, InstanceImpact } from '../backend.ts';
 
 type Outcome = Result<RequestOutcome, RequestRefusal>;
@@ -63,6 +64,7 @@ export class MemoryBackend implements Backend {
   readonly #services = new Map<string, ServiceView>();
   readonly #instances = new Map<string, InstanceView>();
   readonly #children = new Map<string, ChildView>();
+  readonly #sites = new Map<string, SiteView>();
   readonly #tokens = new Map<string, TokenView>();
   readonly #core = new Orchestrator(testInit());
   readonly #events: EventView[] = [];
@@ -120,10 +122,12 @@ export class MemoryBackend implements Backend {
 
   /** Services are stored as views. Other kinds use the rules of the core. */
   resources(kind: ResourceKind): readonly ResourceView[] {
+    if (kind.singular === 'site' && this.#sites.size > 0) return [...this.#sites.values()];
     return kind === serviceKind ? this.services() : kind.views(this.#core.viewContext(0));
   }
 
   resource(kind: ResourceKind, name: string): ResourceView | null {
+    if (kind.singular === 'site' && this.#sites.size > 0) return this.#sites.get(name) ?? null;
     return kind === serviceKind ? this.service(name) : kind.view(name, this.#core.viewContext(0));
   }
 
@@ -249,6 +253,12 @@ export class MemoryBackend implements Backend {
     };
     this.#children.set(name, view);
     this.#tell({ kind: 'child', name, view });
+  }
+
+  /** After the first call, only the sites that were put exist. */
+  putSite(view: SiteView): void {
+    this.#sites.set(view.name, view);
+    this.#tell({ kind: 'resource', resource: 'site', name: view.name, view });
   }
 
   putEvent(message: string, subject = 'orchestrator'): void {

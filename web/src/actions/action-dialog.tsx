@@ -7,6 +7,7 @@ import { useState } from 'preact/hooks';
 import { request } from '../api/client.ts';
 import { Dialog } from '../components/dialog.tsx';
 import { ErrorNotice } from '../components/states.tsx';
+import { clusterPath } from '../state/router.ts';
 import type { Action } from './actions.ts';
 import { Command } from './command.tsx';
 import { useAttempt } from './use-attempt.ts';
@@ -45,17 +46,22 @@ interface ActionDialogProps extends Closable {
   readonly subject: string;
   /** Null while the fields are incomplete. */
   readonly action: Action | null;
+  readonly isDestructive?: boolean;
   /** What the action does, and its fields. */
   readonly children: ComponentChildren;
 }
 
-export function ActionDialog({ verb, subject, action, onClose, children }: ActionDialogProps) {
+export function ActionDialog(props: ActionDialogProps) {
+  const { verb, subject, action, isDestructive, onClose, children } = props;
   const { attempt, error, isBusy } = useAttempt();
+  const clusters = action?.below?.length
+    ? [...clusterPath.value, ...action.below]
+    : clusterPath.value;
   const submit = (event: Event): void => {
     event.preventDefault();
     if (action === null) return;
     void attempt(async () => {
-      await request(action.path, { method: 'POST', body: action.body });
+      await request(action.path, { method: action.method ?? 'POST', body: action.body, clusters });
       onClose();
     });
   };
@@ -65,8 +71,13 @@ export function ActionDialog({ verb, subject, action, onClose, children }: Actio
         {children}
         <ErrorNotice error={error} />
         <div class="dialog-foot">
-          {action && <Command words={action.command} />}
-          <button type="submit" class="primary" disabled={action === null} autofocus>
+          {action && <Command words={action.command} at={clusters} />}
+          <button
+            type="submit"
+            class={isDestructive ? 'danger' : 'primary'}
+            disabled={action === null}
+            autofocus
+          >
             {verb}
           </button>
         </div>

@@ -1,12 +1,16 @@
 /** Describes each action as data: its API request and the equivalent command. */
+import { wordForUsers } from '../../../src/core/base/site-word.ts';
 import type { ChildKind } from '../../../src/core/model/messages/membership.ts';
 
 export interface Action {
   /** The arguments after `tendril`. */
   readonly command: readonly string[];
-  /** The path of the POST request. */
+  /** Defaults to POST. */
+  readonly method?: 'DELETE';
   readonly path: string;
   readonly body?: object;
+  /** The path from the orchestrator that the page shows to the one that gets the request. */
+  readonly below?: readonly string[];
 }
 
 /** A node of this orchestrator, a cluster, or a node of a cluster. */
@@ -25,8 +29,13 @@ export function scale(service: string, replicas: number): Action {
   return onService('scale', service, [String(replicas)], { replicas });
 }
 
-export function restart(service: string): Action {
-  return onService('restart', service);
+/** Builds the action that restarts, stops or starts a service, at one site if `site` is given. */
+export function operate(
+  verb: 'restart' | 'stop' | 'start',
+  service: string,
+  site?: string,
+): Action {
+  return { ...onService(verb, service), below: site?.split('/') ?? [] };
 }
 
 export function promote(service: string): Action {
@@ -39,7 +48,7 @@ export function rollBack(service: string, to: number): Action {
 
 /** Builds the action that migrates an instance. A null `target` means any other node. */
 export function migrate(instance: string, target: ChosenPlace | null, isLive: boolean): Action {
-  const to = target ? ['--to', `${target.kind}/${target.name}`] : [];
+  const to = target ? ['--to', `${wordForUsers(target.kind)}/${target.name}`] : [];
   return {
     command: ['migrate', instance, ...to, ...(isLive ? ['--live'] : [])],
     path: `/v1/instances/${encodeURIComponent(instance)}/migrate`,
@@ -59,6 +68,23 @@ export function uncordon(kind: ChildKind, name: string): Action {
   return { command: [kind, 'uncordon', name], path, body: { cordoned: false } };
 }
 
+export function removeSite(path: string, acceptsLoss: boolean): Action {
+  const below = path.split('/');
+  const name = below.pop() ?? '';
+  return {
+    below,
+    command: ['site', 'remove', name, ...(acceptsLoss ? ['--accept-loss'] : [])],
+    method: 'DELETE',
+    path: `/v1/clusters/${encodeURIComponent(name)}${acceptsLoss ? '?acceptLoss=true' : ''}`,
+  };
+}
+
+/** Builds the action that deletes what was declared about a site. */
+export function deleteSite(path: string): Action {
+  const command = ['delete', 'site', path];
+  return { command, method: 'DELETE', path: `/v1/sites/${encodeURIComponent(path)}` };
+}
+
 export function cancelRun(id: string): Action {
   return { command: ['task', 'cancel', id], path: `/v1/runs/${encodeURIComponent(id)}/cancel` };
 }
@@ -68,7 +94,7 @@ export function cancelRun(id: string): Action {
  * the page.
  */
 export function commandLine(words: readonly string[], cluster: readonly string[]): string {
-  const place = cluster.length > 0 ? ['--cluster', cluster.join('/')] : [];
+  const place = cluster.length > 0 ? ['--site', cluster.join('/')] : [];
   return ['tendril', ...place, ...words].map(quoteForShell).join(' ');
 }
 

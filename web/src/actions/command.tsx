@@ -4,8 +4,14 @@ import { useState } from 'preact/hooks';
 import { clusterPath } from '../state/router.ts';
 import { commandLine } from './actions.ts';
 
-export function Command({ words }: { readonly words: readonly string[] }) {
-  const line = commandLine(words, clusterPath.value);
+interface CommandProps {
+  readonly words: readonly string[];
+  /** The path of the site that the command is for. Defaults to the one that the page shows. */
+  readonly at?: readonly string[];
+}
+
+export function Command({ words, at = clusterPath.value }: CommandProps) {
+  const line = commandLine(words, at);
   const [copied, setCopied] = useState('');
   // Ignore clipboard errors, because the user can still click on the text to select all of it.
   const copy = () =>
@@ -15,7 +21,9 @@ export function Command({ words }: { readonly words: readonly string[] }) {
     );
   return (
     <div class="command">
-      <code>{line}</code>
+      <code>
+        {line.split(' ').map((word, at) => [at > 0 && ' ', <span key={at}>{word}</span>])}
+      </code>
       <button type="button" class="quiet" onClick={copy}>
         {copied === line ? 'Copied' : 'Copy'}
       </button>

@@ -58,7 +58,7 @@ function MigrateDialog({ instance, onClose }: Closable & { readonly instance: In
   return (
     <ActionDialog verb="Migrate" subject={instance.id} action={action} onClose={onClose}>
       <label>
-        Node or cluster
+        Node or site
         <input
           list={listId}
           placeholder="any other node"

@@ -3,7 +3,7 @@ import { useState } from 'preact/hooks';
 import { versionState } from '../../../src/cli/texts/services.ts';
 import type { ServiceView, VersionView } from '../../../src/core/model/views/views.ts';
 import { ActionButton, ActionDialog, type Closable, DialogButton } from './action-dialog.tsx';
-import { promote, restart, rollBack, scale } from './actions.ts';
+import { operate, promote, rollBack, scale } from './actions.ts';
 import { ApplyButton } from './apply-button.tsx';
 
 interface ServiceActionsProps {
@@ -16,6 +16,9 @@ export function ServiceActions({ service, versions }: ServiceActionsProps) {
   const { name, isCanaryReady, spec } = service;
   const { replicas } = spec;
   const earlier = versions.filter(({ isPresent }) => !isPresent).toReversed();
+  const lifecycle = <LifecycleButtons name={name} isStopped={service.phase === 'STOPPED'} />;
+  // A site can operate a service of its parent, but cannot change it.
+  if (service.owner === 'parent') return lifecycle;
   return (
     <>
       {isCanaryReady && (
@@ -28,18 +31,56 @@ export function ServiceActions({ service, versions }: ServiceActionsProps) {
           {(close) => <ScaleDialog name={name} replicas={replicas} onClose={close} />}
         </DialogButton>
       )}
-      <ActionButton verb="Restart" subject={name} action={restart(name)}>
-        <p>
-          All instances are replaced one at a time. If a new instance does not become ready, the
-          remaining old ones keep running.
-        </p>
-      </ActionButton>
+      {lifecycle}
       {earlier.length > 0 && (
         <DialogButton label="Roll back">
           {(close) => <RollbackDialog name={name} earlier={earlier} onClose={close} />}
         </DialogButton>
       )}
       <ApplyButton needs="services.write" service={service} />
+    </>
+  );
+}
+
+interface LifecycleButtonsProps {
+  readonly name: string;
+  readonly isStopped: boolean;
+  /** Limits the actions to the site with this path. */
+  readonly site?: string;
+}
+
+export function LifecycleButtons({ name, isStopped, site }: LifecycleButtonsProps) {
+  const subject = site === undefined ? name : `${name} at ${site}`;
+  if (isStopped)
+    return (
+      <ActionButton
+        key="start"
+        verb="Start"
+        subject={subject}
+        action={operate('start', name, site)}
+      >
+        <p>The instances start again on the same nodes, with their volumes.</p>
+      </ActionButton>
+    );
+  return (
+    <>
+      <ActionButton verb="Restart" subject={subject} action={operate('restart', name, site)}>
+        <p>
+          The instances are replaced one at a time. If a new instance does not become ready, the
+          remaining old ones keep running.
+        </p>
+      </ActionButton>
+      <ActionButton
+        verb="Stop"
+        subject={subject}
+        action={operate('stop', name, site)}
+        isDestructive
+      >
+        <p>
+          {site === undefined ? 'All instances' : `The instances at ${site}`} stop until you start
+          them again. They keep their nodes, volumes and logs.
+        </p>
+      </ActionButton>
     </>
   );
 }

@@ -10,9 +10,21 @@ export const HEALTH_SHAPES: Readonly<Record<HealthLevel, string>> = {
   bad: 'M0-6L6 0L0 6L-6 0z',
 };
 
-export function HealthIcon({ health }: { readonly health: HealthLevel }) {
+interface HealthIconProps {
+  readonly health: HealthLevel;
+  /** The state for screen readers, if no word stands beside the icon. */
+  readonly label?: string;
+}
+
+export function HealthIcon({ health, label }: HealthIconProps) {
   return (
-    <svg class={`health-icon ${health}`} viewBox="-6 -6 12 12" aria-hidden="true">
+    <svg
+      class={`health-icon ${health}`}
+      viewBox="-6 -6 12 12"
+      role="img"
+      aria-label={label}
+      aria-hidden={!label}
+    >
       <path d={HEALTH_SHAPES[health]} />
     </svg>
   );

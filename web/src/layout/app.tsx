@@ -10,7 +10,7 @@ import { connectionError, isLoaded } from '../state/live.ts';
 import { chooseNamespace } from '../state/namespace.ts';
 import { href, route } from '../state/router.ts';
 import { isDark, toggleTheme } from '../state/theme.ts';
-import { mayOpen, VIEWS } from '../views/views.ts';
+import { mayOpen, shownView, VIEWS } from '../views/views.ts';
 import { NamespaceSelect, SignedIn } from './account.tsx';
 import { Breadcrumbs } from './breadcrumbs.tsx';
 import { Icon } from './icons.tsx';
@@ -56,7 +56,7 @@ function Navigation() {
       ([view, { title, icon, isAdvanced = false }]) =>
         icon &&
         isAdvanced === areAdvanced && (
-          <a key={view} href={href(view)} aria-current={view === route.value.view && 'page'}>
+          <a key={view} href={href(view)} aria-current={view === shownView.value && 'page'}>
             <Icon name={icon} />
             {title}
           </a>
@@ -130,6 +130,7 @@ function Content() {
     return (
       <Page title="No connection">
         <ErrorNotice error={error} />
+        <LastKnownState />
       </Page>
     );
   return (
@@ -144,14 +145,29 @@ function Content() {
   );
 }
 
+/** Links from the dashboard of an unreachable site to the site's page at its parent. */
+function LastKnownState() {
+  const { clusters } = route.value;
+  if (clusters.length === 0) return null;
+  const name = clusters.join('/');
+  return (
+    <p>
+      <a href={formatAddress({ clusters: [], view: 'sites', name })}>
+        Show the last known state of {name}
+      </a>
+    </p>
+  );
+}
+
 function ChosenView() {
-  const { view, name } = route.value;
+  const { name } = route.value;
+  const view = shownView.value;
   const { List, Detail } = VIEWS.get(view) ?? {};
   if (!mayOpen(view))
     return (
       <Page title="No access">
         <Empty title="Your roles do not allow this view">
-          <a href={href('')}>Go to the overview</a>
+          <a href={href('')}>Go to the first page</a>
         </Empty>
       </Page>
     );
@@ -160,7 +176,7 @@ function ChosenView() {
   return (
     <Page title="Not found">
       <Empty title="The dashboard has no view at this address">
-        <a href={href('')}>Go to the overview</a>
+        <a href={href('')}>Go to the first page</a>
       </Empty>
     </Page>
   );

@@ -1,5 +1,7 @@
 /** The icons, as line drawings on a 16 by 16 grid. */
 const ICONS = {
+  sites:
+    'M8 14.5s5-4.4 5-8a5 5 0 0 0-10 0c0 3.6 5 8 5 8zM8 4.7a1.8 1.8 0 1 0 0 3.6a1.8 1.8 0 0 0 0-3.6z',
   overview: 'M2 2h5v6H2zM9 2h5v3H9zM9 7.5h5V14H9zM2 10.5h5V14H2z',
   nodes: 'M2 2.5h12v4.5H2zM2 9h12v4.5H2zM4.5 4.75h.5M4.5 11.25h.5',
   services: 'M8 1.5l5.5 3v7l-5.5 3l-5.5-3v-7zM2.5 4.5L8 7.5l5.5-3M8 7.5v7',

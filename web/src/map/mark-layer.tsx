@@ -2,7 +2,7 @@
 import { useMemo } from 'preact/hooks';
 import { HEALTH_SHAPES } from '../components/badge.tsx';
 import { worstOf } from '../state/health.ts';
-import { clusterHref } from '../state/router.ts';
+import { clusterHref } from '../state/places.ts';
 import { groupMarks, type MapMark, type MarkGroup, sharedPath } from './marks.ts';
 import { type Camera, fitCamera, type MapPoint, type MapSize, toScreen } from './projection.ts';
 

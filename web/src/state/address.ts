@@ -7,7 +7,7 @@
 export interface ViewAddress {
   /** The cluster path from the orchestrator that serves the page down to the current cluster. */
   readonly clusters: readonly string[];
-  /** The name of the view, or empty for the overview. */
+  /** The name of the view, or empty for the first page. */
   readonly view: string;
   /** The name of the resource shown, or empty for the view's list. */
   readonly name: string;

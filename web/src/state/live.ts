@@ -24,7 +24,7 @@ import { isChosen } from './namespace.ts';
 import { clusterPath } from './router.ts';
 import { readUser, user } from './user.ts';
 
-const KINDS = ['service', 'instance', 'child', 'event', 'task', 'topology'] as const;
+const KINDS = ['service', 'instance', 'child', 'event', 'site', 'task', 'topology'] as const;
 type WatchedKind = (typeof KINDS)[number];
 type ViewsByName = Map<string, unknown>;
 

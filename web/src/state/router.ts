@@ -42,17 +42,3 @@ export function setQuery(key: string, values: readonly string[]): void {
 export function href(view: string, name = '', below: readonly string[] = []): string {
   return formatAddress({ clusters: [...clusterPath.value, ...below], view, name });
 }
-
-/**
- * Builds the link to a node's page at the node's own orchestrator. `path` is, for example, `n2` or
- * `garching/n2`.
- */
-export function nodeHref(path: string): string {
-  const names = path.split('/');
-  return href('nodes', names.at(-1), names.slice(0, -1));
-}
-
-/** Builds the link to a cluster from its path, such as `garching` or `eu/garching`. */
-export function clusterHref(path: string): string {
-  return href('', '', path.split('/'));
-}

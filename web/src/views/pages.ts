@@ -14,5 +14,6 @@ export { NodePage } from './nodes/node-page.tsx';
 export { Overview } from './overview/overview.tsx';
 export { ServiceList } from './services/service-list.tsx';
 export { ServicePage } from './services/service-page.tsx';
+export { SitePage } from './sites/site-page.tsx';
 export { RunPage } from './tasks/run-page.tsx';
 export { TaskList, TaskPage } from './tasks/task-list.tsx';

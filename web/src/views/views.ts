@@ -1,9 +1,13 @@
 /** All views, by the first word of their address, in the order of the navigation. */
+import { computed } from '@preact/signals';
 import type { ComponentType } from 'preact';
 import type { Permission } from '../../../src/core/access/permissions.ts';
 import type { IconName } from '../layout/icons.tsx';
+import { sites } from '../state/places.ts';
+import { route } from '../state/router.ts';
 import { may } from '../state/user.ts';
 import { lazyPage } from './lazy-page.tsx';
+import { SiteList } from './sites/site-list.tsx';
 
 interface DashboardView {
   readonly title: string;
@@ -18,7 +22,11 @@ interface DashboardView {
 }
 
 export const VIEWS: ReadonlyMap<string, DashboardView> = new Map<string, DashboardView>([
-  ['', { title: 'Overview', icon: 'overview', List: lazyPage((pages) => pages.Overview) }],
+  [
+    'sites',
+    { title: 'Sites', icon: 'sites', List: SiteList, Detail: lazyPage((pages) => pages.SitePage) },
+  ],
+  ['overview', { title: 'Overview', icon: 'overview', List: lazyPage((pages) => pages.Overview) }],
   [
     'services',
     {
@@ -85,11 +93,17 @@ export const VIEWS: ReadonlyMap<string, DashboardView> = new Map<string, Dashboa
   ],
 ]);
 
+/** The view that the page shows. The first page is Sites, or the overview if there are no sites. */
+export const shownView = computed(
+  () => route.value.view || (sites.value.length > 0 ? 'sites' : 'overview'),
+);
+
 /**
  * The permissions for each view, of which the user needs at least one. Views that are not listed
  * show whatever the user may see.
  */
 const NEEDS: ReadonlyMap<string, readonly Permission[]> = new Map([
+  ['sites', ['nodes.read']],
   ['nodes', ['nodes.read']],
   ['services', ['services.read']],
   ['instances', ['services.read']],

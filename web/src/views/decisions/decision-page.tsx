@@ -1,6 +1,7 @@
 /** One decision record: the candidates with the loads that the leader saw, and its choice. */
 import { readableBytes, readableCpu, readablePercent } from '../../../../src/cli/output/amounts.ts';
 import { CAUSES, moduleScoreOf, othersOf, whyOf } from '../../../../src/cli/texts/decisions.ts';
+import { keyOfService } from '../../../../src/cli/texts/services.ts';
 import type {
   CandidateFacts,
   DecisionRecord,
@@ -14,6 +15,7 @@ import { Meter } from '../../components/meter.tsx';
 import { Facts, Page, Section } from '../../components/page.tsx';
 import { Notice } from '../../components/states.tsx';
 import { Table, type TableColumn } from '../../components/table.tsx';
+import { services } from '../../state/live.ts';
 import { href } from '../../state/router.ts';
 import { Unanswered } from '../missing.tsx';
 
@@ -26,9 +28,10 @@ export function DecisionPage({ name }: { readonly name: string }) {
   if (record === null)
     return <Unanswered noun="decision" view="decisions" name={name} error={error} />;
   const { instance, service, choice, cause, seen, replaces, leader, term, votes } = record;
+  const shownService = services.value.find((one) => keyOfService(one) === service)?.name ?? service;
   const facts = {
     Instance: <a href={href('instances', instance)}>{instance}</a>,
-    Service: <a href={href('services', service)}>{service}</a>,
+    Service: <a href={href('services', shownService)}>{shownService}</a>,
     Replaces: replaces && <a href={href('instances', replaces)}>{replaces}</a>,
     'Decided by': `${leader}, in term ${term}`,
     Votes: votes.map(({ voter, load }) => `${voter} (load ${readablePercent(load)})`).join(', '),

@@ -1,11 +1,13 @@
 /** Events, newest first. */
+import { wordForUsers } from '../../../../src/core/base/site-word.ts';
 import type { EventView } from '../../../../src/core/model/views/views.ts';
 import { Age } from '../../components/age.tsx';
 import { Badge } from '../../components/badge.tsx';
 import { Page } from '../../components/page.tsx';
 import { Table, type TableColumn } from '../../components/table.tsx';
 import { chosen } from '../../state/live.ts';
-import { clusterHref, href } from '../../state/router.ts';
+import { clusterHref } from '../../state/places.ts';
+import { href } from '../../state/router.ts';
 
 const COLUMNS: readonly TableColumn<EventView>[] = [
   {
@@ -24,7 +26,7 @@ const COLUMNS: readonly TableColumn<EventView>[] = [
   {
     title: 'Subject',
     width: '26%',
-    value: ({ subject }) => subject,
+    value: ({ subject }) => subject.replace(/^cluster\//, 'site/'),
     cell: ({ subject }) => <Subject subject={subject} />,
   },
   { title: 'Message', wraps: true, value: ({ message }) => message },
@@ -57,7 +59,12 @@ export function EventTable({ events, isPaged = false }: EventTableProps) {
 }
 
 function Subject({ subject }: { readonly subject: string }) {
-  const [, kind, name = ''] = /^(service|instance|node|cluster)\/(.+)$/.exec(subject) ?? [];
+  const [, kind, name = ''] = /^(service|instance|node|cluster|site)\/(.+)$/.exec(subject) ?? [];
   if (kind === undefined) return <>{subject}</>;
-  return <a href={kind === 'cluster' ? clusterHref(name) : href(`${kind}s`, name)}>{subject}</a>;
+  const word = wordForUsers(kind);
+  return (
+    <a href={word === 'site' ? clusterHref(name) : href(`${kind}s`, name)}>
+      {word}/{name}
+    </a>
+  );
 }

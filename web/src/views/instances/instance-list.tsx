@@ -6,7 +6,8 @@ import { Page } from '../../components/page.tsx';
 import { Table, type TableColumn } from '../../components/table.tsx';
 import { instanceCondition } from '../../state/health.ts';
 import { chosen } from '../../state/live.ts';
-import { clusterHref, href, nodeHref } from '../../state/router.ts';
+import { clusterHref, nodeHref } from '../../state/places.ts';
+import { href } from '../../state/router.ts';
 
 const COLUMNS: readonly TableColumn<InstanceView>[] = [
   linkColumn(
@@ -15,7 +16,7 @@ const COLUMNS: readonly TableColumn<InstanceView>[] = [
     ({ id }) => href('instances', id),
   ),
   stateColumn(instanceCondition),
-  linkColumn('Node', placeOf, placeHref),
+  linkColumn('Site and node', placeOf, placeHref),
   { title: 'Version', width: '4.5rem', isOptional: true, value: (one) => one.generation },
   {
     title: 'Address',

@@ -1,8 +1,7 @@
 /** One instance with its output. The page remains useful after the instance has ended. */
 
-import { formatEndpoint, isOfService } from '../../../../src/cli/texts/services.ts';
+import { formatEndpoint, isOfService, locateInstance } from '../../../../src/cli/texts/services.ts';
 import { namespaceOfId } from '../../../../src/core/base/namespaces.ts';
-import { parentKey } from '../../../../src/core/base/parent-key.ts';
 import type { InstanceView } from '../../../../src/core/model/views/views.ts';
 import { Command } from '../../actions/command.tsx';
 import { InstanceActions } from '../../actions/instance-actions.tsx';
@@ -13,13 +12,13 @@ import { Facts, Page, Section } from '../../components/page.tsx';
 import { Notice } from '../../components/states.tsx';
 import { instanceCondition } from '../../state/health.ts';
 import { events, instances, services } from '../../state/live.ts';
+import { clusterHref, nameAtSite, nodeHref } from '../../state/places.ts';
 import { href } from '../../state/router.ts';
 import { may } from '../../state/user.ts';
 import { EventTable } from '../events/event-list.tsx';
 import { Missing } from '../missing.tsx';
 import { isUnplaced } from '../services/unplaced.ts';
 import { WhyUnplaced } from '../services/why-unplaced.tsx';
-import { placeHref, placeOf } from './instance-list.tsx';
 
 export function InstancePage({ name: id }: { readonly name: string }) {
   const instance = instances.value.find((one) => one.id === id);
@@ -53,12 +52,16 @@ export function InstancePage({ name: id }: { readonly name: string }) {
 
 function Present({ instance }: { readonly instance: InstanceView }) {
   const { id, service, child, node, reason, lastFailure, replaces, endpoints } = instance;
+  const place = locateInstance(instance);
   const facts = {
     Service: <a href={href('services', service)}>{service}</a>,
     Version: instance.generation,
-    Node: child === null ? 'none yet' : <a href={placeHref(instance)}>{placeOf(instance)}</a>,
-    'In its cluster': child !== null && child !== node && (
-      <a href={href('services', parentKey(id), [child])}>{parentKey(id)}</a>
+    Site: place.site && <a href={clusterHref(place.site)}>{place.site}</a>,
+    Node: child === null ? 'none yet' : node && <a href={nodeHref(node)}>{place.node}</a>,
+    'At its site': child !== null && child !== node && (
+      <a href={href('services', nameAtSite(child, service), [child])}>
+        {service} at {child}
+      </a>
     ),
     ...Object.fromEntries(
       endpoints.map((endpoint) => [`Port ${endpoint.name}`, formatEndpoint(endpoint)]),

@@ -16,7 +16,8 @@ import { Empty, ErrorNotice, Loading } from '../../components/states.tsx';
 import { Table, type TableColumn } from '../../components/table.tsx';
 import { watched } from '../../state/live.ts';
 import { isChosen } from '../../state/namespace.ts';
-import { href, nodeHref } from '../../state/router.ts';
+import { nodeHref } from '../../state/places.ts';
+import { href } from '../../state/router.ts';
 import { may } from '../../state/user.ts';
 import { topologyCondition } from './conditions.ts';
 

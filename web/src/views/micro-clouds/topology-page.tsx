@@ -9,7 +9,7 @@ import { stateColumn } from '../../components/columns.tsx';
 import { Page, Section } from '../../components/page.tsx';
 import { ErrorNotice, Notice } from '../../components/states.tsx';
 import { Table, type TableColumn } from '../../components/table.tsx';
-import { clusterHref, nodeHref } from '../../state/router.ts';
+import { clusterHref, nodeHref } from '../../state/places.ts';
 import { Missing } from '../missing.tsx';
 import {
   clusterCondition,

@@ -6,8 +6,8 @@ import { Meter } from '../../components/meter.tsx';
 import { Page } from '../../components/page.tsx';
 import { Empty, Notice } from '../../components/states.tsx';
 import { Table, type TableColumn } from '../../components/table.tsx';
-import { childCondition } from '../../state/health.ts';
-import { nodeHref } from '../../state/router.ts';
+import { childCondition, type HealthCondition } from '../../state/health.ts';
+import { findSite, nodeHref, offlineSiteOf } from '../../state/places.ts';
 import { capacityOf, Reserved } from './capacity.tsx';
 import { labelsOf } from './labels.ts';
 import { useNodes } from './use-nodes.ts';
@@ -20,17 +20,26 @@ const COLUMNS: readonly TableColumn<ChildView>[] = [
   },
   {
     title: 'State',
-    width: '6rem',
-    value: (node) => childCondition(node).label,
-    cell: (node) => <Badge {...childCondition(node)} />,
+    width: '6.5rem',
+    value: (node) => conditionOf(node).label,
+    cell: (node) => <Badge {...conditionOf(node)} />,
   },
-  { title: 'Instances', width: '5.25rem', value: ({ instances }) => instances },
+  {
+    title: 'Instances',
+    width: '5.25rem',
+    value: ({ instances }) => instances,
+    cell: ({ name, instances }) => (offlineSiteOf(name) ? '–' : instances),
+  },
   reservedColumn('CPU reserved', 'cpuMilli', '14.5%'),
   reservedColumn('Memory reserved', 'memoryBytes', '17.5%'),
   usedColumn('CPU used', 'cpu'),
   usedColumn('Memory used', 'memory'),
   { title: 'Labels', width: '12%', isOptional: true, value: (node) => labelsOf(node).join(' ') },
 ];
+
+function conditionOf(node: ChildView): HealthCondition {
+  return offlineSiteOf(node.name) ? { health: 'bad', label: 'site offline' } : childCondition(node);
+}
 
 function reservedColumn(
   title: string,
@@ -57,17 +66,20 @@ function usedColumn(title: string, resource: UsedResource): TableColumn<ChildVie
 }
 
 export function NodesView() {
-  const { items, unanswered } = useNodes();
+  const nodes = useNodes();
+  const unanswered = nodes.unanswered.filter(
+    ({ cluster }) => findSite(cluster)?.state !== 'offline',
+  );
   return (
     <Page title="Nodes">
       {unanswered.length > 0 && (
-        <Notice health="warning" title="The nodes of some clusters are missing">
+        <Notice health="warning" title="The nodes of some sites are missing">
           {unanswered.map(({ cluster, reason }) => `${cluster}: ${reason}`).join('; ')}
         </Notice>
       )}
       <Table
         label="nodes"
-        rows={items}
+        rows={nodes.items}
         columns={COLUMNS}
         keyOf={({ name }) => name}
         empty={<NoNodes />}

@@ -1,8 +1,11 @@
-/** The nodes of this orchestrator and of all clusters below it. */
+/** The nodes of this orchestrator and of all sites below it, including the offline ones. */
 import { useMemo } from 'preact/hooks';
 import type { NodeList } from '../../../../src/api/schemas.ts';
+import type { ChildView } from '../../../../src/core/model/views/views.ts';
+import type { SiteView } from '../../../../src/services/sites/core/schema.ts';
 import { useAllNodes } from '../../api/use-polling.ts';
 import { children, compareNames } from '../../state/live.ts';
+import { offlineSiteOf, sites } from '../../state/places.ts';
 
 /**
  * The polling intervals. Polling is needed because the watch includes neither the nodes of clusters
@@ -12,6 +15,7 @@ const EVERY_MS = { withClusters: 3_000, forUse: 15_000 };
 
 export function useNodes(): NodeList {
   const own = children.value;
+  const known = sites.value;
   const hasClusters = own.some(({ kind }) => kind === 'cluster');
   const { value } = useAllNodes(hasClusters ? EVERY_MS.withClusters : EVERY_MS.forUse);
   return useMemo(() => {
@@ -20,10 +24,26 @@ export function useNodes(): NodeList {
     const ownNodes = own
       .filter(({ kind }) => kind === 'node')
       .map((node) => ({ ...node, use: uses.get(node.name) }));
-    const items = [...ownNodes, ...polled.filter(({ name }) => name.includes('/'))]
+    const below = polled.filter(({ name }) => name.includes('/') && !offlineSiteOf(name));
+    const items = [...ownNodes, ...below, ...known.flatMap(lastKnownNodes)]
       // Skip pool nodes that are in use, because their formed cluster lists them too.
       .filter(({ state }) => state !== 'used')
       .sort((a, b) => compareNames(a.name, b.name));
     return { items, unanswered: value?.unanswered ?? [] };
-  }, [own, value]);
+  }, [own, known, value]);
+}
+
+/** An offline site cannot list its nodes, but they must not vanish from lists and totals. */
+function lastKnownNodes(site: SiteView): ChildView[] {
+  if (site.state !== 'offline') return [];
+  return site.nodes.map(({ name }) => ({
+    name: `${site.name}/${name}`,
+    kind: 'node',
+    state: 'silent',
+    software: '',
+    registeredAtMs: site.createdAtMs,
+    lastHeardMs: site.lastContactMs,
+    instances: 0,
+    summary: null,
+  }));
 }

@@ -1,58 +1,49 @@
-/** An orchestrator's landing page, which shows its problems, its totals and where its nodes are. */
+/** An orchestrator's problems, its totals and where its nodes are. */
 import './overview.css';
 import type { ComponentChildren } from 'preact';
-import { useMemo, useState } from 'preact/hooks';
+import { useMemo } from 'preact/hooks';
 import { isConnected } from '../../../../src/core/model/child-state.ts';
 import type { ChildView } from '../../../../src/core/model/views/views.ts';
 import { Usage } from '../../charts/usage.tsx';
-import { Badge, HealthIcon } from '../../components/badge.tsx';
 import { Meter } from '../../components/meter.tsx';
 import { Columns, Page, Section } from '../../components/page.tsx';
 import { Notice } from '../../components/states.tsx';
 import { children, chosen, status } from '../../state/live.ts';
+import { sites } from '../../state/places.ts';
 import { clusterPath, href } from '../../state/router.ts';
 import { may, user } from '../../state/user.ts';
 import { EventTable } from '../events/event-list.tsx';
 import { capacityOf, formatAmount } from '../nodes/capacity.tsx';
 import { NoNodes } from '../nodes/node-list.tsx';
 import { useNodes } from '../nodes/use-nodes.ts';
-import { findProblems, type OpenProblem } from './problems.ts';
+import { ProblemCount, ProblemList } from '../problems/problem-list.tsx';
+import { useProblems } from '../problems/problems.ts';
 import { SiteMap, siteMarks } from './site-map.tsx';
 import { Tree } from './tree.tsx';
 
 const RECENT_EVENTS = 6;
-const PROBLEMS_SHOWN = { atFirst: 4, atMost: 200 };
 
 export function Overview() {
   const nodes = useNodes();
   const own = children.value;
   const clusters = useMemo(() => own.filter(({ kind }) => kind === 'cluster'), [own]);
   const marks = useMemo(() => siteMarks(clusters, nodes.items), [clusters, nodes]);
-  const parent = status.value?.parent ?? null;
-  const problems = findProblems({
-    parent,
-    services: chosen.services.value,
-    instances: chosen.instances.value,
-    clusters,
-    nodes,
-  });
-  const count = `${problems.length} ${problems.length === 1 ? 'problem' : 'problems'}`;
-  const health = problems[0]?.health;
+  const problems = useProblems(nodes);
   return (
     <Page
       title={clusterPath.value.at(-1) ?? status.value?.name ?? 'Overview'}
-      badge={<Badge health={health ?? 'good'} label={health ? count : 'No problems'} />}
+      badge={<ProblemCount problems={problems} />}
     >
       {user.value?.roles.length === 0 && (
         <Notice health="warning" title="You have no role here">
           Ask an administrator for a role binding.
         </Notice>
       )}
-      {problems.length > 0 && <Problems problems={problems} />}
-      <Totals clusters={clusters} nodes={nodes.items} />
+      <ProblemList problems={problems} />
+      <Totals nodes={nodes.items} />
       <Columns>
         {(own.length > 0 || may('nodes.read')) && (
-          <Section title="Tree">
+          <Section title="Sites and nodes">
             {own.length > 0 ? <Tree clusters={clusters} nodes={nodes.items} /> : <NoNodes />}
             {own.length > 0 && marks.length === 0 && (
               <p class="muted">
@@ -75,40 +66,8 @@ export function Overview() {
   );
 }
 
-function Problems({ problems }: { readonly problems: readonly OpenProblem[] }) {
-  const [limit, setLimit] = useState(PROBLEMS_SHOWN.atFirst);
-  const hidden = problems.length - limit;
-  return (
-    <ul class="problems" aria-label="Problems">
-      {problems.slice(0, limit).map(({ health, title, detail, href }) => (
-        <li key={title} class={health}>
-          <a href={href}>
-            <HealthIcon health={health} />
-            <strong>{title}</strong> <span class="muted">{detail}</span>
-          </a>
-        </li>
-      ))}
-      {hidden > 0 && (
-        <li>
-          <button
-            type="button"
-            class="quiet"
-            onClick={() => setLimit(limit + PROBLEMS_SHOWN.atMost)}
-          >
-            {hidden} more
-          </button>
-        </li>
-      )}
-    </ul>
-  );
-}
-
-interface TotalsProps {
-  readonly clusters: readonly ChildView[];
-  readonly nodes: readonly ChildView[];
-}
-
-function Totals({ clusters, nodes }: TotalsProps) {
+function Totals({ nodes }: { readonly nodes: readonly ChildView[] }) {
+  const joined = sites.value.filter(({ state }) => state !== 'never-connected');
   const all = chosen.services.value;
   const sum = (field: 'running' | 'wanted') => all.reduce((total, one) => total + one[field], 0);
   const connected = children.value.filter((child) => isConnected(child) && child.state !== 'used');
@@ -126,14 +85,14 @@ function Totals({ clusters, nodes }: TotalsProps) {
   };
   return (
     <div class="totals">
-      {clusters.length > 0 && (
+      {joined.length > 0 && (
         <Total
-          title="Clusters connected"
-          part={clusters.filter(isConnected).length}
-          whole={clusters.length}
+          title="Sites online"
+          part={joined.filter(({ state }) => state === 'online').length}
+          whole={joined.length}
         />
       )}
-      <Total title="Nodes connected" part={nodes.filter(isConnected).length} whole={nodes.length} />
+      <Total title="Nodes online" part={nodes.filter(isConnected).length} whole={nodes.length} />
       {may('services.read') && (
         <>
           <Total

@@ -4,14 +4,16 @@ import { Badge } from '../../components/badge.tsx';
 import type { MapMark } from '../../map/marks.ts';
 import { WorldMap } from '../../map/world-map.tsx';
 import { childCondition } from '../../state/health.ts';
-import { clusterHref, nodeHref } from '../../state/router.ts';
+import { clusterHref, nodeHref } from '../../state/places.ts';
 
 /**
  * Builds a map mark for each node with a position. A cluster whose nodes are unknown gets a single
  * mark, based on its last summary.
  */
 export function siteMarks(clusters: readonly ChildView[], nodes: readonly ChildView[]): MapMark[] {
-  const answered = new Set(nodes.map(({ name }) => name.split('/', 1)[0]));
+  const answered = new Set(
+    nodes.filter(({ summary }) => summary !== null).map(({ name }) => name.split('/', 1)[0]),
+  );
   return [...clusters.filter(({ name }) => !answered.has(name)), ...nodes].flatMap((child) => {
     const { kind, name, summary } = child;
     const position = summary?.groups.find((group) => group.position)?.position;

@@ -4,7 +4,7 @@ import type { ChildView } from '../../../../src/core/model/views/views.ts';
 import { Badge } from '../../components/badge.tsx';
 import { useRowWindow } from '../../components/row-window.ts';
 import { Icon } from '../../layout/icons.tsx';
-import { clusterHref, nodeHref } from '../../state/router.ts';
+import { clusterHref, nodeHref } from '../../state/places.ts';
 import { capacityOf, formatAmount } from '../nodes/capacity.tsx';
 import { buildTree, countNodes, type TreeRow, visibleRows } from './tree-rows.ts';
 
@@ -30,7 +30,7 @@ export function Tree({ clusters, nodes }: TreeProps) {
   return (
     <div class="table tree">
       <div class="rows" onScroll={onScroll}>
-        <ul aria-label="Clusters and nodes" style={{ padding: `${beforePx}px 0 ${afterPx}px` }}>
+        <ul aria-label="Sites and nodes" style={{ padding: `${beforePx}px 0 ${afterPx}px` }}>
           {rows.slice(first, end).map((row) => (
             <Row
               key={row.path}

@@ -1,4 +1,4 @@
-/** One service: its problems first, then its instances, users, versions and events. */
+/** One service: its problems first, then its users, sites, versions, instances and events. */
 
 import { namespaceOf } from '../../../../src/core/base/namespaces.ts';
 import { parentKey, splitServiceKey } from '../../../../src/core/base/parent-key.ts';
@@ -17,7 +17,7 @@ import { usePolling } from '../../api/use-polling.ts';
 import { Usage } from '../../charts/usage.tsx';
 import { Age } from '../../components/age.tsx';
 import { Badge } from '../../components/badge.tsx';
-import { Columns, Facts, Page, Section } from '../../components/page.tsx';
+import { Facts, Page, Section } from '../../components/page.tsx';
 import { Notice } from '../../components/states.tsx';
 import { formatAddress } from '../../state/address.ts';
 import { serviceCondition } from '../../state/health.ts';
@@ -39,7 +39,7 @@ export function ServicePage({ name }: { readonly name: string }) {
   const versionsPath = isOwn ? `/v1/services/${encodeURIComponent(name)}/versions` : null;
   const versions = usePolling<{ items: VersionView[] }>(versionsPath).value?.items ?? [];
   if (!service) return <Missing noun="service" name={name} view="services" />;
-  const mayChange = isOwn && may('services.write', namespaceOf(name));
+  const mayChange = may('services.write', namespaceOf(splitServiceKey(name).name));
   const own = instances.value.filter((one) => one.service === name);
   return (
     <Page
@@ -51,16 +51,14 @@ export function ServicePage({ name }: { readonly name: string }) {
       <ServiceNotices service={service} instances={own} />
       <Facts facts={factsOf(service)} />
       {service.spec.selfOrganising && <ServiceUsers service={service} instances={own} />}
-      <Columns>
-        <Section title="Sites">
-          <SiteTable instances={own} />
+      <Section title="Sites">
+        <SiteTable service={service} instances={own} />
+      </Section>
+      {isOwn && (
+        <Section title="Versions">
+          <VersionTable versions={versions} instances={own} />
         </Section>
-        {isOwn && (
-          <Section title="Versions">
-            <VersionTable versions={versions} instances={own} />
-          </Section>
-        )}
-      </Columns>
+      )}
       <Section title="Instances">
         <InstanceTable instances={own} />
       </Section>
@@ -102,7 +100,7 @@ function ServiceNotices({ service, instances }: ServiceNoticesProps) {
           Change it there
           {clusterPath.value.length > 0 && (
             <>
-              : <a href={formatAddress(atParent)}>{atParent.name}</a>
+              : <a href={formatAddress(atParent)}>{declared}</a>
             </>
           )}
           .

@@ -6,7 +6,7 @@ import type { PlacementRefusalKind } from '../../../../src/core/placement/constr
 const ADVICE: Partial<Record<PlacementRefusalKind, string>> = {
   not_connected: 'Check that tendril is running there and can reach its parent.',
   cordoned: 'Uncordon it on its page.',
-  cluster: 'Correct placement.cluster in the manifest.',
+  cluster: 'Correct placement.site in the manifest.',
   node: 'Correct placement.node in the manifest.',
   no_nodes: 'Add a node to it.',
   software: 'Upgrade it: tendril upgrade.',

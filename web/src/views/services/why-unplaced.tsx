@@ -1,10 +1,10 @@
 /** Says why instances have no node, and what the user can do. */
-import { parentKey } from '../../../../src/core/base/parent-key.ts';
 import type { InstanceView } from '../../../../src/core/model/views/views.ts';
 import { Age } from '../../components/age.tsx';
 import { Notice } from '../../components/states.tsx';
 import { children, chosen } from '../../state/live.ts';
-import { clusterHref, href, nodeHref } from '../../state/router.ts';
+import { clusterHref, nameAtSite, nodeHref } from '../../state/places.ts';
+import { href } from '../../state/router.ts';
 import { groupInstances } from './sites.ts';
 import { groupRefusals, isUnplaced, type RefusalGroup } from './unplaced.ts';
 
@@ -63,7 +63,9 @@ function Explanation({ instance }: { readonly instance: InstanceView }) {
       ))}
       {child !== null && instance.node === '' && (
         <p>
-          <a href={href('services', parentKey(id), [child])}>See why {child} has no node for it</a>
+          <a href={href('services', nameAtSite(child, instance.service), [child])}>
+            See why {child} has no node for it
+          </a>
         </p>
       )}
       {child === null && children.value.length === 0 && (

@@ -1,0 +1,176 @@
+/** What needs the attention of an operator, worst first. */
+import { computed } from '@preact/signals';
+import type { NodeList } from '../../../../src/api/schemas.ts';
+import type { ChildView, ServiceView } from '../../../../src/core/model/views/views.ts';
+import type { ActiveAlert } from '../../../../src/features/alerts/core/active-alert.ts';
+import { usePolling } from '../../api/use-polling.ts';
+import {
+  childCondition,
+  type HealthLevel,
+  isProblem,
+  serviceCondition,
+  severityOf,
+} from '../../state/health.ts';
+import { children, chosen, status } from '../../state/live.ts';
+import { isChosen } from '../../state/namespace.ts';
+import { clusterHref, findSite, nodeHref, offlineSiteOf, sites } from '../../state/places.ts';
+import { href } from '../../state/router.ts';
+import { isUnplaced } from '../services/unplaced.ts';
+
+export interface OpenProblem {
+  /** What has the problem, such as `service/pos`. Each subject is listed once. */
+  readonly subject: string;
+  readonly health: HealthLevel;
+  readonly title: string;
+  readonly detail: string;
+  readonly href: string;
+}
+
+const ALERTS_MS = 5_000;
+const SITES_NAMED = 8;
+const OFFLINE_SITES = 'sites/offline';
+
+/** The problems that follow from the watch, which shows them before their alerts fire. */
+const watchedProblems = computed((): OpenProblem[] => {
+  const unplaced = new Set(chosen.instances.value.filter(isUnplaced).map(({ service }) => service));
+  return [
+    ...parentProblem(),
+    ...offlineProblem(),
+    ...chosen.services.value.flatMap((one) => serviceProblem(one, unplaced.has(one.name))),
+    ...children.value.flatMap(childProblem),
+  ];
+});
+
+/**
+ * Returns the problems that the orchestrator knows without querying any site, and the alerts that
+ * are firing. A page that has queried the sites for their nodes can pass those too.
+ */
+export function useProblems(nodes?: NodeList): OpenProblem[] {
+  const alerts = usePolling<{ items: ActiveAlert[] }>('/v1/active-alerts', ALERTS_MS).value?.items;
+  const bySubject = new Map<string, OpenProblem>();
+  for (const problem of [
+    ...watchedProblems.value,
+    ...(nodes ? nodeProblems(nodes) : []),
+    ...(alerts ?? []).flatMap(alertProblem),
+  ])
+    if (!bySubject.has(problem.subject)) bySubject.set(problem.subject, problem);
+  return [...bySubject.values()].sort((a, b) => severityOf(b.health) - severityOf(a.health));
+}
+
+function parentProblem(): OpenProblem[] {
+  const parent = status.value?.parent;
+  if (parent?.connected !== false) return [];
+  const title = 'The parent is not connected';
+  return [
+    { subject: 'parent', health: 'warning', title, detail: parent.problem, href: href('events') },
+  ];
+}
+
+/** All offline sites are one problem, so that an outage of many does not hide the other problems. */
+function offlineProblem(): OpenProblem[] {
+  const names = sites.value.filter(({ state }) => state === 'offline').map(({ name }) => name);
+  const [first] = names;
+  if (first === undefined) return [];
+  const more = names.length > SITES_NAMED ? ` and ${names.length - SITES_NAMED} more` : '';
+  const isOne = names.length === 1;
+  return [
+    {
+      subject: OFFLINE_SITES,
+      health: 'bad',
+      title: isOne ? `Site ${first} is offline` : `${names.length} sites are offline`,
+      detail: isOne
+        ? findSite(first)?.reason || 'See its last known state.'
+        : names.slice(0, SITES_NAMED).join(', ') + more,
+      href: isOne ? href('sites', first) : `${href('sites')}?state=offline`,
+    },
+  ];
+}
+
+function serviceProblem(service: ServiceView, hasUnplaced: boolean): OpenProblem | [] {
+  const { name, phase, reason, running, wanted, failedUpdate } = service;
+  const problem = (health: HealthLevel, title: string, detail = reason): OpenProblem => ({
+    subject: `service/${name}`,
+    health,
+    title,
+    detail,
+    href: href('services', name),
+  });
+  const { health } = serviceCondition(service);
+  if (phase === 'FAILED') return problem(health, `Service ${name} is down`);
+  if (hasUnplaced)
+    return problem(
+      'warning',
+      `Service ${name} ${running > 0 ? 'has instances that are' : 'is'} not placed`,
+    );
+  if (phase === 'DEGRADED')
+    return problem(health, `Service ${name} is degraded, ${running} of ${wanted} ready`);
+  if (isProblem(health)) return problem(health, `Service ${name} is not running`);
+  if (failedUpdate === null) return [];
+  return problem('warning', `The update of service ${name} was rolled back`, failedUpdate.reason);
+}
+
+function nodeProblems({ items, unanswered }: NodeList): OpenProblem[] {
+  const ready = new Set(
+    children.value.flatMap(({ name, state }) => (state === 'ready' ? name : [])),
+  );
+  return [
+    ...items.filter(({ name }) => !offlineSiteOf(name)).flatMap(childProblem),
+    ...unanswered
+      .filter(({ cluster }) => findSite(cluster)?.state !== 'offline')
+      .filter(({ cluster }) => ready.has(cluster) || cluster.includes('/'))
+      .map(({ cluster, reason }) => ({
+        subject: `site/${cluster}`,
+        health: 'warning' as const,
+        title: `Site ${cluster} is not responding`,
+        detail: reason,
+        href: clusterHref(cluster),
+      })),
+  ];
+}
+
+function childProblem(child: ChildView): OpenProblem | [] {
+  const { kind, name, state, summary } = child;
+  const { health } = childCondition(child);
+  if (!isProblem(health) || findSite(name)?.state === 'offline') return [];
+  const isRegion = () => sites.value.some((site) => site.name.startsWith(`${name}/`));
+  const noun = kind === 'node' ? 'Node' : isRegion() ? 'Region' : 'Site';
+  const [what, detail] =
+    state !== 'ready'
+      ? [`is ${state}`, 'It is not connected to its orchestrator.']
+      : summary?.isDiskFull
+        ? ['has a full disk', 'Free some disk space.']
+        : ['has containers without a network', "Docker's firewall rules are missing."];
+  return {
+    subject: `${noun.toLowerCase()}/${name}`,
+    health,
+    title: `${noun} ${name} ${what}`,
+    detail,
+    href: kind === 'node' ? nodeHref(name) : clusterHref(name),
+  };
+}
+
+function alertProblem(alert: ActiveAlert): OpenProblem | [] {
+  const { id, type, kind, name, namespace, declaredAt, summary } = alert;
+  if (namespace !== null && !isChosen({ namespace, level: 0 })) return [];
+  // An alert has the same subject as the problem that the watch shows for it, if there is one.
+  const isWatched = type !== 'Declared' && declaredAt !== 'below';
+  return {
+    subject:
+      type === 'SiteOffline'
+        ? OFFLINE_SITES
+        : isWatched || kind === 'node'
+          ? `${kind}/${name}`
+          : id,
+    health: alert.severity === 'critical' ? 'bad' : 'warning',
+    title: summary.charAt(0).toUpperCase() + summary.slice(1),
+    detail: alert.reason,
+    href: alertHref(alert),
+  };
+}
+
+function alertHref({ kind, name, declaredAt, sites: [site] }: ActiveAlert): string {
+  if (kind === 'node') return nodeHref(name);
+  if (kind === 'site') return clusterHref(name);
+  if (declaredAt === 'below' && site !== undefined) return clusterHref(site);
+  return kind === 'alert' ? href('events') : href(`${kind}s`, name);
+}

@@ -1,0 +1,80 @@
+/** Shows the commands that connect a new site. */
+import { useState } from 'preact/hooks';
+import { DialogButton } from '../../actions/action-dialog.tsx';
+import { Command } from '../../actions/command.tsx';
+import { isProxied } from '../../api/session.ts';
+import { Dialog } from '../../components/dialog.tsx';
+import { Notice } from '../../components/states.tsx';
+import { findSite } from '../../state/places.ts';
+import { clusterPath, href } from '../../state/router.ts';
+import { may } from '../../state/user.ts';
+
+export function AddSiteButton() {
+  if (!may('nodes.write') || !may('objects.read')) return null;
+  return (
+    <DialogButton label="Add a site" isPrimary>
+      {(close) => (
+        <Dialog title="Add a site" onClose={close}>
+          <AddSiteForm />
+        </Dialog>
+      )}
+    </DialogButton>
+  );
+}
+
+function AddSiteForm() {
+  const [text, setText] = useState('');
+  const name = text.trim() || 'NAME';
+  const site = findSite(name);
+  return (
+    <>
+      <label>
+        Name of the site
+        <input
+          placeholder="for example, ulm"
+          autofocus
+          autocapitalize="none"
+          value={text}
+          onInput={({ currentTarget }) => setText(currentTarget.value)}
+        />
+      </label>
+      <JoinSteps path={name} />
+      {site && site.state !== 'never-connected' ? (
+        <Notice health="good" title={`${name} has joined`}>
+          <a href={href('sites', name)}>Open its page</a>
+        </Notice>
+      ) : (
+        <p class="muted">The site appears in the list as soon as it connects.</p>
+      )}
+    </>
+  );
+}
+
+/** `path` is the site's name, preceded by its region if it has one. */
+export function JoinSteps({ path }: { readonly path: string }) {
+  const names = path.split('/');
+  const region = names.slice(0, -1);
+  // The page knows the address only of the orchestrator that the browser has connected to.
+  const isKnown = !isProxied.value && clusterPath.value.length + region.length === 0;
+  const parent = isKnown ? location.origin : 'https://HOST:7443';
+  return (
+    <ol class="steps-to-join">
+      <li>
+        Create a join token. It is valid once, for 24 hours.
+        <Command
+          words={['token', 'create', '--role', 'site']}
+          at={[...clusterPath.value, ...region]}
+        />
+      </li>
+      <li>
+        Install Tendril on the site's machine, save the token there in a file named{' '}
+        <code>token</code>, and run the following command.
+        {!isKnown && ' Replace HOST with the address of the orchestrator that created the token.'}
+        <Command
+          words={['up', '--name', names.at(-1) ?? '', '--parent', parent, '--token-file', 'token']}
+          at={[]}
+        />
+      </li>
+    </ol>
+  );
+}
