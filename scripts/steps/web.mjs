@@ -1,6 +1,6 @@
 /** Bundles the dashboard: dist/web/index.html and its assets, each also compressed. */
 import { readFileSync } from 'node:fs';
-import { join, relative } from 'node:path';
+import { basename, join, relative } from 'node:path';
 import { promisify } from 'node:util';
 import { brotliCompress, gzip } from 'node:zlib';
 import { build } from 'esbuild';
@@ -9,6 +9,21 @@ import { root } from './root.mjs';
 
 const OUT = 'dist/web';
 const PAGE = 'web/index.html';
+
+/**
+ * The dashboard imports the kinds for their schemas. Their views run only in an orchestrator, and
+ * would add a large part of its core to the download.
+ */
+const withoutViews = {
+  name: 'without-views',
+  setup({ onResolve }) {
+    onResolve({ filter: /\/(service|site)-views\.ts$/ }, ({ importer }) =>
+      importer.endsWith('/kind.ts')
+        ? { path: join(root, 'scripts/stand-ins/nothing.cjs') }
+        : undefined,
+    );
+  },
+};
 
 /** `files`: the page is the last one. `inputs` and `packages`: those that esbuild does not know. */
 export async function bundleWeb(entry) {
@@ -30,10 +45,15 @@ export async function bundleWeb(entry) {
     legalComments: 'none',
     // As a string: esbuild would put an object in a chunk that is always loaded.
     define: { WORLD_OUTLINES: JSON.stringify(JSON.stringify(projectOutlines())) },
+    plugins: [withoutViews],
     logLevel: 'warning',
   });
   const page = { path: join(root, OUT, 'index.html'), contents: pageOf(metafile, entry) };
-  const files = await Promise.all([...outputFiles, page].map(withCompressed));
+  // The stylesheet that the page names also has the styles of all chunks, so theirs are never read.
+  const used = outputFiles.filter(
+    ({ path }) => !path.endsWith('.css') || page.contents.includes(basename(path)),
+  );
+  const files = await Promise.all([...used, page].map(withCompressed));
   return {
     files: files.flat(),
     metafile,
