@@ -52,7 +52,7 @@ test('the root lists a site below a region, and remembers it across a power cut'
   await fleet.apply('ulm', 'printer', { command: ['sh', '-c', 'exit 3'] });
   await untilShown('get sites', /south\/ulm +failed +1\/2 .*printer: /);
 
-  for await (const message of follow(fleet.api('root'), ['site'], {})) {
+  for await (const message of follow(fleet.api('root'), ['site'], { lost: () => {} })) {
     if (message.kind === 'synced') await fleet.node('south').kill();
     else if (JSON.stringify(message).includes('region south is offline')) break;
   }

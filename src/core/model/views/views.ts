@@ -29,7 +29,6 @@ export const SERVICE_PHASES = [
   'STOPPED', // an operator has stopped every instance
   'TERMINATED',
 ] as const;
-export type ServicePhase = (typeof SERVICE_PHASES)[number];
 
 const shownSpecSchema = z.discriminatedUnion('runtime', [serviceSpecSchema, variantsSpecSchema]);
 
