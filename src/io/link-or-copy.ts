@@ -1,10 +1,11 @@
 /** Places a stored file at a second path, for the blob store and for the folders of instances. */
 import { constants } from 'node:fs';
-import { copyFile, link } from 'node:fs/promises';
+import { copyFile, link, open } from 'node:fs/promises';
 
 /**
  * Hard-links `source` to `target`, or copies it if the file has reached the link limit (65,000 on
- * ext4). That can happen because all teams share the same blob files.
+ * ext4). That can happen because all teams share the same blob files. A copy is synced, so that its
+ * content survives a power cut like that of a link.
  */
 export async function linkOrCopy(source: string, target: string): Promise<void> {
   try {
@@ -12,5 +13,7 @@ export async function linkOrCopy(source: string, target: string): Promise<void> 
   } catch (error) {
     if (!(error instanceof Error && 'code' in error && error.code === 'EMLINK')) throw error;
     await copyFile(source, target, constants.COPYFILE_FICLONE);
+    const copy = await open(target, 'r');
+    await copy.sync().finally(() => copy.close());
   }
 }

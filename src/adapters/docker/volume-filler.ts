@@ -11,6 +11,7 @@ import { dirname, join } from 'node:path';
 import { CodedError } from '../../core/model/errors.ts';
 import { hasFiles } from '../../io/has-files.ts';
 import { syncFolder } from '../../io/replace-file.ts';
+import { syncFileSystem } from '../../io/sync-files.ts';
 import type { PlacedVolume } from '../../ports/volume-folders.ts';
 import type { EngineApi } from './engine/engine-api.ts';
 import { found, succeeded } from './engine/engine-http.ts';
@@ -46,6 +47,8 @@ export async function fillVolume(
     // A folder owned by root stays writable for all users, like any new volume
     // (runtime/mount-volumes).
     if (uid === 0) await chmod(copy, 0o777).catch(ignore('EPERM'));
+    // The engine does not sync the files, and a volume with empty files is never filled again.
+    await syncFileSystem(copy);
     const isReplaced = await replace(source, copy);
     if (!isReplaced)
       onWarning?.(`the image's files were not copied to ${path}: its volume is not a plain folder`);

@@ -10,17 +10,13 @@ import { mkdir, open, readdir, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { VERSION_PATTERN } from '../../core/base/versions.ts';
 import { replaceFile, syncFolder } from '../../io/replace-file.ts';
+import { syncEach } from '../../io/sync-files.ts';
 
 /**
  * The program's path within a package. It must never change, because installed launchers start it.
  */
 export const PROGRAM_PATH = 'dist/tendril.js';
 const CURRENT = 'current';
-/**
- * A package has hundreds of files. Concurrent syncs share one commit of the file system's journal,
- * whereas sequential ones each wait for the disk.
- */
-const CONCURRENT_SYNCS = 16;
 
 export class VersionFolders {
   readonly #dataDirectory: string;
@@ -73,14 +69,6 @@ export class VersionFolders {
     for (const name of await readdir(this.#directory))
       if (name !== version && name !== CURRENT)
         await rm(join(this.#directory, name), { recursive: true, force: true });
-  }
-}
-
-/** Rejects only after all writes have ended, so that the caller can safely remove the files. */
-async function syncEach<T>(items: readonly T[], sync: (item: T) => Promise<void>): Promise<void> {
-  for (let at = 0; at < items.length; at += CONCURRENT_SYNCS) {
-    const results = await Promise.allSettled(items.slice(at, at + CONCURRENT_SYNCS).map(sync));
-    for (const result of results) if (result.status === 'rejected') throw result.reason;
   }
 }
 

@@ -29,6 +29,7 @@ import { CodedError } from '../../../../core/model/errors.ts';
 import { type FolderFile, subfoldersOf } from '../../../../core/model/spec/artifact.ts';
 import { linkOrCopy } from '../../../../io/link-or-copy.ts';
 import { syncFolder } from '../../../../io/replace-file.ts';
+import { syncEach } from '../../../../io/sync-files.ts';
 import type { StoredBlob } from '../../core/eviction.ts';
 import { artifactLimits } from '../../core/limits.ts';
 import type { BlobDraft, BlobStore } from '../../ports/blob-store.ts';
@@ -147,9 +148,12 @@ export class FileBlobStore implements BlobStore {
       try {
         await rm(draft, WHOLE);
         if (subfolders.size > 0) await freeUpSpace(subfolders.size);
-        for (const path of ['', ...subfolders]) await makeReadable(join(draft, path));
+        const folders = ['', ...subfolders].map((path) => join(draft, path));
+        for (const path of folders) await makeReadable(path);
         for (const { path, sha256 } of files)
           await linkOrCopy(this.pathOf(sha256), join(draft, path));
+        // An existing folder is never checked again, so it must be complete after a power cut.
+        await syncEach(folders, syncFolder);
         await rename(draft, folder);
         return folder;
       } catch (error) {
