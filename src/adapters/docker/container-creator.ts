@@ -144,6 +144,8 @@ export class ContainerCreator {
   async #prepareImage(name: string, request: ImageRequest, signal: AbortSignal): Promise<string> {
     const { archive, name: image, onWarning } = request;
     if (archive !== null) return await (await this.#openTransfers()).load(image, archive, signal);
+    if (await this.#components.images.unsynced.find(image))
+      await (await this.#openTransfers()).recover(image, signal);
     if (!(await this.#needsRenewal(name, request))) return image;
     try {
       await this.#pull(request, signal);

@@ -20,9 +20,9 @@ import { CodedError } from '../../core/model/errors.ts';
 import type { ImageLogin } from '../../core/model/spec/secrets.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { ImageArchive } from './container-config.ts';
+import { DurableImages } from './durable-images.ts';
 import type { EngineApi } from './engine/engine-api.ts';
 import type { ImageTransfer } from './engine/engine-images.ts';
-import type { InspectedImage } from './engine/engine-schemas.ts';
 import { parseImageReference } from './image-reference.ts';
 import type { PulledImages } from './pulled-images.ts';
 
@@ -46,6 +46,7 @@ const GZIP_MAGIC = Buffer.from([0x1f, 0x8b]);
 
 export class ImageTransfers {
   readonly #components: ImageTransfersComponents;
+  readonly #durable: DurableImages;
   readonly #transfers = new Map<string, Promise<void>>();
   /**
    * The errors for archives that did not contain the expected image, by `archiveTag`. They are
@@ -58,6 +59,7 @@ export class ImageTransfers {
 
   constructor(components: ImageTransfersComponents) {
     this.#components = components;
+    this.#durable = new DurableImages(components);
   }
 
   /**
@@ -66,7 +68,13 @@ export class ImageTransfers {
    */
   async pull(image: string, login: ImageLogin | null, signal: AbortSignal): Promise<void> {
     const key = JSON.stringify([image, login]);
-    await this.#share(key, () => this.#pull(image, login), signal);
+    const pull = () => this.#durable.receive(image, () => this.#pull(image, login));
+    await this.#share(key, pull, signal);
+  }
+
+  /** See `DurableImages.recover`. */
+  recover(image: string, signal: AbortSignal): Promise<void> {
+    return unlessStopped(this.#durable.recover(image), signal);
   }
 
   /**
@@ -100,17 +108,18 @@ export class ImageTransfers {
   }
 
   async #pull(image: string, login: ImageLogin | null): Promise<void> {
-    const { engine, images } = this.#components;
+    const { engine } = this.#components;
     const outcome = await this.#watch((transfer) => engine.images.pull(image, login, transfer));
     if (!outcome.ok) throw pullFailure(image, login, outcome.error);
-    const pulled = await engine.images.inspect(image);
-    if (pulled) await images.add(image, pulled.Id);
   }
 
   async #provide(image: string, archive: ImageArchive, tag: string): Promise<void> {
     const { engine } = this.#components;
-    const loaded =
-      (await engine.images.inspect(tag)) ?? (await this.#loadInTurn(image, archive, tag));
+    await this.#durable.recover(tag);
+    if ((await engine.images.inspect(tag)) === null)
+      await this.#durable.receive(tag, () => this.#loadInTurn(image, archive, tag));
+    const loaded = await engine.images.inspect(tag);
+    if (loaded === null) return; // the start reports that it is missing
     const needed = canonicalArchitecture(loaded.Architecture);
     const own = canonicalArchitecture((await engine.info()).architecture);
     if (needed !== own && needed !== SMALLER_ARCHITECTURES[own])
@@ -120,7 +129,7 @@ export class ImageTransfers {
       );
   }
 
-  #loadInTurn(image: string, archive: ImageArchive, tag: string): Promise<InspectedImage> {
+  #loadInTurn(image: string, archive: ImageArchive, tag: string): Promise<void> {
     this.#loadCount += 1;
     const loaded = this.#loads.run(() => this.#load(image, archive, tag));
     return loaded.finally(() => {
@@ -128,12 +137,15 @@ export class ImageTransfers {
     });
   }
 
-  async #load(image: string, archive: ImageArchive, tag: string): Promise<InspectedImage> {
+  async #load(image: string, archive: ImageArchive, tag: string): Promise<void> {
+    // An interrupted load leaves the image under its own name, which keeps its layers in use.
+    if ((await this.#components.images.unsynced.find(tag))?.isInterrupted)
+      await this.#durable.removeIfDamaged(image);
     const before = await this.#components.engine.images.listNames();
     let names: readonly string[] | undefined;
     try {
       names = await this.#send(archive);
-      return await this.#tagWanted(image, archive, tag, names);
+      await this.#tagWanted(image, archive, tag, names);
     } finally {
       await this.#restoreNames(before, archive, tag, names);
     }
@@ -170,8 +182,8 @@ export class ImageTransfers {
     archive: ImageArchive,
     tag: string,
     names: readonly string[],
-  ): Promise<InspectedImage> {
-    const { engine, images } = this.#components;
+  ): Promise<void> {
+    const { engine } = this.#components;
     const ids = new Set<string | undefined>();
     for (const name of names) ids.add((await engine.images.inspect(name))?.Id);
     // An archive does not preserve the registry's digest, but an image id is a digest too.
@@ -183,8 +195,6 @@ export class ImageTransfers {
       throw mismatch;
     }
     await engine.images.tag(wanted.Id, tag);
-    await images.add(tag, wanted.Id);
-    return wanted;
   }
 
   async #send({ name, source }: ImageArchive): Promise<readonly string[]> {

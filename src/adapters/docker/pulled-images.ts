@@ -4,6 +4,7 @@
  */
 import * as z from 'zod/mini';
 import type { Store } from '../../ports/store.ts';
+import { UnsyncedImages } from './unsynced-images.ts';
 
 const DOCUMENT = 'pulled.json';
 
@@ -16,11 +17,13 @@ const pulledImageSchema = z.object({
 export type PulledImage = z.output<typeof pulledImageSchema>;
 
 export class PulledImages {
+  readonly unsynced: UnsyncedImages;
   readonly #store: Store;
   #images: Promise<Map<string, PulledImage>> | null = null;
 
   constructor(store: Store) {
     this.#store = store;
+    this.unsynced = new UnsyncedImages(store);
   }
 
   /** The images, keyed by the name under which they were pulled. */

@@ -49,6 +49,8 @@ export interface EngineInfo {
   readonly memoryLimit: boolean;
   /** Whether the kernel supports CPU limits. */
   readonly cpuLimit: boolean;
+  /** The directory that contains the images; null if containerd stores them in an unknown one. */
+  readonly imageDirectory: string | null;
 }
 
 export type CreateOutcome =
@@ -122,12 +124,14 @@ export class EngineApi {
       infoSchema,
       succeeded(await this.#call({ method: 'GET', path: '/info' })).text,
     );
+    const usesContainerd = info.DriverStatus?.flat().some((one) => one.startsWith('io.containerd'));
     return {
       isPodman: (await this.version()).isPodman,
       osType: info.OSType ?? 'linux',
       architecture: info.Architecture ?? process.arch,
       memoryLimit: info.MemoryLimit ?? true,
       cpuLimit: info.CpuCfsQuota ?? true,
+      imageDirectory: usesContainerd ? null : (info.DockerRootDir ?? null),
     };
   }
 

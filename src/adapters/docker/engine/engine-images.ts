@@ -1,6 +1,7 @@
 /** The calls of the Docker Engine API for images. See engine-api.ts. */
 import type { Readable } from 'node:stream';
 import { ok, type Result, refused } from '../../../core/base/result.ts';
+import { CodedError } from '../../../core/model/errors.ts';
 import type { ImageLogin } from '../../../core/model/spec/secrets.ts';
 import { parseImageReference } from '../image-reference.ts';
 import {
@@ -27,6 +28,8 @@ export interface ImageTransfer {
   readonly signal: AbortSignal;
 }
 
+export const UNREADABLE = 'unreadable';
+
 export class EngineImages {
   readonly #requests: EngineCalls;
 
@@ -38,6 +41,16 @@ export class EngineImages {
   async inspect(image: string): Promise<InspectedImage | null> {
     const reply = await this.#requests.call({ method: 'GET', path: `${pathOf(image)}/json` });
     return reply.status === 404 ? null : parseReply(imageSchema, succeeded(reply).text);
+  }
+
+  /**
+   * The image's id, or null if the engine has no such image. `UNREADABLE` means that the engine
+   * cannot read the image's layers.
+   */
+  async identify(image: string): Promise<string | null> {
+    const reply = await this.#requests.call({ method: 'GET', path: `${pathOf(image)}/json` });
+    if (reply.status === 404) return null;
+    return reply.status === 500 ? UNREADABLE : parseReply(imageSchema, succeeded(reply).text).Id;
   }
 
   /** The id of the image for each name. */
@@ -66,6 +79,22 @@ export class EngineImages {
     if (reply.status === 409) return false;
     found(reply);
     return true;
+  }
+
+  /**
+   * Whether the image's files differ from its layers' checksums. The API has no call for this, but
+   * engines check each file when they export an image. Rejects if they have no space for the export.
+   */
+  async isDamaged(image: string): Promise<boolean> {
+    const response = await this.#requests.stream({ method: 'GET', path: `${pathOf(image)}/get` });
+    if (response.statusCode === 200 || response.statusCode === 404) {
+      // Engines write the whole archive to a temporary folder before they respond.
+      response.destroy();
+      return false;
+    }
+    const message = refusalMessage(await readRefusal(response));
+    if (!/no space left|quota exceeded/i.test(message)) return true;
+    throw new CodedError('disk_full', `cannot verify the image after a restart (${message})`);
   }
 
   /** Pulls an image from its registry. A refusal carries the engine's message. */

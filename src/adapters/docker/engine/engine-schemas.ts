@@ -14,12 +14,14 @@ export const versionSchema = z.looseObject({
   Components: z.optional(z.nullable(z.array(z.looseObject({ Name: text })))),
 });
 
-/** GET /info: the limits that the kernel supports. */
+/** GET /info */
 export const infoSchema = z.looseObject({
   OSType: z.optional(text),
   Architecture: z.optional(text),
   MemoryLimit: z.optional(z.boolean()),
   CpuCfsQuota: z.optional(z.boolean()),
+  DockerRootDir: z.optional(text),
+  DriverStatus: z.nullish(z.array(z.array(text))),
 });
 
 const labels = z.nullable(z.record(text, text));

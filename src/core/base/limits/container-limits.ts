@@ -13,6 +13,8 @@ export const containerLimits = {
   engineConnections: 8,
   /** Images for which a node caches the result of its check for device files. Protects memory. */
   checkedImages: 1_000,
+  /** Interrupted image transfers that a node remembers across restarts. Protects the disk. */
+  interruptedImageTransfers: 100,
   /**
    * Length of a path in an image. Protects the check for device files, which a longer path could
    * evade.
