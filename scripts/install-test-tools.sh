@@ -22,6 +22,8 @@ nft:nftables
 faketime:faketime
 ip:iproute2
 setpriv:util-linux
+losetup:mount
+mkfs.ext4:e2fsprogs
 dig:bind9-dnsutils
 chromium:chromium
 qemu-system-x86_64:qemu-system-x86
