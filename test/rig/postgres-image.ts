@@ -37,6 +37,7 @@ if [ ! -s "$PGDATA/PG_VERSION" ]; then
   for file in /docker-entrypoint-initdb.d/*.sql; do
     [ ! -f "$file" ] || postgres --single -j -c exit_on_error=on postgres <"$file"
   done
+  sync -f "$PGDATA"
 fi
 exec "$@"
 `;

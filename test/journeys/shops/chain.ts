@@ -67,11 +67,7 @@ export class ShopChain {
     for (const site of SITES)
       for (const name of BOXES[site])
         boxes.push(this.#add(name, await this.network.addBehind(routerOf(site), name)));
-    const boot = async (box: ShopMachine) => {
-      await box.installImages(dataRoot);
-      await box.powerOn();
-    };
-    await settleAll([this.#openRoot(), ...boxes.map(boot)]);
+    await settleAll([this.#openRoot(), ...boxes.map((box) => box.powerOn(dataRoot))]);
     const token = await this.tendril('token', 'create', '--role', 'cluster', '--uses', '3');
     await settleAll(SITES.map((site) => this.#joinSite(site, token)));
   }
@@ -124,8 +120,8 @@ export class ShopChain {
   }
 
   /** Runs the command line once on a site's own box, which needs no uplink. */
-  tryTendrilAt(site: ShopName, ...words: string[]): Promise<string> {
-    return this.#run(site, this.machine(site).readDocument('admin-token').trim(), words);
+  async tryTendrilAt(site: ShopName, ...words: string[]): Promise<string> {
+    return await this.#run(site, this.machine(site).readDocument('admin-token').trim(), words);
   }
 
   async #run(name: MachineName, token: string, words: readonly string[]): Promise<string> {

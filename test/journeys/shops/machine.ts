@@ -1,6 +1,6 @@
 /**
  * A machine whose power can be cut. It has its own network, process ids, `/run` and boot id,
- * so a power cut ends all of its processes at once, and only the files on its disk survive.
+ * so a power cut ends all of its processes at once. Only what was synced to its disk survives.
  */
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
@@ -14,6 +14,7 @@ import { answers } from '../../rig/docker.ts';
 import { removeInstanceGroups } from '../../rig/instance-processes.ts';
 import type { Network, NetworkHost } from '../../rig/network.ts';
 import { until } from '../../rig/until.ts';
+import { type DiskLoss, VolatileDisk } from '../../rig/volatile-disk.ts';
 import { HQ, type MachineName } from './layout.ts';
 
 const run = promisify(execFile);
@@ -24,12 +25,12 @@ export const WAIT_LIMIT_MS = 180_000;
 /** A folder on each machine's own disk, for the `mounts` of containers. */
 export const HOST_FOLDERS = '/srv';
 
-/** Process 1. It runs in the machine's folder, and reaps orphans. */
-const INIT = `set -e
+/** Process 1. It runs in the machine's folder once the disk is mounted, and reaps orphans. */
+const INIT = `mkdir -p disk/srv
 mount -t tmpfs -o mode=755 tmpfs /run
 mount -t tmpfs tmpfs /dev/shm
 mount --bind boot-id /proc/sys/kernel/random/boot_id
-mount --bind srv ${HOST_FOLDERS}
+mount --bind disk/srv ${HOST_FOLDERS}
 echo booted
 while :; do sleep 3600 & wait; done`;
 
@@ -38,7 +39,7 @@ export interface ShopMachineInit {
   readonly host: NetworkHost;
   /** The path of `tendril`. */
   readonly program: string;
-  /** Its disk. */
+  /** Contains the image of its disk, and the mount point `disk`. */
   readonly folder: string;
   readonly logPath: string;
   /** Called if `tendril` exits although the journey did not stop it. */
@@ -48,11 +49,15 @@ export interface ShopMachineInit {
 export class ShopMachine {
   readonly name: MachineName;
   readonly address: string;
+  /** Exists only on the machine. The test finds it below `root`. */
   readonly dataDirectory: string;
   readonly #network: Network;
   readonly #init: ShopMachineInit;
   /** The parent of its containers' control groups, which all machines share with the host. */
   readonly #cgroup = `tendril-journey-${randomUUID()}`;
+  readonly #mountPoint: string;
+  #disk: VolatileDisk | null = null;
+  #cuts = 0;
   #power: { readonly unshare: ChildProcess; readonly initPid: number } | null = null;
   #tendril: ChildProcess | null = null;
   #uid: string | null = null;
@@ -62,7 +67,8 @@ export class ShopMachine {
     this.#init = init;
     this.name = init.name;
     this.address = init.host.address;
-    this.dataDirectory = join(init.folder, 'tendril');
+    this.#mountPoint = join(init.folder, 'disk');
+    this.dataDirectory = join(this.#mountPoint, 'tendril');
   }
 
   /** Its `/` as seen from the test, or null while it is off. */
@@ -70,34 +76,40 @@ export class ShopMachine {
     return this.#power && `/proc/${this.#power.initPid}/root`;
   }
 
-  /** Gives a new machine a copy of this data root for its Docker Engine. */
-  async installImages(dataRoot: string): Promise<void> {
-    await mkdir(this.#init.folder, { recursive: true });
-    await run('cp', ['--archive', dataRoot, join(this.#init.folder, 'docker')]);
-  }
-
-  /** Boots the machine and its Docker Engine, but not `tendril`. */
-  async powerOn(): Promise<void> {
+  /**
+   * Boots the machine and its Docker Engine, but not `tendril`. At the first boot, the engine can
+   * get a copy of the data root `images`.
+   */
+  async powerOn(images?: string): Promise<void> {
     const { folder, host } = this.#init;
-    await mkdir(join(folder, 'srv'), { recursive: true });
+    await mkdir(this.#mountPoint, { recursive: true });
+    this.#disk ??= await VolatileDisk.create(join(folder, 'disk.img'));
     await writeFile(join(folder, 'boot-id'), `${randomUUID()}\n`);
     await this.#network.plugIn(this.name);
     // The machine also loses power if the test is killed.
     const words = [...host.command, 'unshare', '--pid', '--mount-proc', '--kill-child'];
-    const unshare = spawn('setpriv', ['--pdeathsig', 'KILL', ...words, 'sh', '-c', INIT], {
+    const init = `${this.#disk.mountScript(this.#mountPoint)}\n${INIT}`;
+    const unshare = spawn('setpriv', ['--pdeathsig', 'KILL', ...words, 'sh', '-ec', init], {
       cwd: folder,
-      stdio: ['ignore', 'pipe', 'ignore'],
+      stdio: ['ignore', 'pipe', 'pipe'],
     });
-    const [output] = await Promise.race([once(unshare.stdout, 'data'), once(unshare, 'exit')]);
-    if (!String(output).includes('booted')) throw new Error(`${this.name} failed to boot`);
+    let problem = '';
+    unshare.stderr.on('data', (text) => {
+      problem += text;
+    });
+    const [output] = await Promise.race([once(unshare.stdout, 'data'), once(unshare, 'close')]);
+    if (!String(output).includes('booted'))
+      throw new Error(`${this.name} failed to boot: ${problem}`);
     this.#power = { unshare, initPid: childOf(unshare) };
+    if (images) await this.run('cp', '--archive', images, join(this.#mountPoint, 'docker'));
+    if (images) await this.run('sync', '--file-system', this.#mountPoint);
     if (this.name !== HQ) await this.#startDocker();
   }
 
   async #startDocker(): Promise<void> {
     const logPath = `${this.#init.logPath}.docker`;
     const log = openSync(logPath, 'a');
-    const flags = ['--data-root', join(this.#init.folder, 'docker')];
+    const flags = ['--data-root', join(this.#mountPoint, 'docker')];
     const words = [...this.#enter(), 'dockerd', ...flags, '--cgroup-parent', `/${this.#cgroup}`];
     spawn('nsenter', words, { stdio: ['ignore', log, log] });
     closeSync(log);
@@ -109,15 +121,21 @@ export class ShopMachine {
     );
   }
 
-  async powerOff(): Promise<void> {
-    if (!this.#power) return;
+  /** By default, the cuts of a machine alternate between the two kinds of loss. */
+  async powerOff(loss: DiskLoss = this.#cuts % 2 ? 'everything' : 'content'): Promise<void> {
+    if (!this.#power || !this.#disk) return;
+    this.#cuts += 1;
     await this.#network.unplug(this.name);
     const { initPid, unshare } = this.#power;
+    const mounted = `${this.root}${this.#mountPoint}`;
+    const tendril = this.#tendril;
     this.#power = null;
     this.#tendril = null;
     const ended = once(unshare, 'exit');
-    process.kill(initPid, 'SIGKILL');
+    await this.#disk.cutPower(mounted, loss).finally(() => process.kill(initPid, 'SIGKILL'));
+    tendril?.kill('SIGCONT'); // `nsenter` freezes with its child, which it now has to reap.
     await ended;
+    await this.#disk.untilUnmounted();
     if (this.#uid !== null) removeInstanceGroups(this.#uid);
     const groups = `/sys/fs/cgroup/${this.#cgroup} /sys/fs/cgroup/*/${this.#cgroup}`;
     await run('sh', ['-c', `find ${groups} -depth -type d -delete || true`]);
@@ -160,6 +178,11 @@ export class ShopMachine {
     await until(`tendril exits on ${this.name}`, hasExited, WAIT_LIMIT_MS);
   }
 
+  /** Freezes `tendril` until the next power cut. */
+  freezeTendril(): void {
+    process.kill(childOf(must(this.#tendril, `tendril running on ${this.name}`)), 'SIGSTOP');
+  }
+
   /** Runs a program on the machine, and returns its output. */
   async run(...command: string[]): Promise<string> {
     const env = { PATH: process.env.PATH };
@@ -172,7 +195,8 @@ export class ShopMachine {
   }
 
   readDocument(name: string): string {
-    return readFileSync(join(this.dataDirectory, 'documents', name), 'utf8');
+    const root = must(this.root, `power on ${this.name}`);
+    return readFileSync(join(root, this.dataDirectory, 'documents', name), 'utf8');
   }
 
   #enter(): string[] {
