@@ -12,7 +12,7 @@ metadata: { name: shop }
 spec:
   data:
     # Each node fills in its own values.
-    TITLE: Welcome to the shop at ${cluster.name}, served by ${node.name}
+    TITLE: Welcome to the shop at ${site.name}, served by ${node.name}
     REDIS_PORT: "16379"
     API_PORT: "18081"
 ---

@@ -13,9 +13,9 @@ spec:
   runtime: python
   scriptFile: ./train.py
   parallel: per-site
-  env: { SITE: '${cluster.name}' }
+  env: { SITE: '${site.name}' }
   inputs: [{ object: model, path: model.json }]
-  outputs: [{ path: update.json, object: 'updates/${cluster.name}' }]
+  outputs: [{ path: update.json, object: 'updates/${site.name}' }]
 ---
 apiVersion: tendril/v1
 kind: Task

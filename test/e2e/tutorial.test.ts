@@ -22,7 +22,7 @@ function normalise(output: string): readonly string[] {
   return output
     .replaceAll(/\b(\d+[ms])+\b/g, 'AGE')
     .replaceAll(/:\d+\b/g, ':PORT')
-    .replaceAll(/till-[\d.]+/g, 'ID')
+    .replaceAll(/till-[\d.]+|nightly-\w+|token \w+…?/g, 'ID')
     .replaceAll(/ +/g, ' ')
     .trim()
     .split('\n')
