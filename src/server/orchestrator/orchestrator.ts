@@ -85,8 +85,10 @@ export async function startOrchestrator(
     REPLICA_FEATURES,
     settings,
   );
-  const localNode = localDownlink && new LocalNode({ ...shared, features, localDownlink }, init);
-  const published = new PublishedServices({ ...shared, ownPort: () => port.server.port }, profile);
+  const ownPort = (): number => port.server.port;
+  const localNode =
+    localDownlink && new LocalNode({ ...shared, features, localDownlink, ownPort }, init);
+  const published = new PublishedServices({ ...shared, ownPort }, profile);
   const api = new OrchestratorApi(
     { ...shared, features, parent, localNode, published, relay },
     init,

@@ -42,6 +42,8 @@ export interface LocalNodeComponents extends FirstStartComponents {
   readonly localDownlink: MemoryDownlink;
   readonly driver: OrchestratorDriver;
   readonly features: Pick<ReplicaFeatures, 'get'>;
+  /** The port that the orchestrator listens on, which the system chooses for `--listen HOST:0`. */
+  readonly ownPort: () => number;
 }
 
 export class LocalNode implements Subsystem {
@@ -151,7 +153,8 @@ export class LocalNode implements Subsystem {
    * process.
    */
   get #parentUrl(): string {
-    const { host, port } = parseListen(this.#init.profile.listen);
+    const { host } = parseListen(this.#init.profile.listen);
+    const port = this.#components.ownPort();
     return this.#remote?.url ?? `https://${isAnyAddress(host) ? '127.0.0.1' : host}:${port}`;
   }
 
