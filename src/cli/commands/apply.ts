@@ -3,6 +3,8 @@
 import type { Command } from 'commander';
 import type { ApplyResult } from '../../api/schemas.ts';
 import { KINDS } from '../../core/kinds/registry.ts';
+import type { ApiClient } from '../api/api-client.ts';
+import { unlessForbidden } from '../api/unless-forbidden.ts';
 import { withClient } from '../connect.ts';
 import { loadHooks, referenceTo } from '../kinds.ts';
 import { applyAll, refuse } from '../manifest/apply-all.ts';
@@ -54,6 +56,9 @@ export function register(program: Command, shell: Shell): void {
         const inner = apply;
         apply = () => hooks.aroundApply?.(context, own, inner) ?? inner();
       }
+      // A changed config, secret or value also updates the services that use it.
+      const hasInputs = resources.some(({ kind }) => kind !== 'Service');
+      const before = flags.wait && !flags.dryRun && hasInputs ? await readVersions(client) : null;
       const results = await apply();
       report(shell, results, flags);
       refuse(results, manifests);
@@ -65,13 +70,27 @@ export function register(program: Command, shell: Shell): void {
         if (flags.output === 'text') for (const line of lines) shell.stdout.write(`${line}\n`);
       }
       const { runningMessage, waitForServices, warningsAbout } = await import('../wait-running.ts');
-      const names = namesOf('Service');
+      const updated = before ? await findUpdated(client, before) : [];
+      const names = [...new Set([...namesOf('Service'), ...updated])];
       await waitForServices(client, shell, names, flags.timeout);
       for (const name of names) shell.stderr.write(await warningsAbout(client, name));
       if (flags.output === 'text')
         for (const name of names) shell.stdout.write(`${await runningMessage(client, name)}\n`);
     });
   });
+}
+
+/** The current version of each service that the user may read. */
+async function readVersions(client: ApiClient): Promise<ReadonlyMap<string, number>> {
+  const services = await unlessForbidden(client.services(), []);
+  return new Map(services.map(({ generation, name }) => [name, generation]));
+}
+
+async function findUpdated(client: ApiClient, before: ReadonlyMap<string, number>) {
+  const versions = [...(await readVersions(client))];
+  return versions.flatMap(([name, version]) =>
+    version > (before.get(name) ?? version) ? name : [],
+  );
 }
 
 /** Groups the manifests by kind, and loads the hooks of each kind that occurs. */
