@@ -125,7 +125,7 @@ test('edits, promotes, rolls back and restarts a service inside a cluster', asyn
   expect(await runCommand(rollback)).toBe('service/web unchanged\n');
   const restart = await confirmAction(await openDialog(page, 'Restart'));
   await rowsWith(page, 'versions', 'restarted').waitFor();
-  expect(await runCommand(restart)).toBe('service/web restarts\n');
+  expect(await runCommand(restart)).toBe('service/web restarting\n');
 });
 
 test('drains a node of a cluster, and takes it back', async () => {

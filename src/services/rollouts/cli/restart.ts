@@ -15,7 +15,7 @@ export function register(program: Command, shell: Shell): void {
   addWaitOptions(command, 'all instances are new');
   addExamples(command, 'tendril restart web', 'tendril restart pos --site ulm --wait').action(
     (service: string, flags: WaitFlags, called: Command) =>
-      updateService({ shell, command: called }, service, flags, 'restarts', (client, name) =>
+      updateService({ shell, command: called }, service, flags, 'restarting', (client, name) =>
         client.restart(name),
       ),
   );

@@ -16,14 +16,22 @@ export function register(program: Command, shell: Shell): void {
   addWaitOptions(command, 'the instances are ready');
   addExamples(command, 'tendril start web', 'tendril start db --site ulm --wait').action(
     (service: string, flags: WaitFlags, called: Command) =>
-      updateService({ shell, command: called }, service, flags, 'starts', async (client, name) => {
-        const outcome = await client.start(name);
-        const { stoppedSites = [] } = await client.service(name);
-        for (const site of stoppedSites) {
-          const path = printable([...client.transport.cluster, site].join('/'));
-          shell.stderr.write(`${path} stays stopped until: tendril start ${name} --site ${path}\n`);
-        }
-        return outcome;
-      }),
+      updateService(
+        { shell, command: called },
+        service,
+        flags,
+        'starting',
+        async (client, name) => {
+          const outcome = await client.start(name);
+          const { stoppedSites = [] } = await client.service(name);
+          for (const site of stoppedSites) {
+            const path = printable([...client.transport.cluster, site].join('/'));
+            shell.stderr.write(
+              `${path} stays stopped until: tendril start ${name} --site ${path}\n`,
+            );
+          }
+          return outcome;
+        },
+      ),
   );
 }

@@ -27,7 +27,7 @@ test('stop names the sites that are offline', async () => {
 test('start names the sites that stay stopped', async () => {
   rig.backend.putService(serviceView({ stoppedSites: ['ulm'] }));
   expect(await rig.run('start web')).toMatchObject({
-    stdout: 'service/web starts\n',
+    stdout: 'service/web starting\n',
     stderr: 'ulm stays stopped until: tendril start web --site ulm\n',
   });
 });

@@ -7,7 +7,6 @@ import {
   type RequestHandler,
   refuseRequest,
 } from '../../../core/orchestrator/requests/request-handler.ts';
-import { withActor } from '../../../core/orchestrator/state/changes.ts';
 import { findOwnService } from '../../reconcile/core/services.ts';
 import { forgetUndoneRollback } from './site-versions.ts';
 import { describeStop, stopOf } from './stops.ts';
@@ -33,7 +32,7 @@ export const rollbackService: RequestHandler<'rollbackService'> = (
   const present = must(service.specs.get(service.generation), 'present spec');
   if (changeOf(present, specOf(service, target)) === 'none')
     return ok({ effect: 'unchanged', name });
-  const reason = withActor('an operator rolled it back', changes.actor);
+  const reason = `requested by ${changes.actor ?? 'an operator'}`;
   returnTo(state, service, { target, cause: 'rollback', reason, atMs }, changes);
   forgetUndoneRollback(service);
   changes.event(`service/${name}`, `rolling back to version ${target.generation}`);
@@ -68,7 +67,7 @@ export const restartService: RequestHandler<'restartService'> = (
   service.updatedAtMs = atMs;
   dropUnusedSpecs(state, service);
   changes.changedServices.add(name);
-  changes.event(`service/${name}`, 'restarts');
+  changes.event(`service/${name}`, 'restarting');
   return ok({ effect: 'changed', name });
 };
 

@@ -14,12 +14,19 @@ const NODE_COLUMNS: readonly KindColumn<SiteView['nodes'][number]>[] = [
   { head: 'STATE', value: ({ state }) => ({ state }) },
 ];
 
+const DECLARED_AT = {
+  site: 'at the site',
+  region: 'at its region',
+  here: 'centrally',
+  above: 'centrally',
+} as const;
+
 const SERVICE_COLUMNS: readonly KindColumn<SiteServiceView>[] = [
   { head: 'NAME', value: ({ name }) => name },
   { head: 'STATE', value: ({ state }) => ({ state }) },
   { head: 'READY', value: ({ ready, wanted }) => `${ready}/${wanted}` },
   { head: 'VERSION', value: ({ version }) => String(version ?? '') },
-  { head: 'DECLARED', value: ({ declaredAt }) => declaredAt },
+  { head: 'DECLARED', value: ({ declaredAt }) => DECLARED_AT[declaredAt] },
   { head: 'REASON', value: ({ reason }) => ({ reason }) },
 ];
 

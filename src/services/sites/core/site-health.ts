@@ -9,8 +9,9 @@ interface SiteFacts extends Pick<SiteView, 'counts' | 'nodes' | 'failedTasks' | 
 
 const CHANGING: readonly string[] = ['UPDATING', 'MIGRATING', 'STOPPING', 'TERMINATED'];
 
+/** A service that has rolled back is ready, although it is `DEGRADED`. */
 export function isServiceReady({ ready, state, wanted }: ServiceFacts): boolean {
-  return ready >= wanted && state !== 'FAILED' && state !== 'DEGRADED';
+  return ready >= wanted && state !== 'FAILED';
 }
 
 export function healthOfService(service: ServiceFacts): SiteView['health'] {
