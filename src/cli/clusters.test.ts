@@ -73,7 +73,7 @@ describe('--site', () => {
     ['logs web-1.2', 'web-1.2'],
   ])('is suggested after %s', async (words, name) => {
     munich.backend.putInstance('pos-2', 'pos');
-    munich.backend.putInstance('web-1.2', 'parent:web-1', 'web-1');
+    munich.backend.putInstance('web-1.2', 'parent:web', 'web');
     expect(await rig.run(words)).toMatchObject({
       code: 3,
       stderr: expect.stringContaining(
@@ -118,7 +118,7 @@ describe('get --all-clusters', () => {
 it('describes a node with the instances of each level, and the events of its cluster', async () => {
   munich.backend.putChild('n1', 'node');
   rig.backend.stageInstance(instanceView({ child: 'eu', node: 'eu/munich/n1' }));
-  munich.backend.putInstance('web-1.1.1', 'parent:web-1.1', 'web-1.1');
+  munich.backend.putInstance('web-1.1.1', 'parent:web.2', 'web');
   munich.backend.putInstance('pos-2', 'pos');
   munich.backend.putEvent('connected', 'node/n1');
   const { stdout } = await rig.run('describe node eu/munich/n1');

@@ -136,9 +136,9 @@ test('logs SERVICE fails only if it can read no instance', async () => {
 
 test('logs takes a service of the parent by the name that get shows', async () => {
   rig.backend.putService(assignedServiceView('db-9'));
-  rig.backend.stageInstance(instanceView({ id: 'db-9.8', service: 'parent:db-9' }));
+  rig.backend.stageInstance(instanceView({ id: 'db-9.8', service: 'parent:db' }));
   writing('db-9.8').end('ready\n');
-  expect(await rig.run('logs parent:db-9')).toMatchObject({
+  expect(await rig.run('logs parent:db')).toMatchObject({
     code: 0,
     stdout: 'garching/db-9.8 | ready\n',
   });

@@ -228,7 +228,7 @@ test('apply, diff, apply again, get -o yaml, delete: each says what it did', asy
   const written = await root('get', 'service', 'round', '-o', 'yaml');
   const again = await site.cliWithInput(written.stdout, '--context', 'root', 'apply', '-f', '-');
   expect(again).toEqual({ exitCode: 0, stdout: 'service/round unchanged\n', stderr: '' });
-  const before = (await site.running('root', 'round', 2)).map(({ id }) => id);
+  const before = (await site.running('root', 'round', 2)).map(({ sinceMs }) => sinceMs);
 
   await writeFile(
     join(site.directory, 'round.yaml'),
@@ -239,8 +239,9 @@ test('apply, diff, apply again, get -o yaml, delete: each says what it did', asy
     stdout: expect.stringMatching(/^-.*A: "1"\n\+.*A: "2"$/m),
   });
   expect((await root('apply', ...file, '--wait')).stdout).toMatch(/^service\/round changed\n/);
-  const after = (await site.running('root', 'round', 2)).map(({ id }) => id);
-  expect(after.filter((id) => before.includes(id))).toEqual([]);
+  // An instance keeps its id while its site replaces the program.
+  const after = (await site.running('root', 'round', 2)).map(({ sinceMs }) => sinceMs);
+  expect(Math.min(...after)).toBeGreaterThan(Math.max(...before));
 
   const json = JSON.parse(
     (await root('get', 'services', '-l', 'tier=front', '-o', 'json')).stdout,

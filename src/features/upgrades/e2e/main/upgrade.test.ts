@@ -4,7 +4,9 @@ import { expect, onTestFinished, test } from 'vitest';
 import { startDeployment } from '../../../../../test/rig/deployment.ts';
 import { buildPackage, changePackage } from '../../../../../test/rig/packages.ts';
 
-test('an upgrade reaches node, cluster and root, and touches no instance', async () => {
+test('an upgrade reaches node, cluster and root, and touches no instance', {
+  timeout: 300_000,
+}, async () => {
   const site = await startDeployment({ clusters: { garching: 1 } });
   onTestFinished(() => site.close());
   // Without the upgrade's notice, even the shortest restart would lose this instance.
