@@ -111,7 +111,7 @@ export const SHOP_CASES: Readonly<Record<string, ShopCase>> = {
     reverts: [
       {
         file: 'src/services/rollouts/core/update-progress.ts',
-        find: 'present.every((one) => plan.isProven(one) && hasHeldUp(plan, one))',
+        find: 'present.every((one) => plan.isProven(one) && hasStayedReady(plan, one))',
         replace: 'present.every((one) => plan.isProven(one))',
       },
     ],

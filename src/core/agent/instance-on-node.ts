@@ -59,6 +59,7 @@ export class InstanceOnNode {
   /** A warning about something that this node cannot provide for the instance. */
   warning = '';
   #diskWarning = '';
+  #hasRun = false;
   /** How many times in a row tendril crashed while starting this instance. */
   startCrashes = 0;
   /**
@@ -181,7 +182,9 @@ export class InstanceOnNode {
   ): void {
     const before = this.#report;
     assertFollows(before.state, state, this.id);
+    this.#hasRun ||= this.isProcessRunning;
     if (state !== 'STARTING' && state !== 'RUNNING') this.health = null;
+    const isUnready = state === 'STARTING' || state === 'FAILED' || changes.ready === false;
     const isSame = state === before.state && changes.ready === before.ready;
     if (!isSame) this.users = null;
     const reason = reportedReason(changes.reason ?? '');
@@ -193,6 +196,7 @@ export class InstanceOnNode {
       state,
       ready: changes.ready,
       isStaged: changes.isStaged,
+      hasRun: (isUnready && this.#hasRun) || undefined,
       usage: isSame ? before.usage : undefined,
       sinceMs: isSame ? before.sinceMs : nowMs,
     };

@@ -87,7 +87,6 @@ export class OrchestratorContext {
       },
       serviceRemoved: (key) => {
         this.users.forgetService(key);
-        this.observations.halts.delete(key);
         this.#viewChanged('service', key);
       },
       refusalsChanged: (service, instance) => {

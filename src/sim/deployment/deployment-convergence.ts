@@ -15,8 +15,8 @@ import type {
   ServiceRecord,
 } from '../../core/orchestrator/state/records.ts';
 import { instanceView, type ViewContext } from '../../core/orchestrator/views/views.ts';
+import { isUpdatingCopies } from '../../services/rollouts/core/site-updates.ts';
 import { currentVersion, lastWorking, versionOf } from '../../services/rollouts/core/versions.ts';
-import { isUpdatingCopies } from '../../services/self-organising/core/copy-updates.ts';
 import { SiteStore } from '../../services/sites/core/site-store.ts';
 import { hasVolumes, volumePlaces } from '../../services/volumes/core/volumes.ts';
 import type { NodeMachine, OrchestratorMachine } from '../node-machine.ts';

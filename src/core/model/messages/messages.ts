@@ -112,6 +112,8 @@ export const instanceReportSchema = z.strictObject({
   ready: z.optional(z.literal(false)),
   /** The reply to `isStaging`: the node has everything that the instance needs to start. */
   isStaged: z.optional(z.literal(true)),
+  /** Set by a node while an instance is not ready, if its program has been started before. */
+  hasRun: z.optional(z.literal(true)),
   /**
    * Set by a restarted cluster until the nodes that run the instance have reconnected. The parent
    * keeps using the previous report in the meantime.

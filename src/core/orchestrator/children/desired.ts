@@ -18,7 +18,12 @@ import type { ServiceSpec } from '../../model/spec/service.ts';
 import { type PlaceValues, withClusterValues } from '../../model/spec/templates.ts';
 import { hasLimitedCopies } from '../../quotas/allowed-copies.ts';
 import type { ServiceRecord } from '../state/records.ts';
-import { assignedVersion, type ChildState, type InstanceRecord } from '../state/records.ts';
+import {
+  assignedVersion,
+  type ChildState,
+  type InstanceRecord,
+  sentGenerationOf,
+} from '../state/records.ts';
 import type { OrchestratorState } from '../state/state.ts';
 import { stampedEpoch } from '../state/version-stamps.ts';
 import type { ObservedChild } from './observed-child.ts';
@@ -59,7 +64,8 @@ function fieldsForCluster(
   service: ServiceRecord,
   instance: InstanceRecord,
 ): Partial<SentAssignment> {
-  const { generation: version, share = 1 } = instance;
+  const { share = 1 } = instance;
+  const version = sentGenerationOf(instance);
   const { restartedAt: restart = Number.POSITIVE_INFINITY } = service;
   const { addition, target } = placementHintsOf(state, instance);
   const { selfOrganising } = state.specOf(instance);

@@ -15,7 +15,6 @@
  *    leader may have been connected to a replica that has failed, so its silence counts from when
  *    the connection to a peer was last lost.
  */
-import type { RolloutHalt } from '../../../services/rollouts/core/halts.ts';
 import { backOffMs } from '../../base/back-off.ts';
 import { limits } from '../../base/limits/limits.ts';
 import { observedFieldsOf } from '../../model/messages/feature-fields.ts';
@@ -64,8 +63,6 @@ export class Observations {
   readonly children = new Map<string, ObservedChild>();
   /** The names of the voting replicas, or null if they are unknown. */
   voters: ReadonlySet<string> | null = null;
-  /** The halted rollouts by service, as the reconciler last found them. */
-  readonly halts = new Map<string, RolloutHalt>();
   /** Refusals by instance, then by child. */
   readonly #refusals = new Map<string, Map<string, AssignmentRefusal>>();
   /** The load that each replica has reported. */
@@ -88,7 +85,6 @@ export class Observations {
 
   reset(): void {
     this.children.clear();
-    this.halts.clear();
     this.#refusals.clear();
     this.#loads.clear();
     this.#unproven.clear();
@@ -161,10 +157,10 @@ export class Observations {
     if (!this.#isInstance(report.id)) return;
     if (report.isUnheard && link.instances.has(report.id)) return;
     link.instances.set(report.id, report);
-    // Count the instance as ready only once a cluster has finished updating all of its instances,
-    // so that `provenAfter` starts from then.
     // The deadline of an update begins anew when a stopped instance starts (stops/keep-place).
     if (report.state === 'STOPPED') this.#unproven.delete(report.id);
+    // Count the instance as ready only once a cluster has finished updating all of its instances,
+    // so that `provenAfter` starts from then.
     if (!isReadyIn(report) || report.updateFailures !== undefined) link.runs.delete(report.id);
     else if (link.runs.get(report.id)?.restarts !== report.restarts)
       link.runs.set(report.id, { restarts: report.restarts, sinceMs: nowMs });

@@ -14,13 +14,13 @@ import {
   explainUnavailable,
   isAvailable,
 } from '../../../services/rollouts/core/availability.ts';
-import { reportRollback } from '../../../services/rollouts/core/site-versions.ts';
-import { reportStop } from '../../../services/rollouts/core/stops.ts';
-import { clusterUsage } from '../../../services/self-organising/core/cluster-usage.ts';
 import {
   isUpdatingCopies,
   progressOfCopies,
-} from '../../../services/self-organising/core/copy-updates.ts';
+} from '../../../services/rollouts/core/site-updates.ts';
+import { reportRollback } from '../../../services/rollouts/core/site-versions.ts';
+import { reportStop } from '../../../services/rollouts/core/stops.ts';
+import { clusterUsage } from '../../../services/self-organising/core/cluster-usage.ts';
 import type { UserContext } from '../../../services/self-organising/core/user-context.ts';
 import { WAITS_FOR_VOLUMES } from '../../../services/volumes/core/volumes.ts';
 import { isEqual } from '../../base/equal.ts';

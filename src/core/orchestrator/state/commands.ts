@@ -101,6 +101,8 @@ export type Decision =
    * program, or because it stands for all instances of a cluster, which updates them itself.
    */
   | { readonly do: 'adopt'; readonly instance: string; readonly generation: number }
+  /** Records why the instance halts the rollout, or without `reason` that it no longer does. */
+  | { readonly do: 'setHalt'; readonly instance: string; readonly reason?: string | undefined }
   /** Sends the users of these networks to another instance. `why` is a human-readable reason. */
   | {
       readonly do: 'moveUsers';

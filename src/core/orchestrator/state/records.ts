@@ -82,6 +82,8 @@ export interface ServiceRecord {
    * run the same program.
    */
   restartedAt?: number | undefined;
+  /** The Secrets, ValueSets and Sites whose last change a rollback has undone for this service. */
+  revertedSources?: readonly string[] | undefined;
   /**
    * For a service of the parent: how many instances the quota allows in this cluster (see
    * `SentAssignment.allowedCopies`).
@@ -293,9 +295,16 @@ export interface InstanceRecord {
   revised?: number | undefined;
   /**
    * The version of the desired state with which the instance's cluster began to update its own
-   * instances (copy-updates.ts).
+   * instances (site-updates.ts).
    */
   updatedSince?: number | undefined;
+  /**
+   * The generation that the child was last sent, if the later ones have changed only the values of
+   * other sites (values/affected-sites-only).
+   */
+  sentGeneration?: number | undefined;
+  /** Why the instance's version has failed here, while that halts the rollout (halts.ts). */
+  haltReason?: string | undefined;
   leaving: StopReason | null;
   /**
    * Whether the instance counts as lost, because its child has been silent for too long. A
@@ -316,6 +325,11 @@ export interface InstanceRecord {
 /** The version of the child's desired state that contains the instance's newest spec. */
 export function assignedVersion({ since, revised = 0 }: InstanceRecord): number {
   return Math.max(since, revised);
+}
+
+/** The generation under which the child knows the instance's spec. */
+export function sentGenerationOf({ generation, sentGeneration }: InstanceRecord): number {
+  return sentGeneration ?? generation;
 }
 
 /** A child, and the version of the desired state that it should have. */

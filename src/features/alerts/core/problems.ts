@@ -1,14 +1,15 @@
 /**
  * The problems for which every orchestrator raises an alert without any manifest (ADR 0071).
  *
- *  - alerts/one-per-outage: A problem is identified by its type and its subject, never by a place or
+ *  - alerts/one-per-outage: A problem is identified by its type and its subject, never by a place
+ *  or
  *    an instance. The same problem at another site joins the alert that is already firing.
  */
 
 import type { Permission } from '../../../core/access/permissions.ts';
 import type { Scope } from '../../../core/access/principal.ts';
+import { listNames } from '../../../core/base/list-names.ts';
 import { namespaceOf } from '../../../core/base/namespaces.ts';
-import { listNames } from '../../../services/reconcile/core/service-health.ts';
 import type { ActiveAlert, AlertType } from './active-alert.ts';
 
 /** The `level` of a subject that belongs to a cluster below this orchestrator. */

@@ -13,6 +13,7 @@ import {
   describeProblems,
   type InstanceProblem,
 } from '../../../services/reconcile/core/service-health.ts';
+import { storedHaltOf } from '../../../services/rollouts/core/halts.ts';
 import { currentVersion } from '../../../services/rollouts/core/versions.ts';
 import { SiteIndex } from '../../../services/sites/core/site-index.ts';
 import { joinSitePath } from '../../../services/sites/core/site-path.ts';
@@ -141,14 +142,16 @@ function findDown(
 function findFailedUpdate(
   service: ServiceRecord,
   isDown: boolean,
-  { nowMs, observations }: ViewContext,
+  { nowMs, state }: ViewContext,
 ): Finding | null {
   const type = 'UpdateFailed';
-  const { generation, key, owner, parentVersion, rejected, versions } = service;
-  const halt = observations.halts.get(key);
+  const { generation, key, owner, parentVersion, rejected, specs, versions } = service;
+  // A site that rolls back by itself raises its own alert.
+  const isManual = specs.get(generation)?.update.rollback === 'manual';
+  const halt = isManual ? storedHaltOf(service, state.instancesOf(key)) : '';
   // A halted version is usually down too, and that alert comes first (alerts/one-per-outage).
-  if (halt?.generation === generation) {
-    const reason = `the rollout is halted: ${halt.reason}`;
+  if (halt !== '') {
+    const reason = `the rollout is halted: ${halt}`;
     return { type, delayMs: isDown ? Infinity : 2 * DOWN_MS, reason };
   }
   const failed = versions?.findLast(({ outcome }) => outcome === 'failed');

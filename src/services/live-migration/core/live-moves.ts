@@ -14,6 +14,7 @@
  *  - migration/bounded-stages: No stage waits for ever, unless a node reports that it is still
  *    copying.
  */
+
 import type { MigrationReport } from '../../../core/model/messages/live-migration.ts';
 import {
   describeTarget,
@@ -22,7 +23,7 @@ import {
   type RequestedMove,
 } from '../../../core/orchestrator/state/records.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
-import { failureOf } from '../../rollouts/core/update-progress.ts';
+import { failureOf } from '../../rollouts/core/failures.ts';
 
 export function advanceLiveMoves(plan: ServicePlan): void {
   for (const instance of plan.kept) {

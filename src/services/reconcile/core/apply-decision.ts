@@ -98,6 +98,7 @@ type InstanceDecision = Extract<
       | 'beginTransfer'
       | 'switchOver'
       | 'adopt'
+      | 'setHalt'
       | 'keepVolumes';
   }
 >;
@@ -167,6 +168,9 @@ function changeInstance(
       adoptInstance(state, instance, decision.generation, changes);
       noteStart(state, instance);
       claimVolumes(state, instance, decider.atMs);
+      break;
+    case 'setHalt':
+      instance.haltReason = decision.reason;
       break;
     case 'keepVolumes':
       keepVolumes(state, instance);
@@ -413,6 +417,7 @@ function addToDesiredState(
   state.assign(instance, child);
   instance.since = member.version;
   instance.revised = instance.updatedSince = undefined; // versions of the child before
+  instance.sentGeneration = undefined;
   instance.changedAtMs = atMs;
   claimVolumes(state, instance, atMs);
   noteStart(state, instance);

@@ -25,6 +25,7 @@ import type { Variant } from '../../../core/model/spec/variant-schema.ts';
 import { plainSpecsOf } from '../../../core/model/spec/variants.ts';
 import { bootArtifactsOf, WITHOUT_BOOT_FILES } from '../../../core/model/spec/vm.ts';
 import type { ResourceRecord } from '../../../core/orchestrator/state/records.ts';
+import { valueLimits } from '../../values/core/limits.ts';
 import { type ResourceLister, SiteResolver } from '../../values/core/resolver.ts';
 import { createTable } from '../../values/core/site-table.ts';
 import type { SiteTable } from '../../values/core/table-schema.ts';
@@ -219,7 +220,9 @@ function siteTableOf(
   const differsBySite = (name: string) =>
     providersOf(state, name).some(({ spec: { site, sites } }) => (site ?? sites) !== undefined);
   if (values.length === 0 && !secrets.some(differsBySite)) return undefined;
-  const inputs = [...values, ...secrets.map((name) => `secrets.${name}`)];
+  // One input above the limit is enough to make every site skip the spec.
+  const kept = values.slice(0, valueLimits.inputs + 1);
+  const inputs = [...kept, ...secrets.map((name) => `secrets.${name}`)];
   const configVariables = Object.keys(fromConfigs).filter((key) => !Object.hasOwn(spec.env, key));
   const resolver = new SiteResolver(state);
   const rows = new Map(resolver.paths.map((path) => [path, resolver.rowOf(path, inputs)]));

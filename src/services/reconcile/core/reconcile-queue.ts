@@ -17,7 +17,6 @@ import type { OrchestratorState } from '../../../core/orchestrator/state/state.t
 import type { StepBudget } from '../../../core/orchestrator/step-budget.ts';
 import { stateOf } from '../../../core/orchestrator/views/views.ts';
 import { waitingPlacesKey } from '../../../core/quotas/allowed-copies.ts';
-import type { RolloutHalt } from '../../rollouts/core/halts.ts';
 import { isUpdating } from '../../rollouts/core/update-progress.ts';
 import { EXCLUDED_BY_MODULE } from '../../scheduling/core/module-placer.ts';
 import type { ModuleScores } from '../../scheduling/core/module-scores.ts';
@@ -201,7 +200,6 @@ export class ReconcileQueue {
         isAwaitingScores: () => this.#isAwaitingScores(key),
         placesOf: (spec) => this.#placer.placesOf(spec),
         waitForQuota: (places) => this.#waitForQuota(key, places),
-        noteHalt: (halt) => this.#noteHalt(key, halt),
         problemOf: (instance) => stateOf(instance, viewed).reason,
         placementBudget,
       });
@@ -290,14 +288,6 @@ export class ReconcileQueue {
     const refusals = places.map((child) => ({ child, kind: 'quota', detail: '' }));
     if (this.#sameRefusals(refusals, this.#refusals.get(key) ?? [])) return;
     this.#refusals.set(key, refusals);
-    this.#feed.refusalsChanged(service);
-  }
-
-  #noteHalt(service: string, halt: RolloutHalt | undefined): void {
-    const { halts } = this.#observed;
-    if (halt === halts.get(service)) return;
-    if (halt) halts.set(service, halt);
-    else halts.delete(service);
     this.#feed.refusalsChanged(service);
   }
 

@@ -45,12 +45,12 @@ import {
 } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { advanceLiveMoves } from '../../live-migration/core/live-moves.ts';
-import { findHalt } from '../../rollouts/core/halts.ts';
+import { failureOf } from '../../rollouts/core/failures.ts';
+import { recordHalts } from '../../rollouts/core/halts.ts';
 import { advanceStaging, placeInstance } from '../../rollouts/core/staging.ts';
 import { stopOf } from '../../rollouts/core/stops.ts';
 import {
   adoptSameProgram,
-  failureOf,
   finishReplacements,
   isRecreating,
   judgeVersion,
@@ -100,10 +100,10 @@ function reconcileGroup(plan: ServicePlan): void {
   markLost(plan);
   unplaceRefused(plan);
   keepUsedVolumes(plan);
-  if (plan.generation === plan.service.generation) plan.context.noteHalt(findHalt(plan));
   // A failed version changes the desired state of every instance, so all other decisions wait for
   // it.
   if (judgeVersion(plan) || refusePlacelessVersion(plan)) return;
+  recordHalts(plan);
   adoptSameProgram(plan);
   advanceLiveMoves(plan);
   dropSuccessorsWithoutData(plan);

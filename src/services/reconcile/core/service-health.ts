@@ -5,6 +5,7 @@
  *  - health/offline-is-not-down: The last report of an offline site never counts as a failure.
  */
 
+import { listNames } from '../../../core/base/list-names.ts';
 import { type InstanceReport, reportedReason } from '../../../core/model/messages/messages.ts';
 import { OWN_NODES } from '../../../core/model/spec/replica-count.ts';
 import { describeOffline } from '../../../core/orchestrator/children/offline.ts';
@@ -111,7 +112,8 @@ export function reportProblem(
 
 /**
  * Describes the first problem in full, because tables show only the start of a reason, and then
- * lists the other places. `namesNodes` puts a node's name before its problem, as a site's always is.
+ * lists the other places. `namesNodes` puts a node's name before its problem, as a site's always
+ * is.
  */
 export function describeProblems(
   problems: readonly InstanceProblem[],
@@ -144,12 +146,4 @@ export function describeProblem(
   const isSite = state.children.get(place)?.record.kind === 'cluster';
   const isNamed = reason.startsWith(`${place} `) || reason.startsWith(`waiting for ${place},`);
   return place === '' || isNamed || !(isSite || namesNodes) ? reason : `${place}: ${reason}`;
-}
-
-const NAMES_SHOWN = 5;
-
-/** Formats names as `a, b, c, d, e and 2 more`. */
-export function listNames(names: readonly string[]): string {
-  const more = names.length - NAMES_SHOWN;
-  return `${names.slice(0, NAMES_SHOWN).join(', ')}${more > 0 ? ` and ${more} more` : ''}`;
 }

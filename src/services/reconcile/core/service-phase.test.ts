@@ -123,6 +123,22 @@ describe('a service at every site', () => {
     expect(viewOf(root).halted).toBeUndefined();
   });
 
+  test.each(['stopped', 'offline'])(
+    'stays halted if the failed site is %s (halts/outlast-the-site)',
+    (how) => {
+      const root = twoSites();
+      root.request(version('2', { rollback: 'manual' }));
+      const id = idAt(root, 'jena');
+      root.report('jena', [crashed(id, 4)]);
+      const sent = root.versions.get('ulm');
+      if (how === 'stopped')
+        root.report('jena', [{ ...reportOf(id, 'STOPPED'), stoppedBy: 'ann' }]);
+      root.pass(120_000, 'ulm', ...(how === 'stopped' ? ['jena'] : []));
+      expect(root.versions.get('ulm')).toBe(sent);
+      expect(viewOf(root).halted).toContain('has failed 5 times');
+    },
+  );
+
   test('is degraded, not failed, if one site behind a region is down', () => {
     const region = new TestOrchestrator();
     for (const name of ['jena', 'ulm']) region.cluster(name, ['box']);

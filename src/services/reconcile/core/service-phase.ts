@@ -1,6 +1,7 @@
 /** The phase of a service and the reason for it (ADR 0071). A reason starts with its cause. */
 
 import { must } from '../../../core/base/assert.ts';
+import { listNames } from '../../../core/base/list-names.ts';
 import { isForEachPlace } from '../../../core/model/spec/replica-count.ts';
 import type { ServiceView } from '../../../core/model/views/views.ts';
 import { describeOffline, isLongOffline } from '../../../core/orchestrator/children/offline.ts';
@@ -8,9 +9,15 @@ import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/s
 import { stateOf, type ViewContext } from '../../../core/orchestrator/views/views.ts';
 import { explainWaitingCopies } from '../../../core/quotas/allowed-copies.ts';
 import { canProgress, explainUnavailable } from '../../rollouts/core/availability.ts';
-import { explainHalt, isOnTrial } from '../../rollouts/core/halts.ts';
+import { reportedRollback } from '../../rollouts/core/failures.ts';
+import {
+  explainHalt,
+  explainRollbacks,
+  isOnTrial,
+  storedHaltOf,
+} from '../../rollouts/core/halts.ts';
+import { isUpdatingCopies } from '../../rollouts/core/site-updates.ts';
 import { describeStop, isStillRunning, stopOf, stoppedBy } from '../../rollouts/core/stops.ts';
-import { isUpdatingCopies } from '../../self-organising/core/copy-updates.ts';
 import { explainSkippedSite } from '../../values/core/rollouts.ts';
 import { wantedGeneration } from './assignments.ts';
 import { explainDeletion } from './deletion-reasons.ts';
@@ -21,7 +28,6 @@ import {
   describeProblems,
   findProblem,
   type InstanceProblem,
-  listNames,
   type ServiceHealth,
 } from './service-health.ts';
 
@@ -65,6 +71,10 @@ export function phaseOf(
     count: (rest.skipped?.count ?? 0) + places.length,
     reasons: [...(rest.skipped?.reasons ?? []), ...reasons].slice(0, SKIPPED_SHOWN),
   };
+  // An operator may have stopped the very instance whose failure halts the rollout.
+  const halted = rest.halted || storedHaltOf(service, stopped);
+  if (halted && !rest.halted)
+    return { phase: 'DEGRADED', reason: `${halted}; the rollout is halted`, halted, stoppedSites };
   const reason = [rest.reason, listNames(reasons)].filter((part) => part !== '').join('; ');
   return { ...rest, reason, skipped: skipped || undefined, stoppedSites };
 }
@@ -125,7 +135,11 @@ function phaseOfActive(
     return { phase: 'DEGRADED', reason: `${halted}; the rollout is halted`, halted };
   const skipped = findSkipped(facts);
   const view = phaseOfUpdate(facts, skipped !== undefined) ?? phaseWithoutUpdate(facts, instances);
-  return { ...view, skipped };
+  // A site keeps its rollback when only the values of other sites change.
+  const rollbacks = view.phase === 'RUNNING' ? explainRollbacks(service, kept, context) : '';
+  if (rollbacks === '') return { ...view, skipped };
+  const { length: count } = kept.filter((one) => reportedRollback(context, one));
+  return { phase: 'DEGRADED', reason: rollbacks, skipped: { count, reasons: [rollbacks] } };
 }
 
 /**

@@ -22,12 +22,11 @@ import type {
 } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { canProgress } from '../../rollouts/core/availability.ts';
-import type { RolloutHalt } from '../../rollouts/core/halts.ts';
+import { isUpdatingCopies } from '../../rollouts/core/site-updates.ts';
 import { findResumedGeneration } from '../../rollouts/core/site-versions.ts';
 import { stoppedBy } from '../../rollouts/core/stops.ts';
 import { versionOf } from '../../rollouts/core/versions.ts';
 import type { PlacementRequest, PlacementResult } from '../../scheduling/core/placer.ts';
-import { isUpdatingCopies } from '../../self-organising/core/copy-updates.ts';
 import { positionOfInstance } from '../../self-organising/core/destinations.ts';
 import type { UserContext } from '../../self-organising/core/user-context.ts';
 import { isUnaffected } from '../../values/core/rollouts.ts';
@@ -69,8 +68,6 @@ export interface ReconcileContext {
   readonly placesOf: (spec: ServiceSpec) => Places;
   /** Records that these places cannot get an instance until the quota allows it. */
   readonly waitForQuota: (places: readonly string[]) => void;
-  /** Records the failure that halts the service's rollout, or that there is none. */
-  readonly noteHalt: (halt: RolloutHalt | undefined) => void;
   /** What is known about the users of self-organising services. */
   readonly users: UserContext;
   readonly isParentConnected: boolean;
@@ -290,11 +287,11 @@ export class ServicePlan {
   /** Whether the instance is replaced when it is lost. */
   isReplaceable(instance: InstanceRecord): boolean {
     const { replace } = this.context.state.specOf(instance).disconnect;
-    return replace && !this.isBound(instance) && !this.isHeld(instance);
+    return replace && !this.isBound(instance) && !this.isStoppedByOperator(instance);
   }
 
   /** Whether an operator has stopped the instance (stops/keep-place). */
-  isHeld(instance: InstanceRecord): boolean {
+  isStoppedByOperator(instance: InstanceRecord): boolean {
     return stoppedBy(this.context, instance) !== undefined;
   }
 

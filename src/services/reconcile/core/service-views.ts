@@ -16,6 +16,7 @@ import type {
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
 import { explainWaitingCopies } from '../../../core/quotas/allowed-copies.ts';
 import { currentVersion, specOf } from '../../rollouts/core/versions.ts';
+import { explainRevertedSources } from '../../values/core/rollouts.ts';
 import { explainSkippedSites } from '../../values/core/skipped-sites.ts';
 import { explainDeletedInstances } from './deletion-reasons.ts';
 import { canaryReason, phaseOf } from './service-phase.ts';
@@ -44,6 +45,7 @@ export function serviceView(service: ServiceRecord, context: ViewContext): Servi
       reason ||
       explainWaitingCopies(service, context) ||
       explainSkippedSites(context.state, service) ||
+      explainRevertedSources(service) ||
       context.published.problemOf(service.key) ||
       explainDeletedInstances(instances, context),
     wanted,

@@ -13,6 +13,7 @@ import {
   assignedVersion,
   type InstanceRecord,
   type ServiceRecord,
+  sentGenerationOf,
 } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { addVersion, currentVersion, dropUnusedSpecs } from '../../rollouts/core/versions.ts';
@@ -87,6 +88,7 @@ export function changeService(
   const complete = withContents(state, declaredSpec, namespaceOf(service.service));
   const spec = withSharedTable(complete, present);
   if (!spec.selfOrganising) service.moves = service.additions = service.awaited = undefined;
+  service.revertedSources = undefined;
   const declared = spec === declaredSpec ? undefined : declaredSpec;
   const change = changeOf(present, spec);
   if (change === 'instances') {
@@ -148,8 +150,11 @@ export function adoptInstance(
   const isRestart = instance.generation < (service.restartedAt ?? 0);
   const [before, path] = [state.specOf(instance), pathOfChild(state, instance.child)];
   const change = isRestart ? 'instances' : changeAtChild(before, spec, path);
+  const isUnaffected = !isRestart && isChangedElsewhere(before, spec, path);
+  instance.sentGeneration = isUnaffected ? sentGenerationOf(instance) : undefined;
   instance.generation = generation;
-  if (!isRestart && isChangedElsewhere(before, spec, path)) return; // values/affected-sites-only
+  if (isUnaffected) return; // values/affected-sites-only
+  instance.haltReason = undefined;
   // A site that has rolled back needs the new number to try the same program again.
   const isOnCluster = state.children.get(instance.child ?? '')?.record.kind === 'cluster';
   if (change === 'none' && !isOnCluster) return;

@@ -1,39 +1,81 @@
 /**
  * A rollout halts when a version fails and the service does not roll back: `update.rollback` is
  * `manual`, or the version has already worked at other sites (ADR 0066).
+ *
+ * Invariants:
+ *  - halts/outlast-the-site: A halt lasts until its instance recovers or gets another version. It
+ *    does not end because the site is stopped or offline, or because this orchestrator restarts.
  */
 
-import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
+import { listNames } from '../../../core/base/list-names.ts';
+import {
+  type InstanceRecord,
+  type ServiceRecord,
+  sentGenerationOf,
+} from '../../../core/orchestrator/state/records.ts';
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
-import { listNames } from '../../reconcile/core/service-health.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
-import { failureOf } from './update-progress.ts';
+import {
+  differsOnlyInRows,
+  isChangedElsewhere,
+  pathOfChild,
+} from '../../values/core/child-specs.ts';
+import { failureOf, reportedRollback, rollbackAtSite } from './failures.ts';
+import { isUpdatingCopies } from './site-updates.ts';
+import { isJudgedAtSite } from './site-versions.ts';
 import { currentVersion, lastWorking } from './versions.ts';
 
-/** The failure of an instance under `update.rollback: manual`. */
-export interface RolloutHalt {
-  readonly generation: number;
-  readonly instance: string;
-  readonly reason: string;
+/** Stores which instances halt the rollout, because their reports may not last. */
+export function recordHalts(plan: ServicePlan): void {
+  const { decisions, generation, kept, service } = plan;
+  if (generation !== service.generation) return;
+  const isRollingOut = isOnTrial(service) || kept.some((one) => one.generation !== generation);
+  for (const instance of kept) {
+    if (instance.generation !== generation) continue;
+    const reason = isRollingOut ? findHaltReason(plan, instance) : undefined;
+    if (reason !== instance.haltReason)
+      decisions.push({ do: 'setHalt', instance: instance.id, reason });
+  }
+}
+
+function findHaltReason(plan: ServicePlan, instance: InstanceRecord): string | undefined {
+  const { context, service, spec } = plan;
+  const rollback = rollbackAtSite(plan, instance);
+  if (instance.haltReason !== undefined) {
+    // A crashing program looks healthy for a moment after each restart.
+    const hasRecovered =
+      rollback === null &&
+      !isUpdatingCopies(instance, context.observations) &&
+      context.observations.isProven(instance, spec.update.provenAfter, context.nowMs);
+    return hasRecovered ? undefined : instance.haltReason;
+  }
+  if (rollback !== null) return rollback;
+  if (spec.update.rollback !== 'manual' || !plan.isUpdatable(instance)) return undefined;
+  if (service.owner === 'parent' && !isJudgedAtSite(plan, instance)) return undefined;
+  return failureOf(plan, instance) ?? undefined;
 }
 
 /**
- * Finds the failure that halts the rollout. A known halt lasts until its instance has stayed ready,
- * because a crashing program looks healthy for a moment after each restart.
+ * Returns the outdated instances that no halt keeps from their update. A failure that predates a
+ * change of values holds back the program, but not the values of the sites that already run it.
  */
-export function findHalt(plan: ServicePlan): RolloutHalt | undefined {
-  const { context, kept, service, spec } = plan;
-  if (spec.update.rollback !== 'manual' || !isOnTrial(service)) return undefined;
-  const { generation } = service;
-  const known = context.observations.halts.get(service.key);
-  const failed = known?.generation === generation ? plan.find(known.instance) : undefined;
-  if (failed && !plan.isProven(failed)) return known;
-  for (const instance of kept) {
-    if (instance.generation !== generation || !plan.isUpdatable(instance)) continue;
-    const reason = failureOf(plan, instance);
-    if (reason !== null) return { generation, instance: instance.id, reason };
-  }
-  return undefined;
+export function withoutHalted(
+  plan: ServicePlan,
+  outdated: readonly InstanceRecord[],
+): readonly InstanceRecord[] {
+  const { context, generation, kept, spec } = plan;
+  const isUnchanged = (one: InstanceRecord) =>
+    one.generation !== generation &&
+    plan.hasCurrentVersion(one) &&
+    isChangedElsewhere(context.state.specOf(one), spec, pathOfChild(context.state, one.child));
+  const failed = kept.filter((one) =>
+    one.generation === generation
+      ? findHaltReason(plan, one) !== undefined
+      : isUnchanged(one) && (one.haltReason ?? reportedRollback(context, one)) !== undefined,
+  );
+  if (failed.length === 0) return outdated;
+  if (failed.some((one) => sentGenerationOf(one) === generation)) return [];
+  return outdated.filter((one) => differsOnlyInRows(context.state.specOf(one), spec));
 }
 
 /** Whether the current version replaces one that worked, and has not yet proved itself. */
@@ -41,28 +83,45 @@ export function isOnTrial(service: ServiceRecord): boolean {
   return currentVersion(service)?.outcome === 'open' && lastWorking(service) !== undefined;
 }
 
+/** The stored cause of a halt, or an empty string. */
+export function storedHaltOf(service: ServiceRecord, instances: readonly InstanceRecord[]): string {
+  const isHalting = ({ generation, haltReason, leaving }: InstanceRecord) =>
+    haltReason !== undefined && leaving === null && generation === service.generation;
+  return instances.find(isHalting)?.haltReason ?? '';
+}
+
 /** Why the current version cannot reach all instances without an operator. Empty if it can. */
 export function explainHalt(
   service: ServiceRecord,
   instances: readonly InstanceRecord[],
-  { observations }: ViewContext,
+  context: ViewContext,
 ): string {
-  const { generation, key, owner, parentVersion, specs } = service;
-  const { rejected } = service;
+  const { generation, parentVersion, rejected, specs } = service;
   if (rejected && currentVersion(service)?.cause === 'failure')
     return `rolled back version ${parentVersion}: ${rejected.reason}`;
   const isManual = specs.get(generation)?.update.rollback === 'manual';
   if (isOnTrial(service) && !isManual) return ''; // a failure rolls the whole service back
-  const version = owner === 'parent' ? parentVersion : generation;
+  const spec = specs.get(generation);
+  const lacksProgram = (one: InstanceRecord) =>
+    one.generation !== generation && !!spec && !differsOnlyInRows(context.state.specOf(one), spec);
+  const halting = instances.some(lacksProgram)
+    ? instances
+    : instances.filter((one) => sentGenerationOf(one) === generation);
+  return explainRollbacks(service, halting, context) || storedHaltOf(service, halting);
+}
+
+/** Names the sites that have rolled back instead of running the current version. Empty if none. */
+export function explainRollbacks(
+  { generation, owner, parentVersion }: ServiceRecord,
+  instances: readonly InstanceRecord[],
+  context: ViewContext,
+): string {
   const sites = instances.flatMap((instance) => {
-    const { rolledBack } = observations.reportOf(instance) ?? {};
-    const isCurrent = rolledBack?.version === generation;
-    return isCurrent ? { name: instance.child ?? '', reason: rolledBack.reason } : [];
+    const rollback = instance.generation === generation && reportedRollback(context, instance);
+    return rollback ? { name: instance.child ?? '', rollback } : [];
   });
-  if (sites[0]) {
-    const names = listNames(sites.map(({ name }) => name));
-    return `${names} rolled back version ${version}: ${sites[0].reason}`;
-  }
-  const halt = observations.halts.get(key);
-  return halt?.generation === generation ? halt.reason : '';
+  if (!sites[0]) return '';
+  const { reason, version } = sites[0].rollback;
+  const names = listNames(sites.map(({ name }) => name));
+  return `${names} rolled back version ${owner === 'parent' ? parentVersion : version}: ${reason}`;
 }

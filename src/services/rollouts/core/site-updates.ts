@@ -9,7 +9,7 @@ import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts
 import { stateOf, type ViewContext } from '../../../core/orchestrator/views/views.ts';
 import { needsNoMore } from '../../../core/placement/requirement.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
-import { canProgress } from '../../rollouts/core/availability.ts';
+import { canProgress } from './availability.ts';
 
 export function isOnCluster({ context }: ServicePlan, { child }: InstanceRecord): boolean {
   return context.state.children.get(child ?? '')?.record.kind === 'cluster';

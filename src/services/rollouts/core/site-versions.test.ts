@@ -40,7 +40,10 @@ class Shop {
     this.site.step({ type: 'uplinkMessageReceived', message });
   }
 
-  /** The box follows its orders. The program `bad` crashes, and `remote` never finishes staging. */
+  /**
+   * The box follows its orders. The program `bad` crashes, `deaf` never becomes ready, and `remote`
+   * never finishes staging.
+   */
   run(ms: number): void {
     const { site } = this;
     for (let passed = 0; passed < ms; passed += 500) {
@@ -50,6 +53,7 @@ class Shop {
         const [program] = 'command' in spec ? (spec.command ?? []) : [];
         if (program === 'remote') return reportOf(id, 'SCHEDULED_NODE', 'downloading');
         if (isStaging) return { ...reportOf(id, 'SCHEDULED_NODE'), isStaged: true as const };
+        if (program === 'deaf') return { ...reportOf(id, 'STARTING'), hasRun: true as const };
         if (program !== 'bad') return reportOf(id, 'RUNNING');
         return { ...reportOf(id, 'FAILED', 'exited with code 1'), restarts: 4, exitCode: 1 };
       });
@@ -109,6 +113,14 @@ describe('a site', () => {
     shop.run(20_000);
     expect(shop.programs).toEqual(['good']);
     expect(shop.site.reportToParent('db-1')?.rolledBack).toBeUndefined();
+  });
+
+  it('rolls back a version that never becomes ready beside the old one', () => {
+    const shop = new Shop();
+    shop.assign(2, 'deaf', { order: 'start-first', deadline: '5s' });
+    shop.run(10_000);
+    expect(shop.programs).toEqual(['good']);
+    expect(shop.site.reportToParent('db-1')?.rolledBack).toMatchObject({ version: 2 });
   });
 
   it.each([{ rollback: 'manual' }, { maxFailures: 6 }])('keeps trying with %o', (update) => {

@@ -195,13 +195,18 @@ export function reportRollback(
 
 /**
  * Whether a site may fail the current version because of this instance. Either no node can take it
- * as a replacement, or its program has had the chance to run: it has exited, or its predecessor has
- * stopped, which happens only after all downloads (site-versions/offline-is-no-failure).
+ * as a replacement, or its program has had the chance to run: it has been started, or its
+ * predecessor has stopped, which happens only after all downloads
+ * (site-versions/offline-is-no-failure).
  */
 export function isJudgedAtSite(plan: ServicePlan, instance: InstanceRecord): boolean {
   if (instance.child === null) return plan.isSuccessor(instance);
   if (instance.isStaging) return false;
-  const { exitCode = null, rolledBack } = plan.context.observations.reportOf(instance) ?? {};
+  const {
+    exitCode = null,
+    hasRun = false,
+    rolledBack,
+  } = plan.context.observations.reportOf(instance) ?? {};
   const hasTakenOver = instance.replaces !== null && !plan.find(instance.replaces);
-  return exitCode !== null || rolledBack !== undefined || hasTakenOver;
+  return hasRun || exitCode !== null || rolledBack !== undefined || hasTakenOver;
 }

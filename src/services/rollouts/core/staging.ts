@@ -11,8 +11,8 @@
 import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts';
 import { placementHintsOf } from '../../reconcile/core/assignments.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
-import { mayStayAtCluster } from '../../self-organising/core/copy-updates.ts';
 import { isStateful } from '../../volumes/core/volumes.ts';
+import { mayStayAtCluster } from './site-updates.ts';
 import { isRecreating, recreatedInstances } from './update-progress.ts';
 import { replacedInstances } from './versions.ts';
 

@@ -12,13 +12,10 @@ import type {
 } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
-import {
-  canClusterUpdate,
-  hasReceivedUpdate,
-  isOnCluster,
-  runsAtOneChild,
-} from '../../self-organising/core/copy-updates.ts';
-import { keepsProgramAtSite } from '../../values/core/rollouts.ts';
+import { isUnaffected, keepsProgramAtSite } from '../../values/core/rollouts.ts';
+import { failureOf, rollbackAtSite } from './failures.ts';
+import { withoutHalted } from './halts.ts';
+import { canClusterUpdate, isOnCluster, runsAtOneChild } from './site-updates.ts';
 import { isJudgedAtSite } from './site-versions.ts';
 import { currentVersion, lastWorking, versionOf } from './versions.ts';
 
@@ -35,14 +32,15 @@ export function judgeVersion(plan: ServicePlan): boolean {
   const present = kept.filter((one) => one.generation === generation && plan.isUpdatable(one));
   const isDeferred = (one: InstanceRecord) => plan.context.observations.reportOf(one)?.isDeferred;
   // The last report of an offline site may be about an earlier version.
-  const hasRolledBack = (one: InstanceRecord) =>
-    plan.isUpdatable(one)
-      ? plan.context.observations.reportOf(one)?.rolledBack
-      : rollbackAtSite(plan, one);
+  const hasFailed = (one: InstanceRecord) => {
+    if (plan.isUpdatable(one)) return plan.context.observations.reportOf(one)?.rolledBack;
+    if (one.generation !== generation || isUnaffected(plan.context.state, one)) return false;
+    return one.haltReason ?? rollbackAtSite(plan, one);
+  };
   const isComplete =
     present.length >= replicas &&
-    present.every((one) => plan.isProven(one) && hasHeldUp(plan, one)) &&
-    !kept.some(hasRolledBack) &&
+    present.every((one) => plan.isProven(one) && hasStayedReady(plan, one)) &&
+    !kept.some(hasFailed) &&
     kept.some((one) => one.generation === generation && plan.isProven(one) && !isDeferred(one)) &&
     !kept.some((one) => one.generation !== generation && plan.isUpdatable(one));
   if (isComplete) {
@@ -91,7 +89,10 @@ export function refusePlacelessVersion(plan: ServicePlan): boolean {
  * so while a rollback is possible, every place must stay ready for `provenAfter`. Otherwise, a
  * version that crashes a second after starting at the last site would count as working.
  */
-function hasHeldUp({ context, service, spec }: ServicePlan, instance: InstanceRecord): boolean {
+function hasStayedReady(
+  { context, service, spec }: ServicePlan,
+  instance: InstanceRecord,
+): boolean {
   if (!isForEachPlace(spec) || !lastWorking(service)) return true;
   return context.observations.isProven(instance, spec.update.provenAfter, context.nowMs);
 }
@@ -109,41 +110,12 @@ function returnTarget(plan: ServicePlan): number | undefined {
   return lastWorking(service)?.generation ?? kept.findLast(isOfEarlier)?.generation;
 }
 
-/** Why the instance's site has rolled back the current version, or null if it has not. */
-function rollbackAtSite(plan: ServicePlan, instance: InstanceRecord): string | null {
-  const { rolledBack } = plan.context.observations.reportOf(instance) ?? {};
-  if (rolledBack?.version !== plan.generation) return null;
-  return `${instance.child} rolled back: ${rolledBack.reason}`;
-}
-
 /** Whether the service's next step may depend on the time. */
 export function isUpdating(state: OrchestratorState, service: ServiceRecord): boolean {
   return (
     currentVersion(service)?.outcome === 'open' ||
     state.instancesOf(service.key).some(({ generation }) => generation !== service.generation)
   );
-}
-
-/** Why the instance does not work where it is. Null if it works or still has time to start. */
-export function failureOf(plan: ServicePlan, instance: InstanceRecord): string | null {
-  const { nowMs, observations, problemOf } = plan.context;
-  const { deadline, maxFailures, provenAfter } = plan.spec.update;
-  const waitsMs = nowMs - observations.unprovenSinceMs(instance, provenAfter, nowMs);
-  // A program that alternates between ready and dead never proves itself.
-  const limitMs = plan.isReady(instance) ? deadline + provenAfter : deadline;
-  const { restarts = 0, state, updateFailures } = observations.reportOf(instance) ?? {};
-  const failures = updateFailures ?? (state === 'FAILED' ? restarts + 1 : 0);
-  // Until a cluster has received the update, its report counts the failures of the old program.
-  const isCrashing = failures >= maxFailures && hasReceivedUpdate(instance, observations);
-  if (!isCrashing && (waitsMs <= limitMs || plan.isProven(instance))) return null;
-  const problem = problemOf(instance);
-  const subject = instance.place
-    ? `${instance.id} on ${instance.child ?? instance.place}`
-    : instance.id;
-  const said = isCrashing
-    ? `${subject} has failed ${failures} times`
-    : `${subject} was not ready for ${Math.round(deadline / 1000)} s`;
-  return problem === '' ? said : `${said}: ${problem}`;
 }
 
 /**
@@ -180,8 +152,8 @@ export function finishReplacements(plan: ServicePlan): void {
     const isIdleMove =
       old.generation === successor.generation &&
       successor.child !== null &&
-      plan.isHeld(old) &&
-      plan.isHeld(successor);
+      plan.isStoppedByOperator(old) &&
+      plan.isStoppedByOperator(successor);
     if (!isIdleMove && !plan.isReady(successor)) continue;
     // Skip a lost instance. If it returns, reconcile/resolve-returning-instance decides which of
     // the two stays.
@@ -216,7 +188,10 @@ export function recreatedInstances(plan: ServicePlan): readonly InstanceRecord[]
   const { instances } = plan.whole.group;
   const isAtOneChild = runsAtOneChild(plan);
   return instances
-    .filter((one) => !plan.hasCurrentVersion(one) && plan.mayReport(one) && !plan.isHeld(one))
+    .filter(
+      (one) =>
+        !plan.hasCurrentVersion(one) && plan.mayReport(one) && !plan.isStoppedByOperator(one),
+    )
     .filter(
       (one) =>
         !one.isStaging && !(isOnCluster(plan, one) && (isAtOneChild || isForEachPlace(plan.spec))),
@@ -234,8 +209,10 @@ export function updateOutdated(plan: ServicePlan): void {
     .filter((one) => !one.isStaging && !isInLiveMove(plan, one))
     .toSorted((a, b) => turnOf(a) - turnOf(b));
   if (outdated.length === 0) return;
-  let slots = slotsOf(plan);
+  const released = new Set(withoutHalted(plan, outdated));
+  let slots = released.size > 0 ? slotsOf(plan) : 0;
   for (const instance of outdated) {
+    if (released.size > 0 && !released.has(instance)) continue;
     // It was the successor of an earlier instance in this list, or is at the same cluster.
     if (plan.stopped.has(instance.id) || plan.adopted.has(instance.id)) continue;
     if (
@@ -257,7 +234,7 @@ export function updateOutdated(plan: ServicePlan): void {
       successor !== undefined && (plan.hasCurrentVersion(successor) || plan.isCanaryWaiting);
     if (successor && !keepsSuccessor) plan.withdraw(successor, 'surplus');
     if (keepsSuccessor || plan.replacedNow.has(instance.id)) continue;
-    if (slots <= 0 && spec.update.strategy !== 'recreate') continue;
+    if (slots <= 0 && (spec.update.strategy !== 'recreate' || released.size === 0)) continue;
     if (!plan.mayPlaceMore) return;
     plan.create(instance, { generation: plan.generation });
     slots -= 1;
@@ -298,11 +275,6 @@ function releaseToCluster(
 /** How many more instances may be replaced now. */
 function slotsOf(plan: ServicePlan): number {
   const present = plan.kept.filter((one) => plan.hasCurrentVersion(one) && plan.isUpdatable(one));
-  const isManual = plan.spec.update.rollback === 'manual';
-  const hasFailed = (one: InstanceRecord) =>
-    (rollbackAtSite(plan, one) ?? (isManual ? failureOf(plan, one) : null)) !== null;
-  // A failure that has not rolled the service back still halts the rollout.
-  if (present.some(hasFailed)) return 0;
   if (plan.isCanaryWaiting) return 1 - present.length - plan.created;
   const underWay = present.filter((one) => !plan.isProven(one)).length;
   // Count the staging instances from an earlier update whose predecessors have stopped, because

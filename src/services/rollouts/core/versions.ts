@@ -26,7 +26,7 @@ import type {
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { recountReplicas } from '../../reconcile/core/assignments.ts';
 import { missingContents, withoutUnshared } from '../../reconcile/core/contents.ts';
-import { withRowsForRollback } from '../../values/core/rollouts.ts';
+import { findRevertedSources, withRowsForRollback } from '../../values/core/rollouts.ts';
 
 interface NewVersion {
   readonly spec: ServiceSpec;
@@ -137,6 +137,7 @@ export function returnTo(
   };
   addVersion(service, version, changes);
   if (service.owner === 'parent') recountReplicas(service);
+  else service.revertedSources = findRevertedSources(state, spec);
   service.restartedAt = undefined; // instances of the earlier version may continue
   service.promoted = service.generation; // this version needs no trial
   service.updatedAtMs = atMs;

@@ -9,7 +9,7 @@ import type { SelfOrganising } from '../../../core/model/spec/self-organising.ts
 import type { Decision } from '../../../core/orchestrator/state/commands.ts';
 import { assignedVersion, type InstanceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
-import { isOnCluster } from './copy-updates.ts';
+import { isOnCluster } from '../../rollouts/core/site-updates.ts';
 
 /** After a cluster's share is reduced, it is not increased for this long. */
 const REDUCED_FOR_MS = 120_000;

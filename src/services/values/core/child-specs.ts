@@ -6,7 +6,9 @@
  *  - values/own-rows-only: A child is sent only its own row and the rows of the sites below it.
  *  - values/skip-if-missing: A site that lacks an input is assigned nothing of that version.
  */
+
 import { limits } from '../../../core/base/limits/limits.ts';
+import { listNames } from '../../../core/base/list-names.ts';
 import { isForProgram } from '../../../core/model/spec/secrets.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import { changeOf, type SpecChange } from '../../../core/model/spec/spec-change.ts';
@@ -23,7 +25,9 @@ import {
 } from './site-table.ts';
 import type { SecretItem, SiteRow, SiteTable } from './table-schema.ts';
 
-/** The first part of the paths that belong to a child. Empty for a node, or if there is no child. */
+/**
+ * The first part of the paths that belong to a child. Empty for a node, or if there is no child.
+ */
 export function pathOfChild(state: OrchestratorState, child: string | null | undefined): string {
   return child && state.children.get(child)?.record.kind === 'cluster' ? child : '';
 }
@@ -82,6 +86,8 @@ function lengthOf(rows: ReadonlyMap<string, SiteRow>): number {
   return length;
 }
 
+const TOO_MANY_INPUTS = `would need more than ${valueLimits.inputs} values, labels and secrets`;
+
 const knownProblems = new WeakMap<ServiceSpec, ReadonlyMap<string, string>>();
 
 /** The rows of the spec's table that cannot be used, by path, each with the reason. */
@@ -91,13 +97,15 @@ export function problemsOfSites(spec: ServiceSpec): ReadonlyMap<string, string> 
   const problems = new Map<string, string>();
   const table = spec.siteTable;
   if (!table) return problems;
+  const hasTooMany = table.inputs.length > valueLimits.inputs;
+  if (hasTooMany) for (const path of table.paths) problems.set(path, TOO_MANY_INPUTS);
   const mayOverflow = isNearSizeLimit(spec, table);
-  if (mayOverflow || table.cells.includes(-1))
+  if (!hasTooMany && (mayOverflow || table.cells.includes(-1)))
     for (const [index, path] of table.paths.entries()) {
       const row = rowAt(table, index);
       const missing = table.inputs.filter((_, column) => row[column] === null);
       const tooLong = mayOverflow ? findTooLong(withValuesOf(spec, table, row)) : undefined;
-      if (missing.length > 0) problems.set(path, `lacks ${missing.map(describeInput).join(', ')}`);
+      if (missing.length > 0) problems.set(path, `lacks ${listNames(missing.map(describeInput))}`);
       else if (tooLong) problems.set(path, `has values that make ${tooLong} too long`);
     }
   knownProblems.set(spec, problems);
@@ -174,6 +182,21 @@ function compare(before: ServiceSpec, after: ServiceSpec): Comparison {
   const comparison = { isOnlyRows, change: changeOf(before, after) };
   ofAfter.set(before, comparison);
   return comparison;
+}
+
+/** Whether the specs have the same program, and differ at most in the values of sites. */
+export function differsOnlyInRows(before: ServiceSpec, after: ServiceSpec): boolean {
+  if (before.siteTable && after.siteTable) return compare(before, after).isOnlyRows;
+  // One of them may predate the first secret that differs by site.
+  const withoutSecrets = (spec: ServiceSpec) => ({
+    ...spec,
+    sealed: undefined,
+    siteTable: undefined,
+  });
+  return (
+    (before.siteTable ?? after.siteTable) !== undefined &&
+    changeOf(withoutSecrets(before), withoutSecrets(after)) === 'none'
+  );
 }
 
 /** Like `changeOf`, for what the child at `path` is sent. */

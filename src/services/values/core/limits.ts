@@ -2,6 +2,11 @@ export const valueLimits = {
   /** ValueSets of one orchestrator. Protects its CPU: each is matched against every site. */
   valueSets: 200,
   /**
+   * Values, labels and secrets that one service or task may take from its site. Protects the memory
+   * of the root, which stores each of them for each Site.
+   */
+  inputs: 100,
+  /**
    * Characters in the values and sealed secrets that one spec carries for the sites of a region.
    * Protects `limits.uplinkMessageBytes`.
    */

@@ -43,7 +43,9 @@ export interface InputSource {
 const DEFAULT_RANK = -1;
 const SITE_RANK = Number.POSITIVE_INFINITY;
 
-/** A snapshot of the Sites, ValueSets and Secrets, which later changes of the state do not affect. */
+/**
+ * A snapshot of the Sites, ValueSets and Secrets, which later changes of the state do not affect.
+ */
 export class SiteResolver {
   readonly #sites = new Map<string, DeclaredResource>();
   /** The defaults and the declarations with a selector, by input. */
@@ -76,6 +78,19 @@ export class SiteResolver {
     return inputs.map((input) => this.#findWinners(site, input)[0]?.item ?? null);
   }
 
+  /** The declaration from which the site gets the input, if it gets it at all. */
+  sourceOf(path: string, input: string): InputSource | undefined {
+    return this.#findWinners(this.#siteAt(path), input)[0];
+  }
+
+  /** Whether a Secret or a ValueSet declares the input for only some sites. */
+  differsBySite(input: string): boolean {
+    const ofOneSite = [...this.#secretsOfSite.values()].flat();
+    return [...(this.#shared.get(input) ?? []), ...ofOneSite].some(
+      (source) => source.input === input && source.rank !== DEFAULT_RANK,
+    );
+  }
+
   /** The winning declaration of everything that the site has, sorted by input. */
   sourcesAt(path: string): InputSource[] {
     const site = this.#siteAt(path);
@@ -84,7 +99,9 @@ export class SiteResolver {
       .flatMap((input) => this.#findWinners(site, input).slice(0, 1));
   }
 
-  /** Describes the first violation of values/one-winner. Checks all inputs unless some are given. */
+  /**
+   * Describes the first violation of values/one-winner. Checks all inputs unless some are given.
+   */
   findConflict(paths: readonly string[], inputs?: readonly string[]): string | null {
     for (const path of paths) {
       const site = this.#siteAt(path);

@@ -1,5 +1,7 @@
 /** How rollouts and rollbacks treat the sites of a service whose inputs differ by site. */
+
 import { must } from '../../../core/base/assert.ts';
+import { listNames } from '../../../core/base/list-names.ts';
 import { isForEachPlace } from '../../../core/model/spec/replica-count.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import type {
@@ -7,10 +9,12 @@ import type {
   ServiceRecord,
   VersionRecord,
 } from '../../../core/orchestrator/state/records.ts';
+import { sentGenerationOf } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { changeAtChild, isChangedElsewhere, pathOfChild, problemAtChild } from './child-specs.ts';
 import { SiteResolver } from './resolver.ts';
-import { createTable, rowOfSite, rowsOf } from './site-table.ts';
+import { createTable, isSameItem, rowOfSite, rowsOf } from './site-table.ts';
+import type { SiteItem } from './table-schema.ts';
 
 function pathOf(state: OrchestratorState, { child, place }: InstanceRecord): string {
   return pathOfChild(state, child ?? place);
@@ -35,15 +39,20 @@ export function isUnaffected(state: OrchestratorState, instance: InstanceRecord)
   const { generation, restartedAt = 0, specs, versions } = service;
   const spec = must(specs.get(generation), 'current spec');
   if (!spec.siteTable || !isForEachPlace(spec)) return false;
+  const path = pathOf(state, instance);
+  // A site that was offline may get an earlier change together with this one.
+  const isUnsent =
+    instance.generation === generation
+      ? sentGenerationOf(instance) < generation || instance.child === null
+      : isChangedElsewhere(state.specOf(instance), spec, path);
+  if (!isUnsent) return false;
   const worked = versions?.findLast(
     (version) => version.outcome === 'worked' && version.generation < generation,
   );
   // A site that was down all along has kept every version from being recorded as working.
   const since = worked?.generation ?? versions?.[0]?.generation ?? generation;
   const before = specs.get(since);
-  return (
-    !!before && since >= restartedAt && isChangedElsewhere(before, spec, pathOf(state, instance))
-  );
+  return !!before && since >= restartedAt && isChangedElsewhere(before, spec, path);
 }
 
 /** Whether the instance can switch to `spec` without a restart, because only other sites change. */
@@ -67,12 +76,15 @@ export function withRowsForRollback(
   service: ServiceRecord,
   target: VersionRecord,
 ): ServiceSpec {
-  const spec = must(service.specs.get(target.generation), 'spec');
+  const stored = must(service.specs.get(target.generation), 'spec');
+  if (service.owner === 'parent') return stored;
+  const resolver = new SiteResolver(state);
+  const spec = withTableForSecrets(stored, resolver);
   const table = spec.siteTable;
-  if (!table || service.owner === 'parent') return spec;
+  if (!table) return spec;
   const next = service.versions?.find(({ generation }) => generation > target.generation);
   const replacedAtMs = next?.createdAtMs ?? Number.POSITIVE_INFINITY;
-  const veterans = new Set(
+  const childrenThatRanIt = new Set(
     state
       .instancesOf(service.key)
       .filter(({ createdAtMs }) => !isForEachPlace(spec) || createdAtMs <= replacedAtMs)
@@ -81,13 +93,63 @@ export function withRowsForRollback(
   const childOf = (path: string) => path.split('/', 1)[0] ?? '';
   const rows = rowsOf(table);
   for (const path of rows.keys())
-    if (path !== '' && !veterans.has(childOf(path))) rows.delete(path);
-  const resolver = new SiteResolver(state);
+    if (path !== '' && !childrenThatRanIt.has(childOf(path))) rows.delete(path);
   for (const path of resolver.paths)
     if (!rows.has(path))
       rows.set(
         path,
-        veterans.has(path) ? rowOfSite(table, path) : resolver.rowOf(path, table.inputs),
+        childrenThatRanIt.has(path) ? rowOfSite(table, path) : resolver.rowOf(path, table.inputs),
       );
+  // A rollback must not hand undeclared sites a secret that has since been withheld from them.
+  const defaults = resolver.rowOf('', table.inputs);
+  const isWithheld = (column: number) =>
+    defaults[column] === null && resolver.differsBySite(table.inputs[column] ?? '');
+  const undeclared = rowOfSite(table, '').map((item, column) =>
+    typeof item !== 'string' && isWithheld(column) ? null : item,
+  );
+  rows.set('', undeclared);
   return { ...spec, siteTable: createTable(table, rows) };
+}
+
+/** Gives a table to a spec from the time before one of its secrets differed by site. */
+function withTableForSecrets(spec: ServiceSpec, resolver: SiteResolver): ServiceSpec {
+  const { sealed, ...rest } = spec;
+  const inputs = [...new Set(sealed?.used.map(({ name }) => `secrets.${name}`))];
+  if (!sealed || !inputs.some((input) => resolver.differsBySite(input))) return spec;
+  const row = inputs.map((input) => {
+    const at = sealed.used.findIndex(({ name }) => `secrets.${name}` === input);
+    const { digest } = must(sealed.used[at], 'a used secret');
+    return { digest, keys: [], texts: sealed.texts.slice(at, at + 1) };
+  });
+  const uses = sealed.used.map(({ digest: _, ...use }) => use);
+  const rows = new Map(resolver.paths.map((path) => [path, row]));
+  return { ...rest, siteTable: createTable({ inputs, uses, configVariables: [] }, rows) };
+}
+
+/**
+ * The Secrets, ValueSets and Sites whose declarations the spec does not follow, such as
+ * `secret/payment-ulm`. A rollback leaves the declarations as they were applied.
+ */
+export function findRevertedSources(state: OrchestratorState, spec: ServiceSpec): string[] {
+  const resolver = new SiteResolver(state);
+  const { sealed, siteTable } = spec;
+  const reverted = new Set<string>();
+  const check = (path: string, input: string, item: SiteItem | null | undefined) => {
+    const source = resolver.sourceOf(path, input);
+    if (source && !isSameItem(source.item, item)) reverted.add(source.resource);
+  };
+  for (const { digest, name } of sealed?.used ?? [])
+    check('', `secrets.${name}`, { digest, keys: [], texts: [] });
+  if (siteTable)
+    for (const path of resolver.paths) {
+      const row = rowOfSite(siteTable, path);
+      for (const [column, input] of siteTable.inputs.entries()) check(path, input, row[column]);
+    }
+  return [...reverted].sort();
+}
+
+/** The reason to show in the status of the service. Empty if it follows all declarations. */
+export function explainRevertedSources({ revertedSources = [] }: ServiceRecord): string {
+  if (revertedSources.length === 0) return '';
+  return `rolled back to earlier contents of ${listNames(revertedSources)}; apply again to retry`;
 }

@@ -6,8 +6,10 @@
  *    for which it changes an input that the service uses.
  *  - values/sent-specs-are-final: A version is never amended for a child that has been sent it.
  */
+
 import { must } from '../../../core/base/assert.ts';
 import { namespaceOf } from '../../../core/base/namespaces.ts';
+import { ok } from '../../../core/base/result.ts';
 import { usersOf } from '../../../core/kinds/config/rules.ts';
 import { type Impact, impactOnService } from '../../../core/kinds/impact.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
@@ -71,14 +73,31 @@ export function changeSource(
   const conflict = scope.after.findConflict(scope.paths, scope.inputs);
   if (conflict !== null) return refuseRequest('conflict', conflict);
   const result = store();
-  if (!result.ok || result.value.effect === 'unchanged') return result;
+  if (!result.ok) return result;
+  // Applying a declaration again retries a change that was rolled back.
+  const resource = resourceOf(change);
+  const retrying = [...state.services.values()].filter((one) => isReverted(one, change));
+  for (const service of retrying) {
+    service.revertedSources = service.revertedSources?.filter((one) => one !== resource);
+    changes.changedServices.add(service.key);
+  }
+  const isUnchanged = result.value.effect === 'unchanged';
   for (const [service, spec] of specs) {
+    if (isUnchanged && !retrying.includes(service)) continue;
     const warning = warnOfNewProblems(service.key, spec, currentSpec(service));
     if (warning !== null) changes.event(`service/${service.key}`, warning, 'warning');
     if (spec.siteTable) changeSiteTable(state, service, spec, atMs, changes);
     else changeService(state, service, must(service.declared, 'a declaration'), atMs, changes);
   }
-  return result;
+  return isUnchanged && retrying.length > 0 ? ok({ effect: 'changed', name: change.name }) : result;
+}
+
+function resourceOf({ kind, name }: SourceChange): string {
+  return `${kind.toLowerCase()}/${name}`;
+}
+
+function isReverted({ revertedSources }: ServiceRecord, change: SourceChange): boolean {
+  return revertedSources?.includes(resourceOf(change)) ?? false;
 }
 
 function currentSpec({ generation, specs }: ServiceRecord): ServiceSpec {
@@ -95,7 +114,11 @@ function changedSpecs(
   for (const service of state.services.values()) {
     const spec = currentSpec(service);
     if (service.owner !== 'user' || service.deleting || !spec.siteTable) continue;
-    const siteTable = withChangedCells(spec.siteTable, scope);
+    const siteTable = withChangedCells(
+      spec.siteTable,
+      scope,
+      isReverted(service, change) ? resourceOf(change) : null,
+    );
     if (siteTable !== spec.siteTable) specs.set(service, { ...spec, siteTable });
   }
   if (change.kind !== 'Secret') return specs;
@@ -110,18 +133,24 @@ function changedSpecs(
 }
 
 /**
- * Updates only the cells whose declaration has changed. Rebuilding the table would bring back a bad
- * value that was rolled back at another site.
+ * Updates only the cells whose declaration has changed, or comes from the resource `retried`.
+ * Rebuilding the table would bring back a bad value that was rolled back at another site.
  */
-function withChangedCells(table: SiteTable, scope: ChangeScope): SiteTable {
+function withChangedCells(table: SiteTable, scope: ChangeScope, retried: string | null): SiteTable {
   const { after, before, inputs = table.inputs, paths } = scope;
   if (!inputs.some((input) => table.inputs.includes(input))) return table;
   const changed = new Map<string, SiteRow | null>();
   for (const path of paths) {
     const [was, now] = [before.rowOf(path, table.inputs), after.rowOf(path, table.inputs)];
-    if (before.hasRow(path) === after.hasRow(path) && isSameRow(was, now)) continue;
+    const isSameSite = before.hasRow(path) === after.hasRow(path);
+    if (isSameSite && retried === null && isSameRow(was, now)) continue;
     const kept = rowOfSite(table, path);
-    const row = now.map((item, at) => (isSameItem(item, was[at]) ? (kept[at] ?? null) : item));
+    const isRetried = (at: number) =>
+      retried !== null && after.sourceOf(path, table.inputs[at] ?? '')?.resource === retried;
+    const row = now.map((item, at) =>
+      isSameItem(item, was[at]) && !isRetried(at) ? (kept[at] ?? null) : item,
+    );
+    if (isSameSite && isSameRow(was, now) && isSameRow(row, kept)) continue;
     changed.set(path, after.hasRow(path) ? row : null);
   }
   if (changed.size === 0) return table;

@@ -26,6 +26,9 @@ class Fleet {
   readonly children: string[] = [];
   /** Children whose instances fail whatever they are sent. */
   readonly broken = new Set<string>();
+  /** The version that each child reports as rolled back. */
+  readonly rolledBack = new Map<string, number>();
+  offline: readonly string[] = [];
   warning: string | null = null;
   readonly #programs = new Map<string, string>();
 
@@ -65,17 +68,24 @@ class Fleet {
     return this.apply('Secret', name, { provides: 'payment', site, data: { KEY } });
   }
 
+  reconnect(): void {
+    for (const child of this.offline) this.root.reconnect(child);
+    this.offline = [];
+  }
+
   run(ms = 25_000): void {
     const { root } = this;
     for (let passed = 0; passed < ms; passed += 500) {
-      for (const child of this.children) {
+      for (const child of this.children.filter((one) => !this.offline.includes(one))) {
+        const version = this.rolledBack.get(child);
+        const rolledBack = version === undefined ? undefined : { version, reason: 'it crashed' };
         const reports = [...(root.told.get(child)?.values() ?? [])].map(({ id, spec }) => {
           const program = JSON.stringify(spec);
           const isNew = this.#programs.get(id) !== program;
           this.#programs.set(id, program);
           if (this.broken.has(child) || program.includes('crash'))
             return { ...reportOf(id, 'FAILED', 'exited with code 1'), restarts: 9, exitCode: 1 };
-          return reportOf(id, isNew ? 'STARTING' : 'RUNNING');
+          return { ...reportOf(id, isNew ? 'STARTING' : 'RUNNING'), rolledBack };
         });
         root.report(child, reports);
       }
@@ -334,6 +344,75 @@ describe('a change (values/affected-sites-only)', () => {
     expect(fleet.env('KEY')).toEqual({ graz: 'key-graz', ulm: 'key-ulm' });
   });
 
+  it('that was rolled back is shown, and returns when it is applied again', () => {
+    const fleet = shops();
+    fleet.key('ulm', 'crash');
+    fleet.key('graz', 'key-graz');
+    fleet.run();
+    expect(fleet.service.reason).toContain('contents of secret/payment-graz, secret/payment-ulm');
+    expect([fleet.key('ulm', 'key-new'), fleet.key('graz', 'key-graz')]).toEqual([
+      'changed',
+      'changed',
+    ]);
+    fleet.run(40_000);
+    expect(fleet.env('KEY')).toEqual({ graz: 'key-graz', ulm: 'key-new' });
+    expect(fleet.service.reason).toBe('');
+    expect(fleet.key('graz', 'key-graz')).toBe('unchanged');
+  });
+
+  it('is not undone for newer sites by a rollback to a version with a shared secret', () => {
+    const fleet = new Fleet('ulm');
+    fleet.apply('Secret', 'payment', { data: { KEY: 'key-shared' } });
+    fleet.pos(PAYMENT);
+    fleet.run();
+    for (const site of ['ulm', 'jena']) {
+      fleet.apply('Site', site, {});
+      fleet.key(site, `key-${site}`);
+    }
+    fleet.delete('Secret', 'payment');
+    fleet.run(1_000);
+    for (const site of ['jena', 'thief']) fleet.join(site);
+    fleet.run();
+    fleet.root.request({ type: 'rollbackService', name: 'pos', to: 1 });
+    fleet.run();
+    expect(fleet.env('KEY')).toEqual({ ulm: 'key-shared', jena: 'key-jena', thief: undefined });
+  });
+
+  it('does not let sites that missed an earlier version update all at once', () => {
+    const fleet = shops();
+    for (const site of ['bonn', 'jena']) fleet.join(site);
+    fleet.run();
+    fleet.offline = ['bonn', 'jena'];
+    fleet.run(60_000);
+    fleet.pos({ ...PAYMENT, env: { RELEASE: '2' } });
+    fleet.run(40_000);
+    fleet.key('ulm', 'key-new');
+    fleet.run();
+    fleet.reconnect();
+    fleet.run(500);
+    const { bonn, jena } = fleet.env('RELEASE');
+    expect([bonn, jena].filter(Boolean)).toEqual(['2']);
+  });
+
+  it('neither ends the rollback of another site nor waits for it (halts/outlast-the-site)', () => {
+    const fleet = shops();
+    fleet.join('jena');
+    fleet.run();
+    fleet.offline = ['jena'];
+    fleet.run(60_000);
+    fleet.pos({ ...PAYMENT, env: { RELEASE: '2' } });
+    fleet.run(40_000);
+    fleet.rolledBack.set('graz', 2);
+    fleet.run(1_000);
+    fleet.key('ulm', 'key-new');
+    fleet.reconnect();
+    fleet.run();
+    expect(fleet.env('KEY').ulm).toBe('key-new');
+    expect(fleet.env('RELEASE').jena).toBeUndefined();
+    fleet.root.request({ type: 'stopService', name: 'pos' });
+    expect([...must(fleet.root.told.get('graz'), 'graz').values()]).toMatchObject([{ version: 2 }]);
+  });
+
   it('is neither delayed nor failed by another site that is down', () => {
     const fleet = shops();
     fleet.broken.add('graz');
@@ -385,6 +464,16 @@ describe('a site that lacks a value (values/skip-if-missing)', () => {
     fleet.run();
     expect(fleet.sent).toEqual(sent);
     expect(fleet.service.reason).toContain('ulm lacks the label country');
+  });
+
+  it('includes every site if the service uses too many values', () => {
+    const fleet = shops();
+    const text = Array.from({ length: 5_000 }, (_, at) => `\${site.values.V${at}}`).join('');
+    fleet.apply('Config', 'many', { data: { all: text } });
+    fleet.pos({ configs: [{ name: 'many', folder: 'etc' }] });
+    expect(fleet.warning).toContain('ulm would need more than 100 values, labels and secrets');
+    const { generation, specs } = must(fleet.root.core.state.services.get('pos'), 'pos');
+    expect(specs.get(generation)?.siteTable?.inputs).toHaveLength(101);
   });
 
   it('includes one whose values would exceed the size of a variable', () => {

@@ -1,0 +1,44 @@
+/** The ways in which a version fails at one instance. */
+
+import { type InstanceRecord, sentGenerationOf } from '../../../core/orchestrator/state/records.ts';
+import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
+import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
+import { hasReceivedUpdate } from './site-updates.ts';
+
+/** Why the instance does not work where it is. Null if it works or still has time to start. */
+export function failureOf(plan: ServicePlan, instance: InstanceRecord): string | null {
+  const { nowMs, observations, problemOf } = plan.context;
+  const { deadline, maxFailures, provenAfter } = plan.spec.update;
+  const waitsMs = nowMs - observations.unprovenSinceMs(instance, provenAfter, nowMs);
+  // A program that alternates between ready and dead never proves itself.
+  const limitMs = plan.isReady(instance) ? deadline + provenAfter : deadline;
+  const { restarts = 0, state, updateFailures } = observations.reportOf(instance) ?? {};
+  const failures = updateFailures ?? (state === 'FAILED' ? restarts + 1 : 0);
+  // Until a cluster has received the update, its report counts the failures of the old program.
+  const isCrashing = failures >= maxFailures && hasReceivedUpdate(instance, observations);
+  if (!isCrashing && (waitsMs <= limitMs || plan.isProven(instance))) return null;
+  const problem = problemOf(instance);
+  const subject = instance.place
+    ? `${instance.id} on ${instance.child ?? instance.place}`
+    : instance.id;
+  const said = isCrashing
+    ? `${subject} has failed ${failures} times`
+    : `${subject} was not ready for ${Math.round(deadline / 1000)} s`;
+  return problem === '' ? said : `${said}: ${problem}`;
+}
+
+/** The rollback that the instance's site reports, if it concerns the version last sent there. */
+export function reportedRollback(
+  { observations }: Pick<ViewContext, 'observations'>,
+  instance: InstanceRecord,
+) {
+  const { rolledBack } = observations.reportOf(instance) ?? {};
+  return rolledBack?.version === sentGenerationOf(instance) ? rolledBack : undefined;
+}
+
+/** Why the instance's site has rolled back the current version, or null if it has not. */
+export function rollbackAtSite(plan: ServicePlan, instance: InstanceRecord): string | null {
+  const rollback =
+    instance.generation === plan.generation && reportedRollback(plan.context, instance);
+  return rollback ? `${instance.child} rolled back: ${rollback.reason}` : null;
+}
