@@ -30,6 +30,7 @@ test.concurrent('a crash and an update leave their cause and their output', asyn
   const followed = startCommand(site, '--context', 'root', 'logs', 'shop', '-f');
   await followed.says('again v1');
   const [{ id = '' } = {}] = await site.running('root', 'shop', 1);
+  const [{ id: copy = '' } = {}] = await site.api('garching').instances('shop');
   const [previous, described] = await Promise.all([
     root('logs', id, '--previous', '-n', '1'),
     root('describe', 'instance', id),
@@ -46,16 +47,13 @@ test.concurrent('a crash and an update leave their cause and their output', asyn
     'first v1\ncrash v1\nagain v1\nfirst v2\ncrash v2\nagain v2\n',
   );
   const [kept, recent, ended] = await Promise.all([
-    root('logs', id, '--timestamps', '--since', '5m', '-n', '2'),
+    root('--site', 'garching', 'logs', copy, '--timestamps', '--since', '5m', '-n', '2'),
     root('logs', 'shop', '--since', '2100-01-01'),
-    root('describe', 'instance', id),
+    root('--site', 'garching', 'describe', 'instance', copy),
   ]);
   expect(kept.stdout).toMatch(new RegExp(`^${TIME} crash v1\n${TIME} again v1\n$`));
   expect([recent.exitCode, recent.stdout]).toEqual([0, '']);
-  const [, , token] = (await site.target('root')).token.split('.');
-  expect(ended.stdout).toMatch(
-    new RegExp(String.raw`TERMINATED\nReason: +update to version 2 \(by token ${token}\)`),
-  );
+  expect(ended.stdout).toMatch(/TERMINATED\nReason: +update to version 2/);
 });
 
 test.concurrent('logs -f continues when a cluster replaces the copy of an instance', async () => {

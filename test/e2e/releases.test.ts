@@ -117,14 +117,12 @@ test('a release that was taken back says why, and its output can still be read',
     async () => (await deployment.api('root').service('till')).failedUpdate,
     30_000,
   );
-  const [, failed = ''] =
-    /^(till-\d+) has failed .*: exited with code 3: "no license"/.exec(reason) ?? [];
-  expect(reason).toContain(`${failed} has failed 5 times`);
+  expect(reason).toMatch(/till-[\d.]+ has failed 5 times: exited with code 3: "no license"/);
   await deployment.until(
-    'it is gone',
-    async () => (await deployment.api('root').instances('till')).every(({ id }) => id !== failed),
-    10_000,
+    'the site has replaced the failed program',
+    async () => (await deployment.api('root').service('till')).phase === 'RUNNING',
+    20_000,
   );
-  const { stdout, stderr } = await deployment.cli('logs', failed, '--tail', '2');
-  expect(stdout, stderr).toBe('connecting\nno license\n');
+  const { stdout, stderr } = await deployment.cli('logs', 'till', '--previous', '--tail', '2');
+  expect(stdout.replace(/^.* \| /gm, ''), stderr).toBe('connecting\nno license\n');
 });

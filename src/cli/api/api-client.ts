@@ -111,6 +111,11 @@ export class ApiClient {
     return this.#write(outcomeSchema, 'DELETE', path);
   }
 
+  /** A new client for the cluster at this path below the client's own. The caller closes it. */
+  below(path: readonly string[]): ApiClient {
+    return new ApiClient(this.transport.toCluster([...this.transport.cluster, ...path]));
+  }
+
   async services(): Promise<readonly ServiceView[]> {
     return this.#list(serviceListSchema, '/v1/services');
   }

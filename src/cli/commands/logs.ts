@@ -182,13 +182,17 @@ async function showInstance(
   id: string,
   selection: LogSelection,
 ): Promise<void> {
-  const shown = selection.previous ? await findPreviousOf(client, id) : id;
+  const { cluster, id: shown } = selection.previous
+    ? await findPreviousOf(client, id)
+    : { cluster: [], id };
   if (shown !== id) shell.stderr.write(`${id} has not restarted. It replaced ${shown}:\n`);
   let isSilent = true;
-  for await (const bytes of client.logs(shown, { ...selection, follow: false })) {
-    isSilent = false;
-    await writeOutput(shell.stdout, bytes);
-  }
+  await inCluster(client, [...client.transport.cluster, ...cluster], async (site) => {
+    for await (const bytes of site.logs(shown, { ...selection, follow: false })) {
+      isSilent = false;
+      await writeOutput(shell.stdout, bytes);
+    }
+  });
   if (!isSilent || selection.tail === 0) return;
   const isAll = selection.sinceMs === undefined && !selection.previous;
   shell.stderr.write(`${shown} has no output ${isAll ? 'yet' : 'from that time'}.\n`);

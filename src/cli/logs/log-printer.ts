@@ -11,7 +11,7 @@ import { type Output, printable, type Shell, wantsColour } from '../shell.ts';
 export type LogSelection = Omit<LogOptions, 'follow'>;
 
 /** One piece of an instance's log: a line, its end, or the error that ended it early. */
-export type LogEntry = { readonly label: string } & (
+export type LogPiece = { readonly label: string } & (
   | { readonly type: 'line'; readonly line: string }
   | { readonly type: 'end' }
   | { readonly type: 'error'; readonly error: CodedError }
@@ -31,7 +31,7 @@ export class LogPrinter {
   }
 
   /** Prints a line to standard output, and an error as a warning. */
-  async print(entry: LogEntry): Promise<void> {
+  async print(entry: LogPiece): Promise<void> {
     const { label } = entry;
     if (entry.type === 'error') warn(this.shell, label, entry.error.message);
     if (entry.type !== 'line') return;
@@ -46,7 +46,7 @@ export class LogPrinter {
 export async function* entriesOf(
   label: string,
   output: AsyncIterable<Uint8Array>,
-): AsyncGenerator<LogEntry> {
+): AsyncGenerator<LogPiece> {
   const decoder = new TextDecoder();
   let rest = '';
   try {

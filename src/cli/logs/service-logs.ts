@@ -6,7 +6,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { CodedError } from '../../core/model/errors.ts';
 import type { InstanceState } from '../../core/model/instance-state.ts';
 import type { InstanceView } from '../../core/model/views/views.ts';
-import { ApiClient } from '../api/api-client.ts';
+import type { ApiClient } from '../api/api-client.ts';
 import { follow } from '../api/follow.ts';
 import { Exit } from '../exit-codes.ts';
 import { HintedError } from '../hinted-error.ts';
@@ -14,15 +14,15 @@ import type { Shell } from '../shell.ts';
 import {
   entriesOf,
   followOutput,
-  type LogEntry,
+  type LogPiece,
   LogPrinter,
   type LogSelection,
   warnOfRetry,
 } from './log-printer.ts';
-import { findPreviousOfService } from './previous-instances.ts';
+import { findPreviousOfService, type PreviousOutput } from './previous-instances.ts';
 
 /** A removed instance has only its id. */
-type LoggedInstance = Pick<InstanceView, 'id'> & Partial<InstanceView>;
+type LoggedInstance = Pick<InstanceView, 'id'> & Partial<InstanceView> & Partial<PreviousOutput>;
 
 /** An instance that does not respond within this time is printed after the others. */
 const TURN_MS = 1_000;
@@ -58,9 +58,9 @@ export async function showService(
 }
 
 async function findPrevious(client: ApiClient, service: string): Promise<LoggedInstance[]> {
-  const ids = await findPreviousOfService(client, service);
+  const previous = await findPreviousOfService(client, service);
   const current = await client.instances(service);
-  return ids.map((id) => current.find((instance) => instance.id === id) ?? { id });
+  return previous.map((one) => current.find(({ id }) => id === one.id) ?? one);
 }
 
 async function findPlaced(client: ApiClient, service: string): Promise<LoggedInstance[]> {
@@ -86,8 +86,8 @@ async function* readInTurn(
   client: ApiClient,
   instances: readonly LoggedInstance[],
   selection: LogSelection,
-): AsyncGenerator<LogEntry> {
-  const postponed = new Set<Promise<AsyncIterable<LogEntry>>>();
+): AsyncGenerator<LogPiece> {
+  const postponed = new Set<Promise<AsyncIterable<LogPiece>>>();
   const takeReady = async () => {
     const ready = await Promise.race([...postponed].map((one) => one.then(() => ({ one }))));
     postponed.delete(ready.one);
@@ -104,7 +104,7 @@ async function* readInTurn(
 }
 
 /** Resolves to all of `entries` once the first one has arrived. */
-async function untilFirst(entries: AsyncGenerator<LogEntry>): Promise<AsyncIterable<LogEntry>> {
+async function untilFirst(entries: AsyncGenerator<LogPiece>): Promise<AsyncIterable<LogPiece>> {
   const first = await entries.next();
   return (async function* () {
     if (!first.done) yield first.value;
@@ -116,15 +116,17 @@ async function* readInstance(
   client: ApiClient,
   instance: LoggedInstance,
   selection: LogSelection,
-): AsyncGenerator<LogEntry> {
+): AsyncGenerator<LogPiece> {
   const label = labelOf(client, instance);
-  const below = connectToCopies(client, instance);
+  const { cluster = [], id } = instance;
+  const below = cluster.length > 0 ? client.below(cluster) : connectToCopies(client, instance);
   if (below === null)
     return yield* entriesOf(label, client.logs(instance.id, { ...selection, follow: false }));
   try {
     const isCopy = ({ assignment, child }: InstanceView) =>
       assignment === instance.id && child !== null;
-    yield* readInTurn(below, (await below.instances()).filter(isCopy), selection);
+    const copies = cluster.length > 0 ? [{ id }] : (await below.instances()).filter(isCopy);
+    yield* readInTurn(below, copies, selection);
   } catch (error) {
     if (!(error instanceof CodedError)) throw error;
     yield { type: 'error', label, error };
@@ -161,7 +163,9 @@ class Followers {
   readonly #printer: LogPrinter;
   readonly #selection: LogSelection;
   readonly #open = new Map<string, Promise<void>>();
-  /** The clients of the clusters whose own instances are followed, by the id that they have here. */
+  /**
+   * The clients of the clusters whose own instances are followed, by the id that they have here.
+   */
   readonly #below = new Map<string, ApiClient>();
   readonly #known = new Set<string>();
   readonly #existing = new Set<string>();
@@ -253,15 +257,17 @@ class Followers {
 
 /** Returns a client for the instance's cluster if the instance stands for several there. */
 function connectToCopies(
-  { transport }: ApiClient,
+  client: ApiClient,
   { child, copies = 1 }: LoggedInstance,
 ): ApiClient | null {
-  if (!child || copies <= 1) return null;
-  return new ApiClient(transport.toCluster([...transport.cluster, child]));
+  return child && copies > 1 ? client.below([child]) : null;
 }
 
 /** The instance's id after the path of its site, such as `south/ulm/pos-3`. */
-function labelOf({ transport }: ApiClient, { child, id, node }: LoggedInstance): string {
-  const site = node ? node.split('/').slice(0, -1) : child ? [child] : [];
+function labelOf(
+  { transport }: ApiClient,
+  { child, cluster = [], id, node }: LoggedInstance,
+): string {
+  const site = node ? node.split('/').slice(0, -1) : child ? [child] : cluster;
   return [...transport.cluster, ...site, id].join('/');
 }
