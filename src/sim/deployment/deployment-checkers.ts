@@ -51,6 +51,8 @@ const EVENTS_PER_IDLE_CHECK = 64;
 
 export class DeploymentCheckers {
   isIdle = false;
+  /** How many log entries have raised or resolved alerts, at any orchestrator. */
+  alertEntries = 0;
   readonly #world: DeploymentWorld;
   readonly #records = new Map<OrchestratorMachine, OrchestratorRecord>();
   #events = 0;
@@ -69,6 +71,7 @@ export class DeploymentCheckers {
     if (entries.length !== index - 1)
       throw new SimulationFailure(`${machine.name}: entry ${index} follows ${entries.length}`);
     entries.push(text);
+    if (text.includes('"command":{"type":"alert"')) this.alertEntries += 1;
     machine.note(`commits ${index}: ${text.slice(0, 1_000)}`);
   }
 

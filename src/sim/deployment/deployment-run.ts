@@ -118,18 +118,23 @@ export async function settle(world: DeploymentWorld): Promise<void> {
   await world.settle(() => whyNotSettled(world), times);
 }
 
-/** An idle deployment writes nothing, and sends only heartbeats. */
-async function idle(world: DeploymentWorld): Promise<void> {
-  const { network, knobs } = world;
+/**
+ * An idle deployment writes nothing, and sends only heartbeats. Alerts follow their causes with a
+ * delay, so a period in which one was raised or resolved is repeated, at most `repeats` times.
+ */
+async function idle(world: DeploymentWorld, repeats = 3): Promise<void> {
+  const { checkers, network, knobs } = world;
   const isWaiting = hasWaitingInstance(world);
   await world.run(5_000); // the last acknowledgements
   const { heartbeats, others } = network.carried;
   const before = world.machines().map((machine) => ({ machine, syncs: machine.disk.syncs }));
-  world.checkers.isIdle = !isWaiting;
+  const { alertEntries } = checkers;
+  checkers.isIdle = !isWaiting;
   await world.run(knobs.idleMs);
   if (knobs.idleMs > 5_000 && network.carried.heartbeats === heartbeats)
     throw new SimulationFailure('no heartbeats while idle');
   if (isWaiting) return;
+  if (checkers.alertEntries > alertEntries && repeats > 0) return idle(world, repeats - 1);
   for (const { machine, syncs } of before)
     if (machine.disk.syncs > syncs)
       throw new SimulationFailure(`${machine.name} wrote while the deployment was idle`);
