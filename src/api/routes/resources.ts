@@ -3,7 +3,7 @@
 import * as z from 'zod/mini';
 import { boundedString } from '../../core/base/length-checks.ts';
 import { limits } from '../../core/base/limits/limits.ts';
-import { namespaceOf } from '../../core/base/namespaces.ts';
+import { DEFAULT_NAMESPACE, namespaceOf } from '../../core/base/namespaces.ts';
 import type { Resource, ResourceKind } from '../../core/kinds/kind.ts';
 import { KINDS } from '../../core/kinds/registry.ts';
 import { resolveNames } from '../../core/kinds/resolve-names.ts';
@@ -57,6 +57,9 @@ function readRoutes(kind: ResourceKind, api: Api, context: RouteContext): void {
       config: { permission: kind.permissions.read },
     },
     ({ backend, query }, reply) => {
+      // An empty list would suggest that there are none of a kind that no namespace owns.
+      if (scopeOfResource(kind, DEFAULT_NAMESPACE) === undefined)
+        backend.require(kind.permissions.read);
       const isWanted = (name: string) =>
         query.namespace === undefined || scopeOfResource(kind, name)?.namespace === query.namespace;
       const chosen = pageOf(narrow(backend.listings.resources(kind), isWanted), query);
