@@ -308,7 +308,8 @@ export class InstanceLifecycle {
     // reason.
     if (!instance || instance.state === 'FAILED') return;
     if (instance.assignment.stop || !instance.isSuspended) {
-      // `#followStop` adds the reason, or starts the instance if the stop has been lifted meanwhile.
+      // `#followStop` adds the reason, or starts the instance if the stop has been lifted
+      // meanwhile.
       instance.setState('STOPPED', nowMs);
       return;
     }

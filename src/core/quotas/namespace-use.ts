@@ -146,7 +146,9 @@ export function resourcesIn(
   return state.resourcesOf(kind).filter(({ name }) => namespaceOf(name) === namespace);
 }
 
-/** The services of a namespace, excluding deleted ones and those that the parent has placed here. */
+/**
+ * The services of a namespace, excluding deleted ones and those that the parent has placed here.
+ */
 export function servicesIn(state: OrchestratorState, namespace: string): ServiceRecord[] {
   return [...state.services.values()].filter(
     ({ deleting, key, owner }) => owner === 'user' && !deleting && namespaceOf(key) === namespace,

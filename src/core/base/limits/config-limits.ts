@@ -12,7 +12,9 @@ export const configLimits = {
    * Total size of one config. Protects the messages to nodes, which carry a copy for each instance.
    */
   configBytes: 256 * 1024,
-  /** Secrets of one orchestrator, with those for single sites. Protects its memory and snapshots. */
+  /**
+   * Secrets of one orchestrator, with those for single sites. Protects its memory and snapshots.
+   */
   secrets: 5_000,
   /** Number of values in one secret. Protects the log. */
   secretValues: 256,

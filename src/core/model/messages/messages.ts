@@ -142,7 +142,7 @@ export const instanceReportSchema = z.strictObject({
    * Set if only offline children keep a cluster from stopping the instance: the path of one of
    * them.
    */
-  awaitedChild: z.optional(z.string().check(z.maxLength(limits.nodePathLength))),
+  awaitedChild: z.optional(boundedString(limits.nodePathLength).check(printable)),
   /**
    * For a `per-node` or `per-site` service: how many instances the cluster has, and how many it
    * would have without a quota.
@@ -206,6 +206,8 @@ export const assignmentSchema = z.strictObject({
    * the cluster replaces the instances.
    */
   restart: z.optional(z.int()),
+  /** For a cluster: the latest earlier version that had `update.rollback: manual`. */
+  manualVersion: z.optional(version),
   /** For a cluster: the version of the service. */
   version: z.optional(version),
   /** For a cluster: the node to which a user is moving the instance. */

@@ -5,7 +5,6 @@
  */
 
 import * as z from 'zod/mini';
-import type { SiteTable } from '../../../services/values/core/table-schema.ts';
 import { NAME_HINT, NAME_PATTERN } from '../../base/ids.ts';
 import { boundedString, maxItems } from '../../base/length-checks.ts';
 import { limits } from '../../base/limits/limits.ts';
@@ -27,6 +26,7 @@ import { publishSchema } from './publish.ts';
 import { DEFAULT_STOP_GRACE_MS } from './runtime-abilities.ts';
 import type { UsedSecrets } from './secrets.ts';
 import { checkUserPorts, selfOrganisingSchema } from './self-organising.ts';
+import type { SiteTable } from './site-table-schema.ts';
 import { checkHasVariants, checkVariants, variantsSchema } from './variant-schema.ts';
 import { checkVm } from './vm.ts';
 import { checkVolumes, volumesSchema } from './volume.ts';

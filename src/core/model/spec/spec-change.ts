@@ -1,8 +1,9 @@
 /** Compares two specs of a service to determine what the change means for running instances. */
-import { comparableTable } from '../../../services/values/core/table-schema.ts';
+
 import { isEqual } from '../../base/equal.ts';
 import { isForProgram } from './secrets.ts';
 import type { InstanceFile, ServiceSpec } from './service.ts';
+import { comparableTable } from './site-table-schema.ts';
 import { writeSpec } from './stored-spec.ts';
 
 /**

@@ -4,7 +4,6 @@
  */
 
 import * as z from 'zod/mini';
-import { siteTableSchema } from '../../../services/values/core/table-schema.ts';
 import { assert } from '../../base/assert.ts';
 import { tolerant, withoutDefaults } from '../compatibility.ts';
 import { namespaceNameSchema } from '../names.ts';
@@ -16,6 +15,7 @@ import {
   serviceSpecSchema,
   variantsSpecSchema,
 } from './service.ts';
+import { siteTableSchema } from './site-table-schema.ts';
 import { checkVariants, variantNameSchema } from './variant-schema.ts';
 
 const [processSpec, scriptSpec, containerSpec, vmSpec, wasmSpec] = serviceSpecSchema.def.options;

@@ -1,6 +1,7 @@
 /** Refuses maintenance that gives up data or stops a site, unless the operator has consented. */
 
-import { type Places, placeOfInstance } from '../../../services/reconcile/core/places.ts';
+import { placeOfInstance } from '../../../services/reconcile/core/instance-place.ts';
+import type { Places } from '../../../services/reconcile/core/places.ts';
 import { limits } from '../../base/limits/limits.ts';
 import type { ErrorDetail } from '../../model/errors.ts';
 import type { RequestRefusal } from '../../model/requests.ts';

@@ -66,13 +66,14 @@ function fieldsForCluster(
 ): Partial<SentAssignment> {
   const { share = 1 } = instance;
   const version = sentGenerationOf(instance);
-  const { restartedAt: restart = Number.POSITIVE_INFINITY } = service;
+  const { manualGeneration, restartedAt: restart = Number.POSITIVE_INFINITY } = service;
   const { addition, target } = placementHintsOf(state, instance);
   const { selfOrganising } = state.specOf(instance);
   return {
     version,
     // Pass a restart on only once the rollout has reached this instance.
     ...(version >= restart && { restart }),
+    ...(manualGeneration && manualGeneration <= version && { manualVersion: manualGeneration }),
     ...(target?.node && { node: target.node }),
     ...(selfOrganising && addition?.near && { near: addition.near }),
     ...((selfOrganising || hasLimitedCopies(state, service)) && { allowedCopies: share }),

@@ -239,7 +239,7 @@ export class ClusterStatus {
     const fresh = {
       ...report,
       ...reportProblem(context.state.instancesOfAssignment(id), context),
-      ...reportRollback(service, assignment),
+      ...reportRollback(service, assignment, context),
       ...(!assignment.removal &&
         reportStop(service, context.state.instancesOfAssignment(id), context)),
       ...(usage ? { usage } : {}),

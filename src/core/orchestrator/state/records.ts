@@ -82,6 +82,11 @@ export interface ServiceRecord {
    * run the same program.
    */
   restartedAt?: number | undefined;
+  /**
+   * The latest generation, apart from the current one, that may have migrated data because it had
+   * `update.rollback: manual`. At a site, the generation that has skipped such a version.
+   */
+  manualGeneration?: number | undefined;
   /** The Secrets, ValueSets and Sites whose last change a rollback has undone for this service. */
   revertedSources?: readonly string[] | undefined;
   /**
@@ -303,6 +308,8 @@ export interface InstanceRecord {
    * other sites (values/affected-sites-only).
    */
   sentGeneration?: number | undefined;
+  /** The recent generations that the instance has skipped, because its site was unavailable. */
+  skippedGenerations?: readonly number[] | undefined;
   /** Why the instance's version has failed here, while that halts the rollout (halts.ts). */
   haltReason?: string | undefined;
   leaving: StopReason | null;
@@ -386,6 +393,8 @@ export interface VolumeSet {
   folders?: readonly string[] | undefined;
   /** The volumes in `names` that a deleted service of a Compose project has left behind. */
   leftBy?: readonly { readonly name: string; readonly project: string }[] | undefined;
+  /** The stop of a service that the parent has since removed (stops/local-stop-holds). */
+  stop?: ServiceStop | undefined;
   /** The volumes in `names` whose deletion has begun. Part of their data may be gone. */
   deleting?: readonly string[] | undefined;
   readonly createdAtMs: number;

@@ -14,7 +14,7 @@ import {
   type InstanceProblem,
 } from '../../../services/reconcile/core/service-health.ts';
 import { storedHaltOf } from '../../../services/rollouts/core/halts.ts';
-import { currentVersion } from '../../../services/rollouts/core/versions.ts';
+import { currentVersion, isRollbackManual } from '../../../services/rollouts/core/versions.ts';
 import { SiteIndex } from '../../../services/sites/core/site-index.ts';
 import { joinSitePath } from '../../../services/sites/core/site-path.ts';
 import { ALERT_TYPES, type AlertType } from './active-alert.ts';
@@ -135,7 +135,7 @@ function findDown(
   if (crash) return found(DOWN_MS, crash.reason);
   const starting = problems.filter(({ kind }) => kind === 'starting');
   if (starting.length > 0) return found(STARTING_MS, describe(starting) || 'not ready');
-  // An offline node has its own alert, and nobody knows whether the service has recovered there.
+  // An offline node has its own alert, and it is unknown whether the service has recovered there.
   return problems.some(({ place }) => !isCluster(place)) ? found(Infinity, '') : null;
 }
 
@@ -145,9 +145,9 @@ function findFailedUpdate(
   { nowMs, state }: ViewContext,
 ): Finding | null {
   const type = 'UpdateFailed';
-  const { generation, key, owner, parentVersion, rejected, specs, versions } = service;
+  const { key, owner, parentVersion, rejected, versions } = service;
   // A site that rolls back by itself raises its own alert.
-  const isManual = specs.get(generation)?.update.rollback === 'manual';
+  const isManual = isRollbackManual(service);
   const halt = isManual ? storedHaltOf(service, state.instancesOf(key)) : '';
   // A halted version is usually down too, and that alert comes first (alerts/one-per-outage).
   if (halt !== '') {

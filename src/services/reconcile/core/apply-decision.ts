@@ -72,6 +72,9 @@ export function applyDecision(
     case 'failVersion':
       applyVerdict(state, decision, atMs, changes);
       return;
+    case 'setHalt':
+      applyHalt(state, decision, changes);
+      return;
     case 'moveUsers':
     case 'setShare':
     case 'confirmShare':
@@ -98,7 +101,6 @@ type InstanceDecision = Extract<
       | 'beginTransfer'
       | 'switchOver'
       | 'adopt'
-      | 'setHalt'
       | 'keepVolumes';
   }
 >;
@@ -169,9 +171,6 @@ function changeInstance(
       noteStart(state, instance);
       claimVolumes(state, instance, decider.atMs);
       break;
-    case 'setHalt':
-      instance.haltReason = decision.reason;
-      break;
     case 'keepVolumes':
       keepVolumes(state, instance);
       break;
@@ -182,6 +181,17 @@ function changeInstance(
   changes.changedServices.add(instance.service);
   changes.changedInstances.add(instance.id);
   if (instance.replaces !== null) changes.changedInstances.add(instance.replaces);
+}
+
+function applyHalt(
+  state: OrchestratorState,
+  { instance: id, reason }: Extract<Decision, { do: 'setHalt' }>,
+  changes: Changes,
+): void {
+  const instance = state.instances.get(id);
+  if (!instance) return;
+  instance.haltReason = reason;
+  changes.changedServices.add(instance.service);
 }
 
 /** Records which generation may have touched the data (site-versions/resume-before-update). */

@@ -20,6 +20,7 @@ import type {
   SpecWithVariants,
 } from '../../../core/model/spec/service.ts';
 import { mayUse, type Shared } from '../../../core/model/spec/sharing.ts';
+import type { SiteTable } from '../../../core/model/spec/site-table-schema.ts';
 import { siteInputsOf } from '../../../core/model/spec/templates.ts';
 import type { Variant } from '../../../core/model/spec/variant-schema.ts';
 import { plainSpecsOf } from '../../../core/model/spec/variants.ts';
@@ -28,7 +29,6 @@ import type { ResourceRecord } from '../../../core/orchestrator/state/records.ts
 import { valueLimits } from '../../values/core/limits.ts';
 import { type ResourceLister, SiteResolver } from '../../values/core/resolver.ts';
 import { createTable } from '../../values/core/site-table.ts';
-import type { SiteTable } from '../../values/core/table-schema.ts';
 
 /** The configs, secrets and artifacts of an orchestrator, by kind and name. */
 interface Contents extends ResourceLister {

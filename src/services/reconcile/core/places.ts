@@ -13,12 +13,11 @@
 import { hasUnknownNodes } from '../../../core/capacity/summaries.ts';
 import { reportedReason } from '../../../core/model/messages/messages.ts';
 import type { Summary } from '../../../core/model/messages/summary.ts';
-import { isForEachPlace, OWN_NODES } from '../../../core/model/spec/replica-count.ts';
+import { OWN_NODES } from '../../../core/model/spec/replica-count.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import { nameOfVariant } from '../../../core/model/spec/variant-schema.ts';
 import { mayHaveWork } from '../../../core/orchestrator/children/children.ts';
-import type { ChildState, InstanceRecord } from '../../../core/orchestrator/state/records.ts';
-import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import type { ChildState } from '../../../core/orchestrator/state/records.ts';
 import { matchesPlacement, suitsAvailableNode } from '../../../core/placement/explain.ts';
 import type { Candidate, Demand } from '../../../core/placement/requirement.ts';
 import {
@@ -43,22 +42,6 @@ export type Places = ReadonlyMap<string, PlaceState>;
 
 /** When nodes have different states, the one that comes first in this list wins. */
 const PLACE_STATES = ['open', 'closed', 'unknown'] as const;
-
-/**
- * The only place where the instance may run, or undefined for any child. An instance from when the
- * service had a fixed replica count belongs to the child that runs it.
- */
-export function placeOfInstance(
-  state: OrchestratorState,
-  spec: ServiceSpec,
-  { child, place }: InstanceRecord,
-): string | undefined {
-  if (!isForEachPlace(spec)) return undefined;
-  if (place !== undefined) return place;
-  const kind = state.children.get(child ?? '')?.record.kind;
-  const isOnOwnNodes = spec.replicas === 'per-site' && kind === 'node';
-  return child === null || isOnOwnNodes ? OWN_NODES : child;
-}
 
 /**
  * Finds the places of per-node and per-site services. Each child's result is cached until its

@@ -139,6 +139,28 @@ describe('a service at every site', () => {
     },
   );
 
+  test('halts among the sites that get a manual version after it has worked elsewhere', () => {
+    const root = new TestOrchestrator();
+    const sites = ['graz', 'jena', 'ulm'];
+    for (const name of sites) root.cluster(name, ['box']);
+    root.request(version('1'));
+    root.converge(...sites);
+    root.pass(12_000, ...sites);
+    root.pass(60_000, 'jena');
+    root.request(version('2', { rollback: 'manual' }));
+    root.converge('jena');
+    root.pass(12_000, 'jena');
+    root.reconnect('ulm');
+    root.reconnect('graz');
+    const id = idAt(root, 'ulm');
+    for (const report of [reportOf(id, 'RUNNING'), crashed(id, 4), reportOf(id, 'RUNNING')]) {
+      root.report('ulm', [report]);
+      root.pass(1_000, ...sites);
+    }
+    expect([...must(root.told.get('graz'), 'graz').values()]).toMatchObject([{ version: 1 }]);
+    expect(viewOf(root).halted).toContain('on ulm has failed 5 times');
+  });
+
   test('is degraded, not failed, if one site behind a region is down', () => {
     const region = new TestOrchestrator();
     for (const name of ['jena', 'ulm']) region.cluster(name, ['box']);

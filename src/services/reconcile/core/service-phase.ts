@@ -19,6 +19,7 @@ import {
 import { isUpdatingCopies } from '../../rollouts/core/site-updates.ts';
 import { describeStop, isStillRunning, stopOf, stoppedBy } from '../../rollouts/core/stops.ts';
 import { explainSkippedSite } from '../../values/core/rollouts.ts';
+import { findSkippedSites } from '../../values/core/skipped-sites.ts';
 import { wantedGeneration } from './assignments.ts';
 import { explainDeletion } from './deletion-reasons.ts';
 import { explainNoPlace } from './places.ts';
@@ -292,6 +293,9 @@ function explainSkipped(instance: InstanceRecord, context: ViewContext): string 
   const place = instance.child ?? instance.place ?? '';
   const lack = explainSkippedSite(context.state, instance);
   if (lack !== null) return `${place || context.state.name} ${lack}`;
+  const service = must(context.state.services.get(instance.service), 'service');
+  for (const [path, problem] of findSkippedSites(context.state, service))
+    if (path.startsWith(`${place}/`)) return `${path} ${problem}`;
   const isOnline = context.observations.hasSession(place);
   if (!isOnline && !instance.lost && place !== '') return describeOffline(place, context);
   const reason = findProblem(instance, context)?.reason || stateOf(instance, context).reason;

@@ -33,7 +33,8 @@ import { isUnaffected } from '../../values/core/rollouts.ts';
 import { isBoundToData } from '../../volumes/core/shared-folders.ts';
 import { isStateful } from '../../volumes/core/volumes.ts';
 import { placementHintsOf, wantedCopies } from './assignments.ts';
-import { type Places, placeOfInstance } from './places.ts';
+import { placeOfInstance } from './instance-place.ts';
+import type { Places } from './places.ts';
 
 export interface ReconcileContext {
   readonly state: OrchestratorState;

@@ -18,6 +18,7 @@ import { explainWaitingCopies } from '../../../core/quotas/allowed-copies.ts';
 import { currentVersion, specOf } from '../../rollouts/core/versions.ts';
 import { explainRevertedSources } from '../../values/core/rollouts.ts';
 import { explainSkippedSites } from '../../values/core/skipped-sites.ts';
+import { activeAssignments } from './assignments.ts';
 import { explainDeletedInstances } from './deletion-reasons.ts';
 import { canaryReason, phaseOf } from './service-phase.ts';
 
@@ -52,7 +53,7 @@ export function serviceView(service: ServiceRecord, context: ViewContext): Servi
     running,
     createdAtMs: service.createdAtMs,
     updatedAtMs: service.updatedAtMs,
-    spec: isForEachPlace(spec) ? spec : { ...spec, replicas: service.replicas },
+    spec: isForEachPlace(spec) ? spec : withShare(service, { ...spec, replicas: service.replicas }),
     failedUpdate: failedUpdateOf(service),
     isCanaryReady: phase === 'UPDATING' && reason !== '' && reason === canaryReason(service),
     isDeleted: service.deleting || undefined,
@@ -74,6 +75,18 @@ function shownSpec(
   const named =
     spec.runtime === 'vm' && spec.blobs ? { ...spec, ...bootNamesOf(spec.blobs) } : spec;
   return withRelativeNames('Service', named, namespaceOf(service));
+}
+
+/** In a cluster, the `max` of a self-organising service is the cluster's share of it. */
+function withShare(service: ServiceRecord, spec: ServiceSpec): ServiceSpec {
+  if (service.owner === 'user' || !spec.selfOrganising) return spec;
+  const shares = activeAssignments(service).map(({ allowedCopies = 1 }) => allowedCopies);
+  const max = Math.max(
+    1,
+    shares.reduce((sum, share) => sum + share, 0),
+  );
+  const min = Math.min(spec.selfOrganising.min, max);
+  return { ...spec, selfOrganising: { ...spec.selfOrganising, min, max } };
 }
 
 /**

@@ -19,6 +19,7 @@ import type { OrchestratorState } from '../../../core/orchestrator/state/state.t
 import { addVersion, currentVersion, dropUnusedSpecs } from '../../rollouts/core/versions.ts';
 import { changeAtChild, isChangedElsewhere, pathOfChild } from '../../values/core/child-specs.ts';
 import { withSharedTable } from '../../values/core/site-table.ts';
+import { ownerOfService } from '../../volumes/core/volumes.ts';
 import { withContents } from './contents.ts';
 
 /**
@@ -68,6 +69,7 @@ export function addService(
     updatedAtMs: atMs,
     deleting: false,
   };
+  added.stop = state.volumes.of(ownerOfService(added)).find(({ stop }) => stop)?.stop;
   state.addService(added);
   dropUnusedSpecs(state, added);
   return added;
@@ -152,6 +154,7 @@ export function adoptInstance(
   const change = isRestart ? 'instances' : changeAtChild(before, spec, path);
   const isUnaffected = !isRestart && isChangedElsewhere(before, spec, path);
   instance.sentGeneration = isUnaffected ? sentGenerationOf(instance) : undefined;
+  instance.skippedGenerations = findSkippedGenerations(service, instance, generation);
   instance.generation = generation;
   if (isUnaffected) return; // values/affected-sites-only
   instance.haltReason = undefined;
@@ -165,6 +168,21 @@ export function adoptInstance(
   // Ignore the cluster's earlier reports, because they describe the previous program
   // (reports/ignore-stale).
   else instance.since = assignedVersion(instance);
+}
+
+/** Only a service with secrets needs this list, for `withRowsForRollback`. */
+function findSkippedGenerations(
+  { specs, versions = [] }: ServiceRecord,
+  { generation: before, skippedGenerations = [] }: InstanceRecord,
+  after: number,
+): readonly number[] | undefined {
+  const hasSecrets = (one: number) =>
+    (specs.get(one)?.sealed ?? specs.get(one)?.siteTable?.uses[0]) !== undefined;
+  const skipped = versions
+    .map(({ generation }) => generation)
+    .filter((one) => skippedGenerations.includes(one) || (one > before && one < after))
+    .filter(hasSecrets);
+  return skipped.length > 0 ? skipped : undefined;
 }
 
 export function markDeleting(service: ServiceRecord, changes: Changes): void {
@@ -192,6 +210,7 @@ export function finishService(state: OrchestratorState, key: string, changes: Ch
     return;
   }
   if (!service.deleting) return;
+  for (const set of state.volumes.of(ownerOfService(service))) set.stop = service.stop;
   state.removeService(key);
   changes.removedServices.push(key);
   changes.changedServices.delete(key);

@@ -9,7 +9,7 @@ import { mayHaveWork } from '../../../core/orchestrator/children/children.ts';
 import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
 import { wantedSpec } from '../../reconcile/core/assignments.ts';
-import { placeOfInstance } from '../../reconcile/core/places.ts';
+import { placeOfInstance } from '../../reconcile/core/instance-place.ts';
 import { explainSkippedSite } from '../../values/core/rollouts.ts';
 import { isBoundToData } from '../../volumes/core/shared-folders.ts';
 import { stopOf, stoppedBy } from './stops.ts';
@@ -22,8 +22,9 @@ export function isAvailable({ observations, state }: AvailabilityContext, name: 
 }
 
 /** Explains why a child is unavailable, for example `till-1 is cordoned`. */
-export function explainUnavailable({ state }: AvailabilityContext, name: string): string {
-  const { cordoned, draining } = state.children.get(name) ?? {};
+export function explainUnavailable(context: AvailabilityContext, name: string): string {
+  if (isAvailable(context, name)) return `${name} is waiting for an unavailable node or site`;
+  const { cordoned, draining } = context.state.children.get(name) ?? {};
   return `${name} is ${draining ? 'drained' : cordoned ? 'cordoned' : 'offline'}`;
 }
 

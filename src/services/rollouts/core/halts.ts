@@ -23,7 +23,7 @@ import {
 import { failureOf, reportedRollback, rollbackAtSite } from './failures.ts';
 import { isUpdatingCopies } from './site-updates.ts';
 import { isJudgedAtSite } from './site-versions.ts';
-import { currentVersion, lastWorking } from './versions.ts';
+import { currentVersion, isRollbackManual, lastWorking } from './versions.ts';
 
 /** Stores which instances halt the rollout, because their reports may not last. */
 export function recordHalts(plan: ServicePlan): void {
@@ -50,7 +50,7 @@ function findHaltReason(plan: ServicePlan, instance: InstanceRecord): string | u
     return hasRecovered ? undefined : instance.haltReason;
   }
   if (rollback !== null) return rollback;
-  if (spec.update.rollback !== 'manual' || !plan.isUpdatable(instance)) return undefined;
+  if (!isRollbackManual(service) || !plan.isUpdatable(instance)) return undefined;
   if (service.owner === 'parent' && !isJudgedAtSite(plan, instance)) return undefined;
   return failureOf(plan, instance) ?? undefined;
 }
@@ -99,7 +99,7 @@ export function explainHalt(
   const { generation, parentVersion, rejected, specs } = service;
   if (rejected && currentVersion(service)?.cause === 'failure')
     return `rolled back version ${parentVersion}: ${rejected.reason}`;
-  const isManual = specs.get(generation)?.update.rollback === 'manual';
+  const isManual = isRollbackManual(service);
   if (isOnTrial(service) && !isManual) return ''; // a failure rolls the whole service back
   const spec = specs.get(generation);
   const lacksProgram = (one: InstanceRecord) =>

@@ -24,7 +24,7 @@ class Shop {
     this.run(12_000);
   }
 
-  assign(version: number, program: string, update = {}): void {
+  assign(version: number, program: string, update = {}, manualVersion?: number): void {
     const spec = serviceSpecSchema.parse(fieldsOf(program, update));
     const message: DesiredMessage = {
       type: 'desired',
@@ -33,7 +33,7 @@ class Shop {
       from: this.#sent,
       to: ++this.#sent,
       more: false,
-      set: [{ id: 'db-1', service: 'db', spec, version }],
+      set: [{ id: 'db-1', service: 'db', spec, version, manualVersion }],
       unset: [],
       heartbeatMs: 1_000,
     };
@@ -123,11 +123,33 @@ describe('a site', () => {
     expect(shop.site.reportToParent('db-1')?.rolledBack).toMatchObject({ version: 2 });
   });
 
+  it('does not roll back across a manual version that it has skipped', () => {
+    const shop = new Shop();
+    shop.assign(3, 'bad', {}, 2);
+    shop.run(20_000);
+    expect(shop.programs).toEqual(['bad']);
+  });
+
   it.each([{ rollback: 'manual' }, { maxFailures: 6 }])('keeps trying with %o', (update) => {
     const shop = new Shop();
     shop.assign(2, 'bad', update);
     shop.run(20_000);
     expect(shop.programs).toEqual(['bad']);
+  });
+});
+
+it('a region reports the rollback of one of its sites', () => {
+  const region = new TestOrchestrator();
+  region.cluster('ulm', ['box']);
+  const spec = serviceSpecSchema.parse(fieldsOf('good'));
+  region.fromParent({ id: 'db-1', service: 'db', spec, version: 7 });
+  region.converge('ulm');
+  const report = reportOf(must(region.on('ulm')[0], 'an instance'), 'RUNNING');
+  region.report('ulm', [{ ...report, rolledBack: { version: 1, reason: 'it crashed' } }]);
+  region.pass(1_000, 'ulm');
+  expect(region.reportToParent('db-1')?.rolledBack).toEqual({
+    version: 7,
+    reason: 'ulm: it crashed',
   });
 });
 
@@ -160,6 +182,15 @@ describe('the root', () => {
       reason: `${first} rolled back: it crashed`,
     });
     expect([versionAt(root, 'ulm'), versionAt(root, 'jena')]).toEqual([3, 3]);
+  });
+
+  it('names a manual version to the sites that get a later one', () => {
+    const root = rootWithSites();
+    root.request(web(fieldsOf('migrating', { rollback: 'manual' })));
+    root.request(web(fieldsOf('later')));
+    root.converge('ulm', 'jena');
+    const sent = ['ulm', 'jena'].flatMap((site) => [...must(root.told.get(site), site).values()]);
+    expect(sent.find(({ version }) => version === 4)).toMatchObject({ manualVersion: 3 });
   });
 
   it('shows a rollback of a version that has already worked elsewhere', () => {

@@ -26,6 +26,7 @@ import type {
   ServiceRecord,
 } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
 import { activeAssignments, wantedSpec } from '../../reconcile/core/assignments.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
 import { changeSettings, specOfAssignment } from '../../reconcile/core/services.ts';
@@ -39,7 +40,7 @@ import {
   versionOf,
 } from './versions.ts';
 
-type AssignedVersion = Pick<SentAssignment, 'spec' | 'version' | 'restart'>;
+type AssignedVersion = Pick<SentAssignment, 'spec' | 'version' | 'restart' | 'manualVersion'>;
 
 /**
  * Makes the highest version among the service's assignments its current version. Assignments with
@@ -87,7 +88,8 @@ function acceptVersion(
   atMs: number,
   changes: Changes,
 ): void {
-  const { restart, version = 0 } = assigned;
+  const { manualVersion = 0, restart, version = 0 } = assigned;
+  const hasSkippedManual = manualVersion > (service.parentVersion ?? 0);
   // Compare the program too, because a parent that was restored from a backup reuses its numbers.
   if (service.rejected && version === service.parentVersion && isAssignedProgram(service, assigned))
     return; // site-versions/rollback-holds
@@ -107,6 +109,7 @@ function acceptVersion(
     addVersion(service, { spec, declared: undefined, cause, sameAs, atMs }, changes);
     service.updatedAtMs = atMs;
     if (isRestart) service.restartedAt = service.generation;
+    if (hasSkippedManual) service.manualGeneration = service.generation;
     recordParentVersion(service);
     return;
   }
@@ -184,13 +187,25 @@ export function forgetUndoneRollback(service: ServiceRecord): void {
   if (rejected && isSameProgram(rejected, wantedSpec(service))) service.rejected = undefined;
 }
 
-/** The part of a site's report that says which of the parent's versions it has rolled back. */
+/**
+ * The part of a cluster's report that says which of the parent's versions it has rolled back. A
+ * region also passes on the rollback of one of its sites.
+ */
 export function reportRollback(
-  { rejected }: ServiceRecord,
-  { generation, version }: AssignmentRecord,
+  { generation: current, rejected }: ServiceRecord,
+  { generation, id, version }: AssignmentRecord,
+  context: Pick<ViewContext, 'observations' | 'state'>,
 ): Pick<InstanceReport, 'rolledBack'> {
-  if (!rejected || generation !== undefined) return {};
-  return { rolledBack: { version, reason: reportedReason(rejected.reason) } };
+  if (generation !== undefined) return {};
+  if (rejected) return { rolledBack: { version, reason: reportedReason(rejected.reason) } };
+  for (const copy of context.state.instancesOfAssignment(id)) {
+    const { rolledBack } = context.observations.reportOf(copy) ?? {};
+    if (rolledBack?.version === current && copy.leaving === null)
+      return {
+        rolledBack: { version, reason: reportedReason(`${copy.child}: ${rolledBack.reason}`) },
+      };
+  }
+  return {};
 }
 
 /**

@@ -175,6 +175,16 @@ test('stops/local-stop-holds: a start at the root leaves a site stopped', () => 
   expect(restored.services.get('parent:db')?.stop?.by).toBe('ada');
 });
 
+test('stops/local-stop-holds: a site keeps its stop if the service is deleted and applied again', () => {
+  const chain = new Chain({ replicas: 'per-site', volumes: [{ name: 'data', path: 'data' }] });
+  chain.order('stop', 'ulm');
+  chain.root.request({ type: 'deleteService', name: 'db' });
+  chain.run(20_000);
+  expect(chain.sites.ulm.core.state.services.size).toBe(0);
+  chain.apply('v1');
+  expect(chain.programs).toEqual({ graz: 'v1', ulm: 'v1 stopped' });
+});
+
 test("stops/site-can-start: a site overrides the root's stop until the next one", () => {
   const chain = new Chain();
   chain.order('stop');

@@ -17,7 +17,7 @@ import { failureOf, rollbackAtSite } from './failures.ts';
 import { withoutHalted } from './halts.ts';
 import { canClusterUpdate, isOnCluster, runsAtOneChild } from './site-updates.ts';
 import { isJudgedAtSite } from './site-versions.ts';
-import { currentVersion, lastWorking, versionOf } from './versions.ts';
+import { currentVersion, isRollbackManual, lastWorking, versionOf } from './versions.ts';
 
 /**
  * Decides whether the current version has worked or failed, and returns true if it has failed.
@@ -48,7 +48,7 @@ export function judgeVersion(plan: ServicePlan): boolean {
     return false;
   }
   const to = returnTarget(plan);
-  if (to === undefined || plan.spec.update.rollback === 'manual') return false;
+  if (to === undefined || isRollbackManual(service)) return false;
   for (const instance of present) {
     // The replacement for an offline site may have no place, which says nothing about the version.
     if (instance.child === null && plan.lost.has(instance.replaces ?? '')) continue;
@@ -276,7 +276,10 @@ function releaseToCluster(
 function slotsOf(plan: ServicePlan): number {
   const present = plan.kept.filter((one) => plan.hasCurrentVersion(one) && plan.isUpdatable(one));
   if (plan.isCanaryWaiting) return 1 - present.length - plan.created;
-  const underWay = present.filter((one) => !plan.isProven(one)).length;
+  // Without a rollback, a program that is ready between two crashes must not free its slot.
+  const isDone = (one: InstanceRecord) =>
+    plan.isProven(one) && (!isRollbackManual(plan.service) || hasStayedReady(plan, one));
+  const underWay = present.filter((one) => !isDone(one)).length;
   // Count the staging instances from an earlier update whose predecessors have stopped, because
   // nothing is running in their place.
   const { length: gaps } = plan.kept.filter(

@@ -41,6 +41,8 @@ interface NewVersion {
  * earlier versions.
  */
 export function addVersion(service: ServiceRecord, version: NewVersion, changes: Changes): void {
+  if (service.specs.get(service.generation)?.update.rollback === 'manual')
+    service.manualGeneration = service.generation;
   service.generation = unusedGeneration(service);
   service.updatedBy = changes.actor;
   service.specs.set(service.generation, version.spec);
@@ -175,6 +177,17 @@ export function applyVerdict(
     'warning',
   );
   returnTo(state, service, { target, cause: 'failure', reason: decision.reason, atMs }, changes);
+}
+
+/**
+ * Whether a failure must halt instead of rolling back. That is also the case if the rollback would
+ * cross an earlier version with `update.rollback: manual`, whose migration may have run.
+ */
+export function isRollbackManual(service: ServiceRecord): boolean {
+  const { generation, manualGeneration = 0, specs } = service;
+  if (specs.get(generation)?.update.rollback === 'manual') return true;
+  const isOpen = currentVersion(service)?.outcome === 'open';
+  return isOpen && manualGeneration > (lastWorking(service)?.generation ?? 0);
 }
 
 /** The version to which a failed update rolls back. */

@@ -11,6 +11,7 @@ import { limits } from '../../../core/base/limits/limits.ts';
 import { listNames } from '../../../core/base/list-names.ts';
 import { isForProgram } from '../../../core/model/spec/secrets.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
+import type { SecretItem, SiteRow, SiteTable } from '../../../core/model/spec/site-table-schema.ts';
 import { changeOf, type SpecChange } from '../../../core/model/spec/spec-change.ts';
 import { withSiteValues } from '../../../core/model/spec/templates.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
@@ -23,7 +24,6 @@ import {
   rowAt,
   rowsBelow,
 } from './site-table.ts';
-import type { SecretItem, SiteRow, SiteTable } from './table-schema.ts';
 
 /**
  * The first part of the paths that belong to a child. Empty for a node, or if there is no child.

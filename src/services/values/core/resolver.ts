@@ -15,11 +15,11 @@ import {
   parseSelector,
   type Selector,
 } from '../../../core/model/selector.ts';
+import type { SiteItem, SiteRow } from '../../../core/model/spec/site-table-schema.ts';
 import type { ResourceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { SiteSpec } from '../../sites/core/schema.ts';
 import type { ValueSetSpec } from './schema.ts';
 import { describeInput, isSameItem, parentPath } from './site-table.ts';
-import type { SiteItem, SiteRow } from './table-schema.ts';
 
 export type DeclaredResource = Pick<ResourceRecord, 'name' | 'labels' | 'spec'>;
 

@@ -4,6 +4,7 @@ import { must } from '../../../core/base/assert.ts';
 import { listNames } from '../../../core/base/list-names.ts';
 import { isForEachPlace } from '../../../core/model/spec/replica-count.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
+import type { SiteItem } from '../../../core/model/spec/site-table-schema.ts';
 import type {
   InstanceRecord,
   ServiceRecord,
@@ -14,7 +15,6 @@ import type { OrchestratorState } from '../../../core/orchestrator/state/state.t
 import { changeAtChild, isChangedElsewhere, pathOfChild, problemAtChild } from './child-specs.ts';
 import { SiteResolver } from './resolver.ts';
 import { createTable, isSameItem, rowOfSite, rowsOf } from './site-table.ts';
-import type { SiteItem } from './table-schema.ts';
 
 function pathOf(state: OrchestratorState, { child, place }: InstanceRecord): string {
   return pathOfChild(state, child ?? place);
@@ -68,8 +68,9 @@ export function keepsProgramAtSite(
 }
 
 /**
- * Returns the spec of an earlier version for a rollback. A site that never ran that version gets
- * what is declared for it now, because the old table may give it a default that it overrides.
+ * Returns the spec of an earlier version for a rollback. A site that never had that version gets
+ * what is declared for it now, because the old table may hold a secret that the site has never
+ * seen.
  */
 export function withRowsForRollback(
   state: OrchestratorState,
@@ -84,10 +85,14 @@ export function withRowsForRollback(
   if (!table) return spec;
   const next = service.versions?.find(({ generation }) => generation > target.generation);
   const replacedAtMs = next?.createdAtMs ?? Number.POSITIVE_INFINITY;
+  const hasHadTarget = ({ createdAtMs, generation, skippedGenerations }: InstanceRecord) =>
+    createdAtMs <= replacedAtMs &&
+    generation >= target.generation &&
+    !skippedGenerations?.includes(target.generation);
   const childrenThatRanIt = new Set(
     state
       .instancesOf(service.key)
-      .filter(({ createdAtMs }) => !isForEachPlace(spec) || createdAtMs <= replacedAtMs)
+      .filter(hasHadTarget)
       .map((instance) => pathOfChild(state, instance.child)),
   );
   const childOf = (path: string) => path.split('/', 1)[0] ?? '';
@@ -100,14 +105,17 @@ export function withRowsForRollback(
         path,
         childrenThatRanIt.has(path) ? rowOfSite(table, path) : resolver.rowOf(path, table.inputs),
       );
-  // A rollback must not hand undeclared sites a secret that has since been withheld from them.
-  const defaults = resolver.rowOf('', table.inputs);
-  const isWithheld = (column: number) =>
-    defaults[column] === null && resolver.differsBySite(table.inputs[column] ?? '');
-  const undeclared = rowOfSite(table, '').map((item, column) =>
-    typeof item !== 'string' && isWithheld(column) ? null : item,
+  // No site gets a secret back that it is no longer meant to have.
+  const restricted = table.inputs.filter(
+    (input) => input.startsWith('secrets.') && resolver.differsBySite(input),
   );
-  rows.set('', undeclared);
+  const isRevoked = (path: string, input = '') =>
+    restricted.includes(input) && !resolver.sourceOf(path, input);
+  for (const [path, row] of rows)
+    rows.set(
+      path,
+      row.map((item, column) => (isRevoked(path, table.inputs[column]) ? null : item)),
+    );
   return { ...spec, siteTable: createTable(table, rows) };
 }
 

@@ -1,4 +1,6 @@
-/** The ValueSet resource: settings for all sites, or for the sites with certain labels (ADR 0068). */
+/**
+ * The ValueSet resource: settings for all sites, or for the sites with certain labels (ADR 0068).
+ */
 import * as z from 'zod/mini';
 import { labelsSchema } from '../../../core/model/labels.ts';
 import { selectorSchema } from '../../../core/model/selector-schema.ts';

@@ -1,7 +1,7 @@
 /** Builds the table of a spec, and looks up the row of a site. */
 import { isEqual } from '../../../core/base/equal.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
-import type { SiteItem, SiteRow, SiteTable } from './table-schema.ts';
+import type { SiteItem, SiteRow, SiteTable } from '../../../core/model/spec/site-table-schema.ts';
 
 type TableHead = Pick<SiteTable, 'inputs' | 'uses' | 'configVariables'>;
 

@@ -43,7 +43,9 @@ export function explainSkippedSites(state: OrchestratorState, service: ServiceRe
   return listSkipped(findSkippedSites(state, service)) ?? '';
 }
 
-/** Names the declared sites that cannot run `spec`, except those for which `before` had the same. */
+/**
+ * Names the declared sites that cannot run `spec`, except those for which `before` had the same.
+ */
 export function warnOfNewProblems(
   name: string,
   spec: ServiceSpec,

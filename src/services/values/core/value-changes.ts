@@ -13,6 +13,7 @@ import { ok } from '../../../core/base/result.ts';
 import { usersOf } from '../../../core/kinds/config/rules.ts';
 import { type Impact, impactOnService } from '../../../core/kinds/impact.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
+import type { SiteRow, SiteTable } from '../../../core/model/spec/site-table-schema.ts';
 import { refuseRequest } from '../../../core/orchestrator/requests/request-handler.ts';
 import type { Changes, RequestResult } from '../../../core/orchestrator/state/changes.ts';
 import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts';
@@ -30,7 +31,6 @@ import {
 } from './resolver.ts';
 import { createTable, isSameItem, isSameRow, rowOfSite, rowsOf } from './site-table.ts';
 import { warnOfNewProblems } from './skipped-sites.ts';
-import type { SiteRow, SiteTable } from './table-schema.ts';
 
 interface SourceChange extends PendingChange {
   readonly kind: SourceKind;

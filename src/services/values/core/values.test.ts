@@ -378,6 +378,31 @@ describe('a change (values/affected-sites-only)', () => {
     expect(fleet.env('KEY')).toEqual({ ulm: 'key-shared', jena: 'key-jena', thief: undefined });
   });
 
+  it.each([
+    ['no key', undefined],
+    ['the default', 'key-default'],
+  ])('gives a revoked site %s, not the rotated key, when it is rolled back', (_, fallback) => {
+    const fleet = new Fleet('graz', 'ulm');
+    const rotate = (KEY: string) =>
+      fleet.apply('Secret', 'paying', { provides: 'payment', sites: 'pay=yes', data: { KEY } });
+    if (fallback) fleet.apply('Secret', 'payment', { data: { KEY: fallback } });
+    for (const site of fleet.children) fleet.apply('Site', site, {}, { pay: 'yes' });
+    rotate('key-stolen');
+    fleet.pos(PAYMENT);
+    fleet.run();
+    fleet.offline = ['graz'];
+    fleet.run(60_000);
+    rotate('key-rotated');
+    fleet.run();
+    fleet.pos({ ...PAYMENT, command: ['pos2'] });
+    fleet.apply('Site', 'graz', {}, { pay: 'no' });
+    fleet.reconnect();
+    fleet.run(40_000);
+    fleet.root.request({ type: 'rollbackService', name: 'pos', to: 2 });
+    fleet.run(40_000);
+    expect(fleet.env('KEY')).toEqual({ graz: fallback ?? 'key-stolen', ulm: 'key-rotated' });
+  });
+
   it('does not let sites that missed an earlier version update all at once', () => {
     const fleet = shops();
     for (const site of ['bonn', 'jena']) fleet.join(site);

@@ -3,7 +3,7 @@
  * Only the orchestrator writes this form.
  */
 import * as z from 'zod/mini';
-import { secretUseSchema } from '../../../core/model/spec/secrets.ts';
+import { secretUseSchema } from './secrets.ts';
 
 const secretItemSchema = z.strictObject({
   /** A keyed digest of the contents, which changes only when they do. */
