@@ -14,7 +14,9 @@ import { type BenchContext, type Figure, figure, median } from './bench.ts';
 import { withDeployment } from './with-deployment.ts';
 
 const SITE = 'ulm';
-/** When the uplink is cut: this many milliseconds after the apply, or when the service goes down. */
+/**
+ * When the uplink is cut: this many milliseconds after the apply, or when the service goes down.
+ */
 const MOMENTS = [0, 25, 50, 100, 200, 400, 'down', 'down'] as const;
 /** If an update needed the uplink, its downtime would be at least this long. */
 const CUT_MS = 4_000;

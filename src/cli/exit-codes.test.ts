@@ -17,7 +17,7 @@ async function ok(words: string, options = {}): Promise<string> {
 }
 
 describe('exit codes and errors', () => {
-  it.each(['scale web-1 0', 'restart web-1', 'delete service web-1'])(
+  it.each(['scale web-1 0', 'delete service web-1'])(
     '%s is refused, because the parent owns the service',
     async (words) => {
       rig.backend.putService(assignedServiceView('web-1'));

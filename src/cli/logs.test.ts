@@ -135,7 +135,7 @@ test('logs SERVICE fails only if it can read no instance', async () => {
 });
 
 test('logs takes a service of the parent by the name that get shows', async () => {
-  rig.backend.putService(assignedServiceView('db-9'));
+  rig.backend.putService(assignedServiceView('db'));
   rig.backend.stageInstance(instanceView({ id: 'db-9.8', service: 'parent:db' }));
   writing('db-9.8').end('ready\n');
   expect(await rig.run('logs parent:db')).toMatchObject({

@@ -545,7 +545,7 @@ describe('watches and logs', () => {
       stderr: 'web-2 has no output yet.\n',
     });
     expect(await ok('logs web --tail 5')).toBe(
-      'web-1  | one\nweb-1  | two\nweb-1  | no end\nweb-10 | tail 5\n',
+      'garching/web-1  | one\ngarching/web-1  | two\ngarching/web-1  | no end\ngarching/web-10 | tail 5\n',
     );
   });
 });

@@ -365,10 +365,10 @@ describe('logs -f', () => {
     log.close();
     expect(stdout.split('\n').sort()).toEqual([
       '',
-      'web-1 | line 1',
-      'web-1 | line 2',
-      'web-1 | line 3',
-      'web-2 | only this',
+      'garching/web-1 | line 1',
+      'garching/web-1 | line 2',
+      'garching/web-1 | line 3',
+      'garching/web-2 | only this',
     ]);
   });
 });

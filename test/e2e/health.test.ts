@@ -61,7 +61,7 @@ test('a program is shown with an address only while it is ready, and restarted w
     restarts: 0,
     reason: 'readiness: GET /ready returned status 503',
   });
-  const service = { phase: 'FAILED', running: 0, reason: busy.reason };
+  const service = { phase: 'FAILED', running: 0, reason: `garching: ${busy.reason}` };
   expect(await site.api('root').service('web')).toMatchObject(service);
 
   await tell('/idle');

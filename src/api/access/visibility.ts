@@ -91,8 +91,8 @@ export function seesEvent(principal: Principal, event: EventView): boolean {
 }
 
 /**
- * Hides the services and tasks that the user may not see, because those in other namespaces can use a
- * shared artifact.
+ * Hides the services and tasks that the user may not see, because those in other namespaces can use
+ * a shared artifact.
  */
 export function visibleResource(
   principal: Principal,

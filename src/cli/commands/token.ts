@@ -77,7 +77,10 @@ export function register(program: Command, shell: Shell): void {
   });
 
   registerForSite(group, shell);
+  registerListAndRevoke(group, shell);
+}
 
+function registerListAndRevoke(group: Command, shell: Shell): void {
   const list = addOutputOption(group.command('list')).description(
     'Lists tokens without their secrets, most recently used first, like `tendril get tokens`.',
   );

@@ -44,8 +44,8 @@ export function whyBound(
 }
 
 /**
- * Splits the path of an instance's node. `site` is empty on the orchestrator's own nodes, and `node`
- * is empty until a site has reported a single node.
+ * Splits the path of an instance's node. `site` is empty on the orchestrator's own nodes, and
+ * `node` is empty until a site has reported a single node.
  */
 export function locateInstance({ child, node }: Pick<InstanceView, 'child' | 'node'>): {
   readonly site: string;
@@ -63,7 +63,7 @@ export function versionState({ isPresent, outcome }: VersionView): {
   if (outcome === 'failed') return { text: 'failed', tone: 'bad' };
   if (!isPresent) return { text: outcome === 'worked' ? 'worked' : 'incomplete', tone: null };
   return outcome === 'worked'
-    ? { text: 'present', tone: 'good' }
+    ? { text: 'current', tone: 'good' }
     : { text: 'updating', tone: 'warn' };
 }
 

@@ -78,7 +78,9 @@ export async function waitForConvergence(journey: Journey): Promise<void> {
   });
 }
 
-/** Property 3: waits until the root lists exactly the isolated sites as offline, unless it is down. */
+/**
+ * Property 3: waits until the root lists exactly the isolated sites as offline, unless it is down.
+ */
 export async function waitForOutages({ chain, faults, timeline }: Journey): Promise<void> {
   if ([...faults].some(({ target }) => target === HQ)) return;
   const isolated = [...faults].map(({ isolates }) => isolates);

@@ -4,7 +4,8 @@ import { AlertTable } from './alerts.ts';
 import { OWN_SOURCE } from './problems.ts';
 
 export const alertQueries: StateQueries = {
-  // The clusters below report their alerts themselves, and this cluster only forwards those reports.
+  // The clusters below report their alerts themselves, and this cluster only forwards those
+  // reports.
   ownAlerts: (state) =>
     [...state.part(AlertTable).problems.values()]
       .filter(({ sources }) => sources[0] === OWN_SOURCE)

@@ -6,7 +6,9 @@ export const artifactLimits = {
   objects: 10_000,
   /** Objects that one request sets. Protects the log, and other requests, which wait for it. */
   objectsPerRequest: 1_000,
-  /** Copies of upstream objects that a cluster or a node saves. Protects its memory and its disk. */
+  /**
+   * Copies of upstream objects that a cluster or a node saves. Protects its memory and its disk.
+   */
   objectCopies: 10_000,
   /**
    * Total size of the copies of upstream objects that are never evicted. Protects the disk space

@@ -186,7 +186,9 @@ export class ObjectCopies {
     }
   }
 
-  /** The version to fall back to while `next` has no contents here (artifacts/keep-complete-copy). */
+  /**
+   * The version to fall back to while `next` has no contents here (artifacts/keep-complete-copy).
+   */
   async #findComplete(before: ObjectCopy, next: ObjectView): Promise<ObjectView | undefined> {
     const { has } = this.#components;
     const { earlier, object, readAtMs } = before;

@@ -9,12 +9,12 @@ import { callNode } from '../../../io/node-client.ts';
 import { type NodeLogQuery, READ_NODE_LOG } from '../core/node-calls.ts';
 
 /** The log of the replica that serves the request. The replica need not be a worker. */
-export interface ReplicaLog {
+export interface OwnLogReader {
   readonly name: string;
   read(query: NodeLogQuery, signal: AbortSignal): Promise<ByteStream>;
 }
 
-export function nodeLogRoute(api: Api, context: RouteContext, own: ReplicaLog): void {
+export function nodeLogRoute(api: Api, context: RouteContext, own: OwnLogReader): void {
   api.get(
     '/v1/nodes/:name/logs',
     {

@@ -110,7 +110,9 @@ export function chooseTarget(
   throw new CodedError('conflict', `${what} is not running (${states})`);
 }
 
-/** Throws unless the candidates are interchangeable, or all at one site (debug/no-arbitrary-site). */
+/**
+ * Throws unless the candidates are interchangeable, or all at one site (debug/no-arbitrary-site).
+ */
 function checkOneSite(
   state: OrchestratorState,
   instances: readonly InstanceRecord[],

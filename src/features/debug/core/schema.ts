@@ -50,7 +50,9 @@ export const debugOrderSchema = z.object({
    * them, because only it knows which version runs there.
    */
   hostPermissions: z.optional(z.array(z.string())),
-  /** The path to the child from the orchestrator that the user has addressed, such as `south/ulm`. */
+  /**
+   * The path to the child from the orchestrator that the user has addressed, such as `south/ulm`.
+   */
   path: z.optional(z.string()),
 });
 export type DebugOrder = z.output<typeof debugOrderSchema>;

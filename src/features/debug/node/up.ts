@@ -1,8 +1,8 @@
 /** The reader of the process's own log, which is loaded for the first request. */
 import type { UpFeature } from '../../../server/up/up-feature.ts';
-import type { ReplicaLog } from '../api/node-log.ts';
+import type { OwnLogReader } from '../api/node-log.ts';
 
-export const debugInProcess: UpFeature<ReplicaLog['read']> = {
+export const debugInProcess: UpFeature<OwnLogReader['read']> = {
   createService:
     ({ recentLines }) =>
     async ({ follow = false, sinceMs, tail }, signal) => {

@@ -1,3 +1,8 @@
+/**
+ * Where an orchestrator passes the stream of a live migration (ADR 0038).
+ *
+ *  - migration/only-source-connects: Only the source reaches the target of a migration.
+ */
 import { CodedError } from '../../../core/model/errors.ts';
 import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';

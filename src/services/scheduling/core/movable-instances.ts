@@ -28,7 +28,8 @@ export function surveyForRebalance(
 ): RebalanceSurvey {
   const { state } = context;
   const services = [...state.services.values()].filter(
-    ({ deleting, key }) => !deleting && (wanted === undefined || key === wanted),
+    ({ deleting, key, service }) =>
+      !deleting && (wanted === undefined || key === wanted || service === wanted),
   );
   if (wanted !== undefined && services.length === 0)
     return refuseRequest('not_found', `service ${wanted}`);

@@ -144,8 +144,8 @@ function overviewOfService(service: ServiceRecord, context: ViewContext): Overvi
 }
 
 /**
- * The oldest version that still serves or, if no instance is ready, the oldest that a node is trying
- * to run. For a service of the parent, it is the parent's number.
+ * The oldest version that still serves or, if no instance is ready, the oldest that a node is
+ * trying to run. For a service of the parent, it is the parent's number.
  */
 function runningVersionOf(service: ServiceRecord, { observations, state }: ViewContext) {
   const placed = state

@@ -133,8 +133,8 @@ export const siteViewSchema = z.strictObject({
   /** Why the site is not healthy, cause first. Empty if it is. */
   reason: z.string(),
   /**
-   * Null if the site has never connected. The nodes, services and tasks of an offline site are as of
-   * this time. A change of only this field is not sent to watches.
+   * Null if the site has never connected. The nodes, services and tasks of an offline site are as
+   * of this time. A change of only this field is not sent to watches.
    */
   lastContactMs: z.nullable(z.number()),
   /**

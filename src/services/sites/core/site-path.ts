@@ -1,6 +1,7 @@
 /**
- * The path of a site: the names of the clusters from an orchestrator down to the site, such as `ulm`
- * or `south/ulm`. The path is the full name of a Site, because two regions may both have an `ulm`.
+ * The path of a site: the names of the clusters from an orchestrator down to the site, such as
+ * `ulm` or `south/ulm`. The path is the full name of a Site, because two regions may both have an
+ * `ulm`.
  */
 import * as z from 'zod/mini';
 import { isName, NAME_HINT } from '../../../core/base/ids.ts';

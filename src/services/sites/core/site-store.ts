@@ -2,7 +2,8 @@
  * Writes the status of sites to the log, so that it survives a restart of the orchestrator. The
  * stored status is what has to be shown if the site is never heard from again.
  *
- *  - sites/bounded-writes: A site that does not change causes no log entry, also not after a restart
+ *  - sites/bounded-writes: A site that does not change causes no log entry, also not after a
+ *  restart
  *    of the orchestrator. A site that keeps changing causes one in each `storeEachMs`.
  */
 import { isEqual } from '../../../core/base/equal.ts';

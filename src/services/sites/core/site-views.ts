@@ -1,6 +1,6 @@
 /**
- * What the API shows of sites: each declaration together with the last known status. Building a view
- * never involves a request to a site.
+ * What the API shows of sites: each declaration together with the last known status. Building a
+ * view never involves a request to a site.
  *
  *  - sites/no-namespace-leak: The view that a user gets says nothing about services that the user
  *    may not read, not even in its health, reason and counts.

@@ -66,7 +66,9 @@ function parentProblem(): OpenProblem[] {
   ];
 }
 
-/** All offline sites are one problem, so that an outage of many does not hide the other problems. */
+/**
+ * All offline sites are one problem, so that an outage of many does not hide the other problems.
+ */
 function offlineProblem(): OpenProblem[] {
   const names = sites.value.filter(({ state }) => state === 'offline').map(({ name }) => name);
   const [first] = names;

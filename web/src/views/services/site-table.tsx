@@ -11,7 +11,7 @@ import { clusterHref, sites } from '../../state/places.ts';
 import { ServiceAtSiteActions } from '../sites/service-at-site.tsx';
 import { siteCondition } from '../sites/site-filter.ts';
 import { conditionAtSite, LastContact } from '../sites/site-parts.tsx';
-import { groupInstances, type InstanceGroup, siteOf } from './sites.ts';
+import { groupInstances, type InstancesAtSite, siteOf } from './sites.ts';
 
 interface SiteRow {
   /** The site's path. Empty for this orchestrator's own nodes, and null for unplaced instances. */
@@ -111,7 +111,7 @@ function reportedRows({ name: shown, owner }: ServiceView): SiteRow[] {
   });
 }
 
-function rowOfInstances({ key, instances, ready }: InstanceGroup<string | null>): SiteRow {
+function rowOfInstances({ key, instances, ready }: InstancesAtSite<string | null>): SiteRow {
   const [worst] = instances
     .map((instance) => ({ reason: instance.reason, condition: instanceCondition(instance) }))
     .sort((a, b) => severityOf(b.condition.health) - severityOf(a.condition.health));

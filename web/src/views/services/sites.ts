@@ -1,7 +1,7 @@
 /** The instances of a service, counted by site and by version. */
 import type { InstanceView } from '../../../../src/core/model/views/views.ts';
 
-export interface InstanceGroup<Key> {
+export interface InstancesAtSite<Key> {
   readonly key: Key;
   readonly instances: InstanceView[];
   ready: number;
@@ -10,8 +10,8 @@ export interface InstanceGroup<Key> {
 export function groupInstances<Key>(
   instances: readonly InstanceView[],
   keyOf: (instance: InstanceView) => Key,
-): InstanceGroup<Key>[] {
-  const groups = new Map<Key, InstanceGroup<Key>>();
+): InstancesAtSite<Key>[] {
+  const groups = new Map<Key, InstancesAtSite<Key>>();
   for (const instance of instances) {
     const key = keyOf(instance);
     const group = groups.get(key) ?? { key, instances: [], ready: 0 };
