@@ -14,6 +14,7 @@ import { writeBusyboxTar } from './docker.ts';
 const MANIFEST = 'application/vnd.docker.distribution.manifest.v2+json';
 const CONFIG = 'application/vnd.docker.container.image.v1+json';
 const LAYER = 'application/vnd.docker.image.rootfs.diff.tar.gzip';
+const EMPTY_TAR = Buffer.alloc(1024);
 
 export interface RegistryRig {
   /** `127.0.0.1:PORT/busybox`, without a tag; its tags are `1` and `latest`. */
@@ -30,6 +31,11 @@ export interface RegistryRig {
   cutLayers(cut: boolean): void;
   /** Moves the tags to an image with this text in `/etc/release`. */
   push(release: string): Promise<void>;
+  /**
+   * Adds the tag `release-RELEASE` for such an image with an empty second layer. Only that layer is
+   * held or counted, so the engine can unpack the first one during an unfinished pull.
+   */
+  pushLayered(release: string): Promise<void>;
   stop(): Promise<void>;
 }
 
@@ -40,8 +46,10 @@ export async function startRegistryRig(): Promise<RegistryRig> {
     blobs.set(digest, { type, content });
     return digest;
   };
-  let digest = await addImage(add, 'from the registry');
+  let digest = addImage(add, [await busyboxTar('from the registry')]);
 
+  const tags = new Map<string, string>();
+  const baseLayers = new Set<string>();
   let layerRequests = 0;
   let held: (() => void)[] | null = null;
   let isCutting = false;
@@ -55,7 +63,9 @@ export async function startRegistryRig(): Promise<RegistryRig> {
     const [, kind, reference = ''] =
       /^\/v2\/busybox\/(manifests|blobs)\/(.+)$/.exec(request.url ?? '') ?? [];
     const blob = blobs.get(
-      kind === 'manifests' && ['1', 'latest'].includes(reference) ? digest : reference,
+      kind === 'manifests' && ['1', 'latest'].includes(reference)
+        ? digest
+        : (tags.get(reference) ?? reference),
     );
     if (request.url === '/v2/') return void response.end('{}');
     if (blob === undefined)
@@ -73,7 +83,7 @@ export async function startRegistryRig(): Promise<RegistryRig> {
       else
         response.write(blob.content.subarray(0, blob.content.length / 2), () => response.destroy());
     };
-    if (blob.type !== LAYER) return answer();
+    if (blob.type !== LAYER || baseLayers.has(reference)) return answer();
     layerRequests++;
     if (held === null) answer();
     else held.push(answer);
@@ -98,7 +108,12 @@ export async function startRegistryRig(): Promise<RegistryRig> {
       isCutting = cut;
     },
     async push(release) {
-      digest = await addImage(add, release);
+      digest = addImage(add, [await busyboxTar(release)]);
+    },
+    async pushLayered(release) {
+      const base = await busyboxTar(release);
+      baseLayers.add(sha256(gzipSync(base)));
+      tags.set(`release-${release}`, addImage(add, [base, EMPTY_TAR]));
     },
     async stop() {
       server.closeAllConnections();
@@ -108,20 +123,16 @@ export async function startRegistryRig(): Promise<RegistryRig> {
 }
 
 /** Returns the digest of its manifest. */
-async function addImage(
-  add: (type: string, content: Buffer) => string,
-  release: string,
-): Promise<string> {
-  const tar = await busyboxTar(release);
-  const layer = gzipSync(tar);
+function addImage(add: (type: string, content: Buffer) => string, tars: readonly Buffer[]): string {
+  const layers = tars.map((tar) => gzipSync(tar));
   const config = Buffer.from(
     JSON.stringify({
       architecture:
         { x64: 'amd64', arm64: 'arm64', arm: 'arm' }[process.arch as string] ?? process.arch,
       os: 'linux',
       config: { Cmd: ['sh'] },
-      rootfs: { type: 'layers', diff_ids: [sha256(tar)] },
-      history: [{ created_by: 'test' }],
+      rootfs: { type: 'layers', diff_ids: tars.map(sha256) },
+      history: tars.map(() => ({ created_by: 'test' })),
     }),
   );
   const manifest = Buffer.from(
@@ -129,7 +140,11 @@ async function addImage(
       schemaVersion: 2,
       mediaType: MANIFEST,
       config: { mediaType: CONFIG, size: config.length, digest: add(CONFIG, config) },
-      layers: [{ mediaType: LAYER, size: layer.length, digest: add(LAYER, layer) }],
+      layers: layers.map((one) => ({
+        mediaType: LAYER,
+        size: one.length,
+        digest: add(LAYER, one),
+      })),
     }),
   );
   return add(MANIFEST, manifest);
