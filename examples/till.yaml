@@ -33,7 +33,10 @@ spec:
     import { createServer } from 'node:http';
 
     const { PAYMENT_KEY, PORT, SHOP, VAT, VERSION } = process.env;
-    const fail = (message) => process.stderr.write(`${message}\n`, () => process.exit(1));
+    const fail = (message) => {
+      console.error(message);
+      process.exit(1);
+    };
     if (VERSION === 'broken') fail('cannot find the price list');
     console.log(`till ${VERSION} is open`);
     createServer(({ url }, response) => {

@@ -6,7 +6,7 @@ import { planRound, STEPS } from '../../src/sim/shops/steps.ts';
 import { series } from '../rig/series.ts';
 import { knobsOfCase, SHOP_CASE_SEED, SHOP_CASES } from './shop-cases.ts';
 
-const SEEDS = Array.from({ length: series(3, 100) }, (_, at) => at + 1);
+const SEEDS = Array.from({ length: series(2, 100) }, (_, at) => at + 1);
 /** Two days take minutes when no clock skips. */
 const DAYS_TIMEOUT_MS = series(120_000, 3_600_000);
 

@@ -212,7 +212,7 @@ describe.each([1, 'per-site'])('an offline site with replicas: %s', (replicas) =
     fleet.scenario.reconnect('c1');
     await fleet.run(60 * SECOND);
     expect(fleet.versions()).toEqual(['1']);
-    expect(fleet.view.reason).toContain('c1 rolled back version 2');
+    expect(fleet.view.reason).toContain('c1 rolled back from version 2 to 1');
     await fleet.apply('3');
     await fleet.run(10 * SECOND);
     expect(fleet.versions()).toEqual(['3']);

@@ -65,12 +65,12 @@ const table = {
   update_failed: {
     status: 409,
     message: 'The update failed and the service was rolled back',
-    hint: 'List its versions: tendril history SERVICE. Correct the manifest and apply it again.',
+    hint: 'See the output of the failed version: tendril logs SERVICE --previous. Correct the manifest and apply it again.',
   },
   rollout_halted: {
     status: 409,
-    message: 'The update failed and the rollout has halted',
-    hint: 'Apply a corrected version, or return to the previous one: tendril rollback SERVICE',
+    message: 'The rollout has halted',
+    hint: 'Apply a corrected version, or return every site to the previous one: tendril rollback SERVICE. To retry at one site, pick the version from tendril history SERVICE --site SITE, and pass it to rollback with --to.',
   },
   // Authentication errors.
   unauthenticated: {

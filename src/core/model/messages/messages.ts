@@ -150,8 +150,9 @@ export const instanceReportSchema = z.strictObject({
   copies: z.optional(z.strictObject({ present: copyCount, wanted: copyCount })),
   /**
    * Set while a site runs an earlier program, because this version of the assignment has failed.
+   * `to` is the version that runs instead, if the site still knows its number.
    */
-  rolledBack: z.optional(z.strictObject({ version, reason })),
+  rolledBack: z.optional(z.strictObject({ version, to: z.optional(version), reason })),
   /**
    * Set by a cluster if an instance that it runs for this assignment does not serve. `isPartial`
    * means that another one does.

@@ -225,10 +225,16 @@ export class ChildSessions {
   }
 
   linkClosed(child: string): void {
-    const { nowMs, observations } = this.#context;
+    const { nowMs, observations, state } = this.#context;
     const link = observations.children.get(child);
     this.#hellos.forget(child);
     if (link?.via !== null) return; // meanwhile another replica has the session
+    if (link.session !== null && state.children.get(child)?.record.kind === 'cluster')
+      this.#context.addEvent({
+        level: 'info',
+        subject: `cluster/${child}`,
+        message: 'disconnected',
+      });
     endSession(link, nowMs);
     this.#context.emit({ type: 'reportToLeader' });
     this.#context.feed.childChanged(child);

@@ -1,5 +1,6 @@
 /** Creates the events of an instance: that it runs, has failed or has to stop, and why. */
 
+import { describeRollback } from '../../../services/rollouts/core/describe-rollback.ts';
 import { currentVersion } from '../../../services/rollouts/core/versions.ts';
 import { must, unreachable } from '../../base/assert.ts';
 import { isEqual } from '../../base/equal.ts';
@@ -100,7 +101,12 @@ export function noteReport(
     reason !== '' &&
     reason !== before?.reason &&
     !context.hasEvent({ subject, message }, context.nowMs - SAME_WARNING_MS);
-  if (state === 'RUNNING' && (!isKnown || hasNewWarning))
+  const { rolledBack } = report;
+  if (rolledBack && rolledBack.version !== before?.rolledBack?.version) {
+    const event = { subject: `cluster/${child}`, message: `${id} ${describeRollback(rolledBack)}` };
+    context.addEvent({ level: 'warning', ...event });
+  }
+  if (state === 'RUNNING' && report.problem?.kind !== 'offline' && (!isKnown || hasNewWarning))
     context.addEvent({
       level: reason === '' ? 'info' : 'warning',
       subject,

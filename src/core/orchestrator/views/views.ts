@@ -1,6 +1,7 @@
 /** What the API shows of the state and the observations. Nothing here changes anything. */
 
 import type { PublishedPorts } from '../../../services/connections/core/published-ports.ts';
+import { describeRollback } from '../../../services/rollouts/core/describe-rollback.ts';
 import { isBoundToData } from '../../../services/volumes/core/shared-folders.ts';
 import { describeVolumes, WAITS_FOR_VOLUMES } from '../../../services/volumes/core/volumes.ts';
 import { nameOfUser } from '../../access/access-index.ts';
@@ -21,6 +22,7 @@ import { describeSilence } from '../children/offline.ts';
 import type { OrchestratorContext } from '../context.ts';
 import { claimOn } from '../state/queries.ts';
 import type { InstanceRecord } from '../state/records.ts';
+import { sentGenerationOf } from '../state/records.ts';
 import type { OrchestratorState } from '../state/state.ts';
 import type { NodeUses } from './node-uses.ts';
 import type { ReadingSums } from './reading-sums.ts';
@@ -160,13 +162,15 @@ export function instanceView(instance: InstanceRecord, context: ViewContext): In
   const report = context.observations.reportOf(instance);
   const { state, reason } = stateOf(instance, context);
   const ready = context.observations.isReady(instance);
+  const rollback =
+    report?.rolledBack?.version === sentGenerationOf(instance) ? report.rolledBack : undefined;
   return {
     id: instance.id,
     service: instance.service,
     assignment: assignmentIdOf(instance.id),
-    generation: instance.generation,
+    generation: rollback?.to ?? instance.generation,
     state,
-    reason,
+    reason: reason || (rollback ? describeRollback(rollback) : ''),
     child: instance.child,
     node: nodePath(instance, report, context),
     ready,

@@ -179,7 +179,8 @@ function phaseOfUpdate(facts: PhaseFacts, isDone: boolean): PhaseView | null {
     return { phase: 'UPDATING', reason };
   }
   const obstacle = findObstacle(facts);
-  const phase = isDone && problems.length > 0 ? 'DEGRADED' : 'UPDATING';
+  const lacksInput = () => findSkippedSites(context.state, service).size > 0;
+  const phase = isDone && (problems.length > 0 || lacksInput()) ? 'DEGRADED' : 'UPDATING';
   const canary = obstacle === undefined && !isDone ? canaryReason(service) : '';
   const site = kept.find((instance) => isUpdatingCopies(instance, context.observations));
   if (canary !== '' && !site) return { phase, reason: canary };

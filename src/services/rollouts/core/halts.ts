@@ -20,9 +20,10 @@ import {
   isChangedElsewhere,
   pathOfChild,
 } from '../../values/core/child-specs.ts';
+import { describeRollback } from './describe-rollback.ts';
 import { failureOf, reportedRollback, rollbackAtSite } from './failures.ts';
 import { isUpdatingCopies } from './site-updates.ts';
-import { isJudgedAtSite } from './site-versions.ts';
+import { isJudgedAtSite, ownRollbackOf } from './site-versions.ts';
 import { currentVersion, isRollbackManual, lastWorking } from './versions.ts';
 
 /** Stores which instances halt the rollout, because their reports may not last. */
@@ -96,9 +97,9 @@ export function explainHalt(
   instances: readonly InstanceRecord[],
   context: ViewContext,
 ): string {
-  const { generation, parentVersion, rejected, specs } = service;
-  if (rejected && currentVersion(service)?.cause === 'failure')
-    return `rolled back version ${parentVersion}: ${rejected.reason}`;
+  const { generation, specs } = service;
+  const own = ownRollbackOf(service);
+  if (own && currentVersion(service)?.cause === 'failure') return describeRollback(own);
   const isManual = isRollbackManual(service);
   if (isOnTrial(service) && !isManual) return ''; // a failure rolls the whole service back
   const spec = specs.get(generation);
@@ -112,7 +113,7 @@ export function explainHalt(
 
 /** Names the sites that have rolled back instead of running the current version. Empty if none. */
 export function explainRollbacks(
-  { generation, owner, parentVersion }: ServiceRecord,
+  { generation, owner, parentVersion = 0 }: ServiceRecord,
   instances: readonly InstanceRecord[],
   context: ViewContext,
 ): string {
@@ -121,7 +122,9 @@ export function explainRollbacks(
     return rollback ? { name: instance.child ?? '', rollback } : [];
   });
   if (!sites[0]) return '';
-  const { reason, version } = sites[0].rollback;
+  const { rollback } = sites[0];
+  // A region shows the numbers of its parent, which its sites do not know.
+  const shown = owner === 'parent' ? { version: parentVersion, reason: rollback.reason } : rollback;
   const names = listNames(sites.map(({ name }) => name));
-  return `${names} rolled back version ${owner === 'parent' ? parentVersion : version}: ${reason}`;
+  return `${names} ${describeRollback(shown)}`;
 }

@@ -7,6 +7,7 @@ import {
   type RequestHandler,
   refuseRequest,
 } from '../../../core/orchestrator/requests/request-handler.ts';
+import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import { findOwnService } from '../../reconcile/core/services.ts';
 import { forgetUndoneRollback } from './site-versions.ts';
 import { describeStop, stopOf } from './stops.ts';
@@ -27,7 +28,7 @@ export const rollbackService: RequestHandler<'rollbackService'> = (
       'not_found',
       to === undefined
         ? `service ${name} has no earlier version that worked`
-        : `version ${to} of service ${name}; list its versions with tendril history ${name}`,
+        : `version ${to} of service ${name}; ${explainHistory(service)}`,
     );
   const present = must(service.specs.get(service.generation), 'present spec');
   if (changeOf(present, specOf(service, target)) === 'none')
@@ -38,6 +39,12 @@ export const rollbackService: RequestHandler<'rollbackService'> = (
   changes.event(`service/${name}`, `rolling back to version ${target.generation}`);
   return ok({ effect: 'changed', name });
 };
+
+function explainHistory({ owner, service }: ServiceRecord): string {
+  return owner === 'user'
+    ? `list its versions with tendril history ${service}`
+    : `a site numbers its versions itself, so list them with tendril history ${service} --site SITE`;
+}
 
 export const restartService: RequestHandler<'restartService'> = (
   state,

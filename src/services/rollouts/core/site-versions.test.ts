@@ -86,7 +86,7 @@ describe('a site', () => {
     shop.run(1_000);
     expect(shop.site.reportToParent('db-1')).toMatchObject({
       state: 'RUNNING',
-      rolledBack: { version: 2, reason: expect.stringContaining('exited with code 1') },
+      rolledBack: { version: 2, to: 1, reason: expect.stringContaining('exited with code 1') },
     });
   });
 

@@ -30,6 +30,7 @@ import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
 import { activeAssignments, wantedSpec } from '../../reconcile/core/assignments.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
 import { changeSettings, specOfAssignment } from '../../reconcile/core/services.ts';
+import type { SiteRollback } from './describe-rollback.ts';
 import {
   addVersion,
   currentVersion,
@@ -187,20 +188,29 @@ export function forgetUndoneRollback(service: ServiceRecord): void {
   if (rejected && isSameProgram(rejected, wantedSpec(service))) service.rejected = undefined;
 }
 
+/** The rollback that this cluster holds, in the parent's version numbers. */
+export function ownRollbackOf(service: ServiceRecord): SiteRollback | undefined {
+  const { generation, parentVersion: version = 0, rejected } = service;
+  if (!rejected) return undefined;
+  const to = parentVersionOf(service, generation) ?? undefined;
+  return { version, to, reason: reportedReason(rejected.reason) };
+}
+
 /**
  * The part of a cluster's report that says which of the parent's versions it has rolled back. A
  * region also passes on the rollback of one of its sites.
  */
 export function reportRollback(
-  { generation: current, rejected }: ServiceRecord,
+  service: ServiceRecord,
   { generation, id, version }: AssignmentRecord,
   context: Pick<ViewContext, 'observations' | 'state'>,
 ): Pick<InstanceReport, 'rolledBack'> {
   if (generation !== undefined) return {};
-  if (rejected) return { rolledBack: { version, reason: reportedReason(rejected.reason) } };
+  const own = ownRollbackOf(service);
+  if (own) return { rolledBack: { ...own, version } };
   for (const copy of context.state.instancesOfAssignment(id)) {
     const { rolledBack } = context.observations.reportOf(copy) ?? {};
-    if (rolledBack?.version === current && copy.leaving === null)
+    if (rolledBack?.version === service.generation && copy.leaving === null)
       return {
         rolledBack: { version, reason: reportedReason(`${copy.child}: ${rolledBack.reason}`) },
       };

@@ -1,4 +1,5 @@
 /** Builds the overview that a cluster reports about itself. Only what has changed is looked at. */
+
 import { scopeOfName } from '../../../core/access/scopes.ts';
 import { minBy } from '../../../core/base/collections/min-by.ts';
 import { isEqual } from '../../../core/base/equal.ts';
@@ -8,7 +9,8 @@ import type { OrchestratorContext } from '../../../core/orchestrator/context.ts'
 import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import { childState, type ViewContext } from '../../../core/orchestrator/views/views.ts';
 import { serviceView } from '../../reconcile/core/service-views.ts';
-import { parentVersionOf } from '../../rollouts/core/site-versions.ts';
+import { describeRollback } from '../../rollouts/core/describe-rollback.ts';
+import { ownRollbackOf, parentVersionOf } from '../../rollouts/core/site-versions.ts';
 import { siteLimits } from './limits.ts';
 import { EMPTY_OVERVIEW, type OverviewService, type SiteOverview } from './overview.ts';
 import { healthOfService, isServiceReady } from './site-health.ts';
@@ -127,7 +129,7 @@ function stateOfNode(name: string, context: ViewContext): string | undefined {
 
 function overviewOfService(service: ServiceRecord, context: ViewContext): OverviewService {
   const { phase, reason, running, wanted } = serviceView(service, context);
-  const rollback = phase === 'RUNNING' ? service.rejected : undefined;
+  const rollback = phase === 'RUNNING' ? ownRollbackOf(service) : undefined;
   return {
     name: service.service,
     level: scopeOfName(service.key).level,
@@ -135,11 +137,7 @@ function overviewOfService(service: ServiceRecord, context: ViewContext): Overvi
     state: rollback ? 'DEGRADED' : phase,
     ready: running,
     wanted,
-    reason: shortReason(
-      rollback
-        ? `rolled back version ${service.parentVersion}: ${rollback.reason}`
-        : withoutOfflineAges(reason),
-    ),
+    reason: shortReason(rollback ? describeRollback(rollback) : withoutOfflineAges(reason)),
   };
 }
 
