@@ -83,7 +83,8 @@ export class EngineImages {
 
   /**
    * Whether the image's files differ from its layers' checksums. The API has no call for this, but
-   * engines check each file when they export an image. Rejects if they have no space for the export.
+   * engines check each file when they export an image. Rejects if they have no space for the
+   * export.
    */
   async isDamaged(image: string): Promise<boolean> {
     const response = await this.#requests.stream({ method: 'GET', path: `${pathOf(image)}/get` });
