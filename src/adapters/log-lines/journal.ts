@@ -35,7 +35,7 @@ export async function findJournalUnit(signal: AbortSignal): Promise<string | nul
   const { dev, ino } = fstatSync(2, { bigint: true });
   if (process.env.JOURNAL_STREAM !== `${dev}:${ino}`) return null;
   const groups = await readFile('/proc/self/cgroup', 'utf8').catch(() => '');
-  const unit = groups.match(/[^/\n]+\.service(?=\/|$)/gm)?.at(-1);
+  const unit = groups.split(/[/\n]/).findLast((name) => name.endsWith('.service'));
   if (unit === undefined) return null;
   for await (const _line of readJournal(unit, { lines: 1, follow: false, signal })) return unit;
   return null;

@@ -44,5 +44,5 @@ export function isLongOffline(child: string, { nowMs, observations }: OfflineCon
 
 /** Removes the ages from a reason that is kept for a long time, in which they would go stale. */
 export function withoutOfflineAges(reason: string): string {
-  return reason.replace(/has been offline for (?:[a-z]+ )*\d\w*/g, 'is offline');
+  return reason.replace(/has been offline for (?:at least )?\d\w*/g, 'is offline');
 }
