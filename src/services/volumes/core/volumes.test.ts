@@ -139,6 +139,18 @@ test('a node that refuses its first instance has no data, a later refusal change
   });
 });
 
+test('a staging successor keeps the volumes of an instance that its node refuses', () => {
+  const site = new TestOrchestrator();
+  site.node('n1');
+  site.request(db());
+  site.report('n1', [reportOf('db-1', 'STARTING')]);
+  site.request(db({ command: ['other'] }));
+  site.pass(1_000, 'n1');
+  expect(site.on('n1')).toEqual(['db-1', 'db-2']);
+  site.report('n1', [reportOf('db-1', 'REFUSED', 'no such program')]);
+  expect(site.core.state.volumes.findAt('db', 'n1')).toBeDefined();
+});
+
 test('a volume is deleted only if nothing needs it, and a removed node takes its volumes along', () => {
   const site = siteWith();
   const [home] = homeOf(site);

@@ -247,7 +247,9 @@ export function leaveVolumes(
   if (inheritsVolumes(state, instance)) return;
   const set = state.volumes.findAt(ownerOf(state, instance), instance.child);
   if (!set) return;
-  if (isRefused && !set.isUsed) state.volumes.remove(set);
+  // A successor that is staging on the same child takes the volumes over.
+  const isInherited = state.successorOf(instance.id)?.child === instance.child;
+  if (isRefused && !set.isUsed && !isInherited) state.volumes.remove(set);
   else state.volumes.put(set);
 }
 
