@@ -64,8 +64,8 @@ test('the root lists a site below a region, and remembers it across a power cut'
   await fleet.root.start();
   const described = await atRoot('describe', 'site', 'south/ulm');
   expect(described).toMatch(/State: +offline\n/);
-  expect(described).toMatch(/Services \(as of \w+ ago\):\n.*\n +pos +RUNNING +1\/1 +1 +here/);
-  expect(described).toMatch(/printer .* 0\/1 +1 +site/);
+  expect(described).toMatch(/Services \(as of \w+ ago\):\n.*\n +pos +RUNNING +1\/1 +1 +centrally/);
+  expect(described).toMatch(/printer .* 0\/1 +1 +at the site/);
 
   expect(await atRoot('delete', '-f', file)).toContain('site/south/ulm deleted, it stays a member');
   await fleet.node('south').start();
