@@ -114,6 +114,11 @@ export const SHOP_CASES: Readonly<Record<string, ShopCase>> = {
         find: 'present.every((one) => plan.isProven(one) && hasStayedReady(plan, one))',
         replace: 'present.every((one) => plan.isProven(one))',
       },
+      {
+        file: 'src/services/rollouts/core/update-progress.ts',
+        find: "if (service.owner === 'parent' && !isJudgedAtSite(plan, instance)) continue;",
+        replace: "if (service.owner === 'parent') continue;",
+      },
     ],
     caught: /shops\/no-needless-downtime: chain-south-linz has been without db/,
   },

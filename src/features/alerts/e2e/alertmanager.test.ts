@@ -62,7 +62,8 @@ test('Alertmanager gets an alert when it is reachable, again after a restart, an
   const program = { runtime: 'process', command: ['sh', '-c', 'exit 3'] };
   const task = { ...alert, kind: 'Task', metadata: { name: 'backup' }, spec: program };
   await deployment.cliWithInput(JSON.stringify(task), '--site', 'ulm', 'apply', '-f', '-');
-  await deployment.cli('--site', 'ulm', 'task', 'run', 'backup');
+  const submitted = await deployment.cli('--site', 'ulm', 'task', 'submit', 'backup');
+  expect(submitted).toMatchObject({ exitCode: 0 });
   await deployment.until(
     'the delivery has failed',
     async () =>
