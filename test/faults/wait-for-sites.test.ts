@@ -31,6 +31,6 @@ test('apply --wait skips an offline site, and fails when the rollout halts', asy
   });
   expect(await applyAndWait('exit 3')).toMatchObject({
     exitCode: 1,
-    stderr: expect.stringMatching(/the rollout has halted.*on jena has failed.*code 3/s),
+    stderr: expect.stringMatching(/The rollout has halted.*on jena has failed.*code 3/s),
   });
 }, 120_000);
