@@ -35,7 +35,7 @@ const BROKEN_GROUPS: Readonly<Record<string, BrokenGroup>> = {
     find: 'link.lastHeardMs = Math.max(link.lastHeardMs, lastGoneAtMs);',
     replace: '',
     mode: 'on-demand',
-    seed: 111,
+    seed: 46,
     caught: /started when the leader changed/,
   },
   'forgets the links of its children when it is restored, and does not disconnect them': {
@@ -62,7 +62,7 @@ const BROKEN_GROUPS: Readonly<Record<string, BrokenGroup>> = {
     find: '!request.isRead || (await group.log.confirmRead())',
     replace: 'true',
     mode: 'standing',
-    seed: 4,
+    seed: 85,
     caught: /serves a stale read/,
   },
   'starts no election for a request': {

@@ -11,6 +11,8 @@ interface ShopCase {
   readonly round: RoundPlan;
   readonly reverts: readonly SourceFault[];
   readonly caught: RegExp;
+  /** A seed that shows the bug, if `SHOP_CASE_SEED` does not. */
+  readonly seed?: number;
 }
 
 export const SHOP_CASE_SEED = 1;
@@ -132,5 +134,6 @@ export const SHOP_CASES: Readonly<Record<string, ShopCase>> = {
       },
     ],
     caught: /shops\/accurate-root-view: /,
+    seed: 3,
   },
 };
