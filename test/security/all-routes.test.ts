@@ -1,4 +1,5 @@
 /** Every route with every role, at a real root and through two levels of a real tree. */
+
 import { writeFile } from 'node:fs/promises';
 import { Agent, request as httpsRequest } from 'node:https';
 import { join } from 'node:path';
@@ -12,6 +13,7 @@ import {
   tryAllRoutes,
 } from '../../src/api/testing/try-routes.ts';
 import { type Deployment, startDeployment } from '../rig/deployment.ts';
+import { series } from '../rig/series.ts';
 
 const TO_SITE = ['region', 'site'];
 const agent = new Agent({ keepAlive: true, checkServerIdentity: () => undefined });
@@ -90,13 +92,15 @@ test.each(USERS)('%s gets what the role allows, and nothing of the other team', 
 });
 
 // The visitor is a developer whose binding holds only in the site.
-test.concurrent.each([
-  ['admin', 'admin'],
-  ['provider', 'provider'],
-  ['operator', 'operator'],
+const USERS_BELOW = [
   ['visitor', 'developer'],
+  ['provider', 'provider'],
+  ['admin', 'admin'],
+  ['operator', 'operator'],
   ['viewer', 'viewer'],
-] as const)(
+] as const;
+
+test.concurrent.each(USERS_BELOW.slice(0, series(2, USERS_BELOW.length)))(
   'so does %s two levels below',
   async (user, role) => {
     expect(await tryAllRoutes(role, as(user, TO_SITE), instances.site)).toEqual([]);
