@@ -61,7 +61,7 @@ const WEB = {
 };
 
 async function untilVersion(generation: number): Promise<void> {
-  await rowsWith(page, 'versions', new RegExp(`^${generation}present`)).waitFor();
+  await rowsWith(page, 'versions', new RegExp(`^${generation}current`)).waitFor();
 }
 
 test('explains files that it cannot apply', async () => {
