@@ -4,10 +4,9 @@
  *  - shops/accurate-fleet-view: The root lists a site as online exactly while it can be reached.
  *    A long outage raises an alert, and an alert has a real cause.
  */
+
+import type { AlertType } from '../../core/model/views/active-alert.ts';
 import type { ViewContext } from '../../core/orchestrator/views/views.ts';
-import type { AlertType } from '../../features/alerts/core/active-alert.ts';
-import { AlertTable } from '../../features/alerts/core/alerts.ts';
-import { activeAlertOf } from '../../features/alerts/core/problems.ts';
 import { siteView } from '../../services/sites/core/site-views.ts';
 import { SimulationFailure } from '../kernel/failure.ts';
 import { SERVICES } from './shop-services.ts';
@@ -52,7 +51,13 @@ export class FleetView {
     this.#expect(`${name} is online`, isOnline, 2, 'is listed as offline', () => !isListedOnline());
     this.#expect(`${name} is online`, isOnline, 3, 'has an alert', isAlerted);
     const isMissed = !isOnline && !isCordoned;
-    this.#expect(`${name} is missed`, isMissed, 5.5, 'has no alert', () => !isAlerted());
+    this.#expect(
+      `${name} is missed`,
+      isMissed,
+      5.5,
+      'has no alert',
+      () => hasAlerting(root) && !isAlerted(),
+    );
     const isConnected = isOnline && site.members.every((box) => box.hasAgent && !box.lan.isCut);
     for (const service of SERVICES)
       if (sitesOf(this.#world, service).includes(site))
@@ -80,7 +85,13 @@ export class FleetView {
       site.boxes.some(({ volumes }) => !volumes.isMounted && volumes.hasDataOf(service));
     const isHealthy = () => siteView(site.name, root)?.health === 'healthy';
     this.#expect(`${subject} lacks its disk`, lacksDisk, 1.5, 'is listed as healthy', isHealthy);
-    this.#expect(`${subject} lacks its disk`, lacksDisk, 2.5, 'has no alert', () => !isAlerted());
+    this.#expect(
+      `${subject} lacks its disk`,
+      lacksDisk,
+      2.5,
+      'has no alert',
+      () => hasAlerting(root) && !isAlerted(),
+    );
   }
 
   /** Fails if `isWrong` holds when the fact has been true for this many minutes. */
@@ -101,9 +112,14 @@ export class FleetView {
   }
 }
 
+/** False in a program that was built without the alerts feature. */
+function hasAlerting({ state }: ViewContext): boolean {
+  return state.queries.some(({ activeAlerts }) => activeAlerts !== undefined);
+}
+
 function hasAlert({ state }: ViewContext, type: AlertType, name: string, site?: Site): boolean {
-  return [...state.part(AlertTable).problems.values()]
-    .map(activeAlertOf)
+  return state.queries
+    .flatMap((feature) => feature.activeAlerts?.(state) ?? [])
     .some(
       (one) => one.type === type && one.name === name && (!site || one.sites.includes(site.name)),
     );

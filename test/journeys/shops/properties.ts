@@ -14,12 +14,12 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { must } from '../../../src/core/base/assert.ts';
+import type { ActiveAlert, AlertType } from '../../../src/core/model/views/active-alert.ts';
 import type {
   InstanceView,
   ServiceView,
   VersionView,
 } from '../../../src/core/model/views/views.ts';
-import type { ActiveAlert, AlertType } from '../../../src/features/alerts/core/active-alert.ts';
 import type { SiteView } from '../../../src/services/sites/core/schema.ts';
 import { SETTING_PATTERN } from './application.ts';
 import type { Journey } from './journey.ts';

@@ -2,12 +2,14 @@
  * What the kernel's rules need to know about the state of features. `src/features/state.ts` lists
  * the implementations. A query reads only the replicated state, so `apply` may use it.
  */
+
 import type { HostAccess } from '../../access/host-access.ts';
 import type { Scope } from '../../access/principal.ts';
 import type { ObjectView } from '../../model/object.ts';
 import type { QuotaUse } from '../../model/quota.ts';
 import type { BlobReference } from '../../model/spec/artifact.ts';
 import type { ServiceSpec } from '../../model/spec/service.ts';
+import type { ActiveAlert } from '../../model/views/active-alert.ts';
 import type { OrchestratorState } from './state.ts';
 
 export interface StateQueries {
@@ -38,6 +40,8 @@ export interface StateQueries {
   runningTasks?(state: OrchestratorState): readonly string[];
   /** The alerts that fire for what this orchestrator observes itself, oldest first. */
   ownAlerts?(state: OrchestratorState): readonly OwnAlert[];
+  /** All alerts that are firing, including those that sites have reported. */
+  activeAlerts?(state: OrchestratorState): readonly ActiveAlert[];
 }
 
 interface OwnAlert {

@@ -2,7 +2,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type ApiRig, call, startApi } from '../../../api/testing/api-rig.ts';
 import { VIEWER } from '../../../api/testing/memory-backend.ts';
 import { BUILT_IN_ROLES } from '../../../core/access/permissions.ts';
-import type { ActiveAlert } from '../core/active-alert.ts';
+import type { ActiveAlert } from '../../../core/model/views/active-alert.ts';
 import { BELOW, type Problem } from '../core/problems.ts';
 
 const problems = (

@@ -1,7 +1,7 @@
 /** The route that lists the firing alerts. */
 import type { ApiFeature } from '../../../api/feature.ts';
 import { list } from '../../../api/schemas.ts';
-import { type ActiveAlert, activeAlertSchema } from '../core/active-alert.ts';
+import { type ActiveAlert, activeAlertSchema } from '../../../core/model/views/active-alert.ts';
 import { activeAlertOf, PROBLEM_TYPES, type Problem, scopeOfProblem } from '../core/problems.ts';
 import type { StoredAlertSpec } from '../core/schema.ts';
 

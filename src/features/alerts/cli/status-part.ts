@@ -8,7 +8,7 @@ import type { CellContext } from '../../../cli/output/columns.ts';
 import { section } from '../../../cli/output/fields.ts';
 import { formatTable } from '../../../cli/output/table.ts';
 import { printable } from '../../../cli/shell.ts';
-import { activeAlertSchema } from '../core/active-alert.ts';
+import { activeAlertSchema } from '../../../core/model/views/active-alert.ts';
 
 const ALERTS_SHOWN = 20;
 

@@ -4,9 +4,9 @@
  * reports it twice.
  */
 
+import type { ActiveAlert } from '../../../core/model/views/active-alert.ts';
 import type { Changes } from '../../../core/orchestrator/state/changes.ts';
 import type { OrchestratorState, StatePart } from '../../../core/orchestrator/state/state.ts';
-import type { ActiveAlert } from './active-alert.ts';
 import { describeNodes } from './condition.ts';
 import { alertLimits } from './limits.ts';
 import { activeAlertOf, describeAlert, idOf, type Problem } from './problems.ts';

@@ -1,7 +1,7 @@
 /** The bodies that webhooks receive: Tendril's own JSON, or that of Alertmanager's API v2. */
 
+import type { ActiveAlert } from '../../../core/model/views/active-alert.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
-import type { ActiveAlert } from './active-alert.ts';
 import { type AlertChange, type AlertRecord, AlertTable } from './alerts.ts';
 import { describeCondition, describeNodes, writtenAlert } from './condition.ts';
 import { activeAlertOf, describeAlert } from './problems.ts';

@@ -10,7 +10,7 @@ import type { Permission } from '../../../core/access/permissions.ts';
 import type { Scope } from '../../../core/access/principal.ts';
 import { listNames } from '../../../core/base/list-names.ts';
 import { namespaceOf } from '../../../core/base/namespaces.ts';
-import type { ActiveAlert, AlertType } from './active-alert.ts';
+import type { ActiveAlert, AlertType } from '../../../core/model/views/active-alert.ts';
 
 /** The `level` of a subject that belongs to a cluster below this orchestrator. */
 export const BELOW = -1;

@@ -5,6 +5,7 @@
  */
 
 import { scopeOfName } from '../../../core/access/scopes.ts';
+import { ALERT_TYPES, type AlertType } from '../../../core/model/views/active-alert.ts';
 import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
 import type { ChildState, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
@@ -17,7 +18,6 @@ import { storedHaltOf } from '../../../services/rollouts/core/halts.ts';
 import { currentVersion, isRollbackManual } from '../../../services/rollouts/core/versions.ts';
 import { SiteIndex } from '../../../services/sites/core/site-index.ts';
 import { joinSitePath } from '../../../services/sites/core/site-path.ts';
-import { ALERT_TYPES, type AlertType } from './active-alert.ts';
 import { AlertTable } from './alerts.ts';
 import { describeCondition, describeNodes, writtenAlert } from './condition.ts';
 import { CrashCounter } from './crash-counter.ts';

@@ -1,8 +1,8 @@
 /** What needs the attention of an operator, worst first. */
 import { computed } from '@preact/signals';
 import type { NodeList } from '../../../../src/api/schemas.ts';
+import type { ActiveAlert } from '../../../../src/core/model/views/active-alert.ts';
 import type { ChildView, ServiceView } from '../../../../src/core/model/views/views.ts';
-import type { ActiveAlert } from '../../../../src/features/alerts/core/active-alert.ts';
 import { usePolling } from '../../api/use-polling.ts';
 import {
   childCondition,
