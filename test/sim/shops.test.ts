@@ -7,13 +7,19 @@ import { series } from '../rig/series.ts';
 import { knobsOfCase, SHOP_CASE_SEED, SHOP_CASES } from './shop-cases.ts';
 
 const SEEDS = Array.from({ length: series(2, 100) }, (_, at) => at + 1);
+/** A seed takes 20 s of CPU time, and shares two cores with the tests of real processes. */
+const SEED_TIMEOUT_MS = 300_000;
 /** Two days take minutes when no clock skips. */
 const DAYS_TIMEOUT_MS = series(120_000, 3_600_000);
 
-it.each(SEEDS)('the shops keep their sales and their services with seed %i', async (seed) => {
-  const { sales } = await runShopSeed(seed);
-  expect(sales).toBeGreaterThan(1_000);
-});
+it.each(SEEDS)(
+  'the shops keep their sales and their services with seed %i',
+  { timeout: SEED_TIMEOUT_MS },
+  async (seed) => {
+    const { sales } = await runShopSeed(seed);
+    expect(sales).toBeGreaterThan(1_000);
+  },
+);
 
 it.each(Object.entries(SHOP_CASES))('%s', async (_, shopCase) => {
   const { sales } = await runShopSeed(SHOP_CASE_SEED, null, knobsOfCase(shopCase));
