@@ -1,9 +1,8 @@
 /** Explains what the deletion of a service is waiting for. */
 
+import { listNames } from '../../../core/base/list-names.ts';
 import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts';
 import { findAwaitedChild, type ViewContext } from '../../../core/orchestrator/views/views.ts';
-
-const OFFLINE_SHOWN = 5;
 
 /** The reason of a deleted service that still has these instances. */
 export function explainDeletion(
@@ -31,7 +30,5 @@ export function explainDeletedInstances(
 function listOffline(instances: readonly InstanceRecord[], context: ViewContext): string {
   const names = [...new Set(instances.flatMap((one) => findAwaitedChild(one, context) ?? []))];
   if (names.length === 0) return '';
-  const more = names.length > OFFLINE_SHOWN ? ` and ${names.length - OFFLINE_SHOWN} more` : '';
-  const listed = names.toSorted().slice(0, OFFLINE_SHOWN).join(', ');
-  return `${listed}${more} ${names.length === 1 ? 'is' : 'are'} offline`;
+  return `${listNames(names.toSorted())} ${names.length === 1 ? 'is' : 'are'} offline`;
 }
