@@ -3,7 +3,7 @@
  * cipher leaves secrets readable, so a search finds them wherever they are stored.
  *
  *  - shops/own-secrets-only: A till starts with the secret and the value of its own shop, and no
- *    box stores those of another shop.
+ *    box stores another shop's secret or value.
  */
 import { sealSecret } from '../../core/kinds/secret/seal.ts';
 import type { ClientRequest } from '../../core/model/requests.ts';

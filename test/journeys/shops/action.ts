@@ -30,8 +30,8 @@ export interface OperatorAction {
 export type Operation = (random: Random, site: ShopName) => OperatorAction;
 
 /**
- * Permits the current instances of a service to stop, and those of a release that is no longer
- * wanted. Their successors must keep running. Returns the ids of the current instances.
+ * Permits a service's current instances to stop, as well as instances of a superseded release.
+ * Their successors must keep running. Returns the ids of the current instances.
  */
 export function permitReplacement(
   { application, monitor }: Journey,

@@ -4,9 +4,7 @@ import type { InstanceState } from '../../../core/model/instance-state.ts';
 import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
 
-/**
- * Crashes within this time count as one, such as those of a program that waits for its database.
- */
+/** Crashes within this time count as one, because a program may crash until its database is up. */
 const BURST_MS = 60_000;
 /** How long a crash is reported. It covers a check, and its repetition before a decision. */
 const RECENT_MS = 10_000;
