@@ -25,7 +25,7 @@ setpriv:util-linux
 losetup:mount
 mkfs.ext4:e2fsprogs
 dig:bind9-dnsutils
-chromium:chromium
+chromium-headless-shell:chromium-headless-shell
 qemu-system-x86_64:qemu-system-x86
 '
 # Only `npm run test:long` needs these.

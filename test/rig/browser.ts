@@ -1,5 +1,5 @@
 /** Chromium for tests of the dashboard. After an error in a page, `close` throws. */
-import { execFileSync } from 'node:child_process';
+import { join } from 'node:path';
 import { AxeBuilder } from '@axe-core/playwright';
 import {
   type Browser,
@@ -30,7 +30,7 @@ export class TestBrowser {
   readonly #errors: string[] = [];
 
   static async start(): Promise<TestBrowser> {
-    const executablePath = execFileSync('sh', ['-c', 'command -v chromium']).toString().trim();
+    const executablePath = join(import.meta.dirname, '../../test/rig/chromium.py');
     return new TestBrowser(await chromium.launch({ executablePath }));
   }
 
