@@ -1,6 +1,6 @@
 /** The membership of a child with an orchestrator whose replicas change. */
 import { once } from 'node:events';
-import { afterEach, beforeEach, expect, it } from 'vitest';
+import { afterEach, beforeEach, expect, it, onTestFinished } from 'vitest';
 import { createWebSocketStream, WebSocketServer } from 'ws';
 import { TlsSite } from '../../test/rig/tls-site.ts';
 import { until } from '../../test/rig/until.ts';
@@ -10,9 +10,14 @@ import { MemoryStore } from '../adapters/memory/store.ts';
 import { systemClock } from '../adapters/system-clock/clock.ts';
 import { makeAuthority } from '../adapters/tls/authority.ts';
 import { refuseUpgrade } from '../adapters/tls/secure-server.ts';
+import { TestOrchestrator } from '../core/orchestrator/testing/site.ts';
+import { PLACEMENT_POLICIES } from '../core/model/spec/service.ts';
 import { silentLogger } from '../ports/logger.ts';
 import { readParentUrls } from './documents.ts';
 import { join, openMembership, type ParentInfo, type ParentMembership } from './membership.ts';
+import { ParentConnection } from './orchestrator/parent-connection.ts';
+import { ReplicaEvents } from './orchestrator/replica-events.ts';
+import { writeProfile } from './up/profile.ts';
 
 const DAY_MS = 86_400_000;
 
@@ -67,6 +72,57 @@ it('stores the URLs of the replicas, and writes them only when they change', asy
   membership.close();
   membership = await open();
   expect(membership.parentUrl()).toBe(first.url);
+});
+
+it('a replica that never had the link learns the URLs from the log', async () => {
+  const [leader, follower] = [new TestOrchestrator(), new TestOrchestrator()];
+  const shared = leader.entries.length;
+  await writeProfile(store, {
+    uid: '0'.repeat(16),
+    name: 'n1',
+    orchestrates: true,
+    works: false,
+    parent,
+    listen: '127.0.0.1:0',
+    advertise: [],
+    policy: PLACEMENT_POLICIES[0],
+    labels: {},
+  });
+  const events = new ReplicaEvents();
+  const connection = new ParentConnection(
+    {
+      clock,
+      logger: silentLogger,
+      store,
+      identity: { caPem: membership.identity.caPem, cipher: null },
+      core: follower.core,
+      driver: { setParent: () => undefined },
+      events,
+      hooks: () => [],
+    },
+    'n1',
+  );
+  await connection.start();
+  onTestFinished(() => connection.stop());
+
+  const empty = { epoch: 'p', from: 0, to: 0, more: false, set: [], unset: [], heartbeatMs: 1_000 };
+  leader.step({ type: 'uplinkOpened', session: 'up' });
+  for (const orchestrators of [
+    [first.url, second.url],
+    [second.url, first.url],
+  ])
+    leader.step({
+      type: 'uplinkMessageReceived',
+      message: { ...empty, type: 'desired', session: 'up', orchestrators },
+    });
+  expect(leader.entries.filter((entry) => entry.includes('parentUrls'))).toHaveLength(1);
+  for (const [index, data] of leader.entries.entries())
+    if (index >= shared)
+      follower.step({ type: 'entryCommitted', index: index + 1, data, proposal: undefined });
+  events.emit('stateChanged');
+  await until('they are written', async () => (await readParentUrls(store)).length === 2, 5_000);
+  await first.close();
+  await expect(connection.request('GET', '/v1/ca')).resolves.toHaveProperty('caPem');
 });
 
 it('forgets the replicas of a former parent', async () => {

@@ -132,6 +132,8 @@ export interface ParentMembership {
   readonly keyPem: string;
   /** The URL of the parent's replica that this node is linked with, or will dial next. */
   parentUrl(): string;
+  /** Replaces the known URLs of the parent's replicas, and stores them if they have changed. */
+  learnParentUrls(urls: readonly string[]): void;
   /** Dials the stream with this id, which the parent has requested. */
   dialBack(id: string): Promise<Duplex>;
   readonly request: RequestParent;
@@ -188,7 +190,7 @@ export async function openMembership(
   });
   const identity = await RenewedIdentity.open(components, replicas);
   let writing = Promise.resolve();
-  const onOrchestrators = (urls: readonly string[]) => {
+  const learnParentUrls = (urls: readonly string[]) => {
     if (!replicas.update(urls.filter(isServerAddress))) return;
     writing = writing
       .then(() => writeParentUrls(store, replicas.all))
@@ -216,11 +218,12 @@ export async function openMembership(
         uplink,
         newSessionId: () => randomBytes(9).toString('base64url'),
         roundTripMs: () => uplink.roundTripMs,
-        onOrchestrators,
+        onOrchestrators: learnParentUrls,
       };
     },
     keyPem: identity.present.keyPem,
     parentUrl: () => replicas.current,
+    learnParentUrls,
     dialBack: async (id) => {
       const { dialBack } = await import('../adapters/streams/dial-back.ts');
       return tryEach(replicas.all, (url) => dialBack(url, id, dialOptions(identity.present)));

@@ -23,6 +23,7 @@ import type { ReplicaIdentity } from '../replica/replica-identity.ts';
 import type { Subsystem } from '../subsystem.ts';
 import { readProfile } from '../up/profile.ts';
 import type { ClusterEndorsements } from './cluster-endorsements.ts';
+import type { ReplicaEvents } from './replica-events.ts';
 import type { ReplicaHooks } from './replica-feature.ts';
 
 export interface ParentConnectionComponents {
@@ -32,6 +33,7 @@ export interface ParentConnectionComponents {
   readonly identity: Pick<ReplicaIdentity, 'caPem' | 'cipher'>;
   readonly core: Pick<Orchestrator, 'state'>;
   readonly driver: Pick<OrchestratorDriver, 'setParent'>;
+  readonly events: ReplicaEvents;
   readonly hooks: () => readonly Pick<ReplicaHooks, 'wrapUplink'>[];
 }
 
@@ -40,11 +42,13 @@ export class ParentConnection implements Subsystem {
   readonly #name: string;
   #membership: ParentMembership | null = null;
   #endorsements: ClusterEndorsements | null = null;
+  #learnedUrls: readonly string[] = [];
 
   /** `name` is the orchestrator's name. */
   constructor(components: ParentConnectionComponents, name: string) {
     this.#components = components;
     this.#name = name;
+    components.events.on('stateChanged', () => this.#learnUrlsFromLog());
   }
 
   /**
@@ -74,6 +78,7 @@ export class ParentConnection implements Subsystem {
     const parent = (await readProfile(store))?.parent ?? null;
     if (this.#membership !== null || parent === null) return;
     this.#membership = await openMembership(this.#components, { name: this.#name, parent });
+    this.#learnUrlsFromLog();
     const { keyPem } = this.#membership;
     const link = this.#membership.openLink();
     let uplink: Uplink = new SealingUplink(link.uplink, {
@@ -83,6 +88,18 @@ export class ParentConnection implements Subsystem {
     for (const feature of hooks()) uplink = feature.wrapUplink?.(uplink) ?? uplink;
     driver.setParent({ ...link, uplink });
     await this.#startEndorsements(this.#membership);
+  }
+
+  /**
+   * Passes on the parent's URLs only when the log changes them, because the replica that has the
+   * link receives new ones before they are committed.
+   */
+  #learnUrlsFromLog(): void {
+    const { parentUrls } = this.#components.core.state;
+    if (parentUrls.length === 0 || parentUrls === this.#learnedUrls) return;
+    if (this.#membership === null) return;
+    this.#learnedUrls = parentUrls;
+    this.#membership.learnParentUrls(parentUrls);
   }
 
   async #startEndorsements(membership: ParentMembership): Promise<void> {

@@ -71,6 +71,9 @@ export class ProposalTracker {
 
   /** Proposes the desired state that the parent has sent. */
   proposeFromParent(parent: ParentSession, features: readonly FeatureController[]): void {
+    const urls = parent.takeUrls();
+    if (urls && !isEqual(urls, this.#context.state.parentUrls))
+      this.#fromParent.add(this.propose({ type: 'parentUrls', urls }));
     for (const orders of parent.takeAccess())
       this.#fromParent.add(this.propose({ type: 'parentAccess', ...orders }));
     for (const orders of parent.takeContents())

@@ -42,6 +42,7 @@ export class ParentSession {
   #contents: ContentsOrders[] = [];
   #access: SessionAccessOrders[] = [];
   #published: readonly PublishedPort[] | null = null;
+  #urls: readonly string[] | null = null;
   #imageRetentionMs: number | null | undefined;
 
   /** `self` is the name of this replica, or null if it has none. */
@@ -91,6 +92,7 @@ export class ParentSession {
     this.#contents = [];
     this.#access = [];
     this.#published = null;
+    this.#urls = null;
     this.#imageRetentionMs = undefined;
     return this.#session.linkOpened(session, status(), nowMs);
   }
@@ -118,6 +120,8 @@ export class ParentSession {
     if (message.access && isCurrent)
       this.#access.push({ ...message.access, session: message.session });
     if (message.published && isCurrent) this.#published = message.published;
+    // Sorted, because the order changes with the parent's leader, which is not worth a log entry.
+    if (message.orchestrators && isCurrent) this.#urls = [...message.orchestrators].sort();
     if (message.imageRetentionMs !== undefined && isCurrent)
       this.#imageRetentionMs = message.imageRetentionMs;
     return received.kind === 'broken' ? received.reason : null;
@@ -125,7 +129,7 @@ export class ParentSession {
 
   get hasDesiredUpdates(): boolean {
     const orders = [this.#updates, this.#featureOrders, this.#contents, this.#access];
-    return this.#published !== null || orders.some(({ length }) => length > 0);
+    return (this.#published ?? this.#urls) !== null || orders.some(({ length }) => length > 0);
   }
 
   takeDesiredUpdates(): readonly DesiredUpdate[] {
@@ -160,6 +164,13 @@ export class ParentSession {
     return published;
   }
 
+  /** Returns and clears the URLs of the parent's replicas. Null if there are no new ones. */
+  takeUrls(): readonly string[] | null {
+    const urls = this.#urls;
+    this.#urls = null;
+    return urls;
+  }
+
   /** The report that is due now. Null if there is none. */
   report(status: () => ChildStatus, nowMs: number): Report | null {
     return this.#session.open ? this.#session.report(status(), nowMs) : null;
@@ -186,6 +197,7 @@ export class ParentSession {
     this.#contents = [];
     this.#access = [];
     this.#published = null;
+    this.#urls = null;
     this.#imageRetentionMs = undefined;
   }
 }

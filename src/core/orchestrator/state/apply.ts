@@ -87,6 +87,9 @@ function applyCommand(
     case 'parentAccess':
       state.access.applyOrders(command);
       return;
+    case 'parentUrls':
+      state.parentUrls = command.urls;
+      return;
     case 'parentPublished':
       state.parentPublished = command.ports;
       return;

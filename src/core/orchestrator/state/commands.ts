@@ -197,6 +197,8 @@ export type Command =
   | ({ readonly type: 'parentContents' } & ContentsOrders)
   /** Users and role bindings from above. `session` is the session in which the parent sent them. */
   | ({ readonly type: 'parentAccess'; readonly session: string } & AccessOrders)
+  /** The URLs of the parent's replicas, sorted. */
+  | { readonly type: 'parentUrls'; readonly urls: readonly string[] }
   /** All ports that the parent wants opened here and in the clusters below. */
   | { readonly type: 'parentPublished'; readonly ports: readonly PublishedPort[] }
   | {

@@ -77,6 +77,7 @@ interface StoredState {
   createdAtMs: number;
   nextNumber: number;
   upstream: ParentVersion | null;
+  parentUrls: readonly string[];
   parentImageRetentionMs: number | null;
   services: (Omit<ServiceRecord, 'specs' | 'declared' | 'versions' | 'assignments'> & {
     assignments?: AssignmentRecord[];
@@ -115,6 +116,11 @@ export class OrchestratorState {
   nextNumber = 1;
   /** The version of the last desired state received from the parent. */
   upstream: ParentVersion | null = null;
+  /**
+   * The URLs of the parent's replicas. They are replicated, because only one replica has the link
+   * over which they arrive, and any voter may have to open the next link.
+   */
+  parentUrls: readonly string[] = [];
   /** How long the parent wants nodes to keep unused images. Null means indefinitely. */
   parentImageRetentionMs: number | null = null;
   readonly services = new Map<string, ServiceRecord>();
@@ -358,6 +364,7 @@ export class OrchestratorState {
       createdAtMs: this.createdAtMs,
       nextNumber: this.nextNumber,
       upstream: this.upstream,
+      parentUrls: this.parentUrls,
       parentImageRetentionMs: this.parentImageRetentionMs,
       services: convertLazily(this.services.values(), (service) => ({
         ...service,
@@ -407,6 +414,7 @@ export class OrchestratorState {
     this.createdAtMs = stored.createdAtMs;
     this.nextNumber = stored.nextNumber;
     this.upstream = stored.upstream;
+    this.parentUrls = stored.parentUrls;
     this.parentImageRetentionMs = stored.parentImageRetentionMs;
     this.parentPublished = stored.parentPublished;
     for (const service of stored.services) {
