@@ -406,6 +406,7 @@ export class MemoryBackend implements Backend {
       case 'applyTopologies':
       case 'submitRuns':
       case 'recordAction':
+      case 'expectRestart':
       case 'beginVolumeDeletion':
       case 'deleteVolume':
       case 'acceptVolumeLoss':

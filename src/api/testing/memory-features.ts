@@ -39,7 +39,7 @@ export function memoryFeatures(backend: MemoryBackend, options: FeatureOptions =
     createUpgradeApi({
       send: fail,
       carryOut: fail,
-      expectRestart: () => undefined,
+      expectRestart: () => Promise.resolve(),
       allowPackage: () => undefined,
       ...options.upgrades,
     }),

@@ -67,6 +67,11 @@ export type ClientRequest =
     }
   /** Excludes a node or cluster from new placements, or includes it again. */
   | { readonly type: 'cordonChild'; readonly child: string; readonly cordoned: boolean }
+  /**
+   * The child is about to restart. It may be offline for `limits.restartLeaseMs`, while its
+   * instances keep running.
+   */
+  | { readonly type: 'expectRestart'; readonly child: string }
   /** Cordons a child and moves its instances away, or stops moving them. The cordon stays. */
   | {
       readonly type: 'drainChild';

@@ -40,11 +40,6 @@ export type OrchestratorInput =
     }
   | { readonly type: 'childMessageReceived'; readonly child: string; readonly message: UpMessage }
   | { readonly type: 'childLinkClosed'; readonly child: string }
-  /**
-   * The child is about to restart. It may be offline for `limits.restartLeaseMs`, while its
-   * instances keep running.
-   */
-  | { readonly type: 'restartExpected'; readonly child: string }
   /** An operator's action that needs no log entry. */
   | { readonly type: 'operatorActed'; readonly event: NewEvent }
   /** With leadership on demand: another replica's observations of its children. */

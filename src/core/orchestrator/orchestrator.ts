@@ -324,9 +324,6 @@ export class Orchestrator {
       case 'workContinued':
         this.#context.readings.continueRound();
         return;
-      case 'restartExpected':
-        this.#context.observations.restartExpected(input.child, this.#context.nowMs);
-        return;
       case 'operatorActed':
         this.#context.addEvent(input.event);
         return;
@@ -358,6 +355,12 @@ export class Orchestrator {
     if (this.#isReady) for (const event of changes.events) this.#context.addEvent(event);
     else if (logged.command.type === 'recovered')
       this.#context.addOnce(changes.events, logged.atMs);
+    if (changes.restartingChild !== null) {
+      const { nowMs, observations } = this.#context;
+      // The lease of a replayed entry has usually expired long ago.
+      const sinceMs = this.#isReady ? nowMs : Math.min(logged.atMs, nowMs);
+      observations.restartExpected(changes.restartingChild, sinceMs);
+    }
     this.#publish(changes);
     this.#snapshots.entryApplied(index, data);
     // If the uplink has reconnected since these access changes were sent, restart it. The digest in

@@ -230,10 +230,6 @@ export class OrchestratorDriver {
     this.#take({ type: 'operatorActed', event });
   }
 
-  restartExpected(child: string): void {
-    this.#take({ type: 'restartExpected', child });
-  }
-
   watch(watcher: OrchestratorWatcher): () => void {
     this.#watchers.add(watcher);
     return () => this.#watchers.delete(watcher);

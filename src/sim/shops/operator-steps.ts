@@ -65,11 +65,13 @@ export async function drain(round: Round): Promise<void> {
 /** Restarts one box after the other, as `tendril upgrade` does. The version stays the same. */
 export async function upgrade(round: Round): Promise<void> {
   const { root, sites } = round.world;
+  const expectRestart = (at: typeof root | undefined, child: string) =>
+    round.world.tryRequest(at, { type: 'expectRestart', child });
   await round.keepOff(root, 'orderly', [1_000, 5_000]);
   for (const site of sites)
     for (const box of site.members) {
-      if (box === site.boxes[0]) root.orchestrator?.restartExpected(site.name);
-      site.leader?.orchestrator?.restartExpected(box.name);
+      if (box === site.boxes[0]) await expectRestart(root, site.name);
+      await expectRestart(site.leader, box.name);
       await round.keepOff(box, 'orderly', [1_000, 5_000]);
       await round.wait([3_000, 5_000]);
     }

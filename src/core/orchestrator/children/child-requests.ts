@@ -129,3 +129,12 @@ function endMembership(state: OrchestratorState, member: ChildState, changes: Ch
   state.removeChild(child);
   changes.reassignedChildren.add(child);
 }
+
+/**
+ * Starts or renews the lease of a restart. The state does not store it: each replica measures the
+ * lease with its own clock. A replica without a node is not a child, and needs no lease.
+ */
+export const expectRestart: RequestHandler<'expectRestart'> = (state, { child }, changes) => {
+  if (state.children.has(child)) changes.restartingChild = child;
+  return ok({ effect: 'unchanged', name: child });
+};

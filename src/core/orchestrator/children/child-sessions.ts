@@ -408,7 +408,7 @@ export class ChildSessions {
   #noticeOutage(): void {
     const { nowMs, observations, state } = this.#context;
     const isPossible = this.#late.size >= OUTAGE_NODES_MIN;
-    const links = isPossible ? findOutage(state, observations.children, nowMs) : [];
+    const links = isPossible ? findOutage(state, observations, nowMs) : [];
     for (const link of links) link.isInOutage = true;
     if (links.length > 0 && !this.#isOutageSpreading)
       this.#context.addEvent({

@@ -14,6 +14,8 @@
  *    connected to that one, the child is not silent. A child that no replica reports to a new
  *    leader may have been connected to a replica that has failed, so its silence counts from when
  *    the connection to a peer was last lost.
+ *  - upgrade/restart-lease: The instances of a child are not replaced during the lease of its
+ *    restart. Every replica learns of the lease from the log, and keeps it when the leader changes.
  */
 import { backOffMs } from '../../base/back-off.ts';
 import { limits } from '../../base/limits/limits.ts';
@@ -72,6 +74,8 @@ export class Observations {
    * this replica first noticed that in the current session of their child.
    */
   readonly #unproven = new Map<string, UnprovenInstance>();
+  /** When each restart lease ends, by child. `reset` keeps them (upgrade/restart-lease). */
+  readonly #restartEndsMs = new Map<string, number>();
   #refusalsCheckedMs = 0;
   readonly #isInstance: (id: string) => boolean;
 
@@ -106,7 +110,6 @@ export class Observations {
   shiftClock(ms: number): void {
     for (const link of this.children.values()) {
       link.lastHeardMs += ms;
-      link.restartEndsMs += ms;
       for (const run of link.runs.values()) run.sinceMs += ms;
     }
     for (const byChild of this.#refusals.values()) {
@@ -116,6 +119,7 @@ export class Observations {
       }
     }
     this.#refusalsCheckedMs += ms;
+    for (const [child, endsMs] of this.#restartEndsMs) this.#restartEndsMs.set(child, endsMs + ms);
     for (const [id, unproven] of this.#unproven)
       this.#unproven.set(id, { ...unproven, sinceMs: unproven.sinceMs + ms });
   }
@@ -190,9 +194,13 @@ export class Observations {
     return true;
   }
 
-  restartExpected(child: string, nowMs: number): void {
-    const link = this.children.get(child);
-    if (link) link.restartEndsMs = nowMs + limits.restartLeaseMs;
+  restartExpected(child: string, sinceMs: number): void {
+    this.#restartEndsMs.set(child, sinceMs + limits.restartLeaseMs);
+  }
+
+  /** Whether the child is restarting for an upgrade, so that its work does not count as lost. */
+  isRestarting(child: string, nowMs: number): boolean {
+    return nowMs < (this.#restartEndsMs.get(child) ?? -Infinity);
   }
 
   /** Whether the child has a session with this replica or with another one. */
@@ -438,6 +446,7 @@ export class Observations {
 
   forgetChild(child: string): void {
     this.children.delete(child);
+    this.#restartEndsMs.delete(child);
   }
 }
 

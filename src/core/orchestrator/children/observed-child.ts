@@ -1,9 +1,4 @@
-/**
- * What an orchestrator has observed of one child, and of the session with it.
- *
- *  - upgrade/restart-lease: The instances of a child are not replaced during the lease of its
- *    restart.
- */
+/** What an orchestrator has observed of one child, and of the session with it. */
 
 import type { FeatureFields } from '../../model/messages/feature-fields.ts';
 import type { InstanceReport } from '../../model/messages/messages.ts';
@@ -60,11 +55,6 @@ export interface ObservedChild {
   /** The heartbeat interval last sent to the child. */
   sentHeartbeatMs: number;
   /**
-   * Until this time the child is restarting for an upgrade, so its work does not count as lost (ADR
-   * 0035, upgrade/restart-lease).
-   */
-  restartEndsMs: number;
-  /**
    * Whether the child missed its heartbeat at the same time as most other nodes (outages.ts), and
    * has not been heard from since.
    */
@@ -103,7 +93,6 @@ export function newObservedChild(startedAtMs: number): ObservedChild {
     lastHeardMs: startedAtMs,
     heartbeatMs: HEARTBEAT_MS,
     sentHeartbeatMs: HEARTBEAT_MS,
-    restartEndsMs: -Infinity,
     isInOutage: false,
     hasConnected: false,
     via: null,

@@ -106,7 +106,7 @@ describe('with a heartbeat every 10 s', () => {
       link.heartbeatMs = 10_000;
       link.lastHeardMs = NOW_MS - cutMs - 100 * at;
     }
-    const find = () => findOutage(state, observations.children, NOW_MS);
+    const find = () => findOutage(state, observations, NOW_MS);
     return { find, links: names.map((name) => must(observations.children.get(name), name)) };
   }
 

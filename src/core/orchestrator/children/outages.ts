@@ -6,6 +6,7 @@
 import type { ServiceSpec } from '../../model/spec/service.ts';
 import type { OrchestratorState } from '../state/state.ts';
 import { HEARTBEAT_MS, isLate, isSilent } from './failure-detection.ts';
+import type { Observations } from './observations.ts';
 import type { ObservedChild } from './observed-child.ts';
 
 /**
@@ -36,18 +37,18 @@ const OUTAGE_SHARE_MIN = 1 / 4;
  */
 export function findOutage(
   state: OrchestratorState,
-  links: ReadonlyMap<string, ObservedChild>,
+  observations: Observations,
   nowMs: number,
 ): readonly ObservedChild[] {
   const lateLinks: ObservedChild[] = [];
   const nodes = { late: 0, heard: 0, connected: 0 };
-  for (const [name, link] of links) {
+  for (const [name, link] of observations.children) {
     const record = state.children.get(name)?.record;
     if (!link.hasConnected || record?.kind !== 'node' || record.isFree) continue;
     // With a long heartbeat interval, only some nodes were due recently, so weight each of them to
     // represent several.
     const weight = Math.max(1, link.heartbeatMs / RECENT_MS);
-    if (isNewlyLate(link, nowMs)) {
+    if (isNewlyLate(link, nowMs) && !observations.isRestarting(name, nowMs)) {
       lateLinks.push(link);
       nodes.late += weight;
     } else if (nowMs - link.lastHeardMs <= RECENT_MS) nodes.heard += weight;
@@ -58,12 +59,11 @@ export function findOutage(
 }
 
 /**
- * Whether the child has missed a heartbeat but is not yet silent. False if it is restarting for an
- * upgrade, or is connected to another replica.
+ * Whether the child has missed a heartbeat but is not yet silent. False if it is connected
+ * to another replica.
  */
 function isNewlyLate(link: ObservedChild, nowMs: number): boolean {
-  const isExplained = link.via !== null || nowMs < link.restartEndsMs;
-  return !isExplained && isLate(link, nowMs) && !isSilent(link, nowMs);
+  return link.via === null && isLate(link, nowMs) && !isSilent(link, nowMs);
 }
 
 /**

@@ -6,6 +6,7 @@ import { createToken, revokeToken } from '../access/token-requests.ts';
 import {
   cordonChild,
   drainChild,
+  expectRestart,
   labelNode,
   registerChild,
   removeChild,
@@ -37,6 +38,15 @@ export const MEMBERSHIP_REQUESTS = {
     quota: null,
     createsIn: null,
     apply: drainChild,
+  },
+  // Every upgrade depends on this request, so it must never be held back.
+  expectRestart: {
+    since: FIRST_PROTOCOL_VERSION,
+    needs: needsNodesWrite,
+    audit: notAudited,
+    quota: null,
+    createsIn: null,
+    apply: expectRestart,
   },
   labelNode: {
     since: 1,

@@ -34,6 +34,8 @@ export interface AppliedChanges {
   readonly hasNewNodeContents: boolean;
   /** Whether a replica was added, removed or moved, or has changed its role. */
   readonly groupChanged: boolean;
+  /** The child whose restart lease the entry starts or renews, or null. */
+  readonly restartingChild: string | null;
   readonly events: readonly NewEvent[];
   readonly part: Changes['part'];
 }
@@ -53,6 +55,7 @@ export class Changes {
   hasNewNodeContents = false;
   capacityFreed = false;
   groupChanged = false;
+  restartingChild: string | null = null;
   readonly events: NewEvent[] = [];
   readonly #parts = new Map<new () => object, object>();
 

@@ -26,7 +26,8 @@ export interface UpgradeRouter {
   send(node: string, order: UpgradeOrder, sender: Sender | undefined): Promise<UpgradeReport>;
   /** Carries out an order on this replica. */
   carryOut(order: UpgradeOrder): Promise<UpgradeReport>;
-  expectRestart(child: string): void;
+  /** Starts or renews the lease of the child's restart, and resolves once it is committed. */
+  expectRestart(child: string): Promise<void>;
   /** Lets the child download this package. */
   allowPackage(child: string, sha256: string): void;
 }
@@ -62,8 +63,8 @@ export function upgradeRoutes(api: Api, context: RouteContext, router: UpgradeRo
       },
       config: { permission: 'nodes.write' },
     },
-    ({ params }) => {
-      router.expectRestart(params.name);
+    async ({ params }) => {
+      await router.expectRestart(params.name);
       return {};
     },
   );

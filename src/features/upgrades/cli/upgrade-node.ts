@@ -20,10 +20,10 @@ export interface SentPackage extends PackageFacts {
 const FIRST_PAUSE_MS = 100;
 const LONGEST_PAUSE_MS = 2_000;
 /**
- * How often the restart notice is repeated. A newly elected leader has not seen the notice, and
- * would replace the node's instances after ten seconds.
+ * How often the restart notice is repeated. Each notice is a log entry, and several in a row may be
+ * lost within `limits.restartLeaseMs` while a site's link moves to another replica.
  */
-const RENEWAL_MS = 2_000;
+const RENEWAL_MS = 3_000;
 
 const UNANSWERED: readonly ErrorCode[] = ['unreachable', 'unavailable', 'not_leading', 'no_quorum'];
 

@@ -23,7 +23,7 @@ import { upgradesInProcess } from './up.ts';
 export interface UpgradeServiceComponents extends ChildDialer {
   readonly clock: Clock;
   readonly core: Pick<Orchestrator, 'state' | 'viaOf'>;
-  readonly driver: Pick<OrchestratorDriver, 'recordEvent' | 'restartExpected' | 'submit'>;
+  readonly driver: Pick<OrchestratorDriver, 'recordEvent' | 'submit'>;
   readonly artifacts: Pick<ArtifactService, 'childReads' | 'read'>;
 }
 
@@ -52,6 +52,8 @@ export class UpgradeService implements UpgradeRouter {
       const details = { version, sha256: file.sha256 };
       await driver.submit({ type: 'recordAction', ...record, details }, undefined, sender);
     }
+    // Both steps restart the node. The command line's own notice may have been lost.
+    if (step === 'restart' || step === 'confirm') await this.expectRestart(node);
     const report = await this.#deliver(node, order);
     const event = upgradeEventOf(node, order, report);
     if (event !== null)
@@ -73,8 +75,9 @@ export class UpgradeService implements UpgradeRouter {
     return { ...upgrader.carryOut({ ...order, step: 'report' }, fetch), phase: 'starting' };
   }
 
-  expectRestart(child: string): void {
-    this.#components.driver.restartExpected(child);
+  async expectRestart(child: string): Promise<void> {
+    const outcome = await this.#components.driver.submit({ type: 'expectRestart', child });
+    if (!outcome.ok) throw new CodedError(outcome.error.code, outcome.error.what);
   }
 
   allowPackage(child: string, sha256: string): void {

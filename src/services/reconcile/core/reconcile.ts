@@ -170,7 +170,7 @@ function markLost(plan: ServicePlan): void {
     const lostMs = spec.disconnect.lostAfter ?? lostAfterMs(kind, link) + outageGraceMs(link, spec);
     const patienceMs = link.hasConnected ? lostMs : Math.max(lostMs, unseenLostAfterMs);
     const silent = !heard && nowMs - link.lastHeardMs > patienceMs;
-    if (silent && !instance.lost && nowMs >= link.restartEndsMs) {
+    if (silent && !instance.lost && !observations.isRestarting(instance.child, nowMs)) {
       plan.decisions.push({ do: 'lose', instance: instance.id });
       plan.lost.add(instance.id);
     }

@@ -61,7 +61,7 @@ export function taskChildren(
       isConnected: !!link && !!summary && link.session !== null && !isSilent(link, nowMs),
       isLost:
         !!link &&
-        nowMs >= link.restartEndsMs &&
+        !observations.isRestarting(name, nowMs) &&
         nowMs - link.lastHeardMs > lostAfterMs('cluster', link),
     });
   }
