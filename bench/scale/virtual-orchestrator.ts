@@ -62,15 +62,7 @@ export class VirtualOrchestrator implements VirtualChild {
     this.#clockOffsetMs = clockOffsetMs;
     this.#core = this.#newCore();
     this.#enqueue({ type: 'leadershipChanged', leadership: ALONE });
-    for (const role of ['worker', 'cluster'] as const)
-      this.request({
-        type: 'createToken',
-        id: role,
-        role,
-        secretHash: 'h',
-        expiresAtMs: null,
-        uses: null,
-      });
+    this.request({ type: 'createToken', id: 'worker', role: 'worker', secretHash: 'h', expiresAtMs: null, uses: null });
   }
 
   get core(): Orchestrator {
@@ -91,7 +83,9 @@ export class VirtualOrchestrator implements VirtualChild {
   register(child: VirtualChild): void {
     const { kind, name } = child;
     this.#children.set(name, child);
-    const token = { tokenId: kind === 'node' ? 'worker' : 'cluster', secretHash: 'h' };
+    const token = { tokenId: kind === 'node' ? 'worker' : name, secretHash: 'h' };
+    if (kind === 'cluster')
+      this.request({ type: 'createToken', id: name, role: kind, name, secretHash: 'h', expiresAtMs: null, uses: 1 });
     this.request({ type: 'registerChild', name, kind, publicKeyFingerprint: name, ...token });
   }
 

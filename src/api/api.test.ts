@@ -337,6 +337,10 @@ describe('instances, nodes, tokens', () => {
       expect(Math.abs(expiresAtMs - Date.now() - dayMs)).toBeLessThan(60_000);
     }
     expect(await made({ role: 'worker', uses: 20 })).toMatchObject({ usesLeft: 20 });
+    const named = { role: 'site', name: 'ulm' };
+    expect(await made(named)).toMatchObject({ name: 'ulm', usesLeft: 1 });
+    for (const change of [{ uses: 2 }, { role: 'worker' }])
+      expect((await call(rig, '/v1/tokens', { body: { ...named, ...change } })).status).toBe(400);
     expect(await made({ role: 'viewer' })).toMatchObject({ usesLeft: null, expiresAtMs: null });
   });
 });

@@ -10,6 +10,8 @@ export const JOIN_ERRORS: readonly ErrorCode[] = [
   'token_expired',
   'token_used_up',
   'wrong_role',
+  'wrong_name',
+  'name_reserved',
   'name_taken',
   'clock_skew',
 ];

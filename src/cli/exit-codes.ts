@@ -41,6 +41,8 @@ const BY_ERROR: Partial<Record<ErrorCode, ExitName>> = {
   token_used_up: 'refused',
   wrong_ca: 'refused',
   wrong_role: 'refused',
+  wrong_name: 'refused',
+  name_reserved: 'refused',
   name_taken: 'refused',
   not_a_member: 'refused',
   certificate_refused: 'refused',

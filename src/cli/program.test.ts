@@ -471,6 +471,11 @@ describe('changes', () => {
     ]);
   });
 
+  it('token create --name binds the token to a site', async () => {
+    await ok('token create --role site --name ulm');
+    expect(await ok('token list')).toMatch(/ROLE +SITE .*\n.* site +ulm /);
+  });
+
   it('token create prints only the token', async () => {
     expect(await ok('token create --role worker --ttl 1h --uses 1')).toBe('tdl1.text.tok1\n');
     expect(rig.backend.submitted).toMatchObject([{ type: 'createToken', role: 'worker', uses: 1 }]);

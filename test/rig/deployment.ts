@@ -151,7 +151,7 @@ export class Deployment {
     const joining =
       parent === null
         ? []
-        : ['--parent', this.#url(parent, link), '--token', await this.token(parent, 'cluster')];
+        : ['--parent', this.#url(parent, link), '--token', await this.token(parent, 'cluster', name)];
     const flags = works ? this.#capacity() : ['--no-worker'];
     const publicUrl = this.#options.wires ? ['--public-url', NOWHERE] : [];
     const place = await this.#options.network?.add(name);
@@ -284,8 +284,8 @@ export class Deployment {
     return `https://${place?.address ?? '127.0.0.1'}:${link?.port ?? port}`;
   }
 
-  async token(orchestrator: string, role: TokenRole): Promise<string> {
-    return (await this.api(orchestrator).createToken({ role })).token;
+  async token(orchestrator: string, role: TokenRole, name?: string): Promise<string> {
+    return (await this.api(orchestrator).createToken({ role, name })).token;
   }
 
   get root(): TendrilProcess {

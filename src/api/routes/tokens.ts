@@ -88,12 +88,17 @@ export function tokenRoutes(api: Api, context: RouteContext): void {
  * `forbidden`.
  */
 function termsOf(principal: Principal, body: TokenBody, nowMs: number) {
-  const { role, ttl, user, uses } = body;
+  const { name, role, ttl, user, uses } = body;
+  if (name !== undefined && role !== 'cluster')
+    throw invalid('name', 'only a token with the role site has a name');
+  // With a second use, a stolen site could join again after its removal.
+  if (name !== undefined && (uses ?? 1) !== 1)
+    throw invalid('uses', 'a token with a name is valid once; create one for each site');
   if (role === 'user') return termsForUser(principal, body, nowMs);
   if (user !== undefined) throw invalid('user', `a token with the role ${role} has no user`);
   if (role === 'admin' || role === 'viewer')
     return { role, expiresAtMs: ttl === undefined ? null : nowMs + ttl, uses: uses ?? null };
-  return { role, expiresAtMs: nowMs + (ttl ?? JOIN_TTL_MS), uses: uses ?? 1 };
+  return { role, name, expiresAtMs: nowMs + (ttl ?? JOIN_TTL_MS), uses: uses ?? 1 };
 }
 
 function termsForUser(principal: Principal, body: TokenBody, nowMs: number) {

@@ -390,8 +390,8 @@ export class MemoryBackend implements Backend {
           ? ok({ effect: 'deleted', name: request.child })
           : missing(request.child);
       case 'createToken': {
-        const { id, role, expiresAtMs, uses } = request;
-        this.#tokens.set(id, { id, role, createdAtMs: 0, expiresAtMs, usesLeft: uses });
+        const { id, name, role, expiresAtMs, uses } = request;
+        this.#tokens.set(id, { id, role, ...(name !== undefined && { name }), createdAtMs: 0, expiresAtMs, usesLeft: uses });
         return ok({ effect: 'created', name: id });
       }
       case 'revokeToken':

@@ -73,6 +73,7 @@ import { readChange, type WatchMessage } from './watch-messages.ts';
 
 export interface TokenRequest {
   readonly role: TokenRole;
+  readonly name?: string | undefined;
   readonly user?: string | undefined;
   readonly ttl?: string | undefined;
   readonly uses?: number | undefined;

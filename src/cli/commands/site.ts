@@ -9,7 +9,7 @@ export function register(program: Command, shell: Shell): void {
     word: 'site',
     description:
       'Manages the sites of this orchestrator. To add a site, create a token with ' +
-      '`tendril token create --role site`, and run `tendril up --parent URL` there.',
+      '`tendril token create --role site --name NAME`, and run `tendril up --name NAME --parent URL` there.',
     example: 'garching',
   });
 }

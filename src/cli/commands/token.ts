@@ -21,6 +21,7 @@ import { type GetFlags, show } from './get.ts';
 
 interface CreateFlags {
   readonly role: TokenRole;
+  readonly name?: string;
   readonly user?: string;
   readonly ttl?: number;
   readonly uses?: number;
@@ -48,6 +49,7 @@ export function register(program: Command, shell: Shell): void {
         .argParser(roleOption)
         .default('user'),
     )
+    .option('--name <name>', 'the only site that can join with it; a declared site needs this')
     .option('--user <name>', 'the user who gets the token (default: you)')
     .option(
       '--ttl <duration>',
@@ -60,12 +62,14 @@ export function register(program: Command, shell: Shell): void {
     create,
     'tendril token create --role worker > token',
     'tendril token create --role worker --uses 20 --ttl 7d',
+    'tendril token create --role site --name ulm',
     'tendril token create --role site --uses 20',
     'tendril token create --user alice --ttl 30d',
   ).action(async (flags: CreateFlags, called: Command) => {
     const created = await withClient(shell, called, (client) =>
       client.createToken({
         role: flags.role,
+        name: flags.name,
         user: flags.user,
         ttl: flags.ttl === undefined ? undefined : formatDuration(flags.ttl),
         uses: flags.uses,

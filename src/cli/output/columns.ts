@@ -265,6 +265,7 @@ function replicaRole({ leads, role, wanted }: ReplicaView): string {
 export const tokenColumns: readonly Column<TokenView>[] = [
   { head: 'ID', cell: (view) => view.id },
   { head: 'ROLE', cell: (view) => wordForUsers(view.role) },
+  { head: 'SITE', isNeededBy: ({ name }) => name !== undefined, cell: (view) => view.name ?? '' },
   { head: 'USER', cell: (view) => view.user ?? '' },
   { head: 'USES LEFT', cell: (view) => String(view.usesLeft ?? (view.user ? '' : 'any')) },
   {

@@ -123,6 +123,16 @@ const table = {
     message: 'The token has the wrong role',
     hint: 'Use a token with the role worker for a worker, site for a site, and voter or learner for a replica.',
   },
+  wrong_name: {
+    status: 403,
+    message: 'The token was created for another name',
+    hint: 'Start the site with the --name that `tendril token list` shows for the token, or create another token: tendril token create --role site --name NAME.',
+  },
+  name_reserved: {
+    status: 403,
+    message: 'The name needs its own token',
+    hint: 'Create a token for this site at its parent: tendril token create --role site --name NAME. If the machine is not that site, choose another name with --name.',
+  },
   name_taken: {
     status: 409,
     message: 'The name is taken',

@@ -124,6 +124,8 @@ export type ClientRequest =
       /** The user that the token belongs to, if its role is `user`. */
       readonly user?: string | undefined;
       readonly siteKey?: string | undefined;
+      /** The only name under which a site can join with the token. */
+      readonly name?: string | undefined;
       readonly expiresAtMs: number | null;
       readonly uses: number | null;
     }

@@ -12,6 +12,8 @@ export const createTokenBodySchema = z.strictObject({
   role: z._default(z.union([z.enum(TOKEN_ROLES), siteAsClusterSchema], ROLE_HINT), 'user'),
   /** The user of a token with the role `user`. Defaults to the caller. */
   user: z.optional(nameSchema),
+  /** For the role `site`: the only name under which a site can join with the token. */
+  name: z.optional(nameSchema),
   /**
    * The token's lifetime. Defaults to 24 hours for machines and 90 days for users; other tokens
    * never expire by default.

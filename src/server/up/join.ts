@@ -35,7 +35,7 @@ export async function joinParent(
   { url, token }: JoinTarget,
 ): Promise<Profile['parent']> {
   if (parent !== null && (token === undefined || hasJoinedWith(parent, url, token))) return parent;
-  if (token === undefined) throw tokenMissing(url, orchestrates ? 'site' : 'worker');
+  if (token === undefined) throw tokenMissing(url, orchestrates ? `site --name ${name}` : 'worker');
   const kind = orchestrates ? 'cluster' : 'node';
   const joined = await join(store, { url, token, name, kind, nowMs: clock.nowMs() });
   return {

@@ -101,13 +101,15 @@ export class DeploymentWorld extends NodeWorld<DeploymentKnobs> {
     const role = kind === 'node' ? 'worker' : 'cluster';
     const orchestrator = this.orchestrator(parent.machine);
     const token = { secretHash: SECRET_HASH, role, expiresAtMs: null, uses: null } as const;
-    await this.submit(orchestrator, { type: 'createToken', id: `${role}tok`, ...token });
+    const name = kind === 'cluster' ? parent.child : undefined;
+    const id = `${name ?? role}tok`;
+    await this.submit(orchestrator, { type: 'createToken', id, name, ...token });
     const answer = await this.submit(orchestrator, {
       type: 'registerChild',
       name: parent.child,
       kind,
       publicKeyFingerprint: machine.name,
-      tokenId: `${role}tok`,
+      tokenId: id,
       secretHash: SECRET_HASH,
     });
     assert(answer.ok, `${machine.name} joins: ${JSON.stringify(answer)}`);

@@ -68,8 +68,7 @@ export class ShopChain {
       for (const name of BOXES[site])
         boxes.push(this.#add(name, await this.network.addBehind(routerOf(site), name)));
     await settleAll([this.#openRoot(), ...boxes.map((box) => box.powerOn(dataRoot))]);
-    const token = await this.tendril('token', 'create', '--role', 'cluster', '--uses', '3');
-    await settleAll(SITES.map((site) => this.#joinSite(site, token)));
+    await settleAll(SITES.map((site) => this.#joinSite(site)));
   }
 
   async #openRoot(): Promise<void> {
@@ -85,7 +84,8 @@ export class ShopChain {
     };
   }
 
-  async #joinSite(site: ShopName, siteToken: string): Promise<void> {
+  async #joinSite(site: ShopName): Promise<void> {
+    const siteToken = await this.tendril('token', 'create', '--role', 'site', '--name', site);
     const start = (name: BoxName, token: string, ...flags: string[]) =>
       this.machine(name).startTendril(
         ...['--name', name, '--cpu', '8', '--memory', '4Gi', '--token', token.trim(), ...flags],

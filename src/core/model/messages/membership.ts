@@ -20,6 +20,8 @@ export interface TokenRecord {
   readonly expiresAtMs: number | null;
   /** How many more children can join with the token. Null means unlimited, as for user tokens. */
   readonly usesLeft: number | null;
+  /** For a token with the role `cluster`: the only name under which a site can join with it. */
+  readonly name?: string | undefined;
   /** If set, only the owner of this key can use the token. */
   readonly publicKeyFingerprint?: string | undefined;
 }

@@ -236,6 +236,8 @@ export const tokenViewSchema = z.strictObject({
   role: z.enum(TOKEN_ROLES),
   /** The user of a token with the role `user`: `alice`, or `alice of the parent`. */
   user: z.optional(z.string()),
+  /** The only name under which a site can join with the token. */
+  name: z.optional(z.string()),
   /** The token's last use from each address since this replica started, newest first. */
   lastUses: z.optional(z.array(tokenUseSchema)),
   createdAtMs: z.number(),

@@ -1,4 +1,5 @@
 /** Creates and revokes the tokens of machines and users. */
+import { reservesAllSiteNames } from '../../../services/values/core/reserved-names.ts';
 import { limits } from '../../base/limits/limits.ts';
 import { ok } from '../../base/result.ts';
 import type { TokenRecord } from '../../model/messages/membership.ts';
@@ -9,10 +10,16 @@ import type { OrchestratorState } from '../state/state.ts';
 import { refuseLastAdministrator } from './administrators.ts';
 
 export const createToken: RequestHandler<'createToken'> = (state, request, changes, atMs) => {
-  const { id, secretHash, siteKey, role, expiresAtMs, user, uses } = request;
+  const { id, secretHash, siteKey, role, expiresAtMs, name, user, uses } = request;
   if (state.tokens.has(id)) return refuseRequest('conflict', `token ${id} already exists`);
   if (user !== undefined && !state.resource('User', user))
     return refuseRequest('not_found', `user ${user}`);
+  // The join would be refused too, but by then the token is on a machine far away.
+  if (role === 'cluster' && name === undefined && reservesAllSiteNames(state))
+    return refuseRequest(
+      'invalid_request',
+      `${state.name} has a parent, so each of its sites needs its own token; add --name NAME`,
+    );
   // Each user has a separate limit, so that users cannot keep machines from joining.
   const max = user === undefined ? limits.tokens : limits.tokensPerUser;
   if (tokensOf(state, user).length >= max) dropDeadToken(state, user, atMs);
@@ -22,7 +29,11 @@ export const createToken: RequestHandler<'createToken'> = (state, request, chang
       `${user ? `user ${user}` : 'an orchestrator'} can have at most ${max} tokens`,
     );
   const token = { id, secretHash, role, createdAtMs: atMs, expiresAtMs, usesLeft: uses };
-  state.tokens.set(id, user === undefined ? token : { ...token, user, siteKey });
+  state.tokens.set(id, {
+    ...token,
+    ...(name !== undefined && { name }),
+    ...(user !== undefined && { user, siteKey }),
+  });
   noteChange(state, user, `has the new token ${id}`, changes);
   return ok({ effect: 'created', name: id });
 };

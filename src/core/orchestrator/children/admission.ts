@@ -43,7 +43,7 @@ export interface AdmissionResult {
 export type TokenRefusal = Extract<ErrorCode, 'token_unknown' | 'token_expired'>;
 export type AdmissionRefusal =
   | TokenRefusal
-  | Extract<ErrorCode, 'token_used_up' | 'wrong_role' | 'name_taken'>;
+  | Extract<ErrorCode, 'token_used_up' | 'wrong_role' | 'wrong_name' | 'name_taken'>;
 
 const ROLES_OF_KIND: Readonly<Record<ChildKind, readonly TokenRole[]>> = {
   node: ['worker', 'free'],
@@ -124,6 +124,7 @@ export function admit(
     return ok({ token: valid, child });
   if (valid.usesLeft === 0) return refused('token_used_up');
   if (!ROLES_OF_KIND[request.kind].includes(valid.role)) return refused('wrong_role');
+  if ((valid.name ?? request.name) !== request.name) return refused('wrong_name');
   if (child !== undefined && !sameChild) return refused('name_taken');
   return ok({
     token: { ...valid, usesLeft: valid.usesLeft === null ? null : valid.usesLeft - 1 },

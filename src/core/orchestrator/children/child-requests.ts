@@ -1,11 +1,13 @@
 /** Applies the requests that concern nodes and clusters. */
 
+import { isNameDeclared, reservesAllSiteNames } from '../../../services/values/core/reserved-names.ts';
 import { isBoundToData } from '../../../services/volumes/core/shared-folders.ts';
 import { forgetVolumesOf } from '../../../services/volumes/core/volume-requests.ts';
 import { isEqual } from '../../base/equal.ts';
 import { limits } from '../../base/limits/limits.ts';
 import { ok } from '../../base/result.ts';
 import { isTrustedLabel, TRUSTED_PREFIX } from '../../model/labels.ts';
+import type { ChildRecord } from '../../model/messages/membership.ts';
 import { isForEachPlace } from '../../model/spec/replica-count.ts';
 import { describeStateKind } from '../../model/spec/volume.ts';
 import { STOP_EVENT } from '../../model/views/views.ts';
@@ -25,6 +27,10 @@ export const registerChild: RequestHandler<'registerChild'> = (state, request, c
     return refuseRequest('name_taken', request.name);
   const admission = admit({ ...request, nowMs: atMs }, findToken(state, request), member?.record);
   if (!admission.ok) return refuseRequest(admission.error, request.name);
+  if (!member && admission.value.token.name === undefined) {
+    const reservation = findReservation(state, request);
+    if (reservation !== null) return refuseRequest('name_reserved', reservation);
+  }
   if (!member && state.children.size >= limits.children)
     return refuseRequest(
       'limit_reached',
@@ -38,6 +44,18 @@ export const registerChild: RequestHandler<'registerChild'> = (state, request, c
   addChild(state, admission.value.child, changes);
   return ok({ effect: 'created', name: request.name });
 };
+
+/** Why the child needs a token for its name (values/names-need-tokens), or null if it does not. */
+function findReservation(
+  state: OrchestratorState,
+  { kind, name }: Pick<ChildRecord, 'kind' | 'name'>,
+): string | null {
+  if (kind === 'cluster' && reservesAllSiteNames(state))
+    return `${name} would be a site of the region ${state.name}`;
+  // A node gets no site's values, but it would keep the declared site from joining.
+  const isOwnNode = kind === 'node' && name === state.name;
+  return !isOwnNode && isNameDeclared(state, name) ? `${name} is declared as a site` : null;
+}
 
 export const cordonChild: RequestHandler<'cordonChild'> = (state, { child, cordoned }, changes) => {
   const member = state.children.get(child);

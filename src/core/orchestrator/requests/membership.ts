@@ -103,10 +103,10 @@ export const MEMBERSHIP_REQUESTS = {
   createToken: {
     since: 1,
     needs: dependsOnToken,
-    audit: ({ expiresAtMs, id, role, user, uses }) => ({
+    audit: ({ expiresAtMs, id, name, role, user, uses }) => ({
       action: 'create',
       subject: `token/${id}`,
-      details: { role, ...(user !== undefined && { user }), uses, expiresAtMs },
+      details: { role, ...(name !== undefined && { name }), ...(user !== undefined && { user }), uses, expiresAtMs },
     }),
     quota: null,
     createsIn: null,

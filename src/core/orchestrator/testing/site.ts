@@ -173,6 +173,7 @@ export class TestOrchestrator {
       id: name,
       secretHash: 'h',
       role: 'cluster',
+      name,
       expiresAtMs: null,
       uses: null,
     });

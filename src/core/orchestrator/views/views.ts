@@ -303,9 +303,10 @@ const SHOWN_LOST_AFTER_MS = 60_000;
 export function tokenViews(state: OrchestratorState): TokenView[] {
   const withoutUser = [...state.tokens.values()]
     .filter(({ user }) => user === undefined)
-    .map(({ id, role, createdAtMs, expiresAtMs, usesLeft }) => ({
+    .map(({ id, role, name, createdAtMs, expiresAtMs, usesLeft }) => ({
       id,
       role,
+      ...(name !== undefined && { name }),
       createdAtMs,
       expiresAtMs,
       usesLeft,

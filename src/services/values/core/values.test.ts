@@ -4,6 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { must } from '../../../core/base/assert.ts';
 import { kindNamed } from '../../../core/kinds/registry.ts';
 import { resolveNames } from '../../../core/kinds/resolve-names.ts';
+import type { TokenRecord } from '../../../core/model/messages/membership.ts';
 import { contentsOf, type SecretCipher } from '../../../core/model/spec/secrets.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import { readSpec, writeSpec } from '../../../core/model/spec/stored-spec.ts';
@@ -141,6 +142,56 @@ function shops(fields: object = { ...VAT, ...PAYMENT }): Fleet {
   fleet.run();
   return fleet;
 }
+
+describe('values/names-need-tokens', () => {
+  let tokens = 0;
+  /** Joins with a new token, and returns the effect or the error code. */
+  function join(parent: TestOrchestrator, name: string, token: Partial<TokenRecord> = {}) {
+    const { id = `token-${++tokens}`, role = 'cluster' } = token;
+    const terms = { secretHash: 'h', expiresAtMs: null, uses: 1 };
+    parent.request({ type: 'createToken', id, role, name: token.name, ...terms });
+    const kind = role === 'cluster' ? 'cluster' : 'node';
+    const child = { name, kind, publicKeyFingerprint: name, tokenId: id, secretHash: 'h' } as const;
+    const result = must(parent.request({ type: 'registerChild', ...child }), 'a response');
+    return result.ok ? result.value.effect : result.error.code;
+  }
+
+  it('keeps other tokens from declared sites, their regions, and names with a secret', () => {
+    const fleet = new Fleet();
+    fleet.apply('Site', 'ulm', {});
+    fleet.apply('Site', 'bern', { region: 'south' });
+    fleet.key('graz', 'key-graz');
+    for (const name of ['ulm', 'south', 'graz']) {
+      for (const role of ['cluster', 'worker', 'free'] as const)
+        expect(join(fleet.root, name, { role })).toBe('name_reserved');
+      expect(join(fleet.root, name, { name: 'jena' })).toBe('wrong_name');
+      expect(join(fleet.root, name, { name })).toBe('created');
+    }
+    for (const name of ['bern', 'sou']) expect(join(fleet.root, name)).toBe('created');
+  });
+
+  it('lets a member join again, but not after its removal', () => {
+    const fleet = new Fleet();
+    expect(join(fleet.root, 'ulm')).toBe('created');
+    fleet.apply('Site', 'ulm', {});
+    expect(join(fleet.root, 'ulm')).toBe('unchanged');
+    fleet.root.request({ type: 'removeChild', child: 'ulm' });
+    expect(join(fleet.root, 'ulm')).toBe('name_reserved');
+  });
+
+  it('holds for every site of a region, which does not know the declarations above it', () => {
+    const region = new TestOrchestrator();
+    const token = { role: 'cluster', secretHash: 'h', expiresAtMs: null, uses: 1 } as const;
+    region.request({ type: 'createToken', id: 'early', ...token });
+    region.fromParent();
+    expect(region.request({ type: 'createToken', id: 'late', ...token })).toMatchObject({
+      error: { what: expect.stringContaining('add --name') },
+    });
+    expect(join(region, 'bern', { id: 'early' })).toBe('name_reserved');
+    expect(join(region, 'bern', { name: 'bern' })).toBe('created');
+    expect(join(region, 'till', { role: 'worker' })).toBe('created');
+  });
+});
 
 describe('a value', () => {
   it('comes from the most specific declaration', () => {

@@ -53,6 +53,7 @@ function AddSiteForm() {
 /** `path` is the site's name, preceded by its region if it has one. */
 export function JoinSteps({ path }: { readonly path: string }) {
   const names = path.split('/');
+  const name = names.at(-1) ?? '';
   const region = names.slice(0, -1);
   // The page knows the address only of the orchestrator that the browser has connected to.
   const isKnown = !isProxied.value && clusterPath.value.length + region.length === 0;
@@ -60,9 +61,9 @@ export function JoinSteps({ path }: { readonly path: string }) {
   return (
     <ol class="steps-to-join">
       <li>
-        Create a join token. It is valid once, for 24 hours.
+        Create a join token. It is valid once, for 24 hours, and only for this name.
         <Command
-          words={['token', 'create', '--role', 'site']}
+          words={['token', 'create', '--role', 'site', '--name', name]}
           at={[...clusterPath.value, ...region]}
         />
       </li>
@@ -71,7 +72,7 @@ export function JoinSteps({ path }: { readonly path: string }) {
         <code>token</code>, and run the following command.
         {!isKnown && ' Replace HOST with the address of the orchestrator that created the token.'}
         <Command
-          words={['up', '--name', names.at(-1) ?? '', '--parent', parent, '--token-file', 'token']}
+          words={['up', '--name', name, '--parent', parent, '--token-file', 'token']}
           at={[]}
         />
       </li>
