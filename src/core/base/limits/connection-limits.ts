@@ -28,6 +28,11 @@ export const connectionLimits = {
   tunnelUnreadBytes: 16 * 1024 * 1024,
   /** Time for the other end of a tunnel to respond. Protects waiting programs. */
   tunnelOpenMs: 10_000,
+  /**
+   * The interval at which a node checks that the other end of a direct session is still a member.
+   * Protects its services from a removed machine.
+   */
+  routeCheckMs: 30_000,
   /** Ports that one service publishes. Protects the size of its spec. */
   servicePublishedPorts: 16,
   /** Orchestrators that open one published port. Protects the size of messages to clusters. */

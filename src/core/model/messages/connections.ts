@@ -21,6 +21,10 @@ export const TARGET = 'tendril-target';
 export const SCOPE = 'tendril-scope';
 /** The fingerprint of the key of the node at the other end. */
 export const KEY = 'tendril-key';
+/** The route to the node at the other end (connections/revoke-on-removal). */
+export const ROUTE = 'tendril-route';
+/** Asks whether such a route still leads through members. If not, the error is `not_found`. */
+export const CHECK_ROUTE = 'tendril-check-route';
 /**
  * From an orchestrator to a node: the entry of `sharedWith` that allows this session
  * (connections/revoke-on-unshare).

@@ -21,4 +21,9 @@ export class MemberTunnels {
     open.delete(oldest);
     oldest.destroy();
   }
+
+  closeRemoved(isMember: (member: string) => boolean): void {
+    for (const [member, open] of this.#open)
+      if (!isMember(member)) for (const connection of open) connection.destroy();
+  }
 }

@@ -13,7 +13,10 @@ import { type StreamRequest, serveTunnel, Tunnel } from '../../../adapters/strea
 import { systemClock as clock } from '../../../adapters/system-clock/clock.ts';
 import type { ChildIdentity } from '../../../adapters/tls/dial.ts';
 import { keyFingerprint } from '../../../adapters/tls/fingerprint.ts';
-import { INSTANCE, KEY, SHARED_WITH, TARGET } from '../../../core/model/messages/connections.ts';
+import { limits } from '../../../core/base/limits/limits.ts';
+import { CodedError, type ErrorCode } from '../../../core/model/errors.ts';
+import { CHECK_ROUTE, INSTANCE, KEY, ROUTE, SHARED_WITH, TARGET } from '../../../core/model/messages/connections.ts';
+import type { Clock } from '../../../ports/clock.ts';
 import { NodeConnections } from './node-connections.ts';
 
 const makeNode = async (name: string) => (await Certificates.make()).childIdentity(name);
@@ -26,6 +29,9 @@ let sharedWith: string | undefined;
 let isShared: boolean;
 let keepsOpen: boolean;
 let dbClock: VirtualClock;
+/** The clock of the connecting node, and the route checks that have reached the orchestrator. */
+let shopClock: Clock;
+let checks: StreamRequest[];
 let shops: NodeConnections;
 let dbs: NodeConnections;
 let cutOrchestrator: () => void;
@@ -34,6 +40,13 @@ let close: () => void;
 beforeEach(async () => {
   copy = 'copy-1';
   keepsOpen = false;
+  checks = [];
+  // Only the timer of the route check is virtual.
+  shopClock = {
+    nowMs: () => clock.nowMs(),
+    elapsedMs: () => clock.elapsedMs(),
+    startTimer: (ms, fire) => (ms === limits.routeCheckMs ? dbClock : clock).startTimer(ms, fire),
+  };
   [sharedWith, isShared, dbClock] = [undefined, true, new VirtualClock()];
   const [shopNode, dbNode] = await Promise.all([makeNode('n1'), makeNode('n2')]);
   const program = createServer({ allowHalfOpen: true }, (socket) =>
@@ -55,7 +68,11 @@ beforeEach(async () => {
     clock: dbClock,
     identity: () => dbNode,
     instances: { ...none, endpointOf: (id) => (id === copy ? endpoint : undefined) },
-    openTunnel: () => Promise.reject(new Error('it uses no service')),
+    openTunnel: async () => {
+      const [near, far] = duplexPair();
+      serveTunnel(far, (request) => checks.push(request));
+      return new Tunnel(near);
+    },
     peerUrl: () => `https://127.0.0.1:${peers.port}`,
   });
 
@@ -67,16 +84,17 @@ beforeEach(async () => {
   const [toOrchestrator, ofShops] = duplexPair();
   const passOn = async (request: StreamRequest) => {
     const relayed = { [INSTANCE]: copy, [KEY]: fingerprint(shopNode), [SHARED_WITH]: sharedWith };
-    const { stream } = await tunnelToDbs.open(relayed);
-    join(request.accept({ [KEY]: fingerprint(dbNode) }), stream);
+    const { stream } = await tunnelToDbs.open({ ...relayed, [ROUTE]: 'to-shop' });
+    join(request.accept({ [KEY]: fingerprint(dbNode), [ROUTE]: 'to-db' }), stream);
   };
   serveTunnel(ofShops, (request) => {
-    if (request.headers[TARGET] !== undefined) void passOn(request);
+    if (CHECK_ROUTE in request.headers) checks.push(request);
+    else if (request.headers[TARGET] !== undefined) void passOn(request);
     else request.accept().end(JSON.stringify([{ id: 'db-1', isHere: false }]));
   });
   shops = new NodeConnections({
     address: () => '10.0.1.1',
-    clock,
+    clock: shopClock,
     identity: () => shopNode,
     instances: { ...none, endpointOf: () => undefined },
     openTunnel: async () => new Tunnel(toOrchestrator),
@@ -101,6 +119,28 @@ test('nodes connect directly after the first connection, also without the orches
   expect(await answer()).toBe('hello');
   expect(shops.views()).toMatchObject([{ target: 'db-1', way: 'direct' }]);
 });
+
+test.each(['to-shop', 'to-db'])(
+  'connections/revoke-on-removal: a direct session ends when the route %s is refused',
+  async (route) => {
+    expect(await answer()).toBe('hello');
+    await vi.waitUntil(() => shops.views()[0]?.way === 'direct');
+    keepsOpen = true;
+    const open = await shops.connect('shop-2', 'db', 'tcp');
+    await once(open.on('error', () => undefined), 'data');
+    const refuseCheck = async (code: ErrorCode) => {
+      checks = [];
+      dbClock.advance(limits.routeCheckMs);
+      const check = await vi.waitUntil(() => checks.find(({ headers }) => headers[CHECK_ROUTE] === route));
+      check.refuse(new CodedError(code));
+    };
+    await refuseCheck('unavailable');
+    await once(await shops.connect('shop-2', 'db', 'tcp').then((one) => one.on('error', () => undefined)), 'data');
+    expect(open.destroyed).toBe(false);
+    await refuseCheck('not_found');
+    await vi.waitUntil(() => open.destroyed);
+  },
+);
 
 test('a connection finds the copy that has replaced the one of the session', async () => {
   expect(await answer()).toBe('hello');

@@ -31,6 +31,7 @@ import {
   PEER,
   PORT,
   PROTOCOL,
+  ROUTE,
   SHARED_WITH,
   type TargetPort,
   TICKET,
@@ -42,6 +43,7 @@ import type { Clock } from '../../../ports/clock.ts';
 import { RemoteUsers } from '../core/remote-users.ts';
 import { ServiceConnections } from './service-connections.ts';
 import { SessionGrant } from './session-grant.ts';
+import { watchRoute } from './watch-route.ts';
 
 /** What the agent knows of its instances. */
 export interface ConnectedInstances {
@@ -169,6 +171,7 @@ export class NodeConnections {
       if (grant === undefined) {
         grant = this.#tickets.get(String(request.headers[TICKET]));
         grant?.guard(secure);
+        if (grant) watchRoute({ clock, tunnel: this.#tunnel }, grant.route, secure);
       }
       if (grant === undefined) secure.destroy();
       else if (request.headers[PEER] !== undefined) request.accept().end();
@@ -188,7 +191,8 @@ export class NodeConnections {
     const { identity } = this.#components;
     const instance = String(request.headers[INSTANCE]);
     const entry = request.headers[SHARED_WITH]?.toString();
-    const grant = new SessionGrant(this.#components, instance, entry);
+    const route = String(request.headers[ROUTE]);
+    const grant = new SessionGrant(this.#components, { instance, entry, route });
     secureAsServer(request.accept(), identity(), String(request.headers[KEY])).then(
       (secure) => {
         grant.guard(secure);

@@ -22,8 +22,10 @@ import { limits } from '../../../core/base/limits/limits.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import {
   ABOVE,
+  CHECK_ROUTE,
   INSTANCE,
   KEY,
+  ROUTE,
   SCOPE,
   SERVICE,
   type ServiceTarget,
@@ -40,6 +42,7 @@ import type { ParentConnection } from '../../../server/orchestrator/parent-conne
 import type { ReplicaEvents } from '../../../server/orchestrator/replica-events.ts';
 import type { Subsystem } from '../../../server/subsystem.ts';
 import { routeFromParent, routeFromSource } from '../../live-migration/core/migration-routes.ts';
+import { childOfStep, leadsToMember, PARENT_STEP, prependStep, splitRoute, stepToChild, stepToReplica } from '../core/member-route.ts';
 import {
   checkLocalInstance,
   findInstance,
@@ -78,9 +81,13 @@ export interface RelayCounters {
   bytes: number;
 }
 
+/** The headers that identify the other end of a session. */
+type PeerHeaders = Readonly<Record<typeof KEY | typeof ROUTE, string | undefined>>;
+
 export class Relay implements Subsystem {
   readonly counters: RelayCounters = { openStreams: 0, streams: 0, refusals: 0, bytes: 0 };
   readonly #components: RelayComponents;
+  /** Keyed by the step to the child. */
   readonly #toChildren = new Map<string, KeptTunnel>();
   readonly #toParent: KeptTunnel;
   /** For each tunnel from a child or the parent, the function that closes it. */
@@ -96,29 +103,42 @@ export class Relay implements Subsystem {
 
   /**
    * Arranges for tunnels to close when this replica loses the leadership. It then no longer knows
-   * which instances are ready, so children must reconnect to the new leader.
+   * which instances are ready, so children must reconnect to the new leader. The tunnels of a
+   * removed member close too, with the sessions in them (connections/revoke-on-removal).
    */
   start(): void {
     this.#components.events.on('groupChanged', () => {
       if (!this.#components.core.isServing) for (const end of this.#endServed.values()) end();
     });
+    this.#components.events.on('stateChanged', () => {
+      const isMember = (step: string) => leadsToMember(this.#components.core.state, step);
+      this.#memberTunnels.closeRemoved(isMember);
+      for (const [step, tunnel] of this.#toChildren)
+        if (!isMember(step)) {
+          tunnel.close();
+          this.#toChildren.delete(step);
+        }
+    });
   }
 
   serveChild(child: string, connection: Duplex): void {
-    this.#memberTunnels.add(`child ${child}`, connection);
+    const step = stepToChild(this.#components.core.state, child);
+    this.#memberTunnels.add(step, connection);
     const end = serveTunnel(connection, (request) => {
       const [instance, service = '', target] = [INSTANCE, SERVICE, TARGET].map((name) =>
         textOf(request.headers[name]),
       );
       const scope = request.headers[SCOPE] === 'anywhere' ? 'anywhere' : undefined;
       const use = { child, instance, service, scope } as const;
-      if (MIGRATION in request.headers) this.#answer(request, () => this.#migrate(child, request));
+      const route = prependStep(step, request.headers[ROUTE]);
+      if (CHECK_ROUTE in request.headers) this.#serveRouteCheck(request, 'member');
+      else if (MIGRATION in request.headers) this.#answer(request, () => this.#migrate(child, request));
       else if (service.startsWith(ABOVE))
-        this.#serveUser(request, { child, key: textOf(request.headers[KEY]) }, () =>
+        this.#serveUser(request, child, { [KEY]: textOf(request.headers[KEY]), [ROUTE]: route }, () =>
           this.#context().published.findFor(child, service),
         );
       else if (target === undefined) this.#list(request, () => this.#targetsOf(use));
-      else this.#answer(request, () => this.#connect(use, target, request));
+      else this.#answer(request, () => this.#connect(use, target, { [KEY]: this.#keyOf(child, request), [ROUTE]: route }));
     });
     this.#noteServed(connection, end);
   }
@@ -127,12 +147,14 @@ export class Relay implements Subsystem {
    * Serves a tunnel over which the replica with this key connects the users of its published ports.
    */
   serveReplica(key: string, connection: Duplex): void {
-    this.#memberTunnels.add(`replica ${key}`, connection);
-    serveTunnel(connection, (request) =>
-      this.#serveUser(request, { child: null, key }, () =>
+    const step = stepToReplica(key);
+    this.#memberTunnels.add(step, connection);
+    serveTunnel(connection, (request) => {
+      if (CHECK_ROUTE in request.headers) this.#serveRouteCheck(request, 'member');
+      else this.#serveUser(request, null, { [KEY]: key, [ROUTE]: step }, () =>
         this.#context().published.findHere(textOf(request.headers[SERVICE]) ?? ''),
-      ),
-    );
+      );
+    });
   }
 
   /**
@@ -142,7 +164,7 @@ export class Relay implements Subsystem {
   async openInstance(id: string, key: string): Promise<OpenedStream> {
     const instance = this.#components.core.state.instances.get(id);
     if (!instance?.child) throw new CodedError('not_found', `instance ${id}`);
-    return this.#connectTo(instance, key);
+    return this.#connectTo(instance, { [KEY]: key, [ROUTE]: stepToReplica(key) });
   }
 
   /** Opens a stream to a child for a debug session. Rejects with a `CodedError`. */
@@ -156,7 +178,8 @@ export class Relay implements Subsystem {
    */
   serveParent(socket: Duplex, head: Buffer, intercept: (request: StreamRequest) => boolean): void {
     const end = acceptTunnel(socket, head, (request) => {
-      if (!intercept(request)) this.#answer(request, () => this.#fromParent(request));
+      if (CHECK_ROUTE in request.headers) this.#serveRouteCheck(request, 'parent');
+      else if (!intercept(request)) this.#answer(request, () => this.#fromParent(request));
     });
     this.#noteServed(socket, end);
   }
@@ -173,12 +196,34 @@ export class Relay implements Subsystem {
 
   #answer(request: StreamRequest, open: () => Promise<OpenedStream>): void {
     open().then(
-      ({ headers, stream }) => this.#join(request.accept({ [KEY]: headers[KEY] }), stream),
+      ({ headers, stream }) => this.#join(request.accept({ [KEY]: headers[KEY], [ROUTE]: headers[ROUTE] }), stream),
       (error: unknown) => {
         this.counters.refusals += 1;
         refuse(request, error);
       },
     );
+  }
+
+  #serveRouteCheck(request: StreamRequest, sender: 'member' | 'parent'): void {
+    this.#checkRoute(String(request.headers[CHECK_ROUTE]), sender).then(
+      () => request.accept().resume().end(),
+      (error: unknown) => refuse(request, error),
+    );
+  }
+
+  /** Checks the first step of the route, and forwards the rest. */
+  async #checkRoute(route: string, sender: 'member' | 'parent'): Promise<void> {
+    const { isServing, state } = this.#components.core;
+    if (!isServing) throw new CodedError('unavailable', 'this replica may not know all members');
+    const [step, rest] = splitRoute(route);
+    const child = childOfStep(step);
+    // A route never turns upwards again, so a forged one cannot make a check go in circles.
+    const goesUp = step === PARENT_STEP && sender === 'member';
+    if (!goesUp && !leadsToMember(state, step))
+      throw new CodedError('not_found', 'the other end of the session is no longer a member');
+    if (rest === '' || !(goesUp || state.children.get(child)?.record.kind === 'cluster')) return;
+    const tunnel = await (goesUp ? this.#toParent : this.#tunnelTo(child)).get();
+    (await tunnel.open({ [CHECK_ROUTE]: rest })).stream.resume().end();
   }
 
   #join(one: Duplex, other: Duplex): void {
@@ -202,12 +247,13 @@ export class Relay implements Subsystem {
    */
   #serveUser(
     request: StreamRequest,
-    { child, key }: { readonly child: string | null; readonly key: string | undefined },
+    child: string | null,
+    peer: PeerHeaders,
     find: () => string,
   ): void {
     const target = textOf(request.headers[TARGET]);
     if (target === undefined) this.#list(request, async () => this.#targetsForUsers(find(), child));
-    else this.#answer(request, async () => this.#connectUser(find(), child, target, key));
+    else this.#answer(request, async () => this.#connectUser(find(), child, target, peer));
   }
 
   /** The targets at or below this orchestrator, or else those that the parent lists. */
@@ -228,16 +274,16 @@ export class Relay implements Subsystem {
     service: string,
     child: string | null,
     target: string,
-    key: string | undefined,
+    peer: PeerHeaders,
   ): Promise<OpenedStream> {
     if (target.startsWith(ABOVE) && this.#mayAskParent(service, child)) {
-      const choice = { [SERVICE]: service, [TARGET]: target.slice(ABOVE.length), [KEY]: key };
-      return (await this.#toParent.get()).open(choice);
+      const choice = { [SERVICE]: service, [TARGET]: target.slice(ABOVE.length) };
+      return this.#openAbove({ ...choice, ...peer });
     }
     const instance = readyForUsers(this.#context(), service, child).find(({ id }) =>
       standsFor(id, target),
     );
-    if (instance) return this.#connectTo(instance, key, target);
+    if (instance) return this.#connectTo(instance, peer, target);
     throw new CodedError('not_found', `service ${service} has no instance ${target}`);
   }
 
@@ -286,26 +332,25 @@ export class Relay implements Subsystem {
     }
   }
 
-  async #connect(use: ServiceUse, target: string, request: StreamRequest): Promise<OpenedStream> {
+  async #connect(use: ServiceUse, target: string, peer: PeerHeaders): Promise<OpenedStream> {
     const { state } = this.#components.core;
-    const key = this.#keyOf(use.child, request);
     if (target.startsWith(ABOVE)) {
       const { assignment, instances, scope } = findUsedService(this.#context(), use);
       // If the name resolves to a local service, do not forward the request, because it could reach
       // the parent's service of the same name (connections/declared-use-only).
       if (instances !== null)
         throw new CodedError('not_found', `service ${use.service} has no instance ${target}`);
-      return (await this.#toParent.get()).open({
+      return this.#openAbove({
         ...headersOfUse(assignment, use.service, scope),
         [TARGET]: target.slice(ABOVE.length),
-        [KEY]: key,
+        ...peer,
       });
     }
     const targets = await this.#targetsOf(use);
     const instance = targets.some(({ id }) => id === target) && findInstance(state, target);
     if (!instance)
       throw new CodedError('not_found', `service ${use.service} has no instance ${target}`);
-    return this.#connectTo(instance, key, target, sharingNeeded(use, instance));
+    return this.#connectTo(instance, peer, target, sharingNeeded(use, instance));
   }
 
   /** Forwards the stream of a live migration from its source towards its target (ADR 0038). */
@@ -339,7 +384,7 @@ export class Relay implements Subsystem {
       try {
         return await this.#connectTo(
           instance,
-          textOf(headers[KEY]),
+          { [KEY]: textOf(headers[KEY]), [ROUTE]: prependStep(PARENT_STEP, headers[ROUTE]) },
           target,
           textOf(headers[SHARED_WITH]),
         );
@@ -355,11 +400,16 @@ export class Relay implements Subsystem {
    */
   #connectTo(
     instance: InstanceRecord,
-    key: string | undefined,
+    peer: PeerHeaders,
     target = instance.id,
     sharedWith?: string,
   ) {
-    return this.#openAt(instance, { [KEY]: key, [TARGET]: target, [SHARED_WITH]: sharedWith });
+    return this.#openAt(instance, { ...peer, [TARGET]: target, [SHARED_WITH]: sharedWith });
+  }
+
+  async #openAbove(request: OutgoingHttpHeaders): Promise<OpenedStream> {
+    const { headers, stream } = await (await this.#toParent.get()).open(request);
+    return { stream, headers: { [KEY]: headers[KEY], [ROUTE]: prependStep(PARENT_STEP, headers[ROUTE]) } };
   }
 
   async #openAt(
@@ -367,15 +417,17 @@ export class Relay implements Subsystem {
     headers: OutgoingHttpHeaders,
   ): Promise<OpenedStream> {
     const name = must(child, `the child of ${id}`);
+    const step = stepToChild(this.#components.core.state, name);
     const tunnel = await this.#tunnelTo(name).get();
     const opened = await tunnel.open({ ...headers, [INSTANCE]: id });
     const { record } = must(this.#components.core.state.children.get(name), name);
-    if (record.kind === 'cluster') return opened;
-    return { ...opened, headers: { [KEY]: record.publicKeyFingerprint } };
+    const key = record.kind === 'cluster' ? opened.headers[KEY] : record.publicKeyFingerprint;
+    return { ...opened, headers: { [KEY]: key, [ROUTE]: prependStep(step, opened.headers[ROUTE]) } };
   }
 
   #tunnelTo(child: string): KeptTunnel {
-    const known = this.#toChildren.get(child);
+    const step = stepToChild(this.#components.core.state, child);
+    const known = this.#toChildren.get(step);
     if (known) return known;
     const tunnel = new KeptTunnel(async () => {
       // Fail fast if the child is disconnected. It would never receive the request, and later
@@ -384,7 +436,7 @@ export class Relay implements Subsystem {
         throw new CodedError('unavailable', `${child} is not connected`);
       return Tunnel.request(await dialChild(this.#components, child), child);
     });
-    this.#toChildren.set(child, tunnel);
+    this.#toChildren.set(step, tunnel);
     return tunnel;
   }
 

@@ -16,8 +16,17 @@ export interface SessionGrantComponents {
   readonly instances: { isSharedWith(instance: string, entry: string): boolean };
 }
 
+interface SessionGrantInit {
+  readonly instance: string;
+  /** The `sharedWith` entry that the session depends on, or undefined if it needs none. */
+  readonly entry: string | undefined;
+  /** The route through the tree to the other node. */
+  readonly route: string;
+}
+
 export class SessionGrant {
   readonly instance: string;
+  readonly route: string;
   readonly #components: SessionGrantComponents;
   readonly #entry: string | undefined;
   /**
@@ -27,12 +36,10 @@ export class SessionGrant {
   #wasShared: boolean;
   #isRevoked = false;
 
-  /**
-   * `entry` is the `sharedWith` entry that the session depends on, or undefined if it needs none.
-   */
-  constructor(components: SessionGrantComponents, instance: string, entry: string | undefined) {
+  constructor(components: SessionGrantComponents, { entry, instance, route }: SessionGrantInit) {
     this.#components = components;
     this.instance = instance;
+    this.route = route;
     this.#entry = entry;
     // Record this now, because the other node could delay its handshake until the sharing has
     // ended.

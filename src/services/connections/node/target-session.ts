@@ -19,12 +19,14 @@ import {
   PEER,
   PORT,
   PROTOCOL,
+  ROUTE,
   SERVICE,
   TARGET,
   type TargetPort,
   TICKET,
 } from '../../../core/model/messages/connections.ts';
 import type { Clock } from '../../../ports/clock.ts';
+import { watchRoute } from './watch-route.ts';
 
 export interface TargetSessionComponents {
   readonly clock: Clock;
@@ -48,6 +50,8 @@ export class TargetSession {
   readonly #relayed: KeptTunnel;
   /** The key of the other node. */
   #key = '';
+  /** The route through the tree to the other node. */
+  #route = '';
   #direct: Tunnel | null = null;
   #directTriedMs = Number.NEGATIVE_INFINITY;
   #isEnded = false;
@@ -107,6 +111,7 @@ export class TargetSession {
     const use = { [INSTANCE]: instance, [SERVICE]: service, [TARGET]: target };
     const { headers, stream } = await (await tunnel.get()).open(use);
     this.#key = String(headers[KEY]);
+    this.#route = String(headers[ROUTE]);
     return this.#secure(stream);
   }
 
@@ -128,11 +133,13 @@ export class TargetSession {
     const nowMs = this.#components.clock.elapsedMs();
     if (nowMs - this.#directTriedMs < DIRECT_RETRY_MS) return;
     this.#directTriedMs = nowMs;
+    const route = this.#route;
     const { headers, stream } = await relayed.open({ [PEER]: 'wanted' });
     stream.destroy();
     const { hostname, port } = new URL(String(headers[PEER]));
     const socket = await dialTcp(hostname.replace(/^\[|\]$/g, ''), Number(port));
     const tunnel = await this.#secure(socket);
+    watchRoute(this.#components, route, socket);
     try {
       // The ticket expires with the relayed session, so the direct session presents it immediately.
       (await tunnel.open({ [TICKET]: headers[TICKET], [PEER]: 'wanted' })).stream.destroy();
