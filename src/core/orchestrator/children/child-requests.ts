@@ -1,6 +1,6 @@
 /** Applies the requests that concern nodes and clusters. */
 
-import { isNameDeclared, reservesAllSiteNames } from '../../../services/values/core/reserved-names.ts';
+import { declaredChildNames, reservesAllSiteNames } from '../../../services/values/core/reserved-names.ts';
 import { isBoundToData } from '../../../services/volumes/core/shared-folders.ts';
 import { forgetVolumesOf } from '../../../services/volumes/core/volume-requests.ts';
 import { isEqual } from '../../base/equal.ts';
@@ -54,7 +54,7 @@ function findReservation(
     return `${name} would be a site of the region ${state.name}`;
   // A node gets no site's values, but it would keep the declared site from joining.
   const isOwnNode = kind === 'node' && name === state.name;
-  return !isOwnNode && isNameDeclared(state, name) ? `${name} is declared as a site` : null;
+  return !isOwnNode && declaredChildNames(state).has(name) ? `${name} is declared as a site` : null;
 }
 
 export const cordonChild: RequestHandler<'cordonChild'> = (state, { child, cordoned }, changes) => {

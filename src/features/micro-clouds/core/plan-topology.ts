@@ -90,6 +90,17 @@ function clusterName(topology: string, region: string, cluster: string): string 
   return `${name.slice(0, NAME_LENGTH - hash.length - 1)}-${hash}`;
 }
 
+/** Whether `newName` could give a cluster of the topology this name, with or without a number. */
+export function mayNameCluster(topology: string, spec: TopologySpec, name: string): boolean {
+  // The number of a truncated name is hidden in its hash, which has at most 11 characters.
+  const keptLength = NAME_LENGTH - 12;
+  return clustersOf(spec).some(({ cluster, region }) => {
+    const plain = clusterName(topology, region, cluster);
+    if (name.length === NAME_LENGTH && name.startsWith(plain.slice(0, keptLength))) return true;
+    return name === plain || name.replace(/-\d+$/, '') === plain;
+  });
+}
+
 /** Returns the plan, or why there is none: a line for each cluster that lacks nodes. */
 export function planTopology(
   topology: TopologyToPlan,

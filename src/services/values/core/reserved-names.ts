@@ -6,6 +6,7 @@
  *    token that was created for that name.
  */
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { splitSitePath } from '../../sites/core/site-path.ts';
 import { sourcesOf } from './resolver.ts';
 
 /** A region is not sent the Sites that are declared above it, so any name could be one of them. */
@@ -13,11 +14,11 @@ export function reservesAllSiteNames(state: OrchestratorState): boolean {
   return state.upstream !== null;
 }
 
-/** Whether a Site or a Secret is declared here for this child, or for a site below it. */
-export function isNameDeclared(state: OrchestratorState, child: string): boolean {
-  const isOfChild = (path?: string) => path === child || (path?.startsWith(`${child}/`) ?? false);
-  return (
-    state.resourcesOf('Site').some(({ name }) => isOfChild(name)) ||
-    state.resourcesOf('Secret').some((secret) => isOfChild(sourcesOf('Secret', secret)[0]?.site))
-  );
+/** The children for which, or for whose sites, a Site or a Secret is declared here. */
+export function declaredChildNames(state: OrchestratorState): ReadonlySet<string> {
+  const paths = [
+    ...state.resourcesOf('Site').map(({ name }) => name),
+    ...state.resourcesOf('Secret').flatMap((secret) => sourcesOf('Secret', secret)[0]?.site ?? []),
+  ];
+  return new Set(paths.map((path) => splitSitePath(path)[0]));
 }

@@ -384,3 +384,25 @@ test.each([
   const reason = explainWait(site.core.viewContext(site.nowMs), 'milan');
   expect(reason).toContain(`${name} must move elsewhere`);
 });
+
+test.each(['milan-north-m1', 'milan-north-m1-2'])(
+  'values/names-need-tokens: only an administrator adds a cluster that could be the Site %s',
+  (declared) => {
+    const site = pool('a');
+    site.request({ type: 'applyResource', kind: 'Site', name: declared, labels: {}, spec: {} });
+    const spec = topologySpecSchema.parse({ regions: { north: { m1: { nodes: { a: {} } } } } });
+    const refusalsFor = (role: 'admin' | 'operator', name: string) => {
+      const grants = [{ permissions: BUILT_IN_ROLES[role], namespaces: null, level: 0 }];
+      const item = { name, labels: {}, spec };
+      const requests = [
+        { type: 'applyResource', kind: 'Topology', ...item },
+        { type: 'applyTopologies', items: [item] },
+      ] as const;
+      return requests.flatMap((one) => refuseEscalation(site.core.state, { name: 'ada', grants }, one) ?? []);
+    };
+    expect(refusalsFor('operator', 'milan')).toHaveLength(2);
+    expect([...refusalsFor('admin', 'milan'), ...refusalsFor('operator', 'rome')]).toEqual([]);
+    apply(site, 'milan', 'a');
+    expect(refusalsFor('operator', 'milan')).toEqual([]);
+  },
+);

@@ -18,6 +18,7 @@ import {
 import { applyTopologies, dissolveTopology } from '../kinds/topology/rules.ts';
 import { checkNodeQuota } from '../node-quota.ts';
 import type { TopologySpec } from '../topology.ts';
+import { refuseDeclaredNames } from './declared-names.ts';
 import { recreatesClusters, refuseForeignVolumes } from './foreign-volumes.ts';
 import {
   foundCluster,
@@ -82,7 +83,11 @@ export const MICRO_CLOUD_REQUESTS: RequestDefinitions<MicroCloudRequest> = {
       Math.max(1, ...items.map(({ spec }) => sinceOfResource('Topology', spec))),
     needs: ({ items }) => items.flatMap(needs),
     refuseSender(state, sender, { items }) {
-      // The cast is safe: the specs were parsed with the schema of their kind.
+      // The casts are safe: the specs were parsed with the schema of their kind.
+      for (const { name, spec } of items) {
+        const refusal = refuseDeclaredNames(state, sender, name, spec as TopologySpec);
+        if (refusal) return refusal;
+      }
       const recreated = items.filter(({ name, spec }) =>
         recreatesClusters(state, name, spec as TopologySpec),
       );

@@ -10,6 +10,7 @@ import type { RequestResult } from '../../../../../core/orchestrator/state/chang
 import type { OrchestratorState } from '../../../../../core/orchestrator/state/state.ts';
 import { formationLimits } from '../../limits.ts';
 import { checkNodeQuota } from '../../node-quota.ts';
+import { refuseDeclaredNames } from '../../orchestrator/declared-names.ts';
 import { recreatesClusters, refuseForeignVolumes } from '../../orchestrator/foreign-volumes.ts';
 import { isOpen } from '../../orchestrator/formation-records.ts';
 import { topologyView } from '../../orchestrator/formation-views.ts';
@@ -29,9 +30,10 @@ export const topologyRules: ResourceRules<TopologySpec> = {
   quota: (state, { name, spec }) => checkNodeQuota(state, [{ kind: 'Topology', name, spec }]),
 
   refuseSender: (state, sender, name, spec) =>
-    spec === undefined || recreatesClusters(state, name, spec)
+    (spec && refuseDeclaredNames(state, sender, name, spec)) ??
+    (spec === undefined || recreatesClusters(state, name, spec)
       ? refuseForeignVolumes(state, sender, [name])
-      : null,
+      : null),
 
   apply: (state, declaration, atMs, changes) =>
     findRefusal(state, declaration) ?? change({ atMs, changes, state }, declaration),
