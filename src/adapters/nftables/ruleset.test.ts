@@ -81,6 +81,9 @@ it('leads an instance to the services that it uses, and closes ports for others'
     expect(await reached(machine, OWN)).toEqual([PORTS.network, PORTS.node, PORTS.services]);
     expect(await reached(machine, otherUser)).toEqual([PORTS.network, PORTS.node]);
     expect(await reached(other, 0)).toEqual([PORTS.network]);
+    // A container can choose its user id, which counts only in the machine's own network.
+    expect(await reached(other, OWN)).toEqual([PORTS.network]);
+    expect(await reached(machine, 0)).toEqual([PORTS.network, PORTS.node, PORTS.services]);
 
     await setRules([]);
     expect(await run(machine, 0, 'nft list tables')).toBe('');
