@@ -62,7 +62,14 @@ export class VirtualOrchestrator implements VirtualChild {
     this.#clockOffsetMs = clockOffsetMs;
     this.#core = this.#newCore();
     this.#enqueue({ type: 'leadershipChanged', leadership: ALONE });
-    this.request({ type: 'createToken', id: 'worker', role: 'worker', secretHash: 'h', expiresAtMs: null, uses: null });
+    this.request({
+      type: 'createToken',
+      id: 'worker',
+      role: 'worker',
+      secretHash: 'h',
+      expiresAtMs: null,
+      uses: null,
+    });
   }
 
   get core(): Orchestrator {
@@ -85,7 +92,15 @@ export class VirtualOrchestrator implements VirtualChild {
     this.#children.set(name, child);
     const token = { tokenId: kind === 'node' ? 'worker' : name, secretHash: 'h' };
     if (kind === 'cluster')
-      this.request({ type: 'createToken', id: name, role: kind, name, secretHash: 'h', expiresAtMs: null, uses: 1 });
+      this.request({
+        type: 'createToken',
+        id: name,
+        role: kind,
+        name,
+        secretHash: 'h',
+        expiresAtMs: null,
+        uses: 1,
+      });
     this.request({ type: 'registerChild', name, kind, publicKeyFingerprint: name, ...token });
   }
 

@@ -473,6 +473,8 @@ describe('changes', () => {
 
   it('token create --name binds the token to a site', async () => {
     await ok('token create --role site --name ulm');
+    expect(rig.backend.submitted).toMatchObject([{ role: 'cluster', name: 'ulm' }]);
+    rig.backend.stagedTokens.push(tokenView({ role: 'cluster', name: 'ulm' }));
     expect(await ok('token list')).toMatch(/ROLE +SITE .*\n.* site +ulm /);
   });
 

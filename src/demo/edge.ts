@@ -71,7 +71,11 @@ export async function startClusters(edge: Edge, signal: AbortSignal): Promise<vo
   const ports = await freePorts(Number(new URL(edge.url).port) + 1, edge.sites.length);
   await Promise.all(
     edge.sites.map(async ({ cluster, position }, index) => {
-      const { token } = await edge.client.createToken({ role: 'cluster', name: cluster, ttl: '10m' });
+      const { token } = await edge.client.createToken({
+        role: 'cluster',
+        name: cluster,
+        ttl: '10m',
+      });
       const args = ['--parent', edge.url, '--position', position];
       await startOrchestrator({
         directory: edge.directory,

@@ -151,7 +151,12 @@ export class Deployment {
     const joining =
       parent === null
         ? []
-        : ['--parent', this.#url(parent, link), '--token', await this.token(parent, 'cluster', name)];
+        : [
+            '--parent',
+            this.#url(parent, link),
+            '--token',
+            await this.token(parent, 'cluster', name),
+          ];
     const flags = works ? this.#capacity() : ['--no-worker'];
     const publicUrl = this.#options.wires ? ['--public-url', NOWHERE] : [];
     const place = await this.#options.network?.add(name);

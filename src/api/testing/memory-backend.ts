@@ -391,7 +391,14 @@ export class MemoryBackend implements Backend {
           : missing(request.child);
       case 'createToken': {
         const { id, name, role, expiresAtMs, uses } = request;
-        this.#tokens.set(id, { id, role, ...(name !== undefined && { name }), createdAtMs: 0, expiresAtMs, usesLeft: uses });
+        this.#tokens.set(id, {
+          id,
+          role,
+          ...(name !== undefined && { name }),
+          createdAtMs: 0,
+          expiresAtMs,
+          usesLeft: uses,
+        });
         return ok({ effect: 'created', name: id });
       }
       case 'revokeToken':

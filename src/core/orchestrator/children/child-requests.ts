@@ -1,6 +1,9 @@
 /** Applies the requests that concern nodes and clusters. */
 
-import { declaredChildNames, reservesAllSiteNames } from '../../../services/values/core/reserved-names.ts';
+import {
+  declaredChildNames,
+  reservesAllSiteNames,
+} from '../../../services/values/core/reserved-names.ts';
 import { isBoundToData } from '../../../services/volumes/core/shared-folders.ts';
 import { forgetVolumesOf } from '../../../services/volumes/core/volume-requests.ts';
 import { isEqual } from '../../base/equal.ts';

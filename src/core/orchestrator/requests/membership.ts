@@ -106,7 +106,13 @@ export const MEMBERSHIP_REQUESTS = {
     audit: ({ expiresAtMs, id, name, role, user, uses }) => ({
       action: 'create',
       subject: `token/${id}`,
-      details: { role, ...(name !== undefined && { name }), ...(user !== undefined && { user }), uses, expiresAtMs },
+      details: {
+        role,
+        ...(name !== undefined && { name }),
+        ...(user !== undefined && { user }),
+        uses,
+        expiresAtMs,
+      },
     }),
     quota: null,
     createsIn: null,

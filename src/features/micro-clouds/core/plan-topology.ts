@@ -92,8 +92,8 @@ function clusterName(topology: string, region: string, cluster: string): string 
 
 /** Whether `newName` could give a cluster of the topology this name, with or without a number. */
 export function mayNameCluster(topology: string, spec: TopologySpec, name: string): boolean {
-  // The number of a truncated name is hidden in its hash, which has at most 11 characters.
-  const keptLength = NAME_LENGTH - 12;
+  // The number of a truncated name is hidden in its hash, which has at most 7 characters.
+  const keptLength = NAME_LENGTH - 8;
   return clustersOf(spec).some(({ cluster, region }) => {
     const plain = clusterName(topology, region, cluster);
     if (name.length === NAME_LENGTH && name.startsWith(plain.slice(0, keptLength))) return true;

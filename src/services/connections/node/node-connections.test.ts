@@ -15,7 +15,14 @@ import type { ChildIdentity } from '../../../adapters/tls/dial.ts';
 import { keyFingerprint } from '../../../adapters/tls/fingerprint.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { CodedError, type ErrorCode } from '../../../core/model/errors.ts';
-import { CHECK_ROUTE, INSTANCE, KEY, ROUTE, SHARED_WITH, TARGET } from '../../../core/model/messages/connections.ts';
+import {
+  CHECK_ROUTE,
+  INSTANCE,
+  KEY,
+  ROUTE,
+  SHARED_WITH,
+  TARGET,
+} from '../../../core/model/messages/connections.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import { NodeConnections } from './node-connections.ts';
 
@@ -127,15 +134,23 @@ test.each(['to-shop', 'to-db'])(
     await vi.waitUntil(() => shops.views()[0]?.way === 'direct');
     keepsOpen = true;
     const open = await shops.connect('shop-2', 'db', 'tcp');
-    await once(open.on('error', () => undefined), 'data');
+    await once(
+      open.on('error', () => undefined),
+      'data',
+    );
     const refuseCheck = async (code: ErrorCode) => {
       checks = [];
       dbClock.advance(limits.routeCheckMs);
-      const check = await vi.waitUntil(() => checks.find(({ headers }) => headers[CHECK_ROUTE] === route));
+      const check = await vi.waitUntil(() =>
+        checks.find(({ headers }) => headers[CHECK_ROUTE] === route),
+      );
       check.refuse(new CodedError(code));
     };
     await refuseCheck('unavailable');
-    await once(await shops.connect('shop-2', 'db', 'tcp').then((one) => one.on('error', () => undefined)), 'data');
+    await once(
+      await shops.connect('shop-2', 'db', 'tcp').then((one) => one.on('error', () => undefined)),
+      'data',
+    );
     expect(open.destroyed).toBe(false);
     await refuseCheck('not_found');
     await vi.waitUntil(() => open.destroyed);

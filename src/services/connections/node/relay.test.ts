@@ -4,6 +4,7 @@ import { beforeEach, expect, test, vi } from 'vitest';
 import { VirtualClock } from '../../../adapters/memory/clock.ts';
 import { type StreamRequest, serveTunnel, Tunnel } from '../../../adapters/streams/tunnel.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
+import { CodedError } from '../../../core/model/errors.ts';
 import {
   CHECK_ROUTE,
   INSTANCE,
@@ -12,7 +13,6 @@ import {
   type ServiceTarget,
   TARGET,
 } from '../../../core/model/messages/connections.ts';
-import { CodedError } from '../../../core/model/errors.ts';
 import { ALONE } from '../../../core/model/messages/leadership.ts';
 import { serviceSpecSchema } from '../../../core/model/spec/service.ts';
 import { reportOf, TestOrchestrator, web } from '../../../core/orchestrator/testing/site.ts';
@@ -111,12 +111,18 @@ test('connections/revoke-on-removal: both ends of a session get the route to the
 
 test('connections/revoke-on-removal: a route is refused here or above after a removal', async () => {
   const check = (route: string) =>
-    tunnel.open({ [CHECK_ROUTE]: route }).then(() => 'valid', ({ code }: CodedError) => code);
+    tunnel.open({ [CHECK_ROUTE]: route }).then(
+      () => 'valid',
+      ({ code }: CodedError) => code,
+    );
   site.node('n2');
   site.cluster('offline', ['box']);
   expect([await check('n2:n2'), await check('n2:former-key')]).toEqual(['valid', 'not_found']);
   for (const child of ['n2', 'offline']) site.request({ type: 'removeChild', child });
-  expect([await check('n2:n2'), await check('offline:offline,box:box')]).toEqual(['not_found', 'not_found']);
+  expect([await check('n2:n2'), await check('offline:offline,box:box')]).toEqual([
+    'not_found',
+    'not_found',
+  ]);
   const above = check('..,ulm:key');
   const request = await vi.waitUntil(() => asked[0]);
   expect(request.headers[CHECK_ROUTE]).toBe('ulm:key');

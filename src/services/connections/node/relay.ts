@@ -42,7 +42,15 @@ import type { ParentConnection } from '../../../server/orchestrator/parent-conne
 import type { ReplicaEvents } from '../../../server/orchestrator/replica-events.ts';
 import type { Subsystem } from '../../../server/subsystem.ts';
 import { routeFromParent, routeFromSource } from '../../live-migration/core/migration-routes.ts';
-import { childOfStep, leadsToMember, PARENT_STEP, prependStep, splitRoute, stepToChild, stepToReplica } from '../core/member-route.ts';
+import {
+  childOfStep,
+  leadsToMember,
+  PARENT_STEP,
+  prependStep,
+  splitRoute,
+  stepToChild,
+  stepToReplica,
+} from '../core/member-route.ts';
 import {
   checkLocalInstance,
   findInstance,
@@ -132,13 +140,20 @@ export class Relay implements Subsystem {
       const use = { child, instance, service, scope } as const;
       const route = prependStep(step, request.headers[ROUTE]);
       if (CHECK_ROUTE in request.headers) this.#serveRouteCheck(request, 'member');
-      else if (MIGRATION in request.headers) this.#answer(request, () => this.#migrate(child, request));
+      else if (MIGRATION in request.headers)
+        this.#answer(request, () => this.#migrate(child, request));
       else if (service.startsWith(ABOVE))
-        this.#serveUser(request, child, { [KEY]: textOf(request.headers[KEY]), [ROUTE]: route }, () =>
-          this.#context().published.findFor(child, service),
+        this.#serveUser(
+          request,
+          child,
+          { [KEY]: textOf(request.headers[KEY]), [ROUTE]: route },
+          () => this.#context().published.findFor(child, service),
         );
       else if (target === undefined) this.#list(request, () => this.#targetsOf(use));
-      else this.#answer(request, () => this.#connect(use, target, { [KEY]: this.#keyOf(child, request), [ROUTE]: route }));
+      else
+        this.#answer(request, () =>
+          this.#connect(use, target, { [KEY]: this.#keyOf(child, request), [ROUTE]: route }),
+        );
     });
     this.#noteServed(connection, end);
   }
@@ -151,9 +166,10 @@ export class Relay implements Subsystem {
     this.#memberTunnels.add(step, connection);
     serveTunnel(connection, (request) => {
       if (CHECK_ROUTE in request.headers) this.#serveRouteCheck(request, 'member');
-      else this.#serveUser(request, null, { [KEY]: key, [ROUTE]: step }, () =>
-        this.#context().published.findHere(textOf(request.headers[SERVICE]) ?? ''),
-      );
+      else
+        this.#serveUser(request, null, { [KEY]: key, [ROUTE]: step }, () =>
+          this.#context().published.findHere(textOf(request.headers[SERVICE]) ?? ''),
+        );
     });
   }
 
@@ -196,7 +212,8 @@ export class Relay implements Subsystem {
 
   #answer(request: StreamRequest, open: () => Promise<OpenedStream>): void {
     open().then(
-      ({ headers, stream }) => this.#join(request.accept({ [KEY]: headers[KEY], [ROUTE]: headers[ROUTE] }), stream),
+      ({ headers, stream }) =>
+        this.#join(request.accept({ [KEY]: headers[KEY], [ROUTE]: headers[ROUTE] }), stream),
       (error: unknown) => {
         this.counters.refusals += 1;
         refuse(request, error);
@@ -409,7 +426,10 @@ export class Relay implements Subsystem {
 
   async #openAbove(request: OutgoingHttpHeaders): Promise<OpenedStream> {
     const { headers, stream } = await (await this.#toParent.get()).open(request);
-    return { stream, headers: { [KEY]: headers[KEY], [ROUTE]: prependStep(PARENT_STEP, headers[ROUTE]) } };
+    return {
+      stream,
+      headers: { [KEY]: headers[KEY], [ROUTE]: prependStep(PARENT_STEP, headers[ROUTE]) },
+    };
   }
 
   async #openAt(
@@ -422,7 +442,10 @@ export class Relay implements Subsystem {
     const opened = await tunnel.open({ ...headers, [INSTANCE]: id });
     const { record } = must(this.#components.core.state.children.get(name), name);
     const key = record.kind === 'cluster' ? opened.headers[KEY] : record.publicKeyFingerprint;
-    return { ...opened, headers: { [KEY]: key, [ROUTE]: prependStep(step, opened.headers[ROUTE]) } };
+    return {
+      ...opened,
+      headers: { [KEY]: key, [ROUTE]: prependStep(step, opened.headers[ROUTE]) },
+    };
   }
 
   #tunnelTo(child: string): KeptTunnel {

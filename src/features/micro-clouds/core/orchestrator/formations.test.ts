@@ -398,7 +398,9 @@ test.each(['milan-north-m1', 'milan-north-m1-2'])(
         { type: 'applyResource', kind: 'Topology', ...item },
         { type: 'applyTopologies', items: [item] },
       ] as const;
-      return requests.flatMap((one) => refuseEscalation(site.core.state, { name: 'ada', grants }, one) ?? []);
+      return requests.flatMap(
+        (one) => refuseEscalation(site.core.state, { name: 'ada', grants }, one) ?? [],
+      );
     };
     expect(refusalsFor('operator', 'milan')).toHaveLength(2);
     expect([...refusalsFor('admin', 'milan'), ...refusalsFor('operator', 'rome')]).toEqual([]);
