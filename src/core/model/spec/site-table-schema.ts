@@ -12,6 +12,8 @@ const secretItemSchema = z.strictObject({
   keys: z.array(z.string()),
   /** The sealed values, in the form of `UsedSecrets.texts`. */
   texts: z.array(z.string()),
+  /** The Secret that these contents came from, such as `secret/payment-ulm`. */
+  source: z.optional(z.string()),
 });
 export type SecretItem = z.output<typeof secretItemSchema>;
 

@@ -186,7 +186,8 @@ function readSources(kind: SourceKind, { labels, name, spec }: DeclaredResource)
   });
   if (kind === 'Secret') {
     const { digest, digests, provides = name, text } = spec as SealedSecretSpec;
-    return [sourceOf(`secrets.${provides}`, { digest, keys: Object.keys(digests), texts: [text] })];
+    const item = { digest, keys: Object.keys(digests), texts: [text], source: resource };
+    return [sourceOf(`secrets.${provides}`, item)];
   }
   const { values = {} } = spec as SiteSpec | ValueSetSpec;
   return [

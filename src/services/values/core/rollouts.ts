@@ -109,14 +109,25 @@ export function withRowsForRollback(
   const restricted = table.inputs.filter(
     (input) => input.startsWith('secrets.') && resolver.differsBySite(input),
   );
-  const isRevoked = (path: string, input = '') =>
-    restricted.includes(input) && !resolver.sourceOf(path, input);
+  const allowedItem = (path: string, item: SiteItem | null, input = '') => {
+    const declared = resolver.sourceOf(path, input);
+    if (!declared) return restricted.includes(input) ? null : item;
+    if (item === null || typeof item === 'string' || !reachesBelowRegion(state, path)) return item;
+    // Only the region knows which of its sites had the version, so the Secret must still be theirs.
+    return item.source === declared.resource ? item : declared.item;
+  };
   for (const [path, row] of rows)
     rows.set(
       path,
-      row.map((item, column) => (isRevoked(path, table.inputs[column]) ? null : item)),
+      row.map((item, column) => allowedItem(path, item, table.inputs[column])),
     );
   return { ...spec, siteTable: createTable(table, rows) };
+}
+
+/** Whether the row is for a site below a region, or for a region and its undeclared sites. */
+function reachesBelowRegion(state: OrchestratorState, path: string): boolean {
+  const stored = Object.keys(state.children.get(path)?.sites ?? {});
+  return path.includes('/') || stored.some((below) => below !== '');
 }
 
 /** Gives a table to a spec from the time before one of its secrets differed by site. */
@@ -126,8 +137,8 @@ function withTableForSecrets(spec: ServiceSpec, resolver: SiteResolver): Service
   if (!sealed || !inputs.some((input) => resolver.differsBySite(input))) return spec;
   const row = inputs.map((input) => {
     const at = sealed.used.findIndex(({ name }) => `secrets.${name}` === input);
-    const { digest } = must(sealed.used[at], 'a used secret');
-    return { digest, keys: [], texts: sealed.texts.slice(at, at + 1) };
+    const { digest, name } = must(sealed.used[at], 'a used secret');
+    return { digest, keys: [], texts: sealed.texts.slice(at, at + 1), source: `secret/${name}` };
   });
   const uses = sealed.used.map(({ digest: _, ...use }) => use);
   const rows = new Map(resolver.paths.map((path) => [path, row]));

@@ -13,6 +13,7 @@ import { reportOf, TestOrchestrator } from '../../../core/orchestrator/testing/s
 import { serviceView } from '../../reconcile/core/service-views.ts';
 import type { SiteView } from '../../sites/core/schema.ts';
 import { siteView, visibleSite } from '../../sites/core/site-views.ts';
+import { specForChild } from './child-specs.ts';
 
 /** Leaves the values readable, so that a test can search messages for them. */
 const cipher: SecretCipher = {
@@ -452,6 +453,27 @@ describe('a change (values/affected-sites-only)', () => {
     fleet.root.request({ type: 'rollbackService', name: 'pos', to: 2 });
     fleet.run(40_000);
     expect(fleet.env('KEY')).toEqual({ graz: fallback ?? 'key-stolen', ulm: 'key-rotated' });
+  });
+
+  it('is rolled back below a region only to a Secret that the site still gets', () => {
+    const fleet = new Fleet('south');
+    const rotate = (KEY: string) =>
+      fleet.apply('Secret', 'paying', { provides: 'payment', sites: 'pay=yes', data: { KEY } });
+    const declare = (name: string, pay: string) =>
+      fleet.apply('Site', name, { region: 'south' }, { pay });
+    fleet.apply('Secret', 'payment', { data: { KEY: 'key-default' } });
+    for (const name of ['bern', 'chur']) declare(name, 'yes');
+    rotate('key-old');
+    fleet.pos(PAYMENT);
+    fleet.run();
+    declare('chur', 'no');
+    rotate('key-new');
+    fleet.run();
+    fleet.root.request({ type: 'rollbackService', name: 'pos', to: 1 });
+    fleet.run();
+    const spec = must(specOn(fleet.root, 'south'), 'a spec');
+    const keysOf = (site: string) => JSON.stringify(specForChild(spec, site)).match(/key-\w+/g);
+    expect(['bern', 'chur'].map(keysOf)).toEqual([['key-old'], ['key-default']]);
   });
 
   it('does not let sites that missed an earlier version update all at once', () => {
