@@ -91,6 +91,14 @@ export function volumeConformance(engine: string, rigOf: () => EngineRig): void 
       expect(await rigOf().docker('ps', '-aq', '--filter', 'name=db-2-check')).toBe('');
     });
 
+    it('a start refuses a missing host path, and does not create it', async () => {
+      for (const name of ['typo', 'ty:po']) {
+        const mounts = [{ source: join(directory, name), target: '/state' }];
+        await expect(run('db-1', 'true', { mounts })).rejects.toThrow('does not exist on the node');
+        expect(await readdir(directory)).not.toContain(name);
+      }
+    });
+
     it('fills an empty volume with the files and the owner from the image, once (docker/fill-once)', async () => {
       const script = 'cat /app/link /app/same; echo changed >/app/page';
       expect(await run('db-1', script, { user: '999', volumes })).toBe('hello hello');

@@ -61,6 +61,7 @@ interface VolumeRequest extends Pick<StartRequest, 'placeImageVolumes'> {
   readonly declared: readonly PlacedVolume[];
   /** All paths at which the spec mounts something. */
   readonly mountPoints: readonly string[];
+  readonly hostMounts: ContainerSpec['mounts'];
 }
 
 /** Where the image of a container comes from. */
@@ -166,11 +167,16 @@ export function containerConfig(
 
 function volumeRequestOf(
   { placeImageVolumes, volumes = [] }: StartRequest,
-  { tmpfs = [] }: ContainerSpec,
+  { mounts: hostMounts, tmpfs = [] }: ContainerSpec,
   mounts: readonly BindMount[],
 ): VolumeRequest {
   const paths = [...mounts.map(({ Target }) => Target), ...tmpfs.map(({ path }) => path)];
-  return { declared: volumes, mountPoints: paths.map(toAbsolutePath), placeImageVolumes };
+  return {
+    declared: volumes,
+    mountPoints: paths.map(toAbsolutePath),
+    hostMounts,
+    placeImageVolumes,
+  };
 }
 
 /** Adds the mounts for the `VOLUME`s of the image. They are not part of the fingerprint. */

@@ -179,6 +179,12 @@ export class ContainerCreator {
   ): Promise<Exclude<Creation, { kind: 'no_image' }>> {
     const create = async (Image: string): Promise<Creation> => {
       await (await this.#transfers)?.untilNamesAreRight(signal);
+      const { hostMounts } = config.volumes;
+      if (hostMounts.length > 0) {
+        const { requireHostPaths } = await import('./container-staging.ts');
+        const check = { container: name, image: Image };
+        await requireHostPaths(this.#components.engine, check, hostMounts);
+      }
       const complete = await this.#withVolumes(config, Image, { id, container: name });
       if (complete === null) return { kind: 'no_image', message: 'no such image', config };
       await (await this.#transfers)?.untilNamesAreRight(signal); // filling a volume takes time

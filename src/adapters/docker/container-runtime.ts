@@ -10,7 +10,8 @@
  *  - docker/minimal-calls: A start makes only the calls that the engine needs: create, inspect
  *    (docker/inspect-before-start) and start, and for a service a look at the volumes of its image.
  *    An image is pulled only if the engine reports that it is missing, or if its spec says so. The
- *    first start of an image also reads its files (docker/no-image-devices).
+ *    first start of an image also reads its files (docker/no-image-devices), and a host path that
+ *    the node cannot see is looked up through the engine.
  *  - docker/per-instance-order: Operations on one instance run in order. Operations on different
  *    instances do not wait for each other.
  *

@@ -1,8 +1,11 @@
 /**
- * Checks that a new instance's mounts are available while the instance that it replaces is still
- * running.
+ * Checks that a new instance's mounts are available: while the instance that it replaces is still
+ * running, and again before its container is created.
  */
+import { once } from 'node:events';
 import { access } from 'node:fs/promises';
+import { SerialQueue } from '../../async/serial-queue.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { requirePath, toAbsolutePath } from '../../core/model/spec/paths.ts';
 import type { ServiceSpec } from '../../core/model/spec/service.ts';
@@ -14,22 +17,46 @@ import type { InspectedImage } from './engine/engine-schemas.ts';
 
 type ContainerSpec = Extract<ServiceSpec, { runtime: 'container' }>;
 
-export interface MountCheck extends Pick<StageRequest, 'checkImageVolumes'> {
-  readonly spec: ContainerSpec;
-  readonly image: InspectedImage;
+interface PathCheck {
+  /** The name or id of the instance's image. */
+  readonly image: string;
   /** The name of the instance's container. */
   readonly container: string;
 }
 
+export interface MountCheck
+  extends Pick<StageRequest, 'checkImageVolumes'>,
+    Pick<PathCheck, 'container'> {
+  readonly spec: ContainerSpec;
+  readonly image: InspectedImage;
+}
+
+/** A lookup on a hanging network file system blocks an I/O thread, so only one runs at a time. */
+const lookups = new SerialQueue();
+
 /** Rejects as a start would if a host path, a device or the data of a `VOLUME` is missing. */
 export async function checkMounts(engine: EngineApi, check: MountCheck): Promise<void> {
-  const { checkImageVolumes, image, spec } = check;
+  const { checkImageVolumes, container, image, spec } = check;
+  const pathCheck = { container, image: image.Id };
   if (hasUncoveredVolume(image, spec)) await checkImageVolumes?.();
-  for (const { source } of spec.mounts)
-    if (await isAbsent(engine, check, requirePath(source, 'host'))) throw missingSource(source);
+  await requireHostPaths(engine, pathCheck, spec.mounts);
   for (const { source } of spec.devices ?? [])
-    if (await isAbsent(engine, check, requirePath(source, 'device')))
+    if (await isAbsent(engine, pathCheck, requirePath(source, 'device')))
       throw new CodedError('node_unsuitable', `device ${source}: no such file or directory`);
+}
+
+/**
+ * Rejects with `runtime_failed` if the source of a mount does not exist. This is the only place
+ * that decides what a missing source means, for staging and for a start. The engines disagree:
+ * Docker refuses the container, while Podman creates an empty folder, even if a disk belongs there.
+ */
+export async function requireHostPaths(
+  engine: EngineApi,
+  check: PathCheck,
+  mounts: readonly { readonly source: string }[],
+): Promise<void> {
+  for (const { source } of mounts)
+    if (await isAbsent(engine, check, requirePath(source, 'host'))) throw missingSource(source);
 }
 
 function hasUncoveredVolume(image: InspectedImage, spec: ContainerSpec): boolean {
@@ -47,13 +74,11 @@ function hasUncoveredVolume(image: InspectedImage, spec: ContainerSpec): boolean
  * with Docker and as a device with Podman, because that is all each checks at creation; Podman
  * would create a missing mount source.
  */
-async function isAbsent(engine: EngineApi, check: MountCheck, path: string): Promise<boolean> {
-  const isVisible = await access(path).then(
-    () => true,
-    () => false,
-  );
-  if (isVisible) return false;
-  const hostConfig = (await engine.version()).isPodman
+async function isAbsent(engine: EngineApi, check: PathCheck, path: string): Promise<boolean> {
+  if (await isVisible(path)) return false;
+  const { isPodman } = await engine.version();
+  if (isPodman && path.includes(':')) return true; // Podman splits the path of a device at colons
+  const hostConfig = isPodman
     ? { Devices: [{ PathOnHost: path, PathInContainer: '/dev/check', CgroupPermissions: 'r' }] }
     : { Mounts: [{ Type: 'bind', Source: path, Target: '/tendril-check', ReadOnly: true }] };
   try {
@@ -69,16 +94,22 @@ async function isAbsent(engine: EngineApi, check: MountCheck, path: string): Pro
   }
 }
 
+function isVisible(path: string): Promise<boolean> {
+  const found = lookups.run(() => access(path)).then(() => true);
+  const timedOut = once(AbortSignal.timeout(limits.hostFolderTimeoutMs), 'abort').then(() => false);
+  return Promise.race([found, timedOut]).catch(() => false);
+}
+
 /** Creates and removes a container that never starts. Rejects if the engine refuses it. */
 async function tryToCreate(
   engine: EngineApi,
-  { container, image }: MountCheck,
+  { container, image }: PathCheck,
   hostConfig: object,
 ): Promise<void> {
   const name = `${container}-check`;
   await engine.removeContainer(name); // a crash may have left it behind
   await engine.createContainer(name, {
-    Image: image.Id,
+    Image: image,
     Entrypoint: ['/dev/null'],
     Labels: { [NODE_LABEL]: '' }, // otherwise the container inherits this label from its image
     HostConfig: { ...hostConfig, NetworkMode: 'none' },
