@@ -51,15 +51,16 @@ function untilShown(words: readonly string[], pattern: RegExp): Promise<unknown>
   return site.until(`${words.join(' ')} shows ${pattern}`, isShown, BOUND_MS);
 }
 
-async function rebootWithoutDisk(): Promise<void> {
+async function rebootWithoutDisk(strayFiles: readonly string[] = []): Promise<void> {
   await ulm.powerCut();
   await engine.docker('kill', await containers());
   setMounted(false);
+  for (const name of strayFiles) writeFileSync(pathOf(`my ssd/db/${name}`), '');
   await ulm.start();
   const saysWhy = async () =>
     (await site.api('ulm').instances()).some(({ reason }) => reason.includes('nothing is mounted'));
   await site.until('the site says why db waits', saysWhy, BOUND_MS);
-  expect(readdirSync(pathOf('my ssd/db'))).toEqual([]);
+  expect(readdirSync(pathOf('my ssd/db'))).toEqual(strayFiles);
 }
 
 beforeAll(async () => {
@@ -102,11 +103,11 @@ test('an offline site waits for its disk, and starts when the disk is mounted', 
   site.wire('ulm').heal();
 });
 
-test('the root shows the missing folder, and an operator can accept its loss', async () => {
-  await rebootWithoutDisk();
+test('the root shows the missing folder despite stray files, and an operator can accept its loss', async () => {
+  await rebootWithoutDisk(['stray']);
   await untilShown(['get', 'volumes'], /db\/host-folders .*missing/);
   expect(await cli('volume', 'accept-loss', 'db/host-folders')).toMatchObject({ exitCode: 0 });
   await untilStarted(1);
   await untilShown(['get', 'volumes'], /db\/host-folders .*ok/);
-  expect(readdirSync(pathOf('my ssd/db'))).toEqual(['starts']);
+  expect(readdirSync(pathOf('my ssd/db'))).toEqual(['starts', 'stray']);
 });

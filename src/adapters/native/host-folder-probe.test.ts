@@ -1,6 +1,6 @@
 /**
  * A node notices that a host folder has lost its files, and raises no false alarm
- * (volumes/no-empty-host-folder).
+ * (volumes/no-substitute-host-folder).
  */
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -34,6 +34,7 @@ async function usedFolder(disk = 'ssd') {
 test.each([
   ['is empty elsewhere', UNMOUNT, 'is empty, and its files were in'],
   ['has only folders', `${UNMOUNT}; mkdir -p mnt/db/a/b mnt/db/lost+found`, 'is empty'],
+  ['has stray files', `${UNMOUNT}; touch mnt/db/stray`, 'is a different folder now'],
   ['does not exist', `${UNMOUNT}; rmdir mnt/db`, 'mnt/db is gone'],
 ])('a host folder that %s is missing until it is back', async (_, lose, problem) => {
   const { db, id, reboot, sh } = await usedFolder();
@@ -49,12 +50,32 @@ test.each([
 test.each([
   ['was emptied', 'rm -r mnt/db/base'],
   ['was created again', 'rm -r mnt/db; mkdir mnt/db'],
-  ['was restored to another disk', `${UNMOUNT}; cp -r ssd/db/base mnt/db`],
+  ['was restored in place', 'cp -r ssd/db copy; rm -r ssd/db; mv copy ssd/db'],
+  ['is on a disk that moved', 'mv ssd usb; ln -sfn usb mnt'],
 ])('a host folder that %s is not missing', async (_, change) => {
   const { db, id, reboot, sh } = await usedFolder();
   sh(change);
   await reboot().place(db);
   expect(await reboot().list()).toMatchObject([{ id, state: 'present' }]);
+});
+
+test('a copy on another disk is used once an operator accepts it', async () => {
+  const { db, id, reboot, sh } = await usedFolder();
+  sh(`${UNMOUNT}; cp -r ssd/db/base mnt/db`);
+  await expect(reboot().place(db)).rejects.toThrow('accept-loss db/host-folders');
+  const accepted = { ...db, knownVolumes: [{ name: 'host-folders', id, isLost: true as const }] };
+  await reboot().place(accepted);
+  await reboot().markUsed(accepted);
+  expect(await reboot().list()).toMatchObject([{ state: 'present' }]);
+  expect(sh('ls mnt/db/base')).toBe('rows\n');
+});
+
+test('stray files in memory do not hide a missing disk', async () => {
+  const memory = mkdtempSync('/dev/shm/tendril-');
+  onTestFinished(() => rmSync(memory, { recursive: true }));
+  const { db, reboot, sh } = await usedFolder();
+  sh(`ln -sfn ${memory} mnt; mkdir mnt/db; touch mnt/db/stray`);
+  await expect(reboot().place(db)).rejects.toMatchObject({ code: 'volume_missing' });
 });
 
 test('an empty spool may move to another disk, and is protected when it has files again', async () => {

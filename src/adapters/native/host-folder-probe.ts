@@ -1,4 +1,5 @@
 /** Finds out whether a host folder has files, and which file system it is on. Writes nothing. */
+import type { BigIntStats } from 'node:fs';
 import { opendir, readFile, realpath, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { SerialQueue } from '../../async/serial-queue.ts';
@@ -15,6 +16,8 @@ import { ioErrorCode } from './io-errors.ts';
  * the root of a read-only system, or of a container in which Tendril runs.
  */
 const VOLATILE_TYPES = ['tmpfs', 'ramfs', 'overlay'];
+/** File system types that store no creation time for their root, and may report the mount time. */
+const FAT_TYPES = ['vfat', 'exfat'];
 const ATTEMPTS = 3;
 
 interface Mount {
@@ -76,16 +79,30 @@ async function probe(path: string): Promise<HostFolderOnDisk> {
   return UNKNOWN;
 }
 
+/** Returns where a file or folder is stored, or undefined if that cannot be determined. */
+export async function findLocation(path: string): Promise<FolderLocation | undefined> {
+  return (await locate(path).catch(() => undefined))?.location;
+}
+
 async function locate(path: string): Promise<{ location: FolderLocation; isVolatile: boolean }> {
   const realPath = await realpath(path);
   const { point, root, type } = findMount(await readMountTable(), realPath);
-  const { birthtimeNs, ctimeNs } = await stat(point, { bigint: true });
-  // Without statx(2), Node reports the change time as the creation time.
-  const createdAtNs = birthtimeNs === 0n || birthtimeNs === ctimeNs ? null : String(birthtimeNs);
+  const createdAtNs = FAT_TYPES.includes(type)
+    ? null
+    : creationTimeOf(await stat(point, { bigint: true }));
+  const folder = await stat(realPath, { bigint: true });
+  // A mounted file gets no id, because each save may replace it and would cause a write here.
+  const folderCreatedAtNs = folder.isDirectory() ? creationTimeOf(folder) : null;
+  const folderId = folderCreatedAtNs && `${folder.ino}-${folderCreatedAtNs}`;
   return {
-    location: { realPath, mountPoint: point, mountRoot: root, createdAtNs },
+    location: { realPath, mountPoint: point, mountRoot: root, createdAtNs, folderId },
     isVolatile: VOLATILE_TYPES.includes(type),
   };
+}
+
+function creationTimeOf({ birthtimeNs, ctimeNs }: BigIntStats): string | null {
+  // Without statx(2), Node reports the change time as the creation time.
+  return birthtimeNs === 0n || birthtimeNs === ctimeNs ? null : String(birthtimeNs);
 }
 
 /** Empty on systems other than Linux. */

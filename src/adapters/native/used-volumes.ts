@@ -16,6 +16,7 @@ const locationSchema = z.object({
   mountPoint: z.string(),
   mountRoot: z.string(),
   createdAtNs: z.nullable(z.string()),
+  folderId: z.nullable(z.string()),
 });
 
 const usedVolumeSchema = z.object({
@@ -25,6 +26,8 @@ const usedVolumeSchema = z.object({
    * system.
    */
   inode: z.string(),
+  /** Where the volume's folder was when an instance last started with it. */
+  location: z.optional(locationSchema),
   /** See `VolumeReport`. Host folders have no folder in the data directory, so `inode` is empty. */
   folders: z.optional(z.array(z.string())),
   /** The host folders of the latest instance, and where each of them last had files. */

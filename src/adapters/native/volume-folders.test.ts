@@ -7,6 +7,7 @@ import {
   readdirSync,
   renameSync,
   rmSync,
+  symlinkSync,
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -73,6 +74,30 @@ test.each(Object.entries(LOSSES))('an accepted loss gives it a new id if %s', as
   expect(await folders.list()).toEqual([
     { name: 'db/data', id: expect.not.stringContaining(id), state: 'present' },
   ]);
+});
+
+test.each(['db/data', 'db'])('an old copy below the disk at %s is not the volume', async (part) => {
+  const { reboot, volumes } = await usedNode();
+  // A link to another file system stands for the mount.
+  const disk = mkdtempSync('/dev/shm/tendril-');
+  onTestFinished(() => remove(disk));
+  const point = join(volumes, part);
+  cpSync(point, disk, { recursive: true });
+  renameSync(point, `${volumes}.covered`);
+  symlinkSync(disk, point);
+  // A copy is trusted only if the id file has moved with it.
+  const [{ state } = expect.fail()] = await reboot().list();
+  expect(state).toBe(part === 'db' ? 'present' : 'missing');
+  await reboot().markUsed(db);
+  await reboot().place(db);
+
+  rmSync(point);
+  renameSync(`${volumes}.covered`, point);
+  await expect(reboot().place(db)).rejects.toThrow('is not on the disk that had the volume');
+  const [{ id } = expect.fail()] = await reboot().list();
+  await reboot().place({ ...db, knownVolumes: [{ name: 'data', id, isLost: true }] });
+  await reboot().markUsed(db);
+  expect(await reboot().list()).toMatchObject([{ state: 'present' }]);
 });
 
 test('a program may empty its volume, and a deleted volume starts anew', async () => {

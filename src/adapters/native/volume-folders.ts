@@ -26,9 +26,12 @@ import {
 import { hasFiles } from '../../io/has-files.ts';
 import type { Store } from '../../ports/store.ts';
 import type { PlacedVolume, VolumeFolders } from '../../ports/volume-folders.ts';
-import { checkHostFolder } from '../../services/volumes/core/host-folder-check.ts';
+import {
+  checkHostFolder,
+  isOtherVolumeFolder,
+} from '../../services/volumes/core/host-folder-check.ts';
 import { checkVolume, type VolumeOnDisk } from '../../services/volumes/core/volume-check.ts';
-import { HostFolderProbe } from './host-folder-probe.ts';
+import { findLocation, HostFolderProbe } from './host-folder-probe.ts';
 import { fileFailure, ioErrorCode } from './io-errors.ts';
 import { emptyFolder } from './remove-folder.ts';
 import { type UsedVolume, UsedVolumes } from './used-volumes.ts';
@@ -86,7 +89,9 @@ export class FileVolumeFolders implements VolumeFolders {
       await this.#run(`${volumeOwner(instance, service)}/${name}`, async (volume) => {
         const id = await this.#readId(volume);
         const inode = await inodeOf(join(this.#directory, volume));
-        if (id !== null && inode !== null) await this.#used.set(volume, { id, inode });
+        if (id === null || inode === null) return;
+        const location = await findLocation(join(this.#directory, volume));
+        await this.#used.set(volume, location ? { id, inode, location } : { id, inode });
       }).catch(() => undefined); // the disk fails; the next start marks the volume
     const folders = writableFoldersOf(spec);
     if (folders.length === 0) return;
@@ -154,7 +159,7 @@ export class FileVolumeFolders implements VolumeFolders {
 
   /**
    * Rejects with `volume_missing` if a host folder that the service has used has lost its files
-   * (volumes/no-empty-host-folder).
+   * (volumes/no-substitute-host-folder).
    */
   async #requireHostFolders(volume: string, assignment: Assignment): Promise<void> {
     const used = (await this.#used.read()).get(volume);
@@ -208,10 +213,13 @@ export class FileVolumeFolders implements VolumeFolders {
     const id = await this.#readId(volume);
     const inode = await inodeOf(path);
     if (inode === null) return { id, folder: 'absent' };
-    // The folder counts as replaced only if it both has a new inode and is empty, because a program
-    // may empty its own folder, and an operator may copy one with its data.
-    const isReplaced = used !== undefined && used.inode !== inode && !(await hasFiles(path));
-    return { id, folder: isReplaced ? 'replaced' : 'present' };
+    // A program may empty its own folder, so the contents matter only if the inode has changed.
+    if (used === undefined || used.inode === inode) return { id, folder: 'present' };
+    if (!(await hasFiles(path))) return { id, folder: 'replaced' };
+    const now = await findLocation(path);
+    const idAt = await findLocation(join(dirname(path), idFileOf(volume)));
+    const isOther = used.location && now && idAt && isOtherVolumeFolder(used.location, now, idAt);
+    return { id, folder: isOther ? 'other' : 'present' };
   }
 
   async #create(volume: string): Promise<void> {

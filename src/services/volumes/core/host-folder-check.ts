@@ -2,13 +2,13 @@
  * Decides whether a host folder still has its data. The node may not put an id into the folder, so
  * it remembers where the folder was when it last had files (ADR 0057).
  *
- *  - volumes/no-empty-host-folder: No instance starts with an empty host folder whose files were
- *    last seen at another location, unless an operator has accepted the loss.
+ *  - volumes/no-substitute-host-folder: No instance starts with a host folder whose files were last
+ *    seen at another location, unless an operator has accepted the loss.
  */
 
 /**
- * Identifies where a folder is stored. Device and inode numbers are not used, because a reboot can
- * change both.
+ * Identifies where a folder is stored. Device numbers are not used, because a reboot can change
+ * them.
  */
 export interface FolderLocation {
   /** The folder's path with all symbolic links resolved. */
@@ -22,6 +22,11 @@ export interface FolderLocation {
    * unavailable.
    */
   readonly createdAtNs: string | null;
+  /**
+   * The folder's inode number and creation time, or null if unavailable. A match proves that this
+   * is the same folder. A mismatch proves nothing, because FAT renumbers inodes with each mount.
+   */
+  readonly folderId: string | null;
 }
 
 export type HostFolderOnDisk =
@@ -54,23 +59,42 @@ export function checkHostFolder(
   disk: HostFolderOnDisk,
   filesAt: FolderLocation | undefined,
 ): HostFolderVerdict {
-  // Accept a folder with files wherever it is stored, because an operator may have restored or
-  // moved them.
-  if (disk.content === 'files') return { filesAt: disk.location, problem: null };
-  if (filesAt === undefined || disk.content === 'unknown') return { filesAt, problem: null };
-  if (disk.content === 'absent') return { filesAt, problem: 'is gone' };
-  if (disk.content === 'volatile') return { filesAt: undefined, problem: null };
-  const change = describeChange(filesAt, disk.location);
+  if (disk.content === 'unknown') return { filesAt, problem: null };
+  if (disk.content === 'absent') return { filesAt, problem: filesAt ? 'is gone' : null };
+  // Files at another location are no evidence of the data: they may be stray files or an old copy
+  // below a mount point. Only an operator can tell them from a restored backup.
+  const change = filesAt ? describeChange(filesAt, disk.location) : null;
+  if (change !== null) {
+    const found = disk.content === 'empty' ? 'is empty, and' : 'is a different folder now:';
+    return { filesAt, problem: `${found} ${change}` };
+  }
   // A folder that was emptied in place is not treated as lost, because it may be a spool, a cache
   // or a database that was reset.
-  if (change === null) return { filesAt: undefined, problem: null };
-  return { filesAt, problem: `is empty, and ${change}` };
+  return { filesAt: disk.content === 'files' ? disk.location : undefined, problem: null };
+}
+
+/**
+ * Whether a volume's folder is not the one that was used at `before`, although it has files.
+ * `idAt` is the location of its id file. An id on the same file system vouches for a restored or
+ * moved copy, unless a mount has disappeared and may have uncovered an old copy.
+ */
+export function isOtherVolumeFolder(
+  before: FolderLocation,
+  now: FolderLocation,
+  idAt: FolderLocation,
+): boolean {
+  if (describeChange(before, now) === null) return false;
+  return isUnmounted(before, now) || idAt.mountPoint !== now.mountPoint;
+}
+
+function isUnmounted(before: FolderLocation, now: FolderLocation): boolean {
+  return before.mountPoint.length > now.mountPoint.length;
 }
 
 function describeChange(before: FolderLocation, now: FolderLocation): string | null {
+  if (before.folderId !== null && before.folderId === now.folderId) return null;
   if (before.realPath !== now.realPath) return `its files were in ${before.realPath}`;
-  if (before.mountPoint.length > now.mountPoint.length)
-    return `nothing is mounted at ${before.mountPoint}`;
+  if (isUnmounted(before, now)) return `nothing is mounted at ${before.mountPoint}`;
   const isOtherDisk = before.createdAtNs !== null && before.createdAtNs !== now.createdAtNs;
   if (isOtherDisk || before.mountPoint !== now.mountPoint || before.mountRoot !== now.mountRoot)
     return `another file system is mounted at ${now.mountPoint}`;

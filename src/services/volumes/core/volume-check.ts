@@ -12,9 +12,9 @@ export interface VolumeOnDisk {
   readonly id: string | null;
   /**
    * `replaced` means that the folder is empty and is not the one that was used, such as a bare
-   * mount point.
+   * mount point. `other` means that it has files, but is not on the disk that had the volume.
    */
-  readonly folder: 'present' | 'absent' | 'replaced';
+  readonly folder: 'present' | 'absent' | 'replaced' | 'other';
 }
 
 export type VolumeVerdict =
@@ -47,6 +47,7 @@ export function checkVolume(
 function describeProblem({ folder, id }: VolumeOnDisk): string {
   if (folder === 'absent') return 'is gone';
   if (folder === 'replaced') return 'was replaced by an empty folder';
+  if (folder === 'other') return 'has files, but is not on the disk that had the volume';
   return id === null ? 'has no id file next to it' : 'belongs to another volume';
 }
 
