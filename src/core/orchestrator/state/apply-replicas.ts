@@ -161,9 +161,11 @@ export function applyRecovery(
   state.nextNumber += skipped;
   for (const part of state.parts) part.skipNumbers?.(skipped);
   for (const child of state.children.values()) child.awaitsVolumeReport = true;
-  for (const service of state.services.values())
-    if (state.instancesOf(service.key).some(({ child }) => child !== null))
-      service.isRestored = true;
+  for (const service of state.services.values()) {
+    const placed = state.instancesOf(service.key).filter(({ child }) => child !== null);
+    const generations = placed.map(({ generation }) => generation);
+    service.restoredGeneration = placed.length > 0 ? Math.min(...generations) : undefined;
+  }
   for (const replica of [...state.replicas.values()])
     if (replica.id !== id) state.replicas.delete(replica.id);
   changes.groupChanged = true;

@@ -117,10 +117,10 @@ export interface ServiceRecord {
    */
   knownVolumes?: readonly KnownVolume[] | undefined;
   /**
-   * Set if the service had already been placed in the backup that was restored, so the log knows
-   * where its data was at that time.
+   * The oldest generation that had a placed instance in the backup that was restored. The log knows
+   * where the data of that program is, but a later one may have created data anywhere.
    */
-  isRestored?: true | undefined;
+  restoredGeneration?: number | undefined;
   /**
    * With the strategy `canary`: the generation that has been promoted, and may therefore replace
    * all instances.

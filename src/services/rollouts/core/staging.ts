@@ -11,6 +11,7 @@
 import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts';
 import { placementHintsOf } from '../../reconcile/core/assignments.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
+import { isRestoredWithoutData } from '../../volumes/core/shared-folders.ts';
 import { isStateful } from '../../volumes/core/volumes.ts';
 import { mayStayAtCluster } from './site-updates.ts';
 import { isRecreating, recreatedInstances } from './update-progress.ts';
@@ -29,6 +30,7 @@ export function placeInstance(plan: ServicePlan, instance: InstanceRecord): void
     instance.isStaging &&
     old !== undefined &&
     plan.isBound(old) &&
+    !isRestoredWithoutData(context.state, old) &&
     isStateful(context.state, service, spec);
   if (!isBound) {
     const place = plan.placeOf(instance);

@@ -312,6 +312,8 @@ export class Placer {
       this.#state.specOf(successor),
       placementHintsOf(this.#state, successor),
     );
+    const elsewhere = this.#volumes.findDataElsewhere(successor, old, demanded.demand);
+    if (elsewhere.length > 0) return refused(elsewhere);
     const found = chooseByPolicy(demanded, [{ ...candidate, usedHostPorts, summary }], exclude);
     if (found.ok) return ok(found.value.facts);
     const mayFit =

@@ -133,3 +133,14 @@ export function isBoundToData(state: OrchestratorState, instance: InstanceRecord
       ),
   );
 }
+
+/**
+ * Whether the instance belongs to a service from a backup and has no data at its child. An update
+ * that the restore has undone may have left data at another child, so a successor cannot simply
+ * take this instance's place (volumes/no-silent-replacement).
+ */
+export function isRestoredWithoutData(state: OrchestratorState, instance: InstanceRecord): boolean {
+  if (state.services.get(instance.service)?.restoredGeneration === undefined) return false;
+  if (state.volumes.findAt(ownerOf(state, instance), instance.child ?? '')) return false;
+  return hasVolumes(state, instance) || !isBoundToData(state, instance);
+}

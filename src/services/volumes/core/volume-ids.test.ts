@@ -251,6 +251,76 @@ describe('containers without a declared volume', () => {
     expect(site.on(other)).toHaveLength(1);
   });
 
+  /** `db:1` ran on n1 in the backup. A later update left data on n2, which is offline now. */
+  function restoredBeforeUpdate(kind: 'node' | 'site'): TestOrchestrator {
+    const site = new TestOrchestrator();
+    site.runtimes = ['container'];
+    const join = (name: string) =>
+      kind === 'node' ? site.node(name) : site.cluster(name, ['box']);
+    join('n1');
+    site.request(container('db'));
+    site.converge('n1');
+    join('n2');
+    site.step({ type: 'childLinkClosed', child: 'n2' });
+    restore(site);
+    site.reconnect('n1');
+    site.report('n1', [], [], { volumes: [] });
+    return site;
+  }
+
+  function settle(site: TestOrchestrator, ...children: string[]): string[] {
+    for (let step = 0; step < 8; step += 1) {
+      site.converge(...children);
+      site.pass(3_000, ...children);
+    }
+    const { state } = site.core;
+    return [...state.instances.values()].map((one) => `${one.generation} on ${one.child}`);
+  }
+
+  test.each([
+    ['node', {}, 'image-volumes'],
+    ['node', { update: { order: 'stop-first' } }, 'image-volumes'],
+    ['node', { volumes: [{ name: 'data', path: '/data' }] }, 'data'],
+    ['site', {}, 'image-volumes'],
+  ] as const)(
+    'after a restore, an update waits for a %s with newer data: %j',
+    (kind, more, name) => {
+      const site = restoredBeforeUpdate(kind);
+      site.request(container('db', { image: 'db:2', ...more }));
+      expect(settle(site, 'n1')).toEqual(['1 on n1', '2 on null']);
+      const [, id = ''] = site.core.state.instances.keys();
+      expect(site.view(id).reason).toMatch(/^waiting for n2, which may have its/);
+      site.reconnect('n2');
+      report(site, 'n2', data(X, 'present', `db/${name}`));
+      expect(settle(site, 'n1', 'n2')).toEqual(['2 on n2']);
+    },
+  );
+
+  test.each(['has no data', 'is cordoned'])('that update proceeds if the node %s', (end) => {
+    const site = restoredBeforeUpdate('node');
+    site.request(container('db', { image: 'db:2' }));
+    settle(site, 'n1');
+    if (end === 'has no data') {
+      site.reconnect('n2');
+      report(site, 'n2');
+    } else site.request({ type: 'cordonChild', child: 'n2', cordoned: true });
+    const online = end === 'has no data' ? ['n1', 'n2'] : ['n1'];
+    expect(settle(site, ...online)).toEqual([expect.stringMatching(/^2 on n/)]);
+  });
+
+  test('after a restore, the update of a per-site service waits for no other site', () => {
+    const site = new TestOrchestrator();
+    site.runtimes = ['container'];
+    for (const name of ['n1', 'n2']) site.cluster(name, ['box']);
+    site.request(container('db', { replicas: 'per-site' }));
+    settle(site, 'n1', 'n2');
+    site.step({ type: 'childLinkClosed', child: 'n2' });
+    restore(site);
+    site.reconnect('n1');
+    site.request(container('db', { replicas: 'per-site', image: 'db:2' }));
+    expect(settle(site, 'n1')).toContain('2 on n1');
+  });
+
   test('a site passes host folders on to its parent, and forgets them with their node', () => {
     const site = twoNodes();
     report(site, 'n1', { ...folders, name: 'db.1/host-folders' });

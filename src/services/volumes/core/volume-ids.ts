@@ -18,6 +18,7 @@ import {
 import { hostFoldersOf } from '../../../core/model/spec/host-folders.ts';
 import { OWN_NODES } from '../../../core/model/spec/replica-count.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
+import { isSameProgram } from '../../../core/model/spec/spec-change.ts';
 import {
   HOST_FOLDERS,
   hasState,
@@ -331,11 +332,14 @@ interface VolumeDemand {
 
 /**
  * Whether a stateless spec may still depend on data that a restored log does not know about, in its
- * image's `VOLUME` or in a host folder that it reads. Services from the backup are exempt, so that
- * they still fail over. So are the parent's services, because the parent sends their volume ids.
+ * image's `VOLUME` or in a host folder that it reads. The program from the backup is exempt, so
+ * that it still fails over, but its updates are not. The parent's services are exempt too, because
+ * the parent sends their volume ids.
  */
 function mayHaveUnknownData(service: ServiceRecord, spec: ServiceSpec): boolean {
-  if (service.isRestored || service.owner !== 'user') return false;
+  if (service.owner !== 'user') return false;
+  const restored = service.specs.get(service.restoredGeneration ?? 0);
+  if (restored && (restored === spec || isSameProgram(restored, spec))) return false;
   return keepsImageVolumes(spec) || hostFoldersOf(spec).length > 0;
 }
 

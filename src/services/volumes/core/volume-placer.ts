@@ -9,11 +9,13 @@ import { hostFoldersOf } from '../../../core/model/spec/host-folders.ts';
 import { OWN_NODES } from '../../../core/model/spec/replica-count.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import type { RefusalView } from '../../../core/model/views/views.ts';
+import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { explainPermanently } from '../../../core/placement/explain.ts';
 import type { Candidate, Demand } from '../../../core/placement/requirement.ts';
+import { placeOfInstance } from '../../reconcile/core/instance-place.ts';
 import type { PlacementRequest, PlacementResult } from '../../scheduling/core/placer.ts';
-import { type FolderHomes, findFolderHomes } from './shared-folders.ts';
+import { type FolderHomes, findFolderHomes, isRestoredWithoutData } from './shared-folders.ts';
 import { findAwaitedVolumes, mayAwaitVolumes } from './volume-ids.ts';
 import {
   deletingVolume,
@@ -103,6 +105,29 @@ export class VolumePlacer {
     const found = findAmong({ ...request, place }, exclude, children);
     if (found.ok || children.length === 0) return found;
     return refused(refusalsOfKeepers(children, found.error, what));
+  }
+
+  /**
+   * Why a successor may not take the place of `old`: after a restore, its data may be at another
+   * child. Empty if it may.
+   */
+  findDataElsewhere(
+    successor: InstanceRecord,
+    old: InstanceRecord,
+    demand: Demand,
+  ): readonly RefusalView[] {
+    const state = this.#state;
+    if (!isRestoredWithoutData(state, old)) return [];
+    const { id, service: key } = successor;
+    const spec = state.specOf(successor);
+    const place = placeOfInstance(state, spec, old);
+    const { keepers } = isStateful(state, key, spec)
+      ? volumePlaces(state, { id, service: key, place }, this.#given)
+      : { keepers: [] };
+    if (keepers.length > 0) return refusalsOfKeepers(keepers, [], `its ${describeVolumes(spec)}`);
+    const service = must(state.services.get(key), 'a service');
+    const awaited = findAwaitedVolumes(state, { service, spec, demand, place, isNew: true });
+    return awaited ? [awaited] : [];
   }
 
   /** Records a placement, so that the following ones of this round take it into account. */
