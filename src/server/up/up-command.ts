@@ -121,6 +121,8 @@ function forceExitLater(shell: Shell): void {
 
 /** Calls `stop` when the launcher exits, because a version on trial must not run unsupervised. */
 function stopWithLauncher(stop: () => void): void {
+  // The launcher may have exited while this program was loading. Its replacement needs the lock.
+  if (process.connected === false) throw new Exit('ok');
   process.once('disconnect', stop);
   process.channel?.unref();
 }
