@@ -295,7 +295,8 @@ class RenewedIdentity {
     const { clock, store, logger } = this.#components;
     const { renewAtParent } = await import('../adapters/tls/join-client.ts');
     const renewed = await tryEach(this.#replicas.all, (url) => renewAtParent(url, this.#present));
-    checkNotExpired(renewed.certificatePem, clock.nowMs());
+    const current = validityOf(this.#present.certificatePem);
+    checkNotExpired(renewed.certificatePem, clock.nowMs(), current);
     this.#present = renewed;
     await writeText(store, CERTIFICATE, renewed.certificatePem);
     const validity = validityOf(renewed.certificatePem);

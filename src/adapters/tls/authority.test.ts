@@ -9,6 +9,7 @@ import {
 import { makeCertificateRequest, makeKey } from './certificate-request.ts';
 import {
   certificateFingerprint,
+  checkNotExpired,
   keyFingerprint,
   publicKeyFingerprint,
   validityOf,
@@ -35,6 +36,21 @@ describe('authority', () => {
     expect(authority.caFingerprint).toBe(ca.fingerprint256.replaceAll(':', '').toLowerCase());
     expect(Date.parse(ca.validFrom)).toBe(0);
     expect(new Date(ca.validTo).getUTCFullYear()).toBe(9999);
+  });
+
+  it('renews a child whose clock is ahead once its certificate is really due', async () => {
+    const child = {
+      csrPem: makeCertificateRequest(keyPem, 'n1'),
+      name: 'n1',
+      kind: 'node',
+    } as const;
+    const signAfter = (lifetimes: number) =>
+      authority.signChild({ ...child, nowMs: NOW_MS + lifetimes * CERTIFICATE_LIFETIME_MS });
+    const current = validityOf(await signAfter(0));
+    const aheadMs = NOW_MS + 10 * CERTIFICATE_LIFETIME_MS;
+    const [early, due] = [await signAfter(0.5), await signAfter(0.7)];
+    expect(() => checkNotExpired(early, aheadMs, current)).toThrow("this machine's time is");
+    expect(() => checkNotExpired(due, aheadMs, current)).not.toThrow();
   });
 
   it('gives a child a certificate for clients only, in its own name, for its own key', async () => {

@@ -1,7 +1,7 @@
 /** Fingerprints of certificates and keys, as sha256 in hexadecimal digits, and their dates. */
 import { createHash, createPublicKey, randomBytes, X509Certificate } from 'node:crypto';
 import { CodedError } from '../../core/model/errors.ts';
-import type { Validity } from '../../core/model/messages/renewal.ts';
+import { renewAtMs, type Validity } from '../../core/model/messages/renewal.ts';
 
 function sha256(bytes: Uint8Array): string {
   return createHash('sha256').update(bytes).digest('hex');
@@ -56,11 +56,12 @@ export function validityOf(certificatePem: string): Validity {
 
 /**
  * Throws `clock_skew` if a certificate that was just issued has already expired. The issuer's clock
- * is then behind, and the current certificate is probably the better one.
+ * may then be behind, which makes the `current` certificate the better one. If the issuer's clock
+ * says that `current` is due for renewal, this machine's clock is ahead, and nothing is thrown.
  */
-export function checkNotExpired(certificatePem: string, nowMs: number): void {
+export function checkNotExpired(certificatePem: string, nowMs: number, current?: Validity): void {
   const { issuedAtMs, notAfterMs } = validityOf(certificatePem);
-  if (notAfterMs > nowMs) return;
+  if (notAfterMs > nowMs || (current && issuedAtMs >= renewAtMs(current, 0))) return;
   const [here, there] = [nowMs, issuedAtMs].map((ms) => new Date(ms).toISOString());
   throw new CodedError('clock_skew', `this machine's time is ${here}, the issuer's is ${there}`);
 }

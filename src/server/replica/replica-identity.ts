@@ -211,7 +211,7 @@ export class ReplicaIdentity {
       : await (
           askVoter ?? (() => Promise.reject(new CodedError('unavailable', 'no voter is reachable')))
         )(request);
-    checkNotExpired(issued.nodeCertificatePem, nowMs);
+    checkNotExpired(issued.nodeCertificatePem, nowMs, this.#issued ? this.validity : undefined);
     await storeCertificates(this.#store, issued);
     this.#issued = issued;
   }
