@@ -14,7 +14,7 @@ import { sentGenerationOf } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { changeAtChild, isChangedElsewhere, pathOfChild, problemAtChild } from './child-specs.ts';
 import { SiteResolver } from './resolver.ts';
-import { createTable, isSameItem, rowOfSite, rowsOf } from './site-table.ts';
+import { createTable, isSameItem, isSameRow, rowOfSite, rowsOf } from './site-table.ts';
 
 function pathOf(state: OrchestratorState, { child, place }: InstanceRecord): string {
   return pathOfChild(state, child ?? place);
@@ -78,24 +78,13 @@ export function withRowsForRollback(
   target: VersionRecord,
 ): ServiceSpec {
   const stored = must(service.specs.get(target.generation), 'spec');
-  if (service.owner === 'parent') return stored;
+  if (service.owner === 'parent') return withRowsAtRegion(state, service, target);
   const resolver = new SiteResolver(state);
-  const spec = withTableForSecrets(stored, resolver);
+  const differs = stored.sealed?.used.some(({ name }) => resolver.differsBySite(`secrets.${name}`));
+  const spec = differs ? withTableForSecrets(stored, resolver.paths) : stored;
   const table = spec.siteTable;
   if (!table) return spec;
-  const next = service.versions?.find(({ generation }) => generation > target.generation);
-  const replacedAtMs = next?.createdAtMs ?? Number.POSITIVE_INFINITY;
-  const hasHadTarget = ({ createdAtMs, generation, skippedGenerations }: InstanceRecord) =>
-    createdAtMs <= replacedAtMs &&
-    generation >= target.generation &&
-    !skippedGenerations?.includes(target.generation);
-  const childrenThatRanIt = new Set(
-    state
-      .instancesOf(service.key)
-      .filter(hasHadTarget)
-      .map((instance) => pathOfChild(state, instance.child)),
-  );
-  const childOf = (path: string) => path.split('/', 1)[0] ?? '';
+  const childrenThatRanIt = findChildrenThatRan(state, service, target);
   const rows = rowsOf(table);
   for (const path of rows.keys())
     if (path !== '' && !childrenThatRanIt.has(childOf(path))) rows.delete(path);
@@ -124,6 +113,64 @@ export function withRowsForRollback(
   return { ...spec, siteTable: createTable(table, rows) };
 }
 
+/**
+ * A region knows no declarations, so a site that never had the earlier version keeps the secrets
+ * that the parent has assigned to it last.
+ */
+function withRowsAtRegion(
+  state: OrchestratorState,
+  service: ServiceRecord,
+  target: VersionRecord,
+): ServiceSpec {
+  const stored = must(service.specs.get(target.generation), 'spec');
+  const spec = withTableForSecrets(stored, ['']);
+  const table = spec.siteTable;
+  const sites = [...state.children.keys()].filter((child) => pathOfChild(state, child) !== '');
+  if (!table || sites.length === 0) return stored;
+  const assigned = must(
+    service.specs.get(service.rejected?.generation ?? service.generation),
+    'spec',
+  );
+  const current = withTableForSecrets(assigned, ['']).siteTable;
+  const childrenThatRanIt = findChildrenThatRan(state, service, target);
+  const allowedRow = (path: string) => {
+    const row = rowOfSite(table, path);
+    if (path === '' || (childrenThatRanIt.has(path) && !reachesBelowRegion(state, path)))
+      return row;
+    const own = current ? rowOfSite(current, path) : [];
+    return table.inputs.map((input, column) => {
+      const item = input.startsWith('secrets.')
+        ? own[current?.inputs.indexOf(input) ?? -1]
+        : row[column];
+      return item ?? null;
+    });
+  };
+  const paths = [...table.paths, ...(current?.paths ?? []), ...sites];
+  const rows = new Map(paths.map((path) => [path, allowedRow(path)]));
+  const isUnchanged = [...rows].every(([path, row]) => isSameRow(row, rowOfSite(table, path)));
+  return isUnchanged ? stored : { ...spec, siteTable: createTable(table, rows) };
+}
+
+/** The children that were sent the version, with the empty path for this orchestrator's nodes. */
+function findChildrenThatRan(
+  state: OrchestratorState,
+  { key, versions }: ServiceRecord,
+  target: VersionRecord,
+): ReadonlySet<string> {
+  const next = versions?.find(({ generation }) => generation > target.generation);
+  const replacedAtMs = next?.createdAtMs ?? Number.POSITIVE_INFINITY;
+  const hasHadTarget = ({ createdAtMs, generation, skippedGenerations }: InstanceRecord) =>
+    createdAtMs <= replacedAtMs &&
+    generation >= target.generation &&
+    !skippedGenerations?.includes(target.generation);
+  const instances = state.instancesOf(key).filter(hasHadTarget);
+  return new Set(instances.map(({ child }) => pathOfChild(state, child)));
+}
+
+function childOf(path: string): string {
+  return path.split('/', 1)[0] ?? '';
+}
+
 /** Whether the row is for a site below a region, or for a region and its undeclared sites. */
 function reachesBelowRegion(state: OrchestratorState, path: string): boolean {
   const stored = Object.keys(state.children.get(path)?.sites ?? {});
@@ -131,17 +178,17 @@ function reachesBelowRegion(state: OrchestratorState, path: string): boolean {
 }
 
 /** Gives a table to a spec from the time before one of its secrets differed by site. */
-function withTableForSecrets(spec: ServiceSpec, resolver: SiteResolver): ServiceSpec {
+function withTableForSecrets(spec: ServiceSpec, paths: readonly string[]): ServiceSpec {
   const { sealed, ...rest } = spec;
   const inputs = [...new Set(sealed?.used.map(({ name }) => `secrets.${name}`))];
-  if (!sealed || !inputs.some((input) => resolver.differsBySite(input))) return spec;
+  if (!sealed) return spec;
   const row = inputs.map((input) => {
     const at = sealed.used.findIndex(({ name }) => `secrets.${name}` === input);
     const { digest, name } = must(sealed.used[at], 'a used secret');
     return { digest, keys: [], texts: sealed.texts.slice(at, at + 1), source: `secret/${name}` };
   });
   const uses = sealed.used.map(({ digest: _, ...use }) => use);
-  const rows = new Map(resolver.paths.map((path) => [path, row]));
+  const rows = new Map(paths.map((path) => [path, row]));
   return { ...rest, siteTable: createTable({ inputs, uses, configVariables: [] }, rows) };
 }
 

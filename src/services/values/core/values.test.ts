@@ -293,6 +293,37 @@ describe('a secret (values/own-rows-only)', () => {
     ]);
   });
 
+  it('is not revealed to a late site by a rollback at its region', () => {
+    const root = new Fleet('south');
+    const region = new Fleet('bern');
+    const forward = (to: number) => {
+      root.run();
+      const set = [...(root.root.told.get('south')?.values() ?? [])];
+      const header = { session: 'up', epoch: 'p', from: 0, to, more: false, heartbeatMs: 1_000 };
+      const message = { type: 'desired', ...header, set } as const;
+      region.root.step({ type: 'uplinkMessageReceived', message: { ...message, unset: [] } });
+      region.run();
+    };
+    region.root.step({ type: 'uplinkOpened', session: 'up' });
+    root.apply('Secret', 'payment', { data: { KEY: 'key-default' } });
+    root.pos(PAYMENT);
+    forward(1);
+    root.apply('Site', 'chur', { region: 'south' });
+    root.key('south/chur', 'key-chur');
+    root.pos({ ...PAYMENT, command: ['pos', '2'] });
+    forward(2);
+    region.join('chur');
+    region.run();
+    region.root.request({ type: 'rollbackService', name: 'parent:pos' });
+    region.run();
+    const sent = (site: string) => JSON.stringify(specOn(region.root, site));
+    expect(specOn(region.root, 'chur')).toMatchObject({ command: ['pos'] });
+    expect(['bern', 'chur'].map((site) => sent(site).match(/key-\w+/g))).toEqual([
+      ['key-default'],
+      ['key-chur'],
+    ]);
+  });
+
   it('of another namespace is not an override', () => {
     const fleet = shops();
     fleet.apply('Namespace', 'team', {});
