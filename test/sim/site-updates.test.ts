@@ -2,8 +2,10 @@
  * A site finishes or rolls back an update without its uplink, whatever the kind of `replicas` and
  * whenever the link or the power fails (ADR 0066), in virtual time.
  */
+
 import { describe, expect, it } from 'vitest';
 import { must } from '../../src/core/base/assert.ts';
+import { CodedError } from '../../src/core/model/errors.ts';
 import { serviceView } from '../../src/services/reconcile/core/service-views.ts';
 import { Scenario } from './scenario.ts';
 
@@ -273,3 +275,20 @@ it('starts the old version after a drain while the new one cannot be downloaded'
   await fleet.run(5 * SECOND);
   expect(fleet.versions()).toEqual(['2']);
 });
+
+it.each([1, 'per-site'])(
+  'waits for a missing volume instead of rolling back, with replicas: %s',
+  async (replicas) => {
+    const fleet = await Fleet.start({ replicas, ...VOLUME }, 1);
+    const { host } = must(fleet.scenario.world.nodes[0], 'a node');
+    const { download } = host;
+    host.download = () => Promise.reject(new CodedError('volume_missing', 'db/data'));
+    await fleet.apply('2', { update: { deadline: '20s' }, restart: { maxBackoff: '2s' } });
+    await fleet.run(40 * SECOND);
+    expect([fleet.versions(), fleet.view.generation]).toEqual([['1'], 2]);
+    expect(fleet.view.reason).toContain('A volume is missing');
+    host.download = download;
+    await fleet.run(20 * SECOND);
+    expect([fleet.versions(), fleet.view.generation]).toEqual([['2'], 2]);
+  },
+);

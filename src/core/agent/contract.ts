@@ -37,11 +37,11 @@ export interface RecoveredInstance {
 export interface StagingFailure {
   readonly reason: string;
   /**
-   * Why it failed. `link` is an interrupted download, which says nothing about the version. `node`
-   * means that this node lacks something that the instance needs. `version` is any other cause,
-   * such as a misspelt image.
+   * Why it failed. `link` is an interrupted download and `volume` is missing data, and neither says
+   * anything about the version. `node` means that this node lacks something that the instance
+   * needs. `version` is any other cause, such as a misspelt image.
    */
-  readonly cause: 'link' | 'node' | 'version';
+  readonly cause: 'link' | 'volume' | 'node' | 'version';
 }
 
 export type AgentInput =

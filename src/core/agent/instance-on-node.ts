@@ -51,7 +51,8 @@ export class InstanceOnNode {
   /** The download for this assignment, if it is running or has succeeded (staging.ts). */
   stage: { readonly assignment: Assignment; readonly isDone: boolean } | null = null;
   /**
-   * Whether its last start has failed because a volume is missing (volumes/no-substitute-folder).
+   * Whether its last start or staging has failed because a volume is missing
+   * (volumes/no-substitute-folder).
    */
   isVolumeMissing = false;
   /** Why the instance was restarted. */
@@ -196,6 +197,7 @@ export class InstanceOnNode {
       state,
       ready: changes.ready,
       isStaged: changes.isStaged,
+      isDeferred: this.isVolumeMissing || undefined,
       hasRun: (isUnready && this.#hasRun) || undefined,
       usage: isSame ? before.usage : undefined,
       sinceMs: isSame ? before.sinceMs : nowMs,

@@ -26,7 +26,8 @@ export class InstanceStaging {
     if (instance.stage !== null || instance.isPaused(nowMs)) return;
     const { assignment, report } = instance;
     instance.stage = { assignment, isDone: false };
-    const restarts = report.restarts + (instance.state === 'FAILED' ? 1 : 0);
+    const hasFailed = instance.state === 'FAILED' && !instance.isVolumeMissing;
+    const restarts = report.restarts + (hasFailed ? 1 : 0);
     instance.setState('SCHEDULED_NODE', nowMs, { reason: report.reason || DOWNLOADING, restarts });
     this.#components.emit({ type: 'stageInstance', assignment });
   }
@@ -44,6 +45,7 @@ export class InstanceStaging {
     const instance = instances.get(id);
     if (instance?.stage?.assignment !== assignment) return;
     instance.stage = failure === null ? { assignment, isDone: true } : null;
+    instance.isVolumeMissing = failure?.cause === 'volume';
     if (failure === null) {
       instance.failures = 0;
       instance.setState('SCHEDULED_NODE', nowMs, { reason: STAGED, restarts: 0, isStaged: true });

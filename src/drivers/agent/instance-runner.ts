@@ -4,7 +4,7 @@
  * (agent/failure-is-state in core/agent/agent.ts).
  */
 
-import type { AgentEffect, AgentInput } from '../../core/agent/contract.ts';
+import type { AgentEffect, AgentInput, StagingFailure } from '../../core/agent/contract.ts';
 import { CodedError, type ErrorCode } from '../../core/model/errors.ts';
 import type { Assignment, Endpoint } from '../../core/model/messages/messages.ts';
 import { pathOfNul } from '../../core/model/spec/declared-spec.ts';
@@ -55,6 +55,12 @@ const INTERRUPTED: readonly ErrorCode[] = [
   'image_unavailable',
   'unavailable',
 ];
+
+function causeOfStagingError(code: ErrorCode): StagingFailure['cause'] {
+  if (code === 'volume_missing') return 'volume';
+  if (NODE_UNABLE.includes(code)) return 'node';
+  return INTERRUPTED.includes(code) ? 'link' : 'version';
+}
 
 type StartedInput = Extract<AgentInput, { type: 'instanceStarted' }>;
 type Effect<Type extends AgentEffect['type']> = Extract<AgentEffect, { type: Type }>;
@@ -127,14 +133,8 @@ export class InstanceRunner {
       if (error instanceof CodedError)
         logger.warn({ instance: id, code }, 'the instance could not be staged');
       else logDefect(logger, error, `staging of ${id}`);
-      const isLink = INTERRUPTED.includes(code);
-      const cause = NODE_UNABLE.includes(code) ? 'node' : isLink ? 'link' : 'version';
-      return {
-        type: 'instanceStaged',
-        id,
-        assignment,
-        failure: { reason: messageOf(error), cause },
-      };
+      const failure = { reason: messageOf(error), cause: causeOfStagingError(code) };
+      return { type: 'instanceStaged', id, assignment, failure };
     }
   }
 

@@ -134,8 +134,8 @@ export const instanceReportSchema = z.strictObject({
   /** The cluster updates other instances of the service first, so no deadline runs for this one. */
   isQueued: z.optional(z.literal(true)),
   /**
-   * The cluster's remaining work is waiting for offline or cordoned nodes, so a rollout skips the
-   * assignment.
+   * The remaining work is waiting for offline or cordoned nodes, or for a missing volume. That says
+   * nothing about the version, so a rollout skips the assignment.
    */
   isDeferred: z.optional(z.literal(true)),
   /**

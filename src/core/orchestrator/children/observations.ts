@@ -161,8 +161,9 @@ export class Observations {
     if (!this.#isInstance(report.id)) return;
     if (report.isUnheard && link.instances.has(report.id)) return;
     link.instances.set(report.id, report);
-    // The deadline of an update begins anew when a stopped instance starts (stops/keep-place).
-    if (report.state === 'STOPPED') this.#unproven.delete(report.id);
+    // The deadline of an update begins anew when a stopped instance starts (stops/keep-place), and
+    // when a deferred one can continue.
+    if (report.state === 'STOPPED' || report.isDeferred) this.#unproven.delete(report.id);
     // Count the instance as ready only once a cluster has finished updating all of its instances,
     // so that `provenAfter` starts from then.
     if (!isReadyIn(report) || report.updateFailures !== undefined) link.runs.delete(report.id);

@@ -327,7 +327,8 @@ function stateOfPlaces(
   // replaced.
   const first = unready.find(isPresent) ?? unready[0];
   if (!first) {
-    const deferred = here.find((one) => !isDone(one)) ?? (here.length === 0 ? kept[0] : undefined);
+    const waiting = here.length === 0 ? kept : here.filter((one) => !isDone(one));
+    const deferred = waiting.find((one) => observations.reportOf(one)?.isDeferred) ?? waiting[0];
     const reason = describeWarnings(here, context);
     const done = { state: 'RUNNING', reason, endpoints, restarts: 0 } as const;
     return deferred ? { ...done, ...stateOfDeferred(deferred, kept, isPresent, context) } : done;
@@ -400,7 +401,8 @@ function stateOfDeferred(
   const isRunning = kept.some((one) => context.observations.isReady(one));
   const isLost =
     kept.every((one) => one.lost || one.child === null) && kept.some((one) => one.lost);
-  const isUpdating = !isPresent(waiting) || isUpdatingCopies(waiting, context.observations);
+  const isUpdating =
+    !isPresent(waiting) || waiting.isStaging || isUpdatingCopies(waiting, context.observations);
   return {
     state: isRunning ? 'RUNNING' : isLost ? 'LOST' : own.state === 'FAILED' ? 'FAILED' : 'STARTING',
     reason: reportedReason(isChildOffline ? explainUnavailable(context, child) : reason),
@@ -496,6 +498,7 @@ function upwardReport(
     variant: report?.variant,
     ready: report?.ready,
     isStaged: report?.isStaged,
+    isDeferred: report?.isDeferred,
     ...(assignment.migration && { migration: report?.migration }),
     ...progressOfCopies(copies, generation, context),
   };

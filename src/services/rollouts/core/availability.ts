@@ -29,8 +29,8 @@ export function explainUnavailable(context: AvailabilityContext, name: string): 
 }
 
 /**
- * Whether a rollout should wait for the instance. It skips an instance that is stopped, or whose
- * only place is offline or cordoned, at this level or further down the tree.
+ * Whether a rollout should wait for the instance. It skips an instance that is stopped, whose
+ * volume is missing, or whose only place is offline or cordoned, at this level or further down.
  */
 export function canProgress(
   context: AvailabilityContext,
@@ -38,7 +38,8 @@ export function canProgress(
   hasCurrentVersion: boolean,
 ): boolean {
   const { observations, state } = context;
-  if (hasCurrentVersion && observations.reportOf(instance)?.isDeferred) return false;
+  const updated = hasCurrentVersion ? instance : state.successorOf(instance.id);
+  if (updated && observations.reportOf(updated)?.isDeferred) return false;
   if (explainSkippedSite(state, instance) !== null) return false;
   const service = must(state.services.get(instance.service), 'service');
   const spec = wantedSpec(service, state.assignmentOf(instance));

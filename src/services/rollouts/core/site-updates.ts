@@ -92,8 +92,9 @@ export function progressOfCopies(
     return { updateFailures: 0, isDeferred: true };
   }
   const report = observations.reportOf(first);
-  const { restarts = 0, updateFailures } = report ?? {};
+  const { isDeferred, restarts = 0, updateFailures } = report ?? {};
   const { reason } = stateOf(first, context);
+  if (isDeferred) return { updateFailures: 0, isDeferred, reason: reportedReason(reason) };
   return {
     updateFailures: updateFailures ?? (report?.state === 'FAILED' ? restarts + 1 : restarts),
     reason: reportedReason(reason),
