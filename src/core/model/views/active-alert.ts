@@ -3,7 +3,7 @@ import * as z from 'zod/mini';
 
 export const ALERT_TYPES = [
   'ServiceDown', // down or crash-looping
-  'UpdateFailed', // rolled back, or halted
+  'UpdateFailed', // rolled back, halted, or kept from a site that lacks a value
   'TaskFailed',
   'SiteOffline',
   'NodeOffline',

@@ -247,3 +247,16 @@ test('the root warns that a disk alert skips sites, and shows one that fires at 
     'alert hook is firing at ulm: disk above 90% for 1m on box (95%)',
   ]);
 });
+
+test('a site that keeps an old version because it lacks a value raises an alert', () => {
+  const { root, tree } = shops('graz');
+  root.request(web({ replicas: 'per-site', env: { VAT: `\${site.values.VAT}` } }, 'pos'));
+  tree.pass(3 * MINUTE_MS);
+  expect(alertsOf(root)).toEqual([
+    'service pos failed to update: the rollout skips a site: graz lacks the value VAT',
+  ]);
+  const spec = { values: { VAT: '20' } };
+  root.request({ type: 'applyResource', kind: 'Site', name: 'graz', labels: {}, spec });
+  tree.pass(3 * MINUTE_MS);
+  expect(alertsOf(root)).toEqual([]);
+});

@@ -18,6 +18,7 @@ import { storedHaltOf } from '../../../services/rollouts/core/halts.ts';
 import { currentVersion, isRollbackManual } from '../../../services/rollouts/core/versions.ts';
 import { SiteIndex } from '../../../services/sites/core/site-index.ts';
 import { joinSitePath } from '../../../services/sites/core/site-path.ts';
+import { explainSkippedSites } from '../../../services/values/core/skipped-sites.ts';
 import { AlertTable } from './alerts.ts';
 import { describeCondition, describeNodes, writtenAlert } from './condition.ts';
 import { CrashCounter } from './crash-counter.ts';
@@ -149,9 +150,10 @@ function findFailedUpdate(
   // A site that rolls back by itself raises its own alert.
   const isManual = isRollbackManual(service);
   const halt = isManual ? storedHaltOf(service, state.instancesOf(key)) : '';
-  // A halted version is usually down too, and that alert comes first (alerts/one-per-outage).
-  if (halt !== '') {
-    const reason = `the rollout is halted: ${halt}`;
+  const skipped = owner === 'user' ? explainSkippedSites(state, service) : '';
+  // Such a service is often down too, and that alert comes first (alerts/one-per-outage).
+  if (halt !== '' || skipped !== '') {
+    const reason = halt === '' ? `the rollout ${skipped}` : `the rollout is halted: ${halt}`;
     return { type, delayMs: isDown ? Infinity : 2 * DOWN_MS, reason };
   }
   const failed = versions?.findLast(({ outcome }) => outcome === 'failed');
