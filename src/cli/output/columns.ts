@@ -136,6 +136,11 @@ const VERSION_CHANGE_SHOWN = 50;
 
 export const versionColumns: readonly Column<VersionView>[] = [
   { head: 'VERSION', cell: (view) => String(view.generation) },
+  {
+    head: 'PARENT',
+    isNeededBy: ({ generation, parentVersion = generation }) => parentVersion !== generation,
+    cell: ({ parentVersion }) => String(parentVersion ?? ''),
+  },
   { head: 'STATE', cell: versionCell },
   { head: 'AGE', cell: (view, context) => age(view.createdAtMs, context) },
   {

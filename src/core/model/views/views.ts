@@ -86,6 +86,8 @@ export type ChosenInstance = z.output<typeof chosenInstanceSchema>;
 /** An entry in the version history of a service. */
 export const versionViewSchema = z.strictObject({
   generation: z.int(),
+  /** At a site: the number under which the parent lists the same program, if it is known. */
+  parentVersion: z.optional(z.int()),
   createdAtMs: z.number(),
   /**
    * `open` means that the update is in progress, or was superseded by a newer one before it

@@ -15,6 +15,7 @@ import type {
 } from '../../../core/orchestrator/state/records.ts';
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
 import { explainWaitingCopies } from '../../../core/quotas/allowed-copies.ts';
+import { parentVersionOf } from '../../rollouts/core/site-versions.ts';
 import { currentVersion, specOf } from '../../rollouts/core/versions.ts';
 import { explainRevertedSources } from '../../values/core/rollouts.ts';
 import { explainSkippedSites } from '../../values/core/skipped-sites.ts';
@@ -121,6 +122,7 @@ export function versionViews(service: ServiceRecord): VersionView[] {
     const before = versions[at - 1];
     return {
       generation,
+      parentVersion: parentVersionOf(service, generation) ?? undefined,
       createdAtMs,
       outcome,
       isPresent: generation === service.generation,

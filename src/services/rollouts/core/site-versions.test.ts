@@ -3,7 +3,7 @@ import { must } from '../../../core/base/assert.ts';
 import type { DesiredMessage } from '../../../core/model/messages/messages.ts';
 import { serviceSpecSchema } from '../../../core/model/spec/service.ts';
 import { reportOf, TestOrchestrator, web } from '../../../core/orchestrator/testing/site.ts';
-import { serviceView } from '../../reconcile/core/service-views.ts';
+import { serviceView, versionViews } from '../../reconcile/core/service-views.ts';
 
 const fieldsOf = (program: string, update = {}) => ({
   runtime: 'process',
@@ -206,4 +206,16 @@ describe('the root', () => {
       halted: 'ulm rolled back version 2: it crashed',
     });
   });
+});
+
+it("lists the parent's number for each version in the history of a site", () => {
+  const shop = new Shop();
+  shop.assign(5, 'bad');
+  shop.run(12_000);
+  const history = versionViews(must(shop.site.core.state.services.get('parent:db'), 'db'));
+  expect(history.map(({ generation, parentVersion }) => [generation, parentVersion])).toEqual([
+    [1, 1],
+    [2, 5],
+    [3, 1],
+  ]);
 });
