@@ -26,15 +26,19 @@ export interface MainProcess {
 
 /**
  * Returns the ports on which the container is not listening. Empty if that cannot be determined,
- * for example because the container is on another machine.
+ * for example because the container is on another machine. `isEngineLocal` says that the engine's
+ * processes are known to be visible here, so that a missing one has exited.
  */
 export async function closedPortsOf(
   main: MainProcess,
   ports: readonly PortSpec[],
   listeningPorts: ListeningPorts,
+  isEngineLocal: boolean,
 ): Promise<readonly string[]> {
-  const listening =
-    main.pid === 0 ? new Set<number>() : isHere(main) ? await listeningPorts(main.pid) : null;
+  const seen = main.pid !== 0 && isHere(main) ? await listeningPorts(main.pid) : null;
+  // A busy engine reports an exit seconds late, and a crashed version must not prove itself then.
+  const hasExited = main.pid === 0 || (seen === null && isEngineLocal && !isAlive(main.pid));
+  const listening = hasExited ? new Set<number>() : seen;
   if (listening === null) return [];
   return ports.flatMap((spec) => {
     const port = portInContainer(main, spec);
@@ -75,6 +79,14 @@ export function clientOf(container: InspectedContainer | null): ContainerClient 
     gateway: own.Gateway || undefined,
     pid: isHere({ containerId: container.Id, pid }) ? pid : undefined,
   };
+}
+
+function isAlive(pid: number): boolean {
+  try {
+    return !/^State:\s[ZX]/m.test(readFileSync(`/proc/${pid}/status`, 'utf8'));
+  } catch {
+    return false;
+  }
 }
 
 function portInContainer(main: MainProcess, spec: PortSpec): number {

@@ -57,6 +57,7 @@ import { type ContainerInstance, ContainerInstances } from './container-instance
 import {
   clientOf,
   closedPortsOf,
+  isHere,
   type ListeningPorts,
   listeningProcessOf,
 } from './container-ports.ts';
@@ -91,6 +92,8 @@ export class ContainerRuntime implements Runtime {
   readonly name = 'container';
   readonly #clock: Clock;
   readonly #listeningPorts: ListeningPorts;
+  /** Set once the process of any container has been found on this machine. */
+  #isEngineLocal = false;
   readonly #node: string;
   readonly #engine: EngineApi;
   readonly #watch: EngineWatch;
@@ -250,7 +253,8 @@ export class ContainerRuntime implements Runtime {
     const instance = this.#instances.get(id);
     if (instance === undefined) throw new CodedError('not_found', `instance ${id}`);
     await this.#findProcess(instance);
-    return await closedPortsOf(instance, ports, this.#listeningPorts);
+    this.#isEngineLocal ||= isHere(instance);
+    return await closedPortsOf(instance, ports, this.#listeningPorts, this.#isEngineLocal);
   }
 
   async listeningProcess(id: string, ports: readonly PortSpec[]): Promise<ListeningProcess | null> {
