@@ -36,7 +36,7 @@ export async function closedPortsOf(
   isEngineLocal: boolean,
 ): Promise<readonly string[]> {
   const seen = main.pid !== 0 && isHere(main) ? await listeningPorts(main.pid) : null;
-  // A busy engine reports an exit seconds late, and a crashed version must not prove itself then.
+  // A busy engine reports an exit seconds late, and the container must not look ready meanwhile.
   const hasExited = main.pid === 0 || (seen === null && isEngineLocal && !isAlive(main.pid));
   const listening = hasExited ? new Set<number>() : seen;
   if (listening === null) return [];
