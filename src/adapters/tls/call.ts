@@ -39,16 +39,18 @@ export function call(request: HttpsCall): Promise<unknown> {
 async function exchange(url: URL, request: HttpsCall): Promise<unknown> {
   const { body, connectedTimeoutMs, method, path, token, trust } = request;
   const late = new AbortController();
+  let check: NodeJS.Immediate | undefined;
+  // Timers run before I/O, so after a stall of this process, first handle what has already arrived.
   const giveUpAfter = (ms: number) =>
     setTimeout(() => {
-      late.abort(
-        new CodedError('unreachable', `${url.host} did not respond within ${ms / 1000} s`),
-      );
+      const problem = `${url.host} did not respond within ${ms / 1000} s`;
+      check = setImmediate(() => late.abort(new CodedError('unreachable', problem)));
     }, ms);
   let timer = giveUpAfter(request.timeoutMs ?? CALL_TIMEOUT_MS);
   const onConnect = (): void => {
     if (connectedTimeoutMs === undefined) return;
     clearTimeout(timer);
+    clearImmediate(check);
     timer = giveUpAfter(connectedTimeoutMs);
   };
   try {
