@@ -15,26 +15,34 @@ const SLOWEST_SHOWN = 15;
 export async function runTests(tiers, filters) {
   const tests = listTests();
   const paths = tests.filter(({ tier }) => tiers.includes(tier)).map(({ path }) => path);
-  const first = await runVitest(
-    filters.length > 0
-      ? ['run', ...filters]
-      : tiers.includes('long')
-        ? ['related', '--run', 'test/rig/series.ts', ...paths]
-        : ['run', ...paths],
-  );
+  const isLong = filters.length === 0 && tiers.includes('long');
+  const first = await (isLong
+    ? runLongTier(tests, paths)
+    : runVitest(['run', ...(filters.length > 0 ? filters : paths)]));
   const retriable = new Set(tests.filter(({ isRetried }) => isRetried).map(({ path }) => path));
   const retried = first.files.filter((file) => hasFailed(file) && retriable.has(file.path));
   if (retried.length === 0 || first.isInterrupted) return { ...first, flaky: [] };
 
   const retriedPaths = retried.map(({ path }) => path);
   process.stderr.write(`== retrying ${retriedPaths.join(' ')}\n`);
-  const second = await runVitest(['run', ...retriedPaths]);
+  const second = await runVitest(['run', ...(isLong ? ['--maxWorkers=1'] : []), ...retriedPaths]);
   const lastOf = (file) => second.files.find(({ path }) => path === file.path) ?? file;
   return {
     files: first.files.map(lastOf),
     flaky: retried.filter((file) => !hasFailed(lastOf(file))),
     errors: [...first.errors, ...second.errors],
   };
+}
+
+/** Runs `paths` and all long series. Files that fill the machine get it to themselves. */
+async function runLongTier(tests, paths) {
+  const alone = tests.filter(({ runsAlone }) => runsAlone).map(({ path }) => path);
+  const others = ['--maxWorkers=2', ...alone.map((path) => `--exclude=${path}`)];
+  const first = await runVitest(['related', '--run', ...others, 'test/rig/series.ts', ...paths]);
+  if (first.isInterrupted || alone.length === 0) return first;
+  const second = await runVitest(['run', '--maxWorkers=1', ...alone]);
+  const [files, errors] = ['files', 'errors'].map((key) => [...first[key], ...second[key]]);
+  return { files, errors, isInterrupted: second.isInterrupted };
 }
 
 export function countTests({ files, errors }) {

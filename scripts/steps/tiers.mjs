@@ -34,18 +34,20 @@ const TIERS = [
   { prefix: 'test/conformance/', tier: 'main' },
   { prefix: 'test/rig/', tier: 'main' },
   { prefix: 'test/e2e/', tier: 'main', isRetried: true },
-  { prefix: 'test/journeys/', tier: 'main' },
+  // In the long tier, files with `runsAlone` would time out beside others on two cores.
+  { prefix: 'test/journeys/', tier: 'main', runsAlone: true },
   { prefix: 'test/faults/', tier: 'faults', isRetried: true },
   { prefix: 'test/compatibility/', tier: 'faults', isRetried: true },
   { prefix: 'test/security/', tier: 'faults' },
   { prefix: 'test/fuzz/', tier: 'faults' },
   { prefix: 'test/broken/', tier: 'faults' },
-  { prefix: 'test/long/broken-journeys.test.ts', tier: 'long' },
+  { prefix: 'test/long/broken-journeys.test.ts', tier: 'long', runsAlone: true },
+  { prefix: 'test/long/formation-experiment', tier: 'long', isRetried: true, runsAlone: true },
   { prefix: 'test/long/', tier: 'long', isRetried: true },
 ];
 
 /**
- * All test files, as `{ path, tier, isRetried }`, with paths relative to the checkout. Throws for a
+ * All test files, as `{ path, tier, isRetried, runsAlone }`, with paths relative to the checkout. Throws for a
  * file in a folder without a tier, because no command would run it.
  */
 export function listTests() {
@@ -62,6 +64,6 @@ export function listTests() {
       );
       if (!row)
         throw new Error(`${path} is in no tier. Add its folder to scripts/steps/tiers.mjs.`);
-      return { path, tier: row.tier, isRetried: row.isRetried ?? false };
+      return { path, tier: row.tier, isRetried: row.isRetried ?? false, runsAlone: row.runsAlone };
     });
 }
