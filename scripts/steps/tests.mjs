@@ -25,7 +25,7 @@ export async function runTests(tiers, filters) {
 
   const retriedPaths = retried.map(({ path }) => path);
   process.stderr.write(`== retrying ${retriedPaths.join(' ')}\n`);
-  const second = await runVitest(['run', ...(isLong ? ['--maxWorkers=1'] : []), ...retriedPaths]);
+  const second = await runVitest(['run', ...retriedPaths], isLong ? 1 : undefined);
   const lastOf = (file) => second.files.find(({ path }) => path === file.path) ?? file;
   return {
     files: first.files.map(lastOf),
@@ -37,10 +37,10 @@ export async function runTests(tiers, filters) {
 /** Runs `paths` and all long series. Files that fill the machine get it to themselves. */
 async function runLongTier(tests, paths) {
   const alone = tests.filter(({ runsAlone }) => runsAlone).map(({ path }) => path);
-  const others = ['--maxWorkers=2', ...alone.map((path) => `--exclude=${path}`)];
-  const first = await runVitest(['related', '--run', ...others, 'test/rig/series.ts', ...paths]);
+  const others = alone.map((path) => `--exclude=${path}`);
+  const first = await runVitest(['related', '--run', ...others, 'test/rig/series.ts', ...paths], 2);
   if (first.isInterrupted || alone.length === 0) return first;
-  const second = await runVitest(['run', '--maxWorkers=1', ...alone]);
+  const second = await runVitest(['run', ...alone], 1);
   const [files, errors] = ['files', 'errors'].map((key) => [...first[key], ...second[key]]);
   return { files, errors, isInterrupted: second.isInterrupted };
 }
@@ -74,7 +74,9 @@ function hasFailed({ failures }) {
   return failures.length > 0;
 }
 
-async function runVitest(words) {
+async function runVitest(words, workers) {
+  // The flag --maxWorkers does not reach the projects of vitest.config.ts.
+  if (workers !== undefined) process.env.VITEST_MAX_WORKERS = String(workers);
   const path = join(tmpdir(), 'results.json');
   rmSync(path, { force: true });
   process.env.TENDRIL_TEST_RESULTS = path;
