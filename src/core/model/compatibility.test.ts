@@ -33,6 +33,11 @@ describe('tolerant', () => {
     });
   });
 
+  test('does not copy a schema that has no unknown fields to ignore', () => {
+    const names = z.optional(z.array(z.string().check(z.maxLength(3))));
+    expect(tolerant(names)).toBe(names);
+  });
+
   test('refuses a known field of the wrong type', () => {
     expect(tolerant(schema).safeParse({ kind: 'web', update: { parallel: 'two' } }).success).toBe(
       false,

@@ -27,7 +27,7 @@ export function forManifests<C extends z.core.$ZodCheck<never>>(check: C): C {
   return check;
 }
 
-/** Returns a copy of the schema that ignores unknown fields. */
+/** Returns a schema like this one that ignores unknown fields. */
 export function tolerant<S extends Schema>(schema: S): S {
   const cached = tolerantSchemas.get(schema);
   if (cached) return cached as S;
@@ -59,7 +59,7 @@ function rebuild(schema: Schema): Schema {
     case 'prefault':
       return changed(schema, { innerType: tolerant(def.innerType) });
     default:
-      return def.checks?.some((check) => manifestChecks.has(check)) ? changed(schema, {}) : schema;
+      return changed(schema, {});
   }
 }
 
@@ -68,10 +68,14 @@ function isLoose({ catchall }: z.core.$ZodObjectDef): boolean {
   return catchall?._zod.def.type === 'unknown';
 }
 
+/** Returns the schema itself if nothing changes, because copies cost start-up time and memory. */
 function changed(schema: Schema, changes: object): Schema {
   const { def } = schema._zod;
   const checks = (def.checks ?? []).filter((check) => !manifestChecks.has(check));
-  return z.clone(schema, { ...def, ...changes, checks });
+  const isSame =
+    checks.length === (def.checks?.length ?? 0) &&
+    Object.entries(changes).every(([name, value]) => Reflect.get(def, name) === value);
+  return isSame ? schema : z.clone(schema, { ...def, ...changes, checks });
 }
 
 /** Returns the parsed `value` without the fields that parsing it again would add. */
