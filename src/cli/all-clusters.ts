@@ -9,6 +9,7 @@ import { CodedError } from '../core/model/errors.ts';
 import type { ChildView } from '../core/model/views/views.ts';
 import type { ApiClient } from './api/api-client.ts';
 import { inCluster } from './api/in-cluster.ts';
+import { sortByName } from './api/pages.ts';
 import { unlessForbidden } from './api/unless-forbidden.ts';
 import { isClusterPath } from './context/cluster-path.ts';
 
@@ -81,7 +82,7 @@ export async function askAllClusters<T>(
     await Promise.race(running);
   }
   if (answers.length === 0) await refused;
-  return { answers: answers.sort(byCluster), unanswered: unanswered.sort(byCluster) };
+  return { answers: sortByName(answers, clusterOf), unanswered: sortByName(unanswered, clusterOf) };
 }
 
 function obstacleTo(path: string, child: ChildView): string | null {
@@ -90,6 +91,6 @@ function obstacleTo(path: string, child: ChildView): string | null {
   return isConnected(child) ? null : describeAbsence(child);
 }
 
-function byCluster(a: { readonly cluster: string }, b: { readonly cluster: string }): number {
-  return a.cluster.localeCompare(b.cluster, 'en', { numeric: true });
+function clusterOf({ cluster }: { readonly cluster: string }): string {
+  return cluster;
 }

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { startApi } from '../../api/testing/api-rig.ts';
 import { ADMIN } from '../../api/testing/memory-backend.ts';
-import { joinPages, readPages } from './pages.ts';
+import { joinPages, readPages, sortByName } from './pages.ts';
 
 it('reads all pages of a long list', async () => {
   const rig = await startApi();
@@ -22,4 +22,9 @@ it('ends at a cursor that stays', async () => {
     return { next: 'n1' };
   });
   expect(paths).toEqual(['/v1/nodes?limit=500', '/v1/nodes?limit=500&after=n1']);
+});
+
+it('sorts the numbers in names by their value', () => {
+  const names = ['', 'eu', 'eu-2', 'eu/s2/n9', 'eu/s2/n10', 'eu/s10', 'eu2', 'eua'];
+  expect(sortByName(names.toReversed(), (name) => name)).toEqual(names);
 });

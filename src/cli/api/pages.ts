@@ -33,9 +33,16 @@ export function joinPages<Item extends NamedItem>(
 ): Item[] {
   const items = pages.flatMap((page) => page.items);
   if (pages.length === 1) return items;
-  const { compare } = new Intl.Collator('en', { numeric: true });
-  const nameOf = (item: NamedItem) => ('id' in item ? item.id : item.name);
-  return items.sort((a, b) => compare(nameOf(a), nameOf(b)));
+  return sortByName(items, (item) => ('id' in item ? item.id : item.name));
+}
+
+/** Sorts `web-2` before `web-10`. Avoids `Intl.Collator`, which takes longer to load than to sort. */
+export function sortByName<Item>(items: readonly Item[], nameOf: (item: Item) => string): Item[] {
+  const padNumbers = (name: string) => name.replace(/\d+/g, (digits) => digits.padStart(20, '0'));
+  return items
+    .map((item) => ({ item, key: padNumbers(nameOf(item)) }))
+    .sort((a, b) => Number(a.key > b.key) - Number(a.key < b.key))
+    .map(({ item }) => item);
 }
 
 /** The items and the unanswered clusters of all pages. */

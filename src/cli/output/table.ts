@@ -43,5 +43,6 @@ function padded(cell: string, width: number): string {
 }
 
 function visibleLength(cell: string): number {
-  return stripVTControlCharacters(cell).length;
+  // Most cells have no colour, and stripping is slow.
+  return (cell.includes('\x1b') ? stripVTControlCharacters(cell) : cell).length;
 }
