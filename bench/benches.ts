@@ -51,6 +51,11 @@ export const benches: readonly BenchEntry[] = [
     load: async () => (await import('./sites.ts')).sites,
   },
   {
+    name: 'site-list',
+    summary: 'the part of sites that measures the root: its heap, and get sites with 1,000 sites',
+    load: async () => (await import('./sites.ts')).siteList,
+  },
+  {
     name: 'scale',
     summary: 'load of each level of a tree with up to 100,000 nodes, on virtual time',
     load: async () => (await import('./scale.ts')).scale,

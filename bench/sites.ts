@@ -25,9 +25,15 @@ const RUNS = 9;
 
 export const sites: Bench = {
   async run(context) {
-    const { logProgress } = context;
     // First, while this process is small and its probes are not delayed by garbage collection.
     const downtimes = await measureSiteDowntime(context);
+    return [...downtimes, ...(await siteList.run(context))];
+  },
+};
+
+/** The figures of the root alone. */
+export const siteList: Bench = {
+  async run({ logProgress }) {
     logProgress(`${SITES} sites join and start ${SERVICES} services each`);
     const tree = startFleet();
     // The sites would slow down the garbage collector, and the root must not need them anyway.
@@ -38,7 +44,6 @@ export const sites: Bench = {
     tree.root.end();
     const size = SITES.toLocaleString('en');
     return [
-      ...downtimes,
       figure(
         {
           name: `retained heap of the root's core for ${size} simulated sites with ${SERVICES} services each`,
