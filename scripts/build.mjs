@@ -1,6 +1,7 @@
 /**
  * Bundles each program to dist/, so that it starts quickly and needs little memory: one file that
  * is always loaded, and one chunk for each part that the source loads on use (`await import()`).
+ * The client commands of `tendril` are one precompiled script instead.
  *
  *   node scripts/build.mjs              builds all programs, and removes files of earlier builds
  *   node scripts/build.mjs --if-needed [PROGRAM ...]
@@ -9,9 +10,11 @@
  *   node scripts/build.mjs --source-maps [PROGRAM ...]
  *                                       also writes source maps, for the coverage report
  */
+import { execFileSync } from 'node:child_process';
 import {
   existsSync,
   mkdirSync,
+  mkdtempSync,
   readdirSync,
   readFileSync,
   renameSync,
@@ -19,7 +22,8 @@ import {
   statSync,
   writeFileSync,
 } from 'node:fs';
-import { dirname, join, relative } from 'node:path';
+import { tmpdir } from 'node:os';
+import { basename, dirname, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { bundledPackages, noticesOf } from './steps/notices.mjs';
 
@@ -28,7 +32,7 @@ const dist = join(root, 'dist');
 
 /** Names in dist/ and first source files. Programs without a source file are left out. */
 const programs = [
-  { name: 'tendril', entry: 'src/main.ts', more: { launcher: 'src/launcher.ts' } },
+  { name: 'tendril', entry: 'src/main.ts' },
   { name: 'web', entry: 'web/src/main.tsx', partOf: 'tendril' },
   { name: 'demo', entry: 'src/demo/main.ts' },
   { name: 'bench', entry: 'bench/main.ts' },
@@ -83,25 +87,48 @@ const withoutLocales = {
   },
 };
 
+/** Leaves out the files for whose `import()` the function `isUnused(importer, path)` is true. */
+function withoutLazyImports(isUnused) {
+  return {
+    name: 'without-lazy-imports',
+    setup({ onResolve }) {
+      onResolve({ filter: /^\..*\.ts$/ }, ({ importer, kind, path, resolveDir }) =>
+        kind === 'dynamic-import' && isUnused(importer, join(resolveDir, path))
+          ? { path: `not-in-this-bundle:${path}`, external: true }
+          : undefined,
+      );
+    },
+  };
+}
+
+/** src/main.ts runs the commands of a node from modules, and all others from the script. */
+const withoutNodeCommands = withoutLazyImports((importer) =>
+  /\/src\/(server\/commands|features\/[^/]+\/node\/up)\.ts$/.test(importer),
+);
+const withoutClientCommands = withoutLazyImports(
+  (importer, path) =>
+    /\/cli\/(command-list|feature)\.ts$/.test(importer) &&
+    readFileSync(path, 'utf8').includes('export function register('),
+);
+
+const CODE_CACHE_PROGRAM = 'scripts/steps/code-cache.ts';
+
 const importedForEffect = ['reflect-metadata'];
 
 // Dependencies in CommonJS call `require` for Node's own modules. An ES module has to create it.
 const banner =
   "import{createRequire as tendrilCreateRequire}from'node:module';const require=tendrilCreateRequire(import.meta.url);";
 
-async function bundleProgram({ name, entry, more }, version) {
+/** Runs esbuild with the settings that all programs share. Writes nothing. */
+async function compile({ plugins = [], ...options }) {
   const { build } = await import('esbuild');
-  const { outputFiles, metafile } = await build({
+  return build({
     absWorkingDir: root,
-    entryPoints: { [name]: entry, ...more },
     outdir: 'dist',
-    chunkNames: 'chunks/[name]-[hash]',
     bundle: true,
-    splitting: true,
     write: false,
     metafile: true,
     platform: 'node',
-    format: 'esm',
     target: 'node20',
     mainFields: ['module', 'main'],
     minifySyntax: true,
@@ -113,10 +140,21 @@ async function bundleProgram({ name, entry, more }, version) {
     charset: 'ascii',
     external,
     alias: standIns,
-    plugins: [withoutLocales],
-    banner: { js: banner },
-    define: { TENDRIL_VERSION: JSON.stringify(version) },
+    plugins: [withoutLocales, ...plugins],
     logLevel: 'warning',
+    ...options,
+  });
+}
+
+async function bundleProgram({ name, entry }, constants, plugins = []) {
+  const { outputFiles, metafile } = await compile({
+    entryPoints: { [name]: entry },
+    chunkNames: 'chunks/[name]-[hash]',
+    splitting: true,
+    format: 'esm',
+    plugins,
+    banner: { js: banner },
+    define: constants,
   });
   assertNamesSurvive(metafile);
   // The file that names the chunks is replaced last, so that a program that starts meanwhile is
@@ -125,22 +163,79 @@ async function bundleProgram({ name, entry, more }, version) {
   return { files, metafile, inputs: [], packages: [] };
 }
 
+/** Bundles the commands of a node as modules, and all others as one script (ADR 0073). */
+async function bundleTendril(program, constants) {
+  const commands = await compile({
+    entryPoints: { commands: 'src/start.ts' },
+    entryNames: 'chunks/[name]-[hash]',
+    format: 'cjs',
+    // The form that src/io/load-script.ts expects. Such a script can only use `require`.
+    banner: { js: '(function(module,require,tendrilScriptUrl){"use strict";' },
+    footer: { js: '})' },
+    define: { 'import.meta.url': 'tendrilScriptUrl' },
+    supported: { 'dynamic-import': false },
+    plugins: [withoutNodeCommands],
+  });
+  const script = commands.outputFiles.find(({ path }) => path.endsWith('.js'));
+  const node = await bundleProgram(
+    program,
+    { ...constants, TENDRIL_COMMANDS_SCRIPT: JSON.stringify(relative(dist, script.path)) },
+    [withoutClientCommands],
+  );
+  // One file, because Node takes longer to find a module than to compile one of this size.
+  const launcher = await compile({
+    entryPoints: ['src/launcher.ts'],
+    format: 'esm',
+    define: constants,
+  });
+  const cache = await buildCodeCache(script);
+  return {
+    ...node,
+    files: [...commands.outputFiles, cache, ...node.files, ...launcher.outputFiles],
+    inputs: [CODE_CACHE_PROGRAM, ...ownInputs(commands.metafile), ...ownInputs(launcher.metafile)],
+    packages: bundledPackages(commands.metafile),
+  };
+}
+
+/** Returns the code cache of a script as another output file. */
+async function buildCodeCache(script) {
+  const folder = mkdtempSync(join(tmpdir(), 'tendril-build-'));
+  try {
+    const { outputFiles } = await compile({
+      entryPoints: [CODE_CACHE_PROGRAM],
+      format: 'esm',
+      sourcemap: false,
+    });
+    const [program, copy] = ['program.mjs', basename(script.path)].map((name) =>
+      join(folder, name),
+    );
+    writeFileSync(program, outputFiles[0].contents);
+    writeFileSync(copy, script.contents);
+    // Without the user's contexts, and without NODE_OPTIONS, because V8 rejects a cache that was
+    // made with other flags.
+    execFileSync(process.execPath, [program, copy], { env: { HOME: folder } });
+    const name = readdirSync(folder).find((file) => file.endsWith('.cache'));
+    return { path: join(dirname(script.path), name), contents: readFileSync(join(folder, name)) };
+  } finally {
+    rmSync(folder, { recursive: true });
+  }
+}
+
 async function bundle(program, version) {
   const { name, entry } = program;
   const startedMs = Date.now();
+  const bundleCode = name === 'tendril' ? bundleTendril : bundleProgram;
   const { files, metafile, ...more } =
     name === 'web'
       ? await (await import('./steps/web.mjs')).bundleWeb(entry)
-      : await bundleProgram(program, version);
+      : await bundleCode(program, { TENDRIL_VERSION: JSON.stringify(version) });
   for (const file of files) replaceFile(file.path, file.contents);
-  const inputs = [
-    ...commonInputs,
-    ...more.inputs,
-    ...Object.keys(metafile.inputs).filter((path) => !isDependency(path)),
-  ];
+  const inputs = [...commonInputs, ...more.inputs, ...ownInputs(metafile)];
   replaceFile(
     recordPath(name),
     JSON.stringify({
+      // The code cache is valid for one release of Node.
+      node: process.version,
       // A file that was edited during the build may be in it or not. Its time 0 makes the next
       // build read it again.
       inputs: Object.fromEntries(
@@ -153,6 +248,10 @@ async function bundle(program, version) {
       packages: [...bundledPackages(metafile), ...more.packages],
     }),
   );
+}
+
+function ownInputs(metafile) {
+  return Object.keys(metafile.inputs).filter((path) => !isDependency(path));
 }
 
 function isDependency(path) {
@@ -209,8 +308,8 @@ function readRecord(name) {
 
 function isCurrent({ name }) {
   const record = readRecord(name);
-  if (record === null || !record.outputs.every((path) => existsSync(join(dist, path))))
-    return false;
+  if (record?.node !== process.version) return false;
+  if (!record.outputs.every((path) => existsSync(join(dist, path)))) return false;
   return Object.entries(record.inputs).every(
     ([path, recordedMs]) => recordedMs !== 0 && modifiedMs(path) === recordedMs,
   );
@@ -220,7 +319,7 @@ function removeLeftovers(names) {
   const kept = new Set(names.flatMap((name) => readRecord(name)?.outputs ?? []));
   for (const file of readdirSync(dist, { recursive: true, withFileTypes: true })) {
     const path = join(file.parentPath ?? file.path, file.name);
-    const isBuilt = /\.js(\.map)?$/.test(file.name) || path.startsWith(join(dist, 'web'));
+    const isBuilt = /\.(js|map|cache)$/.test(file.name) || path.startsWith(join(dist, 'web'));
     if (file.isFile() && isBuilt && !kept.has(relative(dist, path))) rmSync(path);
   }
 }

@@ -5,6 +5,7 @@
 import { Command, CommanderError, InvalidArgumentError, Option } from 'commander';
 import { nearest } from '../core/base/nearest.ts';
 import { CodedError } from '../core/model/errors.ts';
+import { calledCommand, isCalled } from './called-command.ts';
 import { COMMANDS, type CommandEntry, GROUPS, HELP_GROUP } from './command-list.ts';
 import { EXIT_CODES, Exit, exitCodeOf } from './exit-codes.ts';
 import { translateCommand, translateOption, translateSimilarCommand } from './foreign-commands.ts';
@@ -12,24 +13,10 @@ import { aliasOption, durationOption } from './options.ts';
 import { reportError } from './report-error.ts';
 import type { Shell } from './shell.ts';
 
-/** Global flags that take a value. They can appear before the name of the command. */
-const GLOBAL_VALUE_FLAGS = new Set([
-  '--context',
-  '--cluster',
-  '-n',
-  '--namespace',
-  '--server',
-  '--server-site',
-  '--site',
-  '--token',
-  '--ca',
-  '--request-timeout',
-]);
-
 export interface ProgramOptions {
   /** Commands that need the code of a node, for example `up`. */
   readonly more?: readonly CommandEntry[];
-  /** Loads all commands, for shell completion. */
+  /** Loads all commands, for the reference pages. */
   readonly whole?: boolean;
 }
 
@@ -40,10 +27,9 @@ export async function buildProgram(
   options: ProgramOptions = {},
 ): Promise<Command> {
   const program = programWithFlags(shell);
-  const called = calledCommand(words);
   const entries = [...(options.more ?? []), ...COMMANDS];
   for (const entry of entries.sort((a, b) => GROUPS.indexOf(a.group) - GROUPS.indexOf(b.group))) {
-    if (options.whole || entry.name === called || entry.aliases?.includes(called ?? '')) {
+    if (options.whole || isCalled(entry, words)) {
       const { register } = await entry.load();
       register(program, shell);
       program.commands.at(-1)?.helpGroup(entry.group).summary(entry.summary);
@@ -130,7 +116,7 @@ export async function runProgram(
     // Handle completion before commander, which cannot parse an incomplete command line.
     if (words[0] === '__complete') {
       const { complete } = await import('./complete.ts');
-      const program = await buildProgram(shell, words, { ...options, whole: true });
+      const program = await buildProgram(shell, words, options);
       shell.stdout.write(
         (await complete(program, shell, words.slice(1))).map((line) => `${line}\n`).join(''),
       );
@@ -205,16 +191,6 @@ function addHints(command: Command): void {
 
 function fullName(command: Command): string {
   return command.parent ? `${fullName(command.parent)} ${command.name()}` : command.name();
-}
-
-function calledCommand(words: readonly string[]): string | undefined {
-  const plain: string[] = [];
-  for (let i = 0; i < words.length; i++) {
-    const word = words[i] as string;
-    if (GLOBAL_VALUE_FLAGS.has(word)) i++;
-    else if (!word.startsWith('-')) plain.push(word);
-  }
-  return plain[0] === 'help' ? plain[1] : plain[0];
 }
 
 function afterHelp(): string {

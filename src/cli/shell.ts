@@ -107,7 +107,10 @@ export function processShell(
       process.exit(1);
     });
   return {
-    stdin: process.stdin,
+    // Node opens the stream on first use, and few commands read it.
+    get stdin() {
+      return process.stdin;
+    },
     stdout: process.stdout,
     stderr: process.stderr,
     env: process.env,

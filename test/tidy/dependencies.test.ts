@@ -134,7 +134,8 @@ const rules: Readonly<Record<string, Rule>> = {
     packages: [],
     node: true,
   },
-  'main.ts': { modules: ['adapters', 'cli', 'server', 'node'], packages: [], node: false },
+  'main.ts': { modules: ['cli', 'io', 'server', 'start.ts'], packages: [], node: false },
+  'start.ts': { modules: ['adapters', 'cli', 'server', 'node'], packages: [], node: false },
 };
 
 /** The other features that a feature builds on. */
