@@ -23,6 +23,8 @@ export interface IsolationFinding {
   /** `unable` means that the machine supports isolation, but a required program is missing. */
   readonly kind: 'isolated' | 'unprotected' | 'unable';
   readonly detail: string;
+  /** A protection that is missing although instances are isolated. */
+  readonly gap?: string;
 }
 
 export interface Shell {

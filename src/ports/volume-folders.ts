@@ -13,12 +13,16 @@ export interface PlacedVolume {
 }
 
 export interface VolumeFolders {
-  /** A dry run of `place`, which rejects in the same cases but creates nothing. */
+  /**
+   * A dry run of `place` before an update. It creates nothing, and also rejects if the update could
+   * not be rolled back.
+   */
   check(assignment: Assignment): Promise<void>;
   /**
    * Returns the folders of an instance's volumes, creating new ones empty and writable by any of
    * its users. Rejects with `volume_missing`, without creating anything, if a previously used
-   * volume or host folder is gone.
+   * volume or host folder is gone, and with `conflict` if a process may still have access to the
+   * volumes of a container.
    */
   place(assignment: Assignment): Promise<readonly PlacedVolume[]>;
   /** Records on disk that the instance has used its volumes and host folders. Never rejects. */

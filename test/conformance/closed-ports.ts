@@ -4,6 +4,7 @@
  */
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { existsSync } from 'node:fs';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { serviceSchema } from '../../src/core/model/spec/service.ts';
@@ -22,6 +23,40 @@ while True:
     try: socket.create_connection((sys.argv[1], int(port)), 0.01).close(); print(port)
     except OSError: pass
   time.sleep(0.01)`;
+
+/**
+ * A process that passes a listening socket to `ACCEPTOR`, gets back a connection that belongs to
+ * root, and reconnects it to the address and port in its arguments.
+ */
+const INTRUDER = `import ctypes, glob, os, socket, sys, time
+def find_container():
+  for path in glob.glob('/proc/[0-9]*'):
+    try:
+      if os.stat(path).st_uid == os.getuid() and open(path + '/comm').read() == 'sleep\\n': return path
+    except OSError: pass
+print('uid', os.getuid())
+while not (container := find_container()): time.sleep(0.1)
+try:
+  door = socket.socket(socket.AF_UNIX); door.connect(container + '/root/door')
+  listener = socket.create_server(('0.0.0.0', 0))
+  client = socket.create_connection(listener.getsockname())
+  socket.send_fds(door, [b'x'], [listener.fileno()])
+  stolen = socket.socket(fileno=socket.recv_fds(door, 1, 1)[1][0])
+  ctypes.CDLL(None).connect(stolen.fileno(), bytes(16), 16)
+  stolen.connect((sys.argv[1], int(sys.argv[2])))
+  print('outcome: reached', stolen.recv(4).decode())
+except OSError as error: print('outcome:', type(error).__name__)
+time.sleep(1000000)`;
+
+/** A container that accepts as root, and has a second process with the user id in its argument. */
+const ACCEPTOR = `import os, socket, sys, time
+door = socket.socket(socket.AF_UNIX); door.bind('/door'); os.chmod('/door', 0o777); door.listen()
+if os.fork() == 0:
+  os.setgid(int(sys.argv[1])); os.setuid(int(sys.argv[1])); os.execv('/bin/sleep', ['sleep', '1000000'])
+peer = door.accept()[0]
+accepted = socket.socket(fileno=socket.recv_fds(peer, 1, 1)[1][0]).accept()[0]
+socket.send_fds(peer, [b'x'], [accepted.fileno()])
+time.sleep(1000000)`;
 
 /** Answers at three ports, one for each `reach`. */
 function serverSpec(image: string): object {
@@ -53,10 +88,14 @@ class Machine {
     this.#engine = engine;
   }
 
-  async run(name: string, spec: object): Promise<void> {
+  async apply(name: string, spec: object): Promise<void> {
     const head = { apiVersion: 'tendril/v1', kind: 'Service', metadata: { name } };
     const manifest = { ...head, spec: { runtime: 'container', stopGrace: '1s', ...spec } };
     await this.site.api('root').apply([serviceSchema.parse(manifest)], { dryRun: false });
+  }
+
+  async run(name: string, spec: object): Promise<void> {
+    await this.apply(name, spec);
     await this.site.running('root', name, 1, 60_000);
   }
 
@@ -70,6 +109,13 @@ class Machine {
     const [{ NetworkSettings, State }] = JSON.parse(await this.#engine.docker('inspect', id));
     const { Gateway: gateway, IPAddress: address } = NetworkSettings;
     return { id, address, gateway, enter: `nsenter --net=/proc/${State.Pid}/ns/net` };
+  }
+
+  /** Waits until the service's output matches, and returns the pattern's first group. */
+  async printed(service: string, pattern: RegExp): Promise<string> {
+    const [instance] = await this.site.running('root', service, 1);
+    const find = async () => pattern.exec(await this.site.output('root', instance?.id ?? ''))?.[1];
+    return this.site.until(`${service} prints ${pattern}`, find, 60_000);
   }
 
   async restorations(): Promise<number> {
@@ -115,6 +161,7 @@ export function closedPortsConformance(
 
     containerTests(() => machine, engine, image);
     exitTests(() => machine, engine, image);
+    accompliceTests(() => machine, image);
     machineTests(() => ({ machine, lan: `nsenter --net=/proc/${neighbour.pid}/ns/net` }));
     moreTests?.(() => machine.site);
   });
@@ -200,6 +247,38 @@ function exitTests(machine: () => Machine, engine: () => EngineRig, image: strin
     } finally {
       await sh(`${app.enter} ip address delete ${job.address}/32 dev eth0`);
     }
+  });
+}
+
+function accompliceTests(machine: () => Machine, image: string): void {
+  test('a process gets no socket from a container, through its user id or a volume', async () => {
+    const { site } = machine();
+    const { address } = await machine().container('db');
+    const python = ['/usr/bin/python3', '-uc'];
+    const command = [...python, INTRUDER, address, `${SERVICES}`];
+    const volumes = [{ name: 'data', path: 'data' }];
+    await Promise.all([
+      machine().run('intruder', { runtime: 'process', command }),
+      machine().run('lender', { runtime: 'process', command: ['sleep', '1000000'], volumes }),
+    ]);
+    const uid = await machine().printed('intruder', /uid (\d+)\n/);
+    // The mounts only stand in for an image that contains Python.
+    const folders = ['/usr', '/lib', '/lib64'].filter((path) => existsSync(path));
+    const mounts = folders.map((source) => ({ source, target: source, readOnly: true }));
+    await machine().run('acceptor', { image, command: [...python, ACCEPTOR, uid], mounts });
+    expect(await machine().printed('intruder', /outcome: (.+)\n/)).toBe('PermissionError');
+
+    // The intruder could hold a descriptor of the lender's volume.
+    const [before] = await site.running('root', 'lender', 1);
+    await machine().apply('lender', { image, volumes: [{ name: 'data', path: '/data' }] });
+    const isRefused = async () =>
+      (await site.api('root').instances('lender')).some(({ reason }) =>
+        reason?.includes('cannot pass from a process to a container'),
+      );
+    await site.until('the update is refused', isRefused, 60_000);
+    const instances = await site.api('root').instances('lender');
+    expect(instances.find(({ id }) => id === before?.id)?.state).toBe('RUNNING');
+    await Promise.all(['intruder', 'lender', 'acceptor'].map((name) => site.remove('root', name)));
   });
 }
 

@@ -1,6 +1,6 @@
 /**
- * A process can open the files of a container that runs under its user id, outside the container's
- * device cgroup. So no container starts with a device file from its image
+ * A process without a user namespace can open the files of a container that runs under its user id,
+ * outside the container's device cgroup. So no container starts with a device file from its image
  * (docker/no-image-devices). The containers use the host's network, so that Podman leaves the
  * firewall alone.
  */

@@ -1,13 +1,16 @@
 /** The volumes of processes, with unusual files and on other disks. These tests need root. */
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
+import { setImmediate } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import { until } from '../../../test/conformance/runtime-node.ts';
 import { assignment } from '../../core/agent/testing.ts';
 import { FileStore } from '../file-store/store.ts';
+import { changeOwner } from './linux/isolation.ts';
+import { probeUser } from './linux/service-user.ts';
 import { createProcessRuntime } from './process.ts';
 import { clock } from './testing.ts';
 import { FileVolumeFolders } from './volume-folders.ts';
@@ -48,7 +51,7 @@ function createNode() {
     await runtime.remove(id);
     return output;
   }
-  return { asRoot, folders, run };
+  return { asRoot, directory, folders, run };
 }
 
 const OTHER_DISKS = {
@@ -80,6 +83,16 @@ test('the next instance gets files whose names are not UTF-8', async () => {
   const { run } = createNode();
   await run(String.raw`name=data/$(printf 'caf\351'); mkdir -m 700 $name; echo 1 > $name/rows`);
   expect(await run('cat data/*/rows')).toBe('1\n');
+});
+
+test('a folder that becomes a link during a change of owner exposes no other files', async () => {
+  const { asRoot, directory } = createNode();
+  asRoot('mkdir -p etc data/z; touch etc/passwd data/a data/b data/c data/d');
+  const changing = changeOwner(join(directory, 'data'), probeUser()).catch(() => undefined);
+  while (statSync(join(directory, 'data/a')).uid === 0) await setImmediate();
+  asRoot('rmdir data/z; ln -s ../etc data/z');
+  await changing;
+  expect(asRoot('stat -c %u etc etc/passwd')).toBe('0\n0\n');
 });
 
 test('a device file in a volume cannot be opened', async () => {

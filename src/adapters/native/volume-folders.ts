@@ -19,6 +19,7 @@ import {
 import { writableFoldersOf } from '../../core/model/spec/host-folders.ts';
 import {
   HOST_FOLDERS,
+  IMAGE_VOLUMES,
   isHostFolders,
   VOLUME_PATTERN,
   volumeOwner,
@@ -33,6 +34,7 @@ import {
 import { checkVolume, type VolumeOnDisk } from '../../services/volumes/core/volume-check.ts';
 import { findLocation, HostFolderProbe } from './host-folder-probe.ts';
 import { fileFailure, ioErrorCode } from './io-errors.ts';
+import { VolumeKinds } from './linux/volume-kinds.ts';
 import { emptyFolder } from './remove-folder.ts';
 import { type UsedVolume, UsedVolumes } from './used-volumes.ts';
 
@@ -40,6 +42,7 @@ export class FileVolumeFolders implements VolumeFolders {
   readonly #directory: string;
   readonly #openStore: (directory: string) => Store;
   readonly #used: UsedVolumes;
+  readonly #kinds: VolumeKinds;
   readonly #probe = new HostFolderProbe();
   /**
    * Actions on a volume run one at a time, so that no instance starts while its folder is being
@@ -51,13 +54,28 @@ export class FileVolumeFolders implements VolumeFolders {
    * `openStore` opens a store of durable files in a given directory. `dataDirectory` is the node's
    * data directory.
    */
-  constructor(openStore: (directory: string) => Store, dataDirectory: string) {
+  constructor(
+    openStore: (directory: string) => Store,
+    dataDirectory: string,
+    kinds = new VolumeKinds(),
+  ) {
+    this.#kinds = kinds;
     this.#directory = join(dataDirectory, 'volumes');
     this.#openStore = openStore;
     this.#used = new UsedVolumes(openStore(join(dataDirectory, 'documents')));
   }
 
   async check(assignment: Assignment): Promise<void> {
+    const { id, service, spec } = assignment;
+    await this.#requireData(assignment);
+    if (spec.volumes.length === 0) return;
+    await this.#run(volumeOwner(id, service), async (owner) =>
+      this.#kinds.checkUpdate(join(this.#directory, owner), spec.runtime),
+    );
+  }
+
+  /** Rejects with `volume_missing` if a previously used volume or host folder is gone. */
+  async #requireData(assignment: Assignment): Promise<void> {
     const owner = volumeOwner(assignment.id, assignment.service);
     for (const { name } of assignment.spec.volumes)
       await this.#run(`${owner}/${name}`, (volume) => this.#isNew(volume, assignment));
@@ -70,15 +88,22 @@ export class FileVolumeFolders implements VolumeFolders {
   async place(assignment: Assignment): Promise<readonly PlacedVolume[]> {
     const owner = volumeOwner(assignment.id, assignment.service);
     // Check all volumes first, so that nothing is created where a disk has yet to be mounted.
-    await this.check(assignment);
+    await this.#requireData(assignment);
+    const folder = join(this.#directory, owner);
+    const { runtime } = assignment.spec;
     const placed: PlacedVolume[] = [];
     for (const { name, path } of assignment.spec.volumes) {
       await this.#run(`${owner}/${name}`, async (volume) => {
+        this.#kinds.checkStart(folder, runtime);
         if (await this.#isNew(volume, assignment)) await this.#create(volume);
+        this.#kinds.record(folder, runtime);
         await chmod(this.#directory, 0o711);
-        await chmod(join(this.#directory, owner), 0o700);
+        await chmod(folder, 0o700);
+        // A later version that runs as a process may traverse `folder` while a replica of this
+        // version is still running.
+        if (name === IMAGE_VOLUMES) await chmod(join(folder, name), 0o700);
       });
-      placed.push({ path, source: join(this.#directory, owner, name) });
+      placed.push({ path, source: join(folder, name) });
     }
     return placed;
   }
@@ -87,6 +112,9 @@ export class FileVolumeFolders implements VolumeFolders {
     const { id: instance, service, spec } = assignment;
     for (const { name } of spec.volumes)
       await this.#run(`${volumeOwner(instance, service)}/${name}`, async (volume) => {
+        // A container of the same service may have replaced the record before the process started.
+        if (spec.runtime !== 'container')
+          this.#kinds.record(join(this.#directory, dirname(volume)), spec.runtime);
         const id = await this.#readId(volume);
         const inode = await inodeOf(join(this.#directory, volume));
         if (id === null || inode === null) return;

@@ -109,7 +109,11 @@ async function checkVirtualMachines(shell: Shell): Promise<Check> {
 
 async function checkIsolation(shell: Shell): Promise<Check> {
   const name = 'isolation';
-  const { kind, detail: finding } = await shell.isolation();
+  const { kind, detail: finding, gap } = await shell.isolation();
+  if (gap !== undefined) {
+    const advice = 'Enable user namespaces, install util-linux 2.35 or later, and restart tendril.';
+    return { name, result: 'warn', finding: `${finding}, but ${gap}`, advice };
+  }
   if (kind === 'isolated') return { name, result: 'ok', finding };
   const advice =
     kind === 'unable'

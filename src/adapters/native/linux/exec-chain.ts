@@ -6,9 +6,10 @@
  *             closes tendril's files
  *   nsenter   enters the mount namespace of the instances
  *   setpriv   changes to the instance's user
+ *   unshare   creates a user namespace, if the user is a generated one (user-namespace.ts)
  *   sh        enters the working directory, sets the environment
  *
- * An instance without a user of its own needs neither nsenter nor setpriv.
+ * An instance without a user of its own needs only the two shells.
  *
  * The spec's environment must not reach a program that runs as root, where `LD_PRELOAD` would load
  * code. Its variables therefore have meaningless names until the last `sh`.

@@ -11,7 +11,16 @@
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { chmodSync, closeSync, mkdirSync, openSync, readFileSync, statSync } from 'node:fs';
-import { chmod, chown, lchown, readdir } from 'node:fs/promises';
+import {
+  chmod,
+  chown,
+  constants,
+  lchown,
+  open,
+  readdir,
+  readlink,
+  realpath,
+} from 'node:fs/promises';
 import { dirname, join, relative } from 'node:path';
 import { promisify } from 'node:util';
 import { assert } from '../../../core/base/assert.ts';
@@ -32,6 +41,7 @@ import {
   type ServiceUser,
   userOfId,
 } from './service-user.ts';
+import { probeUserNamespace, wordsToUnshareUser } from './user-namespace.ts';
 
 const MOUNT_POINT = '/run/tendril/instances';
 const VOLUMES_POINT = '/run/tendril/volumes';
@@ -44,8 +54,8 @@ type Tools = Readonly<Record<(typeof TOOLS)[number], string>>;
 
 /** How instances are isolated on this machine; `detail` explains it to the operator. */
 export type Protection =
-  /** Each instance has its own user id. */
-  | { readonly kind: 'isolated'; readonly detail: string }
+  /** Each instance has its own user id. `gap` describes a protection that is missing. */
+  | { readonly kind: 'isolated'; readonly detail: string; readonly gap?: string }
   /** Instances run as tendril's user. */
   | { readonly kind: 'unprotected'; readonly detail: string }
   /** Instances cannot run until a program is installed. */
@@ -61,7 +71,11 @@ export async function detectProtection(): Promise<Protection> {
       };
     const [program = '', ...words] = [...wordsToBecome(probeUser()), '/bin/sh', '-c', ':'];
     await promisify(execFile)(program, words, { env: { LC_ALL: 'C' }, timeout: TOOL_TIMEOUT_MS });
-    return { kind: 'isolated', detail: 'each instance runs under its own user ID' };
+    const detail = 'each instance runs under its own user ID';
+    const missing = await obstacleToUserNamespaces();
+    if (missing === null) return { kind: 'isolated', detail };
+    const gap = `user namespaces are unavailable (${missing}), so a process and a container can together reach closed ports`;
+    return { kind: 'isolated', detail, gap };
   } catch (error) {
     if (error instanceof CodedError) return { kind: 'unable', detail: error.message };
     const output = String((error as { stderr?: unknown }).stderr ?? error)
@@ -154,14 +168,18 @@ export class Isolation {
     hostsFile: string | null,
   ): Promise<UserSwitch> {
     const { descriptor, tools } = await this.#open();
+    const hasOwnId = isInstanceId(user.uid);
+    // A capability has no effect on the machine's network from inside a user namespace.
+    const isUnshared = hasOwnId && !bindsLowPort && (await obstacleToUserNamespaces()) === null;
     const words = [
       tools.nsenter,
       `--mount=/proc/self/fd/${NAMESPACE_FD}`,
       ...(hostsFile === null ? [] : wordsToMount(tools, hostsFile, '/etc/hosts')),
       tools.setpriv,
       ...identityFlags(user, bindsLowPort),
+      ...(isUnshared ? wordsToUnshareUser(tools.unshare) : []),
     ];
-    return { words, namespace: descriptor, hasOwnId: isInstanceId(user.uid) };
+    return { words, namespace: descriptor, hasOwnId };
   }
 
   /** The generated user id of an instance, which owns its folder; null when it has none. */
@@ -346,6 +364,19 @@ async function findObstacle(): Promise<string | null> {
   }
 }
 
+let userNamespaceObstacle: Promise<string | null> | null = null;
+/** Why instances get no user namespace on this machine, or null if they do. */
+function obstacleToUserNamespaces(): Promise<string | null> {
+  userNamespaceObstacle ??= probeUserNamespace(
+    [...wordsToBecome(probeUser()), ...wordsToUnshareUser(findTools().unshare)],
+    TOOL_TIMEOUT_MS,
+  ).catch((error: unknown) => {
+    userNamespaceObstacle = null;
+    throw error;
+  });
+  return userNamespaceObstacle;
+}
+
 function isPrivileged(): boolean {
   return process.getuid?.() === 0;
 }
@@ -358,21 +389,35 @@ function isPrivileged(): boolean {
 export async function changeOwner(folder: string, user: ServiceUser | null): Promise<void> {
   const { uid, gid } = user ?? { uid: process.getuid?.() ?? 0, gid: process.getgid?.() ?? 0 };
   if (ownerOfFile(folder) === uid) return;
-  await changeOwnerOfEntries(Buffer.from(folder), uid, gid);
+  await changeOwnerOfEntries(await realpath(folder, 'buffer'), uid, gid);
   await chmod(folder, 0o700);
   await chown(folder, uid, gid);
 }
 
 /**
  * Recursively changes the owner of everything in the folder. Paths are buffers, because file names
- * need not be valid UTF-8.
+ * need not be valid UTF-8. Another instance with access to the folder may replace a subfolder with
+ * a link meanwhile, so entries are changed only through a descriptor whose real path is `folder`.
  */
 async function changeOwnerOfEntries(folder: Buffer, uid: number, gid: number): Promise<void> {
-  for (const entry of await readdir(folder, { withFileTypes: true, encoding: 'buffer' })) {
-    const path = Buffer.concat([folder, Buffer.from('/'), entry.name]);
-    if (entry.isDirectory()) await changeOwnerOfEntries(path, uid, gid);
-    await lchown(path, uid, gid);
+  const subfolders: Buffer[] = [];
+  const handle = await open(folder, constants.O_DIRECTORY);
+  try {
+    const opened = `/proc/self/fd/${handle.fd}`;
+    if (!folder.equals(await readlink(opened, 'buffer')))
+      throw new CodedError(
+        'runtime_failed',
+        'a folder was moved while its owner was being changed',
+      );
+    for (const entry of await readdir(opened, { withFileTypes: true, encoding: 'buffer' })) {
+      await lchown(Buffer.concat([Buffer.from(`${opened}/`), entry.name]), uid, gid);
+      if (entry.isDirectory()) subfolders.push(entry.name);
+    }
+  } finally {
+    await handle.close();
   }
+  for (const name of subfolders)
+    await changeOwnerOfEntries(Buffer.concat([folder, Buffer.from('/'), name]), uid, gid);
 }
 
 function findTools(): Tools {

@@ -126,6 +126,11 @@ export function processesOf(uids: ReadonlySet<number>): number[] {
     .filter((pid) => Number.isInteger(pid) && uids.has(userOf(pid)) && !isEnded(readStat(pid)));
 }
 
+/** The user ids that have a process, including one that has exited but is not reaped yet. */
+export function runningUsers(): ReadonlySet<number> {
+  return new Set(readdirSync('/proc').map(Number).filter(Number.isInteger).map(userOf));
+}
+
 /**
  * Returns the real user id of a process, or -1 if it has exited. The owner of /proc/PID cannot be
  * used, because it is root for a process that is not dumpable.
