@@ -36,6 +36,26 @@ test.for([
     { ...CONTAINER, devices: [{ source: '/dev/ttyUSB0' }] },
     { devices: ['/dev/ttyUSB0'] },
   ],
+  [
+    'the external network proxy',
+    { ...CONTAINER, networks: [{ name: 'proxy', external: true }, { name: 'own' }] },
+    { externalNetworks: ['proxy'] },
+  ],
+  [
+    'the network driver macvlan and its options',
+    { ...CONTAINER, networks: [{ name: 'lan', driver: 'macvlan' }] },
+    { networkDrivers: ['macvlan'] },
+  ],
+  [
+    'the network driver bridge and its options',
+    { ...CONTAINER, networks: [{ name: 'lan', driverOptions: { mtu: '1400' } }] },
+    { networkDrivers: ['bridge'] },
+  ],
+  [
+    'the subnet 172.28.5.0/24',
+    { ...CONTAINER, networks: [{ name: 'own', subnets: [{ subnet: '172.28.5.0/24' }] }] },
+    { subnets: ['172.28.0.0/16'] },
+  ],
   ['the device gpu', { ...PROCESS, resources: { devices: { gpu: 1 } } }, { devices: ['gpu'] }],
   ['actions on nodes', { ...CONTAINER, imageArchive: 'web' }, { actions: true }],
   ['the user pi', { ...PROCESS, user: 'pi' }, { users: ['pi'] }],
@@ -52,6 +72,12 @@ test('these give no access to the machine', () => {
   const dropped = { capabilities: { drop: ['ALL'] }, hostNetwork: false };
   expect(beyond({ ...CONTAINER, ...dropped, user: '0', tmpfs: [{ path: '/tmp' }] })).toEqual([]);
   expect(beyond({ ...PROCESS, workingDir: '/etc', ports: [{ hostPort: 1024 }] })).toEqual([]);
+});
+
+test('an allowed subnet does not allow a larger one', () => {
+  const networks = [{ name: 'own', subnets: [{ subnet: '172.28.0.0/15' }] }];
+  const allow = { subnets: ['172.28.0.0/16'] };
+  expect(beyond({ ...CONTAINER, networks }, allow)).toEqual(['the subnet 172.28.0.0/15']);
 });
 
 test('host-access/exact-path: an allowance is for exactly its path', () => {

@@ -6,7 +6,9 @@
  *    detect.
  */
 
+import { subnetContains } from '../base/subnets.ts';
 import type { HostAllowance } from '../model/host-allowance.ts';
+import type { NetworkSpec } from '../model/spec/container-networks.ts';
 import { toAbsolutePath } from '../model/spec/paths.ts';
 import type { PlainSpec, ServiceSpec } from '../model/spec/service.ts';
 import { plainSpecsOf } from '../model/spec/variants.ts';
@@ -27,6 +29,9 @@ export const HOST_PERMISSIONS = {
   capabilities: 'host.capabilities',
   users: 'host.user',
   ports: 'host.network',
+  externalNetworks: 'host.network',
+  networkDrivers: 'host.network',
+  subnets: 'host.network',
   hostNetwork: 'host.network',
   unisolated: 'host.unisolated',
   actions: 'host.actions',
@@ -71,6 +76,9 @@ export function hostAccessIn(allow: HostAllowance): HostAccess[] {
     ...listOf('capabilities', capabilities.map(withoutPrefix)),
     ...listOf('users', users),
     ...listOf('ports', ports),
+    ...listOf('externalNetworks', allow.externalNetworks ?? []),
+    ...listOf('networkDrivers', allow.networkDrivers ?? []),
+    ...listOf('subnets', allow.subnets ?? []),
     ...flags.flatMap((kind) => (allow[kind] ? { kind, target: '' } : [])),
   ];
 }
@@ -89,6 +97,9 @@ export function describeHostAccess({ kind, readOnly, target }: HostAccess): stri
     capabilities: `the capability ${target}`,
     users: `the user ${target}`,
     ports: `the port ${target}`,
+    externalNetworks: `the external network ${target}`,
+    networkDrivers: `the network driver ${target} and its options`,
+    subnets: `the subnet ${target}`,
     hostNetwork: 'the network of the node',
     unisolated: 'isolation: none',
     actions: 'actions on nodes',
@@ -109,6 +120,7 @@ function accessOfRuntime(spec: PlainSpec): HostAccess[] {
     ...mounts.map(({ readOnly, source }) => pathAccess('mounts', source, readOnly)),
     ...devices.map(({ readOnly, source }) => pathAccess('devices', source, readOnly)),
     ...listOf('capabilities', (capabilities?.add ?? []).map(withoutPrefix)),
+    ...(spec.networks ?? []).flatMap(hostAccessOfNetwork),
     ...listOf('hostNetwork', hostNetwork ? [''] : []),
     // An image archive needs this access, because it chooses its own image names and could replace
     // other teams' images on the node.
@@ -116,8 +128,23 @@ function accessOfRuntime(spec: PlainSpec): HostAccess[] {
   ];
 }
 
+/**
+ * Every chosen subnet needs an allowance, because it becomes a route on the node. Even a private
+ * one could capture the node's traffic to its parent or its DNS server.
+ */
+export function hostAccessOfNetwork(network: NetworkSpec): HostAccess[] {
+  const { driver = 'bridge', driverOptions = {}, external, name, subnets = [] } = network;
+  const isPlainBridge = driver === 'bridge' && Object.keys(driverOptions).length === 0;
+  return [
+    ...listOf('externalNetworks', external ? [name] : []),
+    ...listOf('networkDrivers', isPlainBridge ? [] : [driver]),
+    ...subnets.flatMap(({ subnet }) => listOf('subnets', [subnet])),
+  ];
+}
+
 function covers(allowed: HostAccess, wanted: HostAccess): boolean {
   if (allowed.kind !== wanted.kind || (allowed.readOnly && !wanted.readOnly)) return false;
+  if (allowed.kind === 'subnets') return subnetContains(allowed.target, wanted.target);
   return (
     allowed.target === wanted.target ||
     (allowed.kind === 'capabilities' && allowed.target === 'ALL')

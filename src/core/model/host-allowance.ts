@@ -3,6 +3,7 @@
 import * as z from 'zod/mini';
 import { boundedString, maxItems } from '../base/length-checks.ts';
 import { limits } from '../base/limits/limits.ts';
+import { networkDriverSchema, networkNameSchema, subnetSchema } from './spec/container-networks.ts';
 import { DEVICE_KIND_PATTERN } from './spec/devices.ts';
 import { findPathProblem, pathSchema, toAbsolutePath } from './spec/paths.ts';
 
@@ -46,6 +47,11 @@ export const hostAllowanceSchema = z
      * allowance.
      */
     ports: listOf(z.int().check(z.minimum(1), z.maximum(1023))),
+    externalNetworks: listOf(networkNameSchema),
+    /** The allowed network drivers, with any options. `bridge` is only needed for options. */
+    networkDrivers: listOf(networkDriverSchema),
+    /** The ranges within which networks may choose their subnets. */
+    subnets: listOf(subnetSchema),
     hostNetwork: z.optional(z.boolean()),
     unisolated: z.optional(z.boolean()),
     actions: z.optional(z.boolean()),

@@ -7,6 +7,14 @@ export const containerLimits = {
   mounts: 32,
   /** Capabilities that a container adds or drops. Protects the log. Linux has about 40. */
   capabilities: 64,
+  /** Networks of one container. Protects the log, and the time that a start takes. */
+  containerNetworks: 16,
+  /** Aliases of a container in one network. Protects the log. */
+  networkAliases: 32,
+  /** Subnets of one network. Protects the log and the firewall rules. */
+  networkSubnets: 4,
+  /** Driver options of one network. Protects the log. */
+  networkDriverOptions: 16,
   /** Entries in each of a namespace's `allow` lists. Protects the log. */
   hostAllowances: 64,
   /** Concurrent short requests to the container engine. Protects small machines. */

@@ -2,6 +2,7 @@
 
 import type * as z from 'zod/mini';
 import { checkMountPoints } from './container.ts';
+import { checkContainerNetworks } from './container-networks.ts';
 import { checkAbilities } from './runtime-abilities.ts';
 import { findSharedFolder } from './secrets.ts';
 import type { PlainSpec } from './service.ts';
@@ -28,7 +29,7 @@ export function checkDeclaredSpec(context: z.core.ParsePayload<PlainSpec>): void
   const refuse = (path: (string | number)[], message: string) =>
     context.issues.push({ code: 'custom', path, message, input: context.value });
   context.issues.push(...checkAbilities(context.value), ...checkModule(context.value));
-  context.issues.push(...checkMountPoints(context.value));
+  context.issues.push(...checkMountPoints(context.value), ...checkContainerNetworks(context.value));
   const path = pathOfNul(context.value);
   if (path !== null) refuse(path, 'contains a NUL character, which cannot be passed to a program');
   const { env, files } = context.value;

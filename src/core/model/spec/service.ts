@@ -16,6 +16,7 @@ import { fullNameSchema, metadataSchema, sharedWithSchema } from '../names.ts';
 import { objectUseSchema } from '../object.ts';
 import type { InstanceBlob } from './artifact.ts';
 import { checkContainer, hostAccessFields, IMAGE_PULL_POLICIES, imageSchema } from './container.ts';
+import { containerNetworkFields, hostNameSchema } from './container-networks.ts';
 import { checkDeclaredSpec } from './declared-spec.ts';
 import { deviceCountsSchema } from './devices.ts';
 import { cpuSchema, durationSchema, filePathSchema, memorySchema, words } from './fields.ts';
@@ -82,14 +83,6 @@ const portsSchema = z
   );
 
 const portNameSchema = z.string().check(z.regex(NAME_PATTERN, `expected ${NAME_HINT}`));
-const hostNameSchema = z
-  .string()
-  .check(
-    z.regex(
-      /^[A-Za-z0-9_](?:[A-Za-z0-9_.-]{0,251}[A-Za-z0-9_])?$/,
-      'a host name may contain only letters, digits and ". _ -"',
-    ),
-  );
 const useSchema = z.strictObject({
   service: fullNameSchema,
   /** Additional host names under which the program can reach the used service. */
@@ -407,6 +400,7 @@ const containerSpec = z.strictObject({
   ),
   workingDir: z.optional(pathSchema('file')),
   ...hostAccessFields,
+  ...containerNetworkFields,
   ...common,
 });
 
