@@ -236,6 +236,12 @@ export const COMMANDS: readonly CommandEntry[] = [
     load: () => import('./commands/completion.ts'),
   },
   {
+    name: 'schema',
+    group: 'Command line:',
+    summary: 'print the JSON Schema of manifests for your editor',
+    load: () => import('./commands/schema.ts'),
+  },
+  {
     name: 'version',
     group: 'Command line:',
     summary: 'print the version',

@@ -134,6 +134,10 @@ describe('exit codes and errors', () => {
     expect(await ok('version')).toMatch(/^tendril 0\.1\.0 \(Node /);
   });
 
+  it('schema prints only JSON', async () => {
+    expect(JSON.parse(await ok('schema'))).toMatchObject({ title: 'Tendril manifest' });
+  });
+
   it('accepts additional commands, such as up', async () => {
     const up = {
       name: 'up',

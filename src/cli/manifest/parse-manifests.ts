@@ -24,6 +24,7 @@ import type { ForeignFormat } from './foreign-format.ts';
 import type { ManifestSource } from './manifest-source.ts';
 import { readModuleFile } from './module-file.ts';
 import { type PlacedResource, readCompose } from './read-compose.ts';
+import { findUnsupportedFormat } from './unsupported-formats.ts';
 import { type DocumentPath, parseYamlDocuments, type YamlDocument } from './yaml-documents.ts';
 
 export interface Manifest {
@@ -58,7 +59,7 @@ export async function parseManifests(
   const problems: ErrorDetail[] = [];
   const seen = new Map<string, Manifest>();
   for (const source of sources) {
-    const documents = parseYamlDocuments(source.name, source.text);
+    const documents = parseSource(source);
     if (!documents.ok) {
       problems.push(...documents.error);
       continue;
@@ -94,6 +95,15 @@ export async function parseManifests(
       `the files contain ${manifests.length} resources; the maximum is ${limits.manifestDocuments}`,
     );
   return manifests;
+}
+
+function parseSource({
+  name,
+  text,
+}: ManifestSource): Result<YamlDocument[], readonly ErrorDetail[]> {
+  const documents = parseYamlDocuments(name, text);
+  const unsupported = findUnsupportedFormat(name, text, documents.ok ? documents.value : []);
+  return unsupported ? refused([unsupported]) : documents;
 }
 
 function withFullName(resource: Resource, namespace: string): Resource {

@@ -233,10 +233,10 @@ describe('invalid manifests', () => {
       ['web.yaml:4:9: metadata.name: expected lower-case letters'],
     ],
     [
-      'is for another system',
-      'apiVersion: apps/v1\nkind: Deployment\n',
+      'is for an unknown system',
+      'apiVersion: acme/v1\nkind: Deployment\n',
       [
-        'web.yaml:1:13: apiVersion: expected tendril/v1, got "apps/v1"',
+        'web.yaml:1:13: apiVersion: expected tendril/v1, got "acme/v1"',
         'web.yaml:2:7: kind: unknown kind "Deployment"; known kinds: ',
       ],
     ],
