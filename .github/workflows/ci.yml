@@ -73,6 +73,11 @@ jobs:
       - if: matrix.script == 'test:long'
         name: Install actionlint, which Debian does not package
         run: GOBIN=/usr/local/bin go install github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
+      - if: matrix.script == 'test:long'
+        name: Install Docker Compose, whose Debian package is too old
+        run: |
+          curl -fsSL -o /usr/local/bin/docker-compose https://github.com/docker/compose/releases/download/v5.5.1/docker-compose-linux-x86_64
+          chmod +x /usr/local/bin/docker-compose
       - run: npm ci
       - run: npm run ${{ matrix.script }}
       - if: matrix.script == 'coverage' && !cancelled()

@@ -1,0 +1,1 @@
+env: { LEVEL: "2", MOTD: from a variable }

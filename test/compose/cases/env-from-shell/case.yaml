@@ -1,0 +1,1 @@
+env: { FROM_SHELL: shell, LEVEL: shell, UNRELATED: shell }

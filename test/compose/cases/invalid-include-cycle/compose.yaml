@@ -1,0 +1,5 @@
+# Two files include each other.
+include: [other.yaml]
+services:
+  app:
+    image: probe:1

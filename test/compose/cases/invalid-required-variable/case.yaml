@@ -1,0 +1,1 @@
+error: ask the shop manager

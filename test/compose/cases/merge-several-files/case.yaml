@@ -1,0 +1,1 @@
+files: [compose.yaml, shop/compose.yaml]

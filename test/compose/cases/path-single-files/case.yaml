@@ -1,0 +1,1 @@
+modes: { start.sh: "755", key.txt: "600" }

@@ -1,0 +1,1 @@
+env: { API_TOKEN: example token }

@@ -1,0 +1,1 @@
+siteValues: { REGION: east }

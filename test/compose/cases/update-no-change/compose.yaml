@@ -1,0 +1,4 @@
+# Applying the same project again restarts nothing.
+services:
+  app:
+    image: probe:1

@@ -1,0 +1,2 @@
+update:
+  env: { REVISION: "2" }

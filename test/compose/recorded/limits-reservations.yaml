@@ -1,0 +1,9 @@
+started:
+  app:
+    engine:
+      Command:
+        - probe
+      Image: probe:1
+    output:
+      - done
+    state: running

@@ -1,0 +1,9 @@
+started:
+  backup:
+    engine:
+      Command:
+        - probe
+      Image: probe:1
+    output:
+      - done
+    state: running
