@@ -31,6 +31,20 @@ export interface ContainerClient {
    * program.
    */
   readonly pid?: number | undefined;
+  /** Set if the container has joined networks instead of the default bridge. */
+  readonly subnets?: readonly SharedSubnet[] | undefined;
+}
+
+/**
+ * An IPv4 or IPv6 subnet of a bridge network that a container has joined. The other containers in
+ * it may connect to all ports of the container, including the closed ones.
+ */
+export interface SharedSubnet {
+  readonly subnet: string;
+  /** This machine's address in the subnet. */
+  readonly gateway: string;
+  /** The container's address. Undefined while it starts, so the rules cover the whole subnet. */
+  readonly address?: string | undefined;
 }
 
 /** The network of an engine's containers. */

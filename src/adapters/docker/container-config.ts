@@ -15,6 +15,7 @@ import { IMAGE_NAME_HINT, isImageName } from '../../core/model/spec/image-name.t
 import { requirePath, toAbsolutePath } from '../../core/model/spec/paths.ts';
 import { type ImageLogin, isForProgram } from '../../core/model/spec/secrets.ts';
 import type { PortSpec, ServiceSpec } from '../../core/model/spec/service.ts';
+import type { SharedSubnet } from '../../ports/network-rules.ts';
 import type { FoundInstance, StageRequest, StartRequest } from '../../ports/runtime.ts';
 import type { SecretFolder } from '../../ports/secret-files.ts';
 import type { PlacedVolume } from '../../ports/volume-folders.ts';
@@ -23,7 +24,7 @@ import type { EngineInfo } from './engine/engine-api.ts';
 
 export const NODE_LABEL = 'tendril.node';
 export const INSTANCE_LABEL = 'tendril.instance';
-const SERVICE_LABEL = 'tendril.service';
+export const SERVICE_LABEL = 'tendril.service';
 /** The label that stores `StartRequest.note`, so that the note survives a restart of tendril. */
 const NOTE_LABEL = 'tendril.note';
 const ENDPOINTS_LABEL = 'tendril.endpoints';
@@ -48,6 +49,21 @@ export interface ContainerConfig {
   readonly endpoints: readonly Endpoint[];
   readonly image: ImageRequest;
   readonly volumes: VolumeRequest;
+}
+
+/** How a container is connected to the engine's networks. */
+export interface NetworkAttachment {
+  /** The engine's `NetworkMode`. Undefined for the default bridge and for the node's network. */
+  readonly mode?: string | undefined;
+  /** The container is created on the first of these networks. */
+  readonly networks: readonly {
+    readonly id: string;
+    readonly name: string;
+    readonly endpoint: object;
+  }[];
+  readonly labels: Readonly<Record<string, string>>;
+  /** Set if the container joins networks. */
+  readonly subnets?: readonly SharedSubnet[] | undefined;
 }
 
 interface BindMount {
@@ -177,6 +193,31 @@ function volumeRequestOf(
     hostMounts,
     placeImageVolumes,
   };
+}
+
+/**
+ * Adds the container's networks. Their ids are part of the fingerprint, because a container cannot
+ * start once its network has been removed, even if another one has taken the name.
+ */
+export function withNetworks(
+  config: ContainerConfig,
+  { labels, mode, networks }: NetworkAttachment,
+): ContainerConfig {
+  const { HostConfig, Labels } = config.body;
+  if (mode === undefined)
+    return { ...config, body: { ...config.body, Labels: { ...Labels, ...labels } } };
+  const fingerprint = createHash('sha256')
+    .update(JSON.stringify([config.fingerprint, mode, networks]))
+    .digest('hex')
+    .slice(0, 32);
+  const first = networks.slice(0, 1).map(({ endpoint, name }) => [name, endpoint]);
+  const body = {
+    ...config.body,
+    HostConfig: { ...HostConfig, NetworkMode: mode },
+    NetworkingConfig: { EndpointsConfig: Object.fromEntries(first) },
+    Labels: { ...Labels, ...labels, [FINGERPRINT_LABEL]: fingerprint },
+  };
+  return { ...config, body, fingerprint };
 }
 
 /** Adds the mounts for the `VOLUME`s of the image. They are not part of the fingerprint. */

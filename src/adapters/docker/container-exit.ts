@@ -31,6 +31,12 @@ export const CONTAINER_GONE: RuntimeExit = { exitCode: null, reason: 'its contai
  */
 export function startRefusal(message: string): CodedError {
   if (isMissingProgram(message)) return new CodedError('command_not_found', message);
+  // Unlike the kernel's message about a port, this one of Docker begins with a capital letter.
+  if (/Address already in use$|requested ip address \S+ is already allocated/.test(message))
+    return new CodedError(
+      'runtime_failed',
+      'another container has its fixed address; choose an address outside the range of the subnet, and run one replica on each node',
+    );
   if (/port is already allocated|address already in use/i.test(message))
     // Strip the start of the message: it names an endpoint whose id differs with each attempt.
     return new CodedError('port_in_use', message.replace(/^.*\([0-9a-f]{64}\): /, ''));

@@ -5,22 +5,24 @@
  */
 
 import { hasOwnNetwork } from '../../core/model/spec/container.ts';
-import { NO_ADDRESS } from '../../ports/network-rules.ts';
+import { NO_ADDRESS, type SharedSubnet } from '../../ports/network-rules.ts';
 import type { Runtime, StartRequest } from '../../ports/runtime.ts';
 
+/** `subnets` is set for a container that joins networks instead of the default bridge. */
 export async function startBehindFirewall<Result>(
   runtime: Required<Pick<Runtime, 'bridge' | 'networkClient'>>,
   { assignment: { id, spec }, network, onWarning }: StartRequest,
   start: () => Promise<Result>,
+  subnets?: readonly SharedSubnet[],
 ): Promise<Result> {
   if (!network || !hasOwnNetwork(spec)) {
     await network?.admit({ uid: null });
     return start();
   }
   const hasClosedPorts = spec.ports.some(({ reach }) => reach !== 'network');
-  const startsIn = hasClosedPorts ? (await runtime.bridge())?.subnet : undefined;
+  const startsIn = hasClosedPorts && !subnets ? (await runtime.bridge())?.subnet : undefined;
   try {
-    await network.admit({ address: null, startsIn });
+    await network.admit({ address: null, startsIn, subnets });
     const result = await start();
     const warning = await network.admit((await runtime.networkClient(id)) ?? { address: null });
     if (warning) onWarning?.(warning);

@@ -161,9 +161,8 @@ function findExtraCapabilities(
  */
 function hasWantedNetwork({ NetworkMode: wanted }: HostConfig, actual: HostConfig): boolean {
   if (actual.NetworkMode === wanted) return true;
-  return (
-    wanted !== 'host' && wanted !== 'none' && PRIVATE_NETWORK_MODES.includes(actual.NetworkMode)
-  );
+  const isExact = wanted === 'host' || wanted === 'none' || wanted.startsWith('container:');
+  return !isExact && PRIVATE_NETWORK_MODES.includes(actual.NetworkMode);
 }
 
 function without(items: readonly string[], others: readonly string[]): string[] {

@@ -130,6 +130,22 @@ export class ContainerInstances {
     if (instance.diedEarly) setImmediate(() => void this.#inspect(instance));
   }
 
+  /** Stops a running container, and reports `exit` instead of the exit code of its program. */
+  async interrupt(id: string, graceMs: number, exit: RuntimeExit): Promise<void> {
+    const instance = this.get(id);
+    if (instance?.phase !== 'running') return;
+    instance.phase = 'stopping';
+    try {
+      await this.#components.engine.stopContainer(instance.containerId, Math.ceil(graceMs / 1000));
+    } catch (error) {
+      instance.phase = 'running';
+      await this.#inspect(instance); // its exit may have arrived in the meantime
+      throw error;
+    }
+    instance.phase = 'ended';
+    this.#components.onExited(id, exit);
+  }
+
   handleEvent(event: EngineEvent): void {
     const instance = this.#instances.get(event.attributes[INSTANCE_LABEL] ?? '');
     if (instance === undefined || instance.containerId !== event.containerId) return;

@@ -71,7 +71,7 @@ export function listeningProcessOf(
  * after it has exited.
  */
 export function clientOf(container: InspectedContainer | null): ContainerClient | null {
-  const [own] = Object.values(container?.NetworkSettings?.Networks ?? {});
+  const own = mainNetworkOf(container);
   if (!container || !own?.IPAddress) return null;
   const { Pid: pid } = container.State;
   return {
@@ -87,6 +87,12 @@ function isAlive(pid: number): boolean {
   } catch {
     return false;
   }
+}
+
+/** Prefers a network with a gateway, because ports are not published through an internal one. */
+export function mainNetworkOf(container: InspectedContainer | null) {
+  const networks = Object.values(container?.NetworkSettings?.Networks ?? {});
+  return networks.find(({ Gateway }) => Gateway !== '') ?? networks[0];
 }
 
 function portInContainer(main: MainProcess, spec: PortSpec): number {

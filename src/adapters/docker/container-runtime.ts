@@ -11,7 +11,7 @@
  *    (docker/inspect-before-start) and start, and for a service a look at the volumes of its image.
  *    An image is pulled only if the engine reports that it is missing, or if its spec says so. The
  *    first start of an image also reads its files (docker/no-image-devices), and a host path that
- *    the node cannot see is looked up through the engine.
+ *    the node cannot see is looked up through the engine. Networks need calls of their own.
  *  - docker/per-instance-order: Operations on one instance run in order. Operations on different
  *    instances do not wait for each other.
  *
@@ -40,13 +40,16 @@ import type {
 } from '../../ports/runtime.ts';
 import { ContainerCommands, type EndProcesses } from './container-commands.ts';
 import {
+  type ContainerSpec,
   containerConfig,
   containerName,
   describeLabels,
   IMAGE_VOLUMES_LABEL,
   INSTANCE_LABEL,
   imageRequestOf,
+  type NetworkAttachment,
   NODE_LABEL,
+  withNetworks,
 } from './container-config.ts';
 import { ContainerCreator } from './container-creator.ts';
 import { DEVICE_GROUP } from './container-devices.ts';
@@ -55,11 +58,11 @@ import { ContainerFiles } from './container-files.ts';
 import { startBehindFirewall } from './container-firewall.ts';
 import { type ContainerInstance, ContainerInstances } from './container-instances.ts';
 import {
-  clientOf,
   closedPortsOf,
   isHere,
   type ListeningPorts,
   listeningProcessOf,
+  mainNetworkOf,
 } from './container-ports.ts';
 import { EngineApi, type EngineInfo } from './engine/engine-api.ts';
 import { EngineExecs } from './engine/engine-execs.ts';
@@ -67,6 +70,9 @@ import { engineSocketPath } from './engine/engine-socket.ts';
 import { EngineWatch } from './engine/engine-watch.ts';
 import { ImageVolumes } from './image-volumes.ts';
 import { InstanceQueue } from './instance-queue.ts';
+import { ContainerNetworks } from './networks/container-networks.ts';
+import { NETWORKS_LABEL } from './networks/network-config.ts';
+import { SharedNetworks, sharingLabels } from './networks/shared-networks.ts';
 import type { PulledImages } from './pulled-images.ts';
 import { fileIn } from './tar.ts';
 
@@ -104,6 +110,8 @@ export class ContainerRuntime implements Runtime {
   readonly #queue = new InstanceQueue();
   readonly #creator: ContainerCreator;
   readonly #imageVolumes: ImageVolumes;
+  readonly #networks: ContainerNetworks;
+  readonly #shared: SharedNetworks;
   #info: Promise<EngineInfo> | null = null;
   #listener: RuntimeListener = { exited: () => undefined };
   #closed = false;
@@ -135,6 +143,9 @@ export class ContainerRuntime implements Runtime {
     });
     const own = { engine: this.#engine, imageVolumes: this.#imageVolumes };
     this.#creator = new ContainerCreator({ ...components, ...own }, this.#instances);
+    this.#networks = new ContainerNetworks(this.#engine, init.node);
+    const known = { engine: this.#engine, instances: this.#instances, queue: this.#queue };
+    this.#shared = new SharedNetworks(known, init.node);
     this.#watch = new EngineWatch(
       { clock: components.clock, engine: this.#engine },
       {
@@ -183,6 +194,7 @@ export class ContainerRuntime implements Runtime {
       listed.map(async ({ Id, State, Labels }): Promise<FoundInstance | null> => {
         const id = Labels?.[INSTANCE_LABEL] ?? '';
         this.#imageVolumes.adopt(id, Labels?.[IMAGE_VOLUMES_LABEL]);
+        this.#shared.adopt(id, Labels);
         const known = this.#instances.get(id);
         const isKnownToRun = known?.containerId === Id && known.phase === 'running';
         if (runs(State) && isKnownToRun)
@@ -194,6 +206,9 @@ export class ContainerRuntime implements Runtime {
         return { id, running: runs(Status), exitCode, ...describeLabels(Labels) };
       }),
     );
+    // Finish what a crash of this program may have interrupted.
+    void this.#networks.prune();
+    void this.#shared.followOwners();
     return found.filter((instance) => instance !== null);
   }
 
@@ -204,6 +219,7 @@ export class ContainerRuntime implements Runtime {
     await this.#queue.runStart(id, async (signal) => {
       await this.#reachEngine();
       const container = containerName(this.#node, id);
+      await this.#networks.stage(request);
       const fetched = await this.#creator.fetchImage(container, image, signal);
       if (fetched === null) return;
       const { checkMounts } = await import('./container-staging.ts');
@@ -222,12 +238,19 @@ export class ContainerRuntime implements Runtime {
       const folders = request.secrets?.writeFiles(null).folders;
       request.devices?.allow(DEVICE_GROUP);
       const info = await this.#engineInfo();
-      const config = containerConfig(this.#node, request, spec, info, folders);
-      const create = () => this.#creator.create(id, containerName(this.#node, id), config, signal);
-      const instance = known?.fingerprint === config.fingerprint ? known : await create();
-      return await startBehindFirewall(this, request, () =>
-        this.#run(instance, spec.files, create),
-      );
+      try {
+        const attachment = await this.#attach(request, spec);
+        const plain = containerConfig(this.#node, request, spec, info, folders);
+        const config = withNetworks(plain, attachment);
+        const name = containerName(this.#node, id);
+        const create = () => this.#creator.create(id, name, config, signal);
+        const instance = known?.fingerprint === config.fingerprint ? known : await create();
+        const run = () => this.#run(instance, spec.files, attachment, create);
+        return await startBehindFirewall(this, request, run, attachment.subnets);
+      } finally {
+        this.#networks.release(id);
+        void this.#shared.followOwners();
+      }
     });
   }
 
@@ -246,7 +269,8 @@ export class ContainerRuntime implements Runtime {
   }
 
   async networkClient(id: string) {
-    return clientOf(await this.#engine.inspectContainer(containerName(this.#node, id)));
+    const container = await this.#engine.inspectContainer(containerName(this.#node, id));
+    return await this.#networks.clientOf(container);
   }
 
   async closedPorts(id: string, ports: readonly PortSpec[]): Promise<readonly string[]> {
@@ -301,6 +325,7 @@ export class ContainerRuntime implements Runtime {
         await this.#reachEngine();
         await this.#engine.stopContainer(containerName(this.#node, id), Math.ceil(graceMs / 1000));
         if (instance) instance.phase = 'ended';
+        void this.#shared.followOwners();
       } catch (error) {
         if (instance?.phase === 'stopping') instance.phase = 'running';
         throw error;
@@ -314,12 +339,17 @@ export class ContainerRuntime implements Runtime {
       if (instance?.phase === 'running') instance.phase = 'stopping';
       try {
         await this.#reachEngine();
+        await this.#shared.releaseOwner(containerName(this.#node, id));
         await this.#engine.removeContainer(containerName(this.#node, id));
+        this.#shared.forget(id);
+        this.#networks.release(id);
+        await this.#networks.prune();
         await this.#imageVolumes.release(id);
         this.#creator.forget(containerName(this.#node, id));
         if (instance) this.#files.forget(instance.containerId);
         this.#instances.delete(id);
         this.#queue.notifyChanged(id);
+        void this.#shared.followOwners();
       } catch (error) {
         if (instance?.phase === 'stopping') instance.phase = 'running';
         throw error;
@@ -363,8 +393,7 @@ export class ContainerRuntime implements Runtime {
   async #findProcess(instance: ContainerInstance): Promise<void> {
     if (instance.pid !== 0) return;
     const container = await this.#engine.inspectContainer(instance.containerId);
-    const [network] = Object.values(container?.NetworkSettings?.Networks ?? {});
-    instance.gateway = network?.Gateway ?? '';
+    instance.gateway = mainNetworkOf(container)?.Gateway ?? '';
     instance.pid = container?.State.Pid ?? 0;
   }
 
@@ -376,14 +405,26 @@ export class ContainerRuntime implements Runtime {
     return this.#info;
   }
 
+  async #attach(request: StartRequest, spec: ContainerSpec): Promise<NetworkAttachment> {
+    const attachment =
+      spec.networkOf === undefined
+        ? await this.#networks.attach(request)
+        : await this.#shared.attach(request, spec, spec.networkOf);
+    // Always set both labels, because the container would otherwise inherit them from its image.
+    const labels = { [NETWORKS_LABEL]: '', ...sharingLabels(request, spec), ...attachment?.labels };
+    return { mode: spec.noNetwork ? 'none' : undefined, networks: [], ...attachment, labels };
+  }
+
   async #run(
     first: ContainerInstance,
     files: readonly InstanceFile[],
+    attachment: NetworkAttachment,
     recreate: () => Promise<ContainerInstance>,
   ): Promise<readonly Endpoint[]> {
     let instance = first;
     for (;;) {
       if (instance.phase === 'running') return instance.endpoints;
+      await this.#networks.connect(instance.containerId, attachment);
       instance.phase = 'starting';
       instance.diedEarly = false;
       instance.outOfMemory = false;

@@ -25,6 +25,11 @@ export class InstanceQueue {
     }
   }
 
+  /** Queues an action that neither aborts a start nor is aborted. */
+  run(id: string, action: () => Promise<void>): Promise<void> {
+    return this.#queue.run(id, action);
+  }
+
   async runEnd(id: string, end: () => Promise<void>): Promise<void> {
     for (const abort of this.#starts.get(id) ?? []) abort.abort();
     await this.#queue.run(id, end);

@@ -109,14 +109,14 @@ export class Nftables implements NetworkRules {
   }
 
   async closeInside(
-    { address, gateway, pid }: ContainerClient,
+    { address, gateway, pid, subnets }: ContainerClient,
     closed: readonly ClosedPort[],
   ): Promise<string | null> {
     if (!address || !gateway || !pid || !(await isOwnAddress(gateway)))
       return 'the container is not on a bridge of this machine';
     const namespace = `/proc/${pid}/ns/net`;
     try {
-      const text = containerRulesetOf({ address, gateway }, closed);
+      const text = containerRulesetOf({ address, gateway, subnets }, closed);
       await run('nsenter', [`--net=${namespace}`, 'nft', '-f', '-'], text);
     } catch (error) {
       return existsSync(namespace) ? problemOf(error) : null; // it has exited
@@ -188,7 +188,7 @@ async function withOwnGateway(rules: InstanceRules): Promise<InstanceRules> {
   const { client, closed } = rules;
   if ('uid' in client || !client.gateway || closed.length === 0) return rules;
   if (await isOwnAddress(client.gateway)) return rules;
-  return { ...rules, client: { address: client.address } };
+  return { ...rules, client: { address: client.address, subnets: client.subnets } };
 }
 
 /**

@@ -8,6 +8,7 @@
  *   guard_received   rejects what containers and other machines may not reach
  *   guard_routed     rejects the same on the way to a container's own address
  *   guard_bridged    keeps containers from impersonating this machine. It is in a bridge table
+ *   guard_delivered  keeps other machines from impersonating the members of a container's network
  *
  * Packets between containers pass through these chains only if the module br_netfilter is loaded,
  * so a container with closed ports also has rules in its own network namespace (ADR 0055).
@@ -15,8 +16,10 @@
 import type {
   Client,
   ClosedPort,
+  ContainerClient,
   InstanceRules,
   ServiceAddress,
+  SharedSubnet,
 } from '../../ports/network-rules.ts';
 
 const CHAINS = {
@@ -27,7 +30,10 @@ const CHAINS = {
     guard_received: 'type filter hook input priority 0',
     guard_routed: 'type filter hook forward priority 0',
   },
-  bridge: { guard_bridged: 'type filter hook forward priority -200' },
+  bridge: {
+    guard_bridged: 'type filter hook forward priority -200',
+    guard_delivered: 'type filter hook output priority -200',
+  },
 };
 export type Family = keyof typeof CHAINS;
 /**
@@ -53,6 +59,7 @@ export function tableOf(family: Family, name: string, instances: readonly Instan
       ...closingRules(client, port),
       ...startRules(client, port),
       ...addressRules(client, port),
+      ...subnetsOf(client).flatMap((subnet) => subnetRules(subnet, port)),
     ]),
   ]);
   const chains = Object.entries(CHAINS[family]).map(([chain, type]) => {
@@ -64,10 +71,10 @@ export function tableOf(family: Family, name: string, instances: readonly Instan
 
 /**
  * The rules for a container's network namespace, where closed ports accept only the container
- * itself and this machine.
+ * itself, this machine, and the members of the networks that it has joined.
  */
 export function containerRulesetOf(
-  { address, gateway }: { readonly address: string; readonly gateway: string },
+  client: ContainerClient & { readonly address: string; readonly gateway: string },
   closed: readonly ClosedPort[],
 ): string {
   const refusals = closed.flatMap(({ containerPort: port, protocol }) => {
@@ -77,7 +84,13 @@ export function containerRulesetOf(
       ? `tcp dport ${port} reject`
       : `udp dport ${port} ${TO_LISTENER} reject`;
   });
-  const rules = ['iifname "lo" accept', `ip saddr ${gateway} ip daddr ${address} accept`];
+  // The node's own connections use IPv4, so it needs no access from its IPv6 address.
+  const accepted = client.subnets?.map(({ address, gateway, subnet }) =>
+    familyOf(subnet) === 'ip'
+      ? `ip saddr ${subnet} ip daddr ${address} accept`
+      : `ip6 saddr ${subnet} ip6 saddr != ${gateway} ip6 daddr ${address} accept`,
+  ) ?? [`ip saddr ${client.gateway} ip daddr ${client.address} accept`];
+  const rules = ['iifname "lo" accept', ...accepted];
   const chain = { name: 'guard_received', type: CHAINS.inet.guard_received };
   return writeTable('inet', 'tendril', [{ ...chain, rules: [...rules, ...refusals] }]).text;
 }
@@ -108,7 +121,11 @@ function serviceRules(client: Client, { address, listener }: ServiceAddress): Ru
       ['lead_program', `meta skuid ${client.uid} ${toListener}`],
       ['guard_sent', `meta skuid != ${client.uid} ip daddr ${address} reject`],
     ];
-  const { address: own } = client;
+  // The engine chooses which of a container's networks has its default route.
+  const addresses = subnetsOf(client).flatMap(({ address: one, subnet }) =>
+    one !== undefined && familyOf(subnet) === 'ip' ? one : [],
+  );
+  const own = addresses.length > 1 ? `{ ${addresses.join(', ')} }` : client.address;
   const otherSource = own === null ? 'iifname "lo"' : `ip saddr != ${own}`;
   return [
     ['lead_container', own === null ? toListener : `ip saddr ${own} ${toListener}`],
@@ -151,7 +168,8 @@ function startRules(client: Client, { containerPort, protocol, reach }: ClosedPo
  * address.
  */
 function addressRules(client: Client, { containerPort, protocol, reach }: ClosedPort): Rule[] {
-  if ('uid' in client || !client.gateway || containerPort === undefined) return [];
+  if ('uid' in client || client.subnets || !client.gateway || containerPort === undefined)
+    return [];
   const packets = `ip daddr ${client.address} ${protocol} dport ${containerPort} ${TO_LISTENER}`;
   const others: Rule[] = [
     ['guard_routed', `${packets} reject`],
@@ -163,4 +181,38 @@ function addressRules(client: Client, { containerPort, protocol, reach }: Closed
   return reach === 'node'
     ? others
     : [...others, ['guard_sent', `${packets} meta skuid != 0 reject`]];
+}
+
+/**
+ * The container accepts packets from its whole subnet, so these rules stop the packets that do not
+ * come from another member. While the container starts, they cover the subnet as `startRules` does.
+ */
+function subnetRules(
+  { address, gateway, subnet }: SharedSubnet,
+  { containerPort, protocol, reach }: ClosedPort,
+): Rule[] {
+  if (containerPort === undefined) return [];
+  const ip = familyOf(subnet);
+  const toPort = `${ip} daddr ${address ?? subnet} ${protocol} dport ${containerPort}`;
+  const isStarting = address === undefined;
+  const packets = isStarting
+    ? `${toPort} ct state new ct status & dnat == 0`
+    : `${toPort} ${TO_LISTENER}`;
+  const verdict = isStarting ? 'drop' : 'reject';
+  const others: Rule[] = [
+    ['guard_routed', `${packets} ${ip} saddr != ${subnet} ${verdict}`],
+    // The frames of members do not pass through this chain, so such a source address is forged.
+    ['guard_delivered', `${toPort} ${ip} saddr ${subnet} ${ip} saddr != ${gateway} drop`],
+  ];
+  if (reach === 'node') return others;
+  const sent = isStarting ? `${toPort} ct state new` : packets;
+  return [...others, ['guard_sent', `${sent} meta skuid != 0 ${verdict}`]];
+}
+
+function subnetsOf(client: Client): readonly SharedSubnet[] {
+  return ('uid' in client ? undefined : client.subnets) ?? [];
+}
+
+function familyOf(subnet: string): 'ip' | 'ip6' {
+  return subnet.includes(':') ? 'ip6' : 'ip';
 }

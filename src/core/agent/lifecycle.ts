@@ -19,6 +19,7 @@ import { limits } from '../base/limits/limits.ts';
 import type { Random } from '../base/prng.ts';
 import type { DiskVerdict } from '../model/messages/disk-use.ts';
 import { reportedReason } from '../model/messages/messages.ts';
+import { choosesAddresses, competesForAddresses } from '../model/spec/container-networks.ts';
 import { overlaps, writableFoldersOf } from '../model/spec/host-folders.ts';
 import {
   hasState,
@@ -109,7 +110,7 @@ export class InstanceLifecycle {
       (instance.state === 'FAILED' && !instance.isPaused(nowMs));
     const mustWait =
       this.#crashedStarts.mustWait(instance, nowMs) || this.#areVolumesInUse(instance);
-    if (isStartDue && !mustWait) this.#start(instance, nowMs);
+    if (isStartDue && !mustWait && !this.#areAddressesInUse(instance)) this.#start(instance, nowMs);
   }
 
   /** Stops or resumes the instance as an operator has asked. Returns whether it stays stopped. */
@@ -169,6 +170,15 @@ export class InstanceLifecycle {
     });
   }
 
+  /** Whether an instance that is being removed still holds this instance's address or subnet. */
+  #areAddressesInUse({ assignment: { spec } }: InstanceOnNode): boolean {
+    if (!choosesAddresses(spec)) return false;
+    return [...this.#instances.values()].some(
+      ({ isWanted, runtimeAssignment: other }) =>
+        !isWanted && other !== null && competesForAddresses(spec, other.spec),
+    );
+  }
+
   /** The next time at which an instance changes without any input. */
   nextWakeMs(nowMs: number): number {
     let wakeMs = Number.POSITIVE_INFINITY;
@@ -186,6 +196,7 @@ export class InstanceLifecycle {
       if (this.diskVerdict.stops.has(instance.id)) continue;
       if (this.#areVolumesInUse(instance) || isHeldByMigration(instance)) continue;
       wakeMs = Math.min(wakeMs, this.#health.nextCheckMs(instance));
+      if (!instance.isProcessRunning && this.#areAddressesInUse(instance)) continue;
       if (this.#crashedStarts.mustWait(instance, nowMs))
         wakeMs = Math.min(wakeMs, this.#crashedStarts.waitEndsMs(nowMs));
       else if (instance.state === 'FAILED' && instance.isWanted && !instance.isSuspended)

@@ -53,7 +53,11 @@ export const containerSchema = z.looseObject({
         z.nullable(
           z.record(
             text,
-            z.looseObject({ Gateway: z._default(text, ''), IPAddress: z._default(text, '') }),
+            z.looseObject({
+              Gateway: z._default(text, ''),
+              IPAddress: z._default(text, ''),
+              GlobalIPv6Address: z.optional(text),
+            }),
           ),
         ),
       ),

@@ -40,6 +40,11 @@ const rulesSchema = z.object({
       address: z.nullable(z.string()),
       gateway: z.optional(z.string()),
       startsIn: z.optional(z.string()),
+      subnets: z.optional(
+        z.array(
+          z.object({ subnet: z.string(), gateway: z.string(), address: z.optional(z.string()) }),
+        ),
+      ),
     }),
   ]),
   closed: z.array(
@@ -115,10 +120,11 @@ export class InstanceNetworks {
     if (!rules || 'uid' in rules.client) return;
     const client = await this.#components.containerClient(id);
     if (this.#isClosed || this.#instances.get(id) !== rules) return;
-    if (client !== null || rules.client.startsIn)
+    const { address, startsIn, subnets } = rules.client;
+    if (client !== null || startsIn || (subnets && address === null))
       await this.#admit(id, client ?? { address: null }, rules.closed);
     // Some engines give a running container no address.
-    else if (rules.client.address !== null) this.exited(id);
+    else if (address !== null) this.exited(id);
   }
 
   /**

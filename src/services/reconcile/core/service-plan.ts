@@ -7,7 +7,9 @@ import { must } from '../../../core/base/assert.ts';
 import { assignmentIdOf } from '../../../core/base/ids.ts';
 import { idPrefixOf } from '../../../core/base/namespaces.ts';
 import { OWN_NODES } from '../../../core/model/spec/replica-count.ts';
+import { choosesAddresses, competesForAddresses } from '../../../core/model/spec/container-networks.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
+import { plainSpecsOf } from '../../../core/model/spec/variants.ts';
 import type { PlacementFacts } from '../../../core/model/views/decisions.ts';
 import { mayHaveWork } from '../../../core/orchestrator/children/children.ts';
 import type { Observations } from '../../../core/orchestrator/children/observations.ts';
@@ -243,7 +245,16 @@ export class ServicePlan {
     const { order, strategy } = this.spec.update;
     // A canary starts beside the old instances, unless it needs their data.
     const isOrdered = order === 'stop-first' && !this.isCanaryWaiting;
-    return isOrdered || strategy === 'recreate' || this.isStateful;
+    return isOrdered || strategy === 'recreate' || this.isStateful || this.#needsOldAddresses;
+  }
+
+  /** Whether an old instance holds a fixed address or a subnet that its successor needs. */
+  get #needsOldAddresses(): boolean {
+    const wanted = plainSpecsOf(this.spec).filter(choosesAddresses);
+    if (wanted.length === 0) return false;
+    const specs = new Set(this.group.instances.map((one) => this.context.state.specOf(one)));
+    const held = [...specs].flatMap(plainSpecsOf);
+    return held.some((old) => wanted.some((spec) => competesForAddresses(spec, old)));
   }
 
   /** Whether a canary update is waiting to be promoted by the user. */

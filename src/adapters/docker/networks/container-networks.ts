@@ -1,0 +1,285 @@
+/**
+ * Creates the networks of this node's containers on first use, and removes them after their last
+ * user (ADR 0072). The engine's labels are the only record, so nothing is lost in a power cut.
+ *
+ *  - docker/no-shadowed-routes: A bridge network is never created with a subnet that overlaps a
+ *    route of the node.
+ */
+import { isIP } from 'node:net';
+import { SerialQueue } from '../../../async/serial-queue.ts';
+import { firstAddressOf } from '../../../core/base/networks.ts';
+import { isSubnet, subnetContains, subnetsOverlap } from '../../../core/base/subnets.ts';
+import { CodedError } from '../../../core/model/errors.ts';
+import {
+  isOnlyOnInternalNetworks,
+  joinedNetworksOf,
+  type NetworkSpec,
+} from '../../../core/model/spec/container-networks.ts';
+import type { ContainerClient, SharedSubnet } from '../../../ports/network-rules.ts';
+import type { StartRequest } from '../../../ports/runtime.ts';
+import { type NetworkAttachment, NODE_LABEL, SERVICE_LABEL } from '../container-config.ts';
+import { runs } from '../container-exit.ts';
+import { clientOf } from '../container-ports.ts';
+import type { EngineApi } from '../engine/engine-api.ts';
+import type { InspectedContainer, ListedContainer } from '../engine/engine-schemas.ts';
+import { type EngineNetwork, EngineNetworks, subnetsOf } from './engine-networks.ts';
+import {
+  endpointConfig,
+  engineNameOf,
+  NETWORK_NAME_LABEL,
+  NETWORKS_LABEL,
+  type NetworkUser,
+  networkConfig,
+  SCOPE_LABEL,
+  scopeOf,
+} from './network-config.ts';
+import { readNodeRoutes } from './node-routes.ts';
+
+export class ContainerNetworks {
+  readonly #engine: EngineApi;
+  readonly #networks: EngineNetworks;
+  readonly #node: string;
+  /** Creations and removals run one at a time, so that each sees the result of the previous one. */
+  readonly #queue = new SerialQueue();
+  /** The networks of instances that are being staged or started, and may have no container yet. */
+  readonly #claims = new Map<string, readonly string[]>();
+  /** False if the node is known to have no networks, which saves the engine calls of `prune`. */
+  #mayHaveNetworks = true;
+
+  constructor(engine: EngineApi, node: string) {
+    this.#engine = engine;
+    this.#networks = new EngineNetworks(engine.calls);
+    this.#node = node;
+  }
+
+  /**
+   * Rejects as `attach` would. Creates the networks, except those whose subnets are held by a
+   * network that the same update may be replacing.
+   */
+  async stage(user: NetworkUser): Promise<void> {
+    if (joinedNetworksOf(user.assignment.spec).length === 0) return;
+    await this.#queue.run(() => this.#createMissing(user, 'staging'));
+  }
+
+  /**
+   * Creates the instance's networks, and keeps them until `release`. Returns undefined if the spec
+   * joins none.
+   */
+  async attach(request: StartRequest): Promise<NetworkAttachment | undefined> {
+    const { spec } = request.assignment;
+    const wanted = joinedNetworksOf(spec);
+    if (wanted.length === 0) return undefined;
+    const all = await this.#queue.run(() => this.#createMissing(request, 'starting'));
+    const joined = wanted.map((one) => {
+      const network = this.#find(all, scopeOf(request), one);
+      if (network) return { network, endpoint: endpointConfig(request, one) };
+      throw new CodedError('runtime_failed', `another program has removed network ${one.name}`);
+    });
+    await this.#warnOfOtherDefinitions(request, all);
+    if (spec.ports.length > 0 && isOnlyOnInternalNetworks(spec))
+      request.onWarning?.('only its networks can reach its ports, because all are internal');
+    const names = joined.map(({ network }) => network.Name);
+    return {
+      mode: names[0] ?? '',
+      networks: joined.map(({ endpoint, network: { Id, Name } }) => ({
+        id: Id,
+        name: Name,
+        endpoint,
+      })),
+      labels: { [NETWORKS_LABEL]: names.join() },
+      subnets: joined.flatMap(({ network }) => sharedSubnetsOf(network)),
+    };
+  }
+
+  /**
+   * Connects a created container to its remaining networks. Engines before API 1.44 accept only one
+   * network at creation. Rejects if the container has a network that was not requested
+   * (docker/inspect-before-start).
+   */
+  async connect(containerId: string, { networks }: NetworkAttachment): Promise<void> {
+    if (networks.length === 0) return;
+    const container = await this.#engine.inspectContainer(containerId);
+    if (container === null) return;
+    const present = Object.keys(container.NetworkSettings?.Networks ?? {});
+    const extra = present.find((one) => !networks.some(({ name }) => name === one));
+    if (extra !== undefined)
+      throw new CodedError(
+        'runtime_failed',
+        `the container is on network ${extra}, which its spec does not list; disconnect it on the node`,
+      );
+    for (const { endpoint, name } of networks)
+      if (!present.includes(name)) await this.#networks.connect(name, containerId, endpoint);
+  }
+
+  /** Call this when the instance's start has ended, or the instance has been removed. */
+  release(id: string): void {
+    this.#claims.delete(id);
+  }
+
+  /** Removes the networks without users. Never rejects: the next call tries again. */
+  async prune(): Promise<void> {
+    const removeUnused = async () => {
+      const own = (await this.#networks.list()).filter((one) => this.#isOwn(one));
+      const containers = own.length === 0 ? [] : await this.#listContainers();
+      let kept = 0;
+      for (const network of own)
+        if (this.#isUsed(network, containers) || !(await this.#networks.remove(network))) kept += 1;
+      this.#mayHaveNetworks = kept > 0;
+    };
+    if (this.#mayHaveNetworks) await this.#queue.run(removeUnused).catch(() => undefined);
+  }
+
+  /** Returns the firewall identity of a container, or null if it has no address. */
+  async clientOf(container: InspectedContainer | null): Promise<ContainerClient | null> {
+    const client = clientOf(container);
+    if (client === null || !container?.Config.Labels?.[NETWORKS_LABEL]) return client;
+    const endpoints = container.NetworkSettings?.Networks ?? {};
+    const subnets = (await this.#networks.list()).flatMap((network) => {
+      const { GlobalIPv6Address = '', IPAddress = '' } = endpoints[network.Name] ?? {};
+      return sharedSubnetsOf(network).flatMap(({ gateway, subnet }) => {
+        const address = [IPAddress, GlobalIPv6Address].find((one) => subnetContains(subnet, one));
+        return address === undefined ? [] : { address, gateway, subnet };
+      });
+    });
+    const first = subnets.find(({ address }) => isIP(address) === 4);
+    const address = first?.address ?? client.address;
+    return { address, gateway: first?.gateway, pid: client.pid, subnets };
+  }
+
+  /** Returns all networks of the engine. */
+  async #createMissing(
+    user: NetworkUser,
+    step: 'staging' | 'starting',
+  ): Promise<readonly EngineNetwork[]> {
+    const scope = scopeOf(user);
+    const wanted = joinedNetworksOf(user.assignment.spec);
+    const names = wanted.map((network) => engineNameOf(this.#node, scope, network));
+    this.#claims.set(user.assignment.id, names);
+    let all = await this.#networks.list();
+    const absent = wanted.find((one) => one.external && !this.#find(all, scope, one));
+    if (absent)
+      throw new CodedError(
+        'node_unsuitable',
+        `the external network ${absent.name} does not exist; create it on the node with docker network create`,
+      );
+    // Chosen subnets come first, so that the engine does not assign them to the other networks.
+    const missing = wanted
+      .filter((one) => !this.#find(all, scope, one))
+      .sort((a, b) => (b.subnets?.length ?? 0) - (a.subnets?.length ?? 0));
+    for (const network of missing) {
+      const replaced = await this.#checkSubnets(scope, network, all);
+      if (replaced.length > 0 && step === 'staging') continue;
+      for (const old of replaced) await this.#removeReplaced(old, network);
+      this.#mayHaveNetworks = true;
+      await this.#networks.create(network.name, networkConfig(this.#node, scope, network));
+      all = await this.#networks.list();
+    }
+    return all;
+  }
+
+  /**
+   * Returns the networks of the same scope that hold the subnets of `network`. Rejects if anything
+   * else holds them (docker/no-shadowed-routes).
+   */
+  async #checkSubnets(
+    scope: string,
+    { driver = 'bridge', name, subnets = [] }: NetworkSpec,
+    all: readonly EngineNetwork[],
+  ): Promise<EngineNetwork[]> {
+    if (subnets.length === 0) return [];
+    const overlapping = (other: string) =>
+      subnets.find(({ subnet }) => subnetsOverlap(subnet, other))?.subnet;
+    const refuseOverlap = (others: readonly string[], holder: string) => {
+      const other = others.find(overlapping);
+      if (other === undefined) return;
+      const problem = `the subnet ${overlapping(other)} of network ${name} overlaps ${other}`;
+      throw new CodedError('node_unsuitable', `${problem}, ${holder}; choose another subnet`);
+    };
+    const ofScope = all.filter((one) => this.#isInScope(one, scope));
+    const foreign = all.filter((one) => !ofScope.includes(one));
+    refuseOverlap(foreign.flatMap(subnetsOf), 'which another network on the node has');
+    // Other drivers, such as macvlan, add no route, and are meant to have the subnet of the LAN.
+    const routes = driver === 'bridge' ? await readNodeRoutes() : [];
+    const bridges = ofScope.filter(({ Driver }) => Driver === 'bridge').flatMap(subnetsOf);
+    refuseOverlap(
+      routes.filter((route) => !bridges.some((subnet) => subnetContains(subnet, route))),
+      'to which the node has a route',
+    );
+    return ofScope.filter((one) => subnetsOf(one).some(overlapping));
+  }
+
+  /** Stopped containers do not keep the network, because their next start replaces them. */
+  async #removeReplaced(old: EngineNetwork, { name }: NetworkSpec): Promise<void> {
+    const running = (await this.#listContainers()).filter(({ State }) => runs(State));
+    if (!this.#isUsed(old, running) && (await this.#networks.remove(old))) return;
+    const oldName = old.Labels?.[NETWORK_NAME_LABEL];
+    const holder = oldName === name ? 'another definition of it' : `network ${oldName}`;
+    const users = servicesOn(old, running).join(', ') || 'another container';
+    throw new CodedError(
+      'runtime_failed',
+      `the subnet of network ${name} overlaps ${holder}, which is in use by ${users}; update all of its services together, or choose another subnet`,
+    );
+  }
+
+  async #warnOfOtherDefinitions(
+    request: StartRequest,
+    all: readonly EngineNetwork[],
+  ): Promise<void> {
+    const { service, spec } = request.assignment;
+    const scope = scopeOf(request);
+    for (const wanted of joinedNetworksOf(spec).filter(({ external }) => !external)) {
+      const others = all
+        .filter((one) => this.#isInScope(one, scope) && one !== this.#find(all, scope, wanted))
+        .filter(({ Labels }) => Labels?.[NETWORK_NAME_LABEL] === wanted.name);
+      const containers = others.length === 0 ? [] : await this.#listContainers();
+      const running = containers.filter(({ State }) => runs(State));
+      const users = others.flatMap((one) => servicesOn(one, running));
+      const [other] = users.filter((one) => one !== service);
+      if (other !== undefined)
+        request.onWarning?.(
+          `at its start, ${other} had another definition of network ${wanted.name}; services share a network only if they define it in the same way`,
+        );
+    }
+  }
+
+  /** Finds the engine's network for an entry of a spec (docker/separate-networks). */
+  #find(all: readonly EngineNetwork[], scope: string, wanted: NetworkSpec) {
+    const name = engineNameOf(this.#node, scope, wanted);
+    const node = wanted.external ? undefined : this.#node;
+    return all.find(({ Labels, Name }) => Name === name && Labels?.[NODE_LABEL] === node);
+  }
+
+  #isOwn({ Labels }: EngineNetwork): boolean {
+    return Labels?.[NODE_LABEL] === this.#node;
+  }
+
+  #isInScope(network: EngineNetwork, scope: string): boolean {
+    return this.#isOwn(network) && network.Labels?.[SCOPE_LABEL] === scope;
+  }
+
+  #isUsed(network: EngineNetwork, containers: readonly ListedContainer[]): boolean {
+    const isClaimed = [...this.#claims.values()].some((names) => names.includes(network.Name));
+    return isClaimed || servicesOn(network, containers).length > 0;
+  }
+
+  #listContainers(): Promise<readonly ListedContainer[]> {
+    return this.#engine.listContainers(`${NODE_LABEL}=${this.#node}`);
+  }
+}
+
+function servicesOn({ Name }: EngineNetwork, containers: readonly ListedContainer[]): string[] {
+  const members = containers.filter(({ Labels }) =>
+    Labels?.[NETWORKS_LABEL]?.split(',').includes(Name),
+  );
+  return [...new Set(members.map(({ Labels }) => Labels?.[SERVICE_LABEL] ?? ''))];
+}
+
+/** Only a bridge has any: the other members of a macvlan network are the machines of the LAN. */
+function sharedSubnetsOf({ Driver, IPAM }: EngineNetwork): SharedSubnet[] {
+  if (Driver !== 'bridge') return [];
+  return (IPAM.Config ?? []).flatMap(({ Gateway, Subnet: subnet }) => {
+    // Some versions of Docker omit the gateway, or append the prefix length to an IPv6 one.
+    const gateway = Gateway.replace(/\/\d+$/, '') || (firstAddressOf(subnet) ?? '');
+    return isSubnet(subnet) && isIP(gateway) !== 0 ? { subnet, gateway } : [];
+  });
+}

@@ -1,0 +1,74 @@
+/**
+ * Names the engine's networks, and builds the requests that create and join them.
+ *
+ *  - docker/separate-networks: Two containers share a managed network only if they have the same
+ *    node, level and namespace, and define the network in the same way. No spec can name a managed
+ *    network as an external one.
+ */
+import { createHash } from 'node:crypto';
+import { levelOf } from '../../../core/base/ids.ts';
+import { namespaceOf, shortName } from '../../../core/base/namespaces.ts';
+import { definitionOf, type NetworkSpec } from '../../../core/model/spec/container-networks.ts';
+import type { StartRequest } from '../../../ports/runtime.ts';
+import { containerName, NODE_LABEL } from '../container-config.ts';
+
+/** On a network: its name in the spec. */
+export const NETWORK_NAME_LABEL = 'tendril.network';
+/** On a network: the result of `scopeOf`. */
+export const SCOPE_LABEL = 'tendril.scope';
+/** On a container: the engine's names of its networks, separated by commas. */
+export const NETWORKS_LABEL = 'tendril.networks';
+
+/** An instance, or a task if it has a `note`. */
+export type NetworkUser = Pick<StartRequest, 'assignment' | 'note'>;
+
+/** How many levels above the node's orchestrator the service or the task was declared. */
+export function levelOfUser({ assignment: { id }, note }: NetworkUser): number {
+  // Each orchestrator adds two numbers to the id of a task, including the one that declared it.
+  return note === undefined ? levelOf(id) : levelOf(id) / 2 - 1;
+}
+
+/** Returns the namespace and the level, such as `shop.1`. */
+export function scopeOf(user: NetworkUser): string {
+  return `${namespaceOf(user.assignment.service)}.${levelOfUser(user)}`;
+}
+
+/**
+ * Returns the network's name in the engine. A changed definition gives a new name, so the new
+ * network can be created while containers of the previous version still use the old one.
+ */
+export function engineNameOf(node: string, scope: string, network: NetworkSpec): string {
+  if (network.external) return network.name;
+  const hash = createHash('sha256').update(`${scope} ${definitionOf(network)}`);
+  return containerName(node, `${network.name.slice(0, 32)}-${hash.digest('hex').slice(0, 24)}`);
+}
+
+/** The body of POST /networks/create. */
+export function networkConfig(node: string, scope: string, network: NetworkSpec): object {
+  const Config = (network.subnets ?? []).map(({ gateway, range, subnet }) => ({
+    Subnet: subnet,
+    Gateway: gateway,
+    IPRange: range,
+  }));
+  return {
+    Name: engineNameOf(node, scope, network),
+    CheckDuplicate: true,
+    Driver: network.driver ?? 'bridge',
+    Options: network.driverOptions ?? {},
+    Internal: network.internal === true,
+    EnableIPv6: network.enableIpv6 === true,
+    IPAM: Config.length === 0 ? undefined : { Driver: 'default', Config },
+    Labels: { [NODE_LABEL]: node, [SCOPE_LABEL]: scope, [NETWORK_NAME_LABEL]: network.name },
+  };
+}
+
+/** The container's names and addresses in one network. */
+export function endpointConfig({ assignment, note }: NetworkUser, network: NetworkSpec): object {
+  const { aliases = [], ipv4Address: IPv4Address, ipv6Address: IPv6Address } = network;
+  // A task may have the same name as a service, and must not receive that service's connections.
+  const own = note === undefined ? [shortName(assignment.service)] : [];
+  return {
+    Aliases: [...new Set([...own, ...aliases])],
+    IPAMConfig: IPv4Address || IPv6Address ? { IPv4Address, IPv6Address } : undefined,
+  };
+}

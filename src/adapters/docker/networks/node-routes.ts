@@ -1,0 +1,34 @@
+/** The subnets to which this machine has routes. A container network must not overlap them. */
+import { readFile } from 'node:fs/promises';
+import { networkInterfaces } from 'node:os';
+import { addressText } from '../../../core/base/networks.ts';
+
+/** Shorter prefixes are default routes. A VPN often splits its default route into two halves. */
+const SHORTEST_PREFIX = 8;
+
+export async function readNodeRoutes(): Promise<string[]> {
+  const routes = [
+    ...(await readRows('/proc/net/route')).slice(1).map(([, target = '', , , , , , mask = '']) => ({
+      bytes: Buffer.from(target, 'hex').reverse(), // the kernel prints a little-endian number
+      length: Number.parseInt(mask, 16).toString(2).replaceAll('0', '').length,
+    })),
+    ...(await readRows('/proc/net/ipv6_route')).map(([target = '', length = '']) => ({
+      bytes: Buffer.from(target, 'hex'),
+      length: Number.parseInt(length, 16),
+    })),
+  ];
+  // The IPv4 list has only the main table, so add the subnets of all interfaces.
+  const interfaces = Object.values(networkInterfaces()).flatMap((addresses) => addresses ?? []);
+  return [
+    ...routes
+      .filter(({ length }) => length >= SHORTEST_PREFIX)
+      .map(({ bytes, length }) => `${addressText(bytes)}/${length}`),
+    ...interfaces.flatMap(({ cidr }) => cidr ?? []),
+  ];
+}
+
+/** The file is missing if the kernel lacks the protocol. */
+async function readRows(path: string): Promise<string[][]> {
+  const text = await readFile(path, 'utf8').catch(() => '');
+  return text.split('\n').flatMap((line) => (line === '' ? [] : [line.split(/\s+/)]));
+}
