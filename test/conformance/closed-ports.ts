@@ -319,3 +319,95 @@ function machineTests(context: () => { machine: Machine; lan: string }): void {
     expect(await reached(lan, address)).toEqual([OPEN]);
   });
 }
+
+const BACK = {
+  name: 'back',
+  enableIpv6: true,
+  subnets: [{ subnet: '10.78.0.0/24' }, { subnet: 'fd00:78::/64' }],
+};
+const SIDE = { name: 'side', subnets: [{ subnet: '10.79.0.0/24' }] };
+const ALL_PORTS = [OPEN, NODE, SERVICES];
+
+/** The same rules for containers that have joined networks. The engine must resolve their names. */
+export function closedPortsOnNetworksConformance(engine: () => EngineRig, image: string): void {
+  describe('closed ports on networks', () => {
+    const [back4, back6, side4] = ['10.78.0.50', 'fd00:78::50', '10.79.0.50'];
+    const idle = { image, command: ['sleep', '1000000'] };
+    let machine: Machine;
+    let neighbour: ChildProcess;
+    const runDb = (env: object) => {
+      const back = { ...BACK, ipv4Address: back4, ipv6Address: back6 };
+      const networks = [back, { ...SIDE, ipv4Address: side4 }];
+      return machine.run('db', { ...serverSpec(image), env, networks });
+    };
+
+    beforeAll(async () => {
+      const env = { DOCKER_HOST: engine().dockerHost };
+      machine = new Machine(await startDeployment({ rootWorks: true, env }), engine());
+      neighbour = await addNeighbour();
+      const uses = [{ service: 'db', port: 'services' }];
+      const networks = [{ name: 'a', internal: true }, { name: 'b' }, { name: 'c', priority: 1 }];
+      await Promise.all([
+        runDb({}),
+        machine.run('member', { ...idle, networks: [BACK] }),
+        machine.run('user', { ...idle, uses, networks }),
+      ]);
+    });
+    afterAll(async () => {
+      neighbour?.kill();
+      await machine?.site.close();
+    });
+
+    test.each([1, 0])('a member reaches all ports; br_netfilter: %d', async (on) => {
+      await sh(`for s in /proc/sys/net/bridge/bridge-nf-call-ip*; do
+        [ ! -e $s ] || echo ${on} > $s; done`);
+      const { enter } = await machine.container('member');
+      for (const address of [back4, back6])
+        expect(await reached(enter, address)).toEqual(ALL_PORTS);
+    });
+
+    test('a container on other networks reaches the service that it uses', async () => {
+      const { id } = await machine.container('user');
+      const used = await engine().docker('exec', id, 'sh', '-c', 'sleep 1 | nc db 5432');
+      expect(used).toBe(String(SERVICES));
+    });
+
+    test('programs of the node reach each address as its ports allow', async () => {
+      for (const address of [back4, side4])
+        expect(await reached(NOBODY, address)).toEqual([OPEN, NODE]);
+      expect(await reached(NOBODY, back6)).toEqual([OPEN]);
+    });
+
+    test('an update keeps the fixed address, and never opens a closed port', async () => {
+      const [program = '', ...words] = NOBODY.split(' ');
+      const ports = [`${OPEN}`, `${SERVICES}`];
+      const scanner = spawn(program, [...words, '/usr/bin/python3', '-uc', SCANNER, side4, ...ports]);
+      onTestFinished(() => void scanner.kill());
+      let answers = '';
+      scanner.stdout.on('data', (chunk) => {
+        answers += chunk;
+      });
+      const before = await machine.container('db');
+      await runDb({ VERSION: '2' });
+      const isReplaced = async () => {
+        const { id } = await machine.container('db').catch(() => before);
+        return id !== before.id && (await reached('', back4)).length === ALL_PORTS.length;
+      };
+      await machine.site.until('the new instance responds', isReplaced, 60_000);
+      await machine.site.running('root', 'db', 1, 60_000);
+      expect(answers).toContain(`${OPEN}`);
+      expect(answers).not.toContain(`${SERVICES}`);
+    });
+
+    test("without the engine's rules, others still reach only open ports", async () => {
+      const before = await machine.restorations();
+      await sh('nft flush ruleset');
+      const isRestored = async () => (await machine.restorations()) > before;
+      await machine.site.until('the rules are back', isRestored, 10_000);
+      const { enter } = await machine.container('user');
+      for (const outsider of [enter, `nsenter --net=/proc/${neighbour.pid}/ns/net`])
+        for (const address of [back4, side4])
+          expect(await reached(outsider, address)).toEqual([OPEN]);
+    });
+  });
+}

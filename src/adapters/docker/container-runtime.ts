@@ -243,7 +243,10 @@ export class ContainerRuntime implements Runtime {
         const plain = containerConfig(this.#node, request, spec, info, folders);
         const config = withNetworks(plain, attachment);
         const name = containerName(this.#node, id);
-        const create = () => this.#creator.create(id, name, config, signal);
+        const create = async () => {
+          await this.#shared.releaseOwner(name); // the creator may replace an existing container
+          return await this.#creator.create(id, name, config, signal);
+        };
         const instance = known?.fingerprint === config.fingerprint ? known : await create();
         const run = () => this.#run(instance, spec.files, attachment, create);
         return await startBehindFirewall(this, request, run, attachment.subnets);
@@ -342,7 +345,6 @@ export class ContainerRuntime implements Runtime {
         await this.#shared.releaseOwner(containerName(this.#node, id));
         await this.#engine.removeContainer(containerName(this.#node, id));
         this.#shared.forget(id);
-        this.#networks.release(id);
         await this.#networks.prune();
         await this.#imageVolumes.release(id);
         this.#creator.forget(containerName(this.#node, id));

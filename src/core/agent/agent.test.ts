@@ -81,6 +81,22 @@ describe('an agent', () => {
     expect(node.effectsOf('startInstance')).toMatchObject([{}, { assignment: { id: 'new-2' } }]);
   });
 
+  it('waits for a stopping instance that has its fixed address', () => {
+    const node = new TestNode(null, [], new Set(), { runtimes: ['container'] });
+    const at = (id: string, ipv4Address: string) => {
+      const networks = [{ name: 'back', subnets: [{ subnet: '10.5.0.0/24' }], ipv4Address }];
+      return assignment(id, { runtime: 'container', image: 'db', networks });
+    };
+    node.connect();
+    node.want([at('web-1', '10.5.0.5')]);
+    node.started('web-1');
+    node.clearEffects();
+    node.want([at('web-2', '10.5.0.5'), at('web-3', '10.5.0.6')], ['web-1']);
+    expect(node.effectsOf('startInstance')).toMatchObject([{ assignment: { id: 'web-3' } }]);
+    node.step({ type: 'instanceRemoved', id: 'web-1' });
+    expect(node.effectsOf('startInstance')).toMatchObject([{}, { assignment: { id: 'web-2' } }]);
+  });
+
   it('runs replicas with image volumes together, but lets a successor wait (agent/exclusive-volumes)', () => {
     const node = new TestNode(null, [], new Set(), { runtimes: ['container'] });
     const replica = (id: string) => assignment(id, { runtime: 'container', image: 'db' });

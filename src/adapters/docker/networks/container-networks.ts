@@ -53,12 +53,17 @@ export class ContainerNetworks {
   }
 
   /**
-   * Rejects as `attach` would. Creates the networks, except those whose subnets are held by a
-   * network that the same update may be replacing.
+   * Rejects as `attach` would, by creating the networks and removing them again. Skips those whose
+   * subnets are held by a network that the same update may be replacing.
    */
   async stage(user: NetworkUser): Promise<void> {
     if (joinedNetworksOf(user.assignment.spec).length === 0) return;
-    await this.#queue.run(() => this.#createMissing(user, 'staging'));
+    try {
+      await this.#queue.run(() => this.#createMissing(user, 'staging'));
+    } finally {
+      this.release(user.assignment.id);
+      await this.prune();
+    }
   }
 
   /**
@@ -111,7 +116,7 @@ export class ContainerNetworks {
       if (!present.includes(name)) await this.#networks.connect(name, containerId, endpoint);
   }
 
-  /** Call this when the instance's start has ended, or the instance has been removed. */
+  /** Call this when the start has ended. From then on, the container keeps its networks. */
   release(id: string): void {
     this.#claims.delete(id);
   }

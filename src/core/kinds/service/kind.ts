@@ -3,6 +3,7 @@
  * (core/orchestrator).
  */
 
+import { competesForAddresses } from '../../model/spec/container-networks.ts';
 import { withContents } from '../../../services/reconcile/core/contents.ts';
 import { serviceView } from '../../../services/reconcile/core/service-views.ts';
 import { findOwnService } from '../../../services/reconcile/core/services.ts';
@@ -58,11 +59,12 @@ export const serviceKind: ResourceKind<ServiceSpec, ServiceView> = {
 
 /**
  * Whether an update causes downtime, because an old instance has to stop before its replacement
- * starts, either by configuration or to free a host port.
+ * starts, either by configuration or to free a host port or a fixed address.
  */
 function hasUpdateGap(spec: ServiceSpec, { children }: OrchestratorState): boolean {
   const { order, strategy } = spec.update;
   if (strategy === 'recreate' || order === 'stop-first') return true;
+  if (competesForAddresses(spec, spec)) return true;
   if (order === 'start-first' || !spec.ports.some(({ hostPort }) => hostPort !== undefined))
     return false;
   const hasCluster = [...children.values()].some(({ record }) => record.kind === 'cluster');

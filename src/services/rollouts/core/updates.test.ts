@@ -263,3 +263,22 @@ test('an update that adds a volume waits for a node without proposing a place ag
   expect(site.entries).toHaveLength(entries);
   expect(site.view('web-4').reason).toContain('uses the same volumes');
 });
+
+describe('an update of a container on a network with a chosen subnet', () => {
+  const onNetwork = (image: string, fields: object) => {
+    const networks = [{ name: 'back', subnets: [{ subnet: '10.5.0.0/24' }], ...fields }];
+    return { runtime: 'container', image, networks };
+  };
+
+  test.each([
+    [{}, {}, true],
+    [{ ipv4Address: '10.5.0.5' }, { ipv4Address: '10.5.0.5' }, false],
+    [{}, { internal: true }, false],
+  ])('from %j to %j keeps the old instance until the new one runs: %s', (before, after, keepsOld) => {
+    const site = running(1, onNetwork('web:1', before));
+    site.request(web({ replicas: 1, ...onNetwork('web:2', after) }));
+    site.stage('n1');
+    site.pass(5_000, 'n1');
+    expect(site.activeOn('n1').includes('web-1')).toBe(keepsOld);
+  });
+});
