@@ -61,7 +61,14 @@ export interface ServiceAddress {
   /** Traffic to any TCP or UDP port of this address is redirected to `listener`. */
   readonly address: string;
   readonly listener: { readonly host: string; readonly port: number };
+  /**
+   * The listener sees the port that the client has dialled as the source port of the connection,
+   * from an address that matches `KEPT_PORT_SOURCE`. Node.js cannot read `SO_ORIGINAL_DST`.
+   */
+  readonly keepsPort?: boolean | undefined;
 }
+
+export const KEPT_PORT_SOURCE = /^127\.\d+\.\d+\.254$/;
 
 /** An instance's port with restricted access. */
 export interface ClosedPort extends Pick<PortSpec, 'protocol'> {
@@ -88,6 +95,8 @@ export interface InstanceRules {
 export interface NetworkRules {
   /** Why firewall rules cannot be set on this machine, or null if they can. */
   findObstacle(): Promise<string | null>;
+  /** Like `findObstacle`, for the rules of a `ServiceAddress` with `keepsPort`. */
+  findKeptPortObstacle?(): Promise<string | null>;
   /** Atomically replaces all of the node's rules. */
   replace(rules: readonly InstanceRules[]): Promise<void>;
   /** Whether the kernel still has exactly the rules of the last `replace`. */

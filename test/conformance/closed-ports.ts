@@ -351,6 +351,7 @@ export function closedPortsOnNetworksConformance(engine: () => EngineRig, image:
         runDb({}),
         machine.run('member', { ...idle, networks: [BACK] }),
         machine.run('user', { ...idle, uses, networks }),
+        machine.run('dialler', { ...idle, uses: [{ service: 'db', allPorts: true }] }),
       ]);
     });
     afterAll(async () => {
@@ -370,6 +371,14 @@ export function closedPortsOnNetworksConformance(engine: () => EngineRig, image:
       const { id } = await machine.container('user');
       const used = await engine().docker('exec', id, 'sh', '-c', 'sleep 1 | nc db 5432');
       expect(used).toBe(String(SERVICES));
+    });
+
+    test('with allPorts, a connection keeps its port number', async () => {
+      const { id } = await machine.container('dialler');
+      const dial = (port: number | string) =>
+        engine().docker('exec', id, 'sh', '-c', `sleep 2 | nc db ${port}; true`);
+      const responses = await Promise.all([NODE, SERVICES, 8004, '$DB_PORT'].map(dial));
+      expect(responses).toEqual([`${NODE}`, `${SERVICES}`, '', `${OPEN}`]);
     });
 
     test('programs of the node reach each address as its ports allow', async () => {

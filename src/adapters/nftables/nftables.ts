@@ -59,6 +59,13 @@ export class Nftables implements NetworkRules {
     }
   }
 
+  async findKeptPortObstacle(): Promise<string | null> {
+    const sample = SAMPLE.map((rules) => {
+      return { ...rules, services: rules.services.map((one) => ({ ...one, keepsPort: true })) };
+    });
+    return await this.#check('inet', sample).then(() => null, problemOf);
+  }
+
   async replace(rules: readonly InstanceRules[]): Promise<void> {
     this.#written = null;
     const families: Family[] = (await this.#findBridges()) ? ['inet', 'bridge'] : ['inet'];
@@ -132,8 +139,8 @@ export class Nftables implements NetworkRules {
     return this.#hasBridges;
   }
 
-  #check(family: Family): Promise<string> {
-    return run('nft', ['--check', '-f', '-'], tableOf(family, this.#table, SAMPLE).text);
+  #check(family: Family, sample = SAMPLE): Promise<string> {
+    return run('nft', ['--check', '-f', '-'], tableOf(family, this.#table, sample).text);
   }
 
   /**

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { Network, type NetworkHost } from '../../../test/rig/network.ts';
-import type { InstanceRules } from '../../ports/network-rules.ts';
+import { type InstanceRules, KEPT_PORT_SOURCE } from '../../ports/network-rules.ts';
 import { tableOf } from './ruleset.ts';
 
 let network: Network;
@@ -90,4 +90,23 @@ it('leads an instance to the services that it uses, and closes ports for others'
   } finally {
     server.kill();
   }
+});
+
+/** Connects to its own listeners, and prints the source that they see, over TCP and over UDP. */
+const SOURCES = `import socket
+tcp = socket.create_server(('${ADDRESS}', ${PORTS.service}))
+udp = socket.socket(type=socket.SOCK_DGRAM); udp.bind(tcp.getsockname()); udp.settimeout(5)
+for port in 80, 80, 8883:
+  client = socket.create_connection(('${ADDRESS}', port), 5); print(*tcp.accept()[1])
+socket.socket(type=socket.SOCK_DGRAM).sendto(b'x', ('${ADDRESS}', 514)); print(*udp.recvfrom(1)[1])`;
+
+it('tells the listener which port a process has dialled', async () => {
+  const listener = { host: ADDRESS, port: PORTS.service };
+  const services = [{ address: ADDRESS, listener, keepsPort: true }];
+  await setRules([{ client: { uid: 0 }, services, closed: [] }]);
+  const output = await run(machine, 0, `python3 - <<'END'\n${SOURCES}\nEND`);
+  const sources = output.trim().split('\n');
+  expect(sources.map((line) => line.split(' '))).toEqual(
+    ['80', '80', '8883', '514'].map((port) => [expect.stringMatching(KEPT_PORT_SOURCE), port]),
+  );
 });

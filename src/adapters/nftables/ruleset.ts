@@ -3,6 +3,8 @@
  *
  *   lead_program     redirects a process from the address of a used service to its listener
  *   lead_container   the same for a container, whose packets come from outside
+ *   keep_program     tells the listener which port a process has dialled
+ *   keep_container   the same for a container
  *   guard_sent       rejects what programs on this machine may not reach. It runs before all
  *                    chains that rewrite addresses
  *   guard_received   rejects what containers and other machines may not reach
@@ -26,6 +28,8 @@ const CHAINS = {
   inet: {
     lead_program: 'type nat hook output priority -100',
     lead_container: 'type nat hook prerouting priority -100',
+    keep_program: 'type nat hook postrouting priority 100',
+    keep_container: 'type nat hook input priority 100',
     guard_sent: 'type filter hook output priority -150',
     guard_received: 'type filter hook input priority 0',
     guard_routed: 'type filter hook forward priority 0',
@@ -55,6 +59,7 @@ export interface Table {
 export function tableOf(family: Family, name: string, instances: readonly InstanceRules[]): Table {
   const rules = instances.flatMap(({ client, closed, services }) => [
     ...services.flatMap((service) => serviceRules(client, service)),
+    ...services.flatMap((service) => keptPortRules(client, service)),
     ...closed.flatMap((port) => [
       ...closingRules(client, port),
       ...startRules(client, port),
@@ -134,6 +139,20 @@ function serviceRules(client: Client, { address, listener }: ServiceAddress): Ru
       `${otherSource} ip daddr ${host} ${PROTOCOLS} th dport ${port} ${TO_LISTENER} reject`,
     ],
   ];
+}
+
+/**
+ * Rewrites the source of a connection to `127.X.Y.254:DIALLED_PORT`. X and Y are the two bytes of
+ * the original source port, which follows the 20 bytes of the IP header, so the connections of a
+ * client stay distinct.
+ */
+function keptPortRules(client: Client, { address, keepsPort }: ServiceAddress): Rule[] {
+  if (!keepsPort) return [];
+  const source = '@nh,152,32 & 0x00ffff00 | 0x7f0000fe : ct original proto-dst';
+  return ['tcp', 'udp'].map((protocol) => [
+    'uid' in client ? 'keep_program' : 'keep_container',
+    `meta l4proto ${protocol} ct original ip daddr ${address} snat ip to ${source}`,
+  ]);
 }
 
 function closingRules(client: Client, { port, protocol, reach }: ClosedPort): Rule[] {

@@ -71,7 +71,7 @@ export function dialUdp(port: number): Duplex {
  */
 export async function listenToDatagrams(
   { host, port }: { readonly host: string; readonly port: number },
-  accept: (stream: Duplex) => void,
+  accept: (stream: Duplex, client: RemoteInfo) => void,
 ): Promise<{ close(): void }> {
   const socket = createSocket('udp4');
   const clients = new Map<string, DatagramStream>();
@@ -98,14 +98,14 @@ function open(
   socket: Socket,
   clients: Map<string, DatagramStream>,
   client: RemoteInfo,
-  accept: (stream: Duplex) => void,
+  accept: (stream: Duplex, client: RemoteInfo) => void,
 ): DatagramStream | null {
   if (clients.size >= limits.datagramClients) return null;
   const { address, port } = client;
   const stream = new DatagramStream((datagram) => socket.send(datagram, port, address));
   clients.set(keyOf(client), stream);
   stream.once('close', () => clients.delete(keyOf(client)));
-  accept(stream);
+  accept(stream, client);
   return stream;
 }
 

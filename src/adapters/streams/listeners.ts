@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { type AddressInfo, createServer, type Server } from 'node:net';
+import { type AddressInfo, createServer, type Server, type Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { shareConnections } from '../../async/share-connections.ts';
 import { limits } from '../../core/base/limits/limits.ts';
@@ -13,7 +13,7 @@ export interface Listener {
 /** Listens at one address of this machine. Rejects with `port_in_use`. */
 export function listenLocally(
   { host, port }: { readonly host: string; readonly port: number },
-  accept: (connection: Duplex) => void,
+  accept: (connection: Socket) => void,
 ): Promise<Listener> {
   return listen(createServer({ allowHalfOpen: true, noDelay: true }, accept), port, host);
 }

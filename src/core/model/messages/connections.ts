@@ -44,6 +44,8 @@ export const TICKET = 'tendril-ticket';
  */
 export const PROTOCOL = 'tendril-protocol';
 export const PORT = 'tendril-port';
+/** Selects the target port by the number on which the program listens, instead of by its name. */
+export const PORT_NUMBER = 'tendril-port-number';
 /** The host name requested by a user whose stream carries TLS. */
 export const HOST = 'tendril-host';
 /** The origin of the connection: an address, and the round-trip time from there to the session. */
@@ -62,6 +64,8 @@ export interface Origin {
 export interface TargetPort {
   readonly protocol: 'tcp' | 'udp';
   readonly name?: string | undefined;
+  /** Takes precedence over the name: the port's `containerPort`, or else its `hostPort`. */
+  readonly number?: number | undefined;
   /** The host name that the user requested, if the user connects with TLS. */
   readonly host?: string | undefined;
   /** If absent, the connection does not count as a user's connection. */

@@ -93,6 +93,8 @@ const useSchema = z.strictObject({
   scope: connectionScopeSchema,
   /** The name of a port of the used service. Defaults to its first port. */
   port: z.optional(portNameSchema),
+  /** A connection goes to the declared port with the number that the program has dialled. */
+  allPorts: z.optional(z.boolean()),
 });
 const usesSchema = z.array(useSchema).check(
   maxItems(limits.usedServices),

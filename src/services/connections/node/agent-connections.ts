@@ -14,6 +14,7 @@ import { namespaceOf, namespaceOfId } from '../../../core/base/namespaces.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { ConnectionView } from '../../../core/model/messages/connections.ts';
 import { isSwitchingOver } from '../../../core/model/messages/live-migration.ts';
+import type { PortSpec } from '../../../core/model/spec/service.ts';
 import { mayUse } from '../../../core/model/spec/sharing.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import { allowOptimiser } from '../../../server/up/optimiser.ts';
@@ -104,8 +105,10 @@ export class AgentConnections {
 
 /** Listens on the same port for both TCP and UDP. */
 const listenForBoth: ServiceProxySupport['listen'] = async (place, accept) => {
-  const streams = await listenLocally(place, (connection) => accept(connection, 'tcp'));
-  const datagrams = await listenToDatagrams(place, (stream) => accept(stream, 'udp')).catch(
+  const streams = await listenLocally(place, (socket) =>
+    accept(socket, 'tcp', { address: socket.remoteAddress, port: socket.remotePort }),
+  );
+  const datagrams = await listenToDatagrams(place, (stream, client) => accept(stream, 'udp', client)).catch(
     (error: unknown) => {
       streams.close();
       throw error;
@@ -128,11 +131,11 @@ function connectedInstances(
       .assignmentsOf(id)
       .map(({ spec }) => spec);
   return {
-    endpointOf: (id, { name: wanted, protocol }) => {
+    endpointOf: (id, { name: wanted, number, protocol }) => {
       const ports = specsOf(id).flatMap((spec) => spec.ports);
-      const port = ports.find(
-        (one) => one.protocol === protocol && (wanted === undefined || one.name === wanted),
-      );
+      const isWanted = ({ containerPort, hostPort, name }: PortSpec) =>
+        number === undefined ? (wanted ?? name) === name : (containerPort ?? hostPort) === number;
+      const port = ports.find((one) => one.protocol === protocol && isWanted(one));
       const report = agent().reports.get(id);
       if (isSwitchingOver(report?.migration))
         throw new CodedError('unavailable', `${id} is switching over to another node`);

@@ -12,6 +12,7 @@ import { SerialQueue } from '../../../async/serial-queue.ts';
 import { must } from '../../../core/base/assert.ts';
 import { namespaceOf, namespaceOfId, relativeName } from '../../../core/base/namespaces.ts';
 import { parseJson } from '../../../core/base/parse-json.ts';
+import { CodedError } from '../../../core/model/errors.ts';
 import type { Assignment } from '../../../core/model/messages/messages.ts';
 import { hasOwnNetwork } from '../../../core/model/spec/container.ts';
 import type { PlainSpec, RuntimeName } from '../../../core/model/spec/service.ts';
@@ -203,6 +204,7 @@ export class InstanceNetworks {
     const closed = closedPortsOf(spec, hostPorts);
     if (spec.uses.length === 0 && closed.length === 0) return {};
     const problem = await this.#components.rules.findObstacle();
+    if (problem === null && spec.uses.some(({ allPorts }) => allPorts)) await this.#requireKeptPorts();
     await this.#services.open(assignment, () => this.#choosePlace(spec, problem === null));
     if (problem !== null) return { warning: this.#warn(problem, assignment) };
     const places = this.#services.placesOf(id);
@@ -259,6 +261,16 @@ export class InstanceNetworks {
     this.#services.close();
   }
 
+  /** The rules of all instances are written together, so one unsupported rule would break all. */
+  async #requireKeptPorts(): Promise<void> {
+    const problem = await this.#components.rules.findKeptPortObstacle?.();
+    if (problem)
+      throw new CodedError(
+        'node_unsuitable',
+        `its firewall does not support allPorts in spec.uses (${problem}); upgrade nftables`,
+      );
+  }
+
   /** Returns a warning for the instance's users if its ports cannot be closed. */
   #warn(problem: string, { spec }: Assignment): string | undefined {
     if (spec.uses.length > 0 && !this.#hasWarned) {
@@ -296,8 +308,9 @@ export class InstanceNetworks {
 
   #withServices(id: string, rules: Omit<InstanceRules, 'services'>): InstanceRules {
     const places = [...this.#services.placesOf(id).values()];
-    const services = places.map(({ address, host, port }) => ({
+    const services = places.map(({ address, host, keepsPort, port }) => ({
       address,
+      keepsPort,
       listener: { host, port },
     }));
     return { ...rules, services };

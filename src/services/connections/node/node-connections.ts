@@ -30,6 +30,7 @@ import {
   type Origin,
   PEER,
   PORT,
+  PORT_NUMBER,
   PROTOCOL,
   ROUTE,
   SHARED_WITH,
@@ -97,12 +98,15 @@ export class NodeConnections {
     this.#tunnel = new KeptTunnel(components.openTunnel);
   }
 
-  /** Connects an instance to a service that it uses. Rejects with a `CodedError`. */
-  connect(instance: string, service: string, protocol: PortProtocol): Promise<Duplex> {
+  /**
+   * Connects an instance to a service that it uses, at the port `number` if one is given. Rejects
+   * with a `CodedError`.
+   */
+  connect(instance: string, service: string, protocol: PortProtocol, number?: number): Promise<Duplex> {
     const { choose = 'any', port: name } =
       this.#components.instances.useOf(instance, service) ?? {};
     const origin = { address: this.#components.address(), roundTripMs: 0 };
-    return this.#connectionsOf(instance, service).connect(choose, { protocol, name, origin });
+    return this.#connectionsOf(instance, service).connect(choose, { protocol, name, number, origin });
   }
 
   /**
@@ -225,8 +229,9 @@ export class NodeConnections {
       request.refuse(new CodedError('not_found', `instance ${instance} is no longer shared`));
       return;
     }
-    const { [PROTOCOL]: protocol, [PORT]: name } = request.headers;
-    const port = { protocol, name } as TargetPort; // others than these find no endpoint
+    const { [PROTOCOL]: protocol, [PORT]: name, [PORT_NUMBER]: digits } = request.headers;
+    const number = digits === undefined ? undefined : Number(digits);
+    const port = { protocol, name, number } as TargetPort; // others than these find no endpoint
     this.#connectLocally(instance, port)
       .then((program) => this.#joinProgram(instance, request, program))
       .catch((error: unknown) =>
@@ -272,7 +277,8 @@ export class NodeConnections {
   async #connectLocally(instance: string, port: TargetPort): Promise<Duplex> {
     const endpoint = this.#components.instances.endpointOf(instance, port);
     if (!endpoint) {
-      const name = port.name === undefined ? '' : ` ${port.name}`;
+      const wanted = port.number ?? port.name;
+      const name = wanted === undefined ? '' : ` ${wanted}`;
       throw new CodedError(
         'not_found',
         `instance ${instance} has no ready ${port.protocol} port${name}`,

@@ -12,6 +12,7 @@ import type { UserConnections } from '../../../core/model/spec/self-organising.t
 import type { PortProtocol } from '../../../core/model/spec/service.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Logger } from '../../../ports/logger.ts';
+import { KEPT_PORT_SOURCE } from '../../../ports/network-rules.ts';
 import type { Store } from '../../../ports/store.ts';
 
 const DOCUMENT = 'used-services.json';
@@ -23,22 +24,29 @@ const placeSchema = z.object({
   /** The address on which this program listens. For a process, it equals `address`. */
   host: z.string(),
   port: z.int(),
+  /** See `ServiceAddress`. */
+  keepsPort: z.optional(z.boolean()),
 });
 /** Keyed by instance, then by service. */
 const storedSchema = z.record(z.string(), z.record(z.string(), placeSchema));
 
 export type ServicePlace = z.output<typeof placeSchema>;
 
+interface ConnectionSource {
+  readonly address: string | undefined;
+  readonly port: number | undefined;
+}
+
 export interface ServiceProxySupport {
   /** Opens a connection from the instance to the service. */
-  readonly connect: (instance: string, service: string, protocol: PortProtocol) => Promise<Duplex>;
+  readonly connect: (instance: string, service: string, protocol: PortProtocol, port?: number) => Promise<Duplex>;
   /** Called when the instance has ended. */
   readonly forget: (instance: string) => void;
   /** The users that have connected through Tendril since the last call, by instance. */
   readonly readRemoteUsers: () => Promise<ReadonlyMap<string, UserConnections>>;
   readonly listen: (
     place: Pick<ServicePlace, 'host' | 'port'>,
-    accept: (connection: Duplex, protocol: PortProtocol) => void,
+    accept: (connection: Duplex, protocol: PortProtocol, source?: ConnectionSource) => void,
   ) => Promise<{ close(): void }>;
   /** Passes data in both directions. */
   readonly join: (one: Duplex, other: Duplex) => void;
@@ -93,7 +101,8 @@ export class ServiceProxy {
     choosePlace: () => Promise<ServicePlace>,
   ): Promise<void> {
     const missing = uses.filter(({ service }) => !this.#listeners.get(id)?.get(service)?.isOpen);
-    for (const { service } of missing) await this.#listen(id, service, await choosePlace());
+    for (const { allPorts: keepsPort, service } of missing)
+      await this.#listen(id, service, { ...(await choosePlace()), keepsPort });
     if (missing.length > 0) await this.#save();
   }
 
@@ -168,7 +177,7 @@ export class ServiceProxy {
   ): Promise<ServiceListener> {
     const { join, listen, connect, logger } = this.#components;
     let open = 0;
-    const listener = await listen(place, (connection, protocol) => {
+    const listener = await listen(place, (connection, protocol, source) => {
       connection.on('error', () => connection.destroy());
       open += 1;
       this.#connections.add(connection);
@@ -179,7 +188,7 @@ export class ServiceProxy {
       const opening =
         open > limits.serviceConnections
           ? Promise.reject(new CodedError('limit_reached', `too many connections to ${service}`))
-          : connect(instance, service, protocol);
+          : connect(instance, service, protocol, dialledPortOf(place, source));
       opening.then(
         (stream) => join(connection, stream),
         (error: unknown) => {
@@ -199,4 +208,13 @@ export class ServiceProxy {
     const text = JSON.stringify(Object.fromEntries(stored));
     await this.#components.store.write(DOCUMENT, new TextEncoder().encode(text));
   }
+}
+
+/**
+ * Returns the port number that the instance has dialled, if the firewall has kept it. The
+ * listener's own port, which the instance finds in its environment, selects the default port.
+ */
+function dialledPortOf(place: ServicePlace, source?: ConnectionSource): number | undefined {
+  const isKept = place.keepsPort && KEPT_PORT_SOURCE.test(source?.address ?? '');
+  return isKept && source?.port !== place.port ? source?.port : undefined;
 }

@@ -18,6 +18,7 @@ import {
   ORIGIN_MS,
   PEER,
   PORT,
+  PORT_NUMBER,
   PROTOCOL,
   ROUTE,
   SERVICE,
@@ -152,10 +153,11 @@ export class TargetSession {
   }
 }
 
-function headersOf({ host, name, origin, protocol }: TargetPort): Record<string, string> {
+function headersOf({ host, name, number, origin, protocol }: TargetPort): Record<string, string> {
   return {
     [PROTOCOL]: protocol,
     ...(name !== undefined && { [PORT]: name }),
+    ...(number !== undefined && { [PORT_NUMBER]: String(number) }),
     ...(host !== undefined && { [HOST]: host }),
     ...(origin && { [ORIGIN]: origin.address, [ORIGIN_MS]: origin.roundTripMs.toFixed(1) }),
   };
