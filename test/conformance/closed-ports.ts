@@ -390,7 +390,14 @@ export function closedPortsOnNetworksConformance(engine: () => EngineRig, image:
     test('an update keeps the fixed address, and never opens a closed port', async () => {
       const [program = '', ...words] = NOBODY.split(' ');
       const ports = [`${OPEN}`, `${SERVICES}`];
-      const scanner = spawn(program, [...words, '/usr/bin/python3', '-uc', SCANNER, side4, ...ports]);
+      const scanner = spawn(program, [
+        ...words,
+        '/usr/bin/python3',
+        '-uc',
+        SCANNER,
+        side4,
+        ...ports,
+      ]);
       onTestFinished(() => void scanner.kill());
       let answers = '';
       scanner.stdout.on('data', (chunk) => {

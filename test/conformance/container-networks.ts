@@ -191,7 +191,9 @@ function refusalTests(suite: () => NetworkSuite): void {
     const { node } = suite();
     const fixed = on({ name: 'back', subnets, ipv4Address: '10.77.0.5' });
     await node.run('db-1', fixed);
-    await expect(node.run('db-2', fixed)).rejects.toThrow('another container has its fixed address');
+    await expect(node.run('db-2', fixed)).rejects.toThrow(
+      'another container has its fixed address',
+    );
     await expect(node.stage('shop_db-3', fixed)).rejects.toThrow('another network on the node');
     execFileSync('ip', ['route', 'replace', '10.99.0.0/16', 'dev', 'lo']);
     execFileSync('ip', ['-6', 'route', 'replace', 'fd00:99::/48', 'dev', 'lo']);

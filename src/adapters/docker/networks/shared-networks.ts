@@ -164,7 +164,8 @@ export function sharingLabels(
   owner?: Sharing['owner'],
 ): Record<string, string> {
   const sharing: Sharing = {
-    service: user.note === undefined ? `${user.assignment.service}.${levelOfUser(user)}` : undefined,
+    service:
+      user.note === undefined ? `${user.assignment.service}.${levelOfUser(user)}` : undefined,
     access: networkAccessOf(spec),
     isOnHostNetwork: spec.hostNetwork === true,
     owner,

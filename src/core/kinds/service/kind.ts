@@ -3,13 +3,13 @@
  * (core/orchestrator).
  */
 
-import { competesForAddresses } from '../../model/spec/container-networks.ts';
 import { withContents } from '../../../services/reconcile/core/contents.ts';
 import { serviceView } from '../../../services/reconcile/core/service-views.ts';
 import { findOwnService } from '../../../services/reconcile/core/services.ts';
 import { warnOfLackingSites } from '../../../services/values/core/skipped-sites.ts';
 import { namespaceOf } from '../../base/namespaces.ts';
 import { sinceOfSpec } from '../../model/protocol-version.ts';
+import { competesForAddresses } from '../../model/spec/container-networks.ts';
 import { type ServiceSpec, serviceSchema } from '../../model/spec/service.ts';
 import { type ServiceView, serviceViewSchema } from '../../model/views/views.ts';
 import type { OrchestratorState } from '../../orchestrator/state/state.ts';

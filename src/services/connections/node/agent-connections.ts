@@ -108,12 +108,12 @@ const listenForBoth: ServiceProxySupport['listen'] = async (place, accept) => {
   const streams = await listenLocally(place, (socket) =>
     accept(socket, 'tcp', { address: socket.remoteAddress, port: socket.remotePort }),
   );
-  const datagrams = await listenToDatagrams(place, (stream, client) => accept(stream, 'udp', client)).catch(
-    (error: unknown) => {
-      streams.close();
-      throw error;
-    },
-  );
+  const datagrams = await listenToDatagrams(place, (stream, client) =>
+    accept(stream, 'udp', client),
+  ).catch((error: unknown) => {
+    streams.close();
+    throw error;
+  });
   return {
     close: () => {
       streams.close();

@@ -204,7 +204,8 @@ export class InstanceNetworks {
     const closed = closedPortsOf(spec, hostPorts);
     if (spec.uses.length === 0 && closed.length === 0) return {};
     const problem = await this.#components.rules.findObstacle();
-    if (problem === null && spec.uses.some(({ allPorts }) => allPorts)) await this.#requireKeptPorts();
+    if (problem === null && spec.uses.some(({ allPorts }) => allPorts))
+      await this.#requireKeptPorts();
     await this.#services.open(assignment, () => this.#choosePlace(spec, problem === null));
     if (problem !== null) return { warning: this.#warn(problem, assignment) };
     const places = this.#services.placesOf(id);

@@ -102,11 +102,21 @@ export class NodeConnections {
    * Connects an instance to a service that it uses, at the port `number` if one is given. Rejects
    * with a `CodedError`.
    */
-  connect(instance: string, service: string, protocol: PortProtocol, number?: number): Promise<Duplex> {
+  connect(
+    instance: string,
+    service: string,
+    protocol: PortProtocol,
+    number?: number,
+  ): Promise<Duplex> {
     const { choose = 'any', port: name } =
       this.#components.instances.useOf(instance, service) ?? {};
     const origin = { address: this.#components.address(), roundTripMs: 0 };
-    return this.#connectionsOf(instance, service).connect(choose, { protocol, name, number, origin });
+    return this.#connectionsOf(instance, service).connect(choose, {
+      protocol,
+      name,
+      number,
+      origin,
+    });
   }
 
   /**

@@ -39,7 +39,12 @@ interface ConnectionSource {
 
 export interface ServiceProxySupport {
   /** Opens a connection from the instance to the service. */
-  readonly connect: (instance: string, service: string, protocol: PortProtocol, port?: number) => Promise<Duplex>;
+  readonly connect: (
+    instance: string,
+    service: string,
+    protocol: PortProtocol,
+    port?: number,
+  ) => Promise<Duplex>;
   /** Called when the instance has ended. */
   readonly forget: (instance: string) => void;
   /** The users that have connected through Tendril since the last call, by instance. */

@@ -6,8 +6,11 @@
 import { must } from '../../../core/base/assert.ts';
 import { assignmentIdOf } from '../../../core/base/ids.ts';
 import { idPrefixOf } from '../../../core/base/namespaces.ts';
+import {
+  choosesAddresses,
+  competesForAddresses,
+} from '../../../core/model/spec/container-networks.ts';
 import { OWN_NODES } from '../../../core/model/spec/replica-count.ts';
-import { choosesAddresses, competesForAddresses } from '../../../core/model/spec/container-networks.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import { plainSpecsOf } from '../../../core/model/spec/variants.ts';
 import type { PlacementFacts } from '../../../core/model/views/decisions.ts';

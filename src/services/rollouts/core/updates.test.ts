@@ -274,11 +274,18 @@ describe('an update of a container on a network with a chosen subnet', () => {
     [{}, {}, true],
     [{ ipv4Address: '10.5.0.5' }, { ipv4Address: '10.5.0.5' }, false],
     [{}, { internal: true }, false],
-  ])('from %j to %j keeps the old instance until the new one runs: %s', (before, after, keepsOld) => {
-    const site = running(1, onNetwork('web:1', before));
-    site.request(web({ replicas: 1, ...onNetwork('web:2', after) }));
-    site.stage('n1');
-    site.pass(5_000, 'n1');
-    expect(site.activeOn('n1').includes('web-1')).toBe(keepsOld);
-  });
+  ])(
+    'from %j to %j keeps the old instance until the new one runs: %s',
+    (before, after, keepsOld) => {
+      const site = new TestOrchestrator();
+    site.runtimes = ['container'];
+    site.node('n1');
+    site.request(web({ replicas: 1, ...onNetwork('web:1', before) }));
+    site.converge('n1');
+      site.request(web({ replicas: 1, ...onNetwork('web:2', after) }));
+      site.stage('n1');
+      site.pass(5_000, 'n1');
+      expect(site.activeOn('n1').includes('web-1')).toBe(keepsOld);
+    },
+  );
 });
