@@ -78,6 +78,8 @@ export function writtenSpec(spec: ServiceSpec): Record<string, unknown> {
         ...(size !== undefined && { size: writtenBytes(size) }),
       })),
     }),
+    files: spec.files.map(withWrittenMode),
+    artifacts: spec.artifacts.map(withWrittenMode),
     resources: {
       cpu: writtenCores(resources.cpu),
       ...(resources.memory !== undefined && { memory: writtenBytes(resources.memory) }),
@@ -134,6 +136,10 @@ export function writtenSpec(spec: ServiceSpec): Record<string, unknown> {
     stopGrace: writtenDuration(stopGrace),
   };
   return withoutEmpty(written);
+}
+
+function withWrittenMode(file: { readonly mode?: number | undefined }): object {
+  return file.mode === undefined ? file : { ...file, mode: file.mode.toString(8).padStart(4, '0') };
 }
 
 /**

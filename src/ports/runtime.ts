@@ -43,7 +43,7 @@
  *  - runtime/mount-volumes: The instance finds its volumes at their paths, and its user can write
  *    to them. `remove` leaves them as they are. In a container, an empty volume first gets the
  *    files the image has at its path, and the owner and mode of that folder unless it belongs to
- *    root.
+ *    root. A volume with `noCopy` or `subpath` gets nothing from the image.
  *  - runtime/command-streams: With `streams`, a command reads its input to the end, and its
  *    standard error is separate. In a terminal it has the given size and type, and Ctrl-C
  *    interrupts it.
@@ -56,6 +56,7 @@
  */
 
 import type { Assignment, Endpoint } from '../core/model/messages/messages.ts';
+import type { FolderFile } from '../core/model/spec/artifact.ts';
 import type { SecretContents } from '../core/model/spec/secrets.ts';
 import type { PortSpec, RuntimeName } from '../core/model/spec/service.ts';
 import type { ClaimedDevices } from './devices.ts';
@@ -91,6 +92,8 @@ export interface PlacedArtifact {
    */
   readonly path: string;
   readonly source: string;
+  /** Only for the seed of a volume, which the volume hook removes before a start: its files. */
+  readonly seedFiles?: readonly FolderFile[] | undefined;
 }
 
 /** What an instance may reach, and who may reach it (ADR 0031). */

@@ -390,7 +390,7 @@ export function runtimeConformance(
           writeFiles: (owner) =>
             memory.write(
               id,
-              files.map((file) => ({ ...file, onChange: 'signal', text })),
+              files.map(({ path }) => ({ path, onChange: 'signal', text })),
               owner,
             ),
         });

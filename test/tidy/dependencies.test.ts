@@ -48,7 +48,11 @@ const rules: Readonly<Record<string, Rule>> = {
   },
   async: { modules: ['core/base', 'ports'], packages: [], node: false },
   formats: { modules: ['core/base', 'core/model'], packages: ['zod/mini', 'ws'], node: true },
-  io: { modules: ['core/base', 'core/model', 'ports'], packages: ['zod/mini'], node: true },
+  io: {
+    modules: ['core/base', 'core/model', 'ports', 'async'],
+    packages: ['zod/mini'],
+    node: true,
+  },
   'adapters/dns': adapter('dns-packet'),
   'adapters/docker': adapter(),
   'adapters/ebpf': adapter('koffi'),

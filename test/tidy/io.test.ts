@@ -27,7 +27,6 @@ const MOVERS: Readonly<Record<string, string>> = {
   'log-file.ts': 'the rotated log, in one step with the truncation of the current one',
   'open-database.ts': 'damaged files',
   'remove-folder.ts': 'folders',
-  'volume-filler.ts': 'folders',
   'volume-mover.ts': 'the entries of a volume',
 };
 

@@ -15,6 +15,7 @@ import { IMAGE_NAME_HINT, isImageName } from '../../core/model/spec/image-name.t
 import { requirePath, toAbsolutePath } from '../../core/model/spec/paths.ts';
 import { type ImageLogin, isForProgram } from '../../core/model/spec/secrets.ts';
 import type { PortSpec, ServiceSpec } from '../../core/model/spec/service.ts';
+import type { DeclaredVolume } from '../../core/model/spec/volume.ts';
 import type { SharedSubnet } from '../../ports/network-rules.ts';
 import type { FoundInstance, StageRequest, StartRequest } from '../../ports/runtime.ts';
 import type { SecretFolder } from '../../ports/secret-files.ts';
@@ -30,6 +31,8 @@ const NOTE_LABEL = 'tendril.note';
 const ENDPOINTS_LABEL = 'tendril.endpoints';
 /** The label that names the host folder in which the data of the image's `VOLUME`s is stored. */
 export const IMAGE_VOLUMES_LABEL = 'tendril.image-volumes';
+/** Marks a container that mounts subpaths, and the engine's volumes for them, with its name. */
+export const SUBPATHS_LABEL = 'tendril.subpaths';
 /** A container whose fingerprint has changed is replaced instead of restarted. */
 const FINGERPRINT_LABEL = 'tendril.fingerprint';
 
@@ -71,10 +74,13 @@ interface BindMount {
   readonly Source: string;
   readonly Target: string;
   readonly ReadOnly: boolean;
+  readonly VolumeOptions?: object;
 }
 
+type ContainerVolume = PlacedVolume & Pick<DeclaredVolume, 'noCopy' | 'readOnly' | 'subpath'>;
+
 interface VolumeRequest extends Pick<StartRequest, 'placeImageVolumes'> {
-  readonly declared: readonly PlacedVolume[];
+  readonly declared: readonly ContainerVolume[];
   /** All paths at which the spec mounts something. */
   readonly mountPoints: readonly string[];
   readonly hostMounts: ContainerSpec['mounts'];
@@ -138,7 +144,7 @@ export function containerConfig(
     HostConfig: {
       PortBindings: bindings(forwarded, engine),
       ...(hosts.length === 0 ? {} : { ExtraHosts: hosts.map((entry) => entry.join(':')) }),
-      Mounts: mountsOf(request, spec, secretFolders),
+      Mounts: mountsOf(request, spec, secretFolders, containerName(node, assignment.id)),
       ...devicesOf(spec.devices, request.devices?.list),
       ...hostAccessOf(spec),
       // The engine rejects limits that the kernel does not support. MemorySwap is memory plus swap:
@@ -167,6 +173,7 @@ export function containerConfig(
     [ENDPOINTS_LABEL]: JSON.stringify(endpoints),
     [FINGERPRINT_LABEL]: fingerprint,
     [IMAGE_VOLUMES_LABEL]: '', // otherwise the container inherits this label from its image
+    ...(hasSubpaths(spec) && { [SUBPATHS_LABEL]: containerName(node, assignment.id) }),
     ...(request.note === undefined ? {} : { [NOTE_LABEL]: request.note }),
   };
   // Dropped capabilities are not in the fingerprint, so that introducing them does not restart
@@ -182,16 +189,17 @@ export function containerConfig(
 }
 
 function volumeRequestOf(
-  { placeImageVolumes, volumes = [] }: StartRequest,
-  { mounts: hostMounts, tmpfs = [] }: ContainerSpec,
+  request: StartRequest,
+  spec: ContainerSpec,
   mounts: readonly BindMount[],
 ): VolumeRequest {
+  const { mounts: hostMounts, tmpfs = [] } = spec;
   const paths = [...mounts.map(({ Target }) => Target), ...tmpfs.map(({ path }) => path)];
   return {
-    declared: volumes,
+    declared: volumesOf(request, spec),
     mountPoints: paths.map(toAbsolutePath),
     hostMounts,
-    placeImageVolumes,
+    placeImageVolumes: request.placeImageVolumes,
   };
 }
 
@@ -260,30 +268,53 @@ export function imageRequestOf(request: StageRequest, spec: ContainerSpec): Imag
   };
 }
 
+export function hasSubpaths({ volumes }: ContainerSpec): boolean {
+  return volumes.some(({ subpath }) => subpath !== undefined);
+}
+
+function volumesOf({ volumes = [] }: StartRequest, spec: ContainerSpec): ContainerVolume[] {
+  return volumes.map((one) => ({ ...spec.volumes.find(({ path }) => path === one.path), ...one }));
+}
+
 function mountsOf(
-  { artifacts = [], volumes = [] }: StartRequest,
+  request: StartRequest,
   spec: ContainerSpec,
   secretFolders: readonly SecretFolder[],
+  container: string,
 ): BindMount[] {
-  const contents = [...secretFolders, ...artifacts.filter((file) => !isImageArchive(file))];
+  const artifacts = request.artifacts?.filter((file) => !isImageArchive(file)) ?? [];
   return [
-    ...spec.mounts.map((mount) => ({ ...mount, source: requirePath(mount.source, 'host') })),
-    ...volumes.map(({ path, source }) => ({
-      source,
-      target: path,
-      readOnly: spec.volumes.some((one) => one.path === path && one.readOnly),
+    ...spec.mounts.map(({ propagation, readOnly, source, target }) => ({
+      ...bindMount(requirePath(source, 'host'), target, readOnly),
+      ...(propagation && { BindOptions: { Propagation: propagation } }),
     })),
-    ...contents.map(({ path, source }) => ({
-      source,
-      target: path.replace(/^\/?/, '/'),
-      readOnly: true,
-    })),
-  ].map(({ source, target, readOnly }) => ({
-    Type: 'bind',
-    Source: source,
-    Target: requirePath(target, 'mountPoint'),
-    ReadOnly: readOnly,
-  }));
+    ...volumesOf(request, spec).map((volume) => volumeMount(volume, container)),
+    ...[...secretFolders, ...artifacts].map(({ path, source }) =>
+      bindMount(source, path.replace(/^\/?/, '/'), true),
+    ),
+  ];
+}
+
+function bindMount(Source: string, target: string, ReadOnly: boolean): BindMount {
+  return { Type: 'bind', Source, Target: requirePath(target, 'mountPoint'), ReadOnly };
+}
+
+/**
+ * The engine confines a subpath only to one of its own volumes, so the mount defines such a volume
+ * on top of the folder (docker/subpath-stays-inside).
+ */
+function volumeMount(volume: ContainerVolume, container: string): BindMount {
+  const { path, readOnly = false, source, subpath } = volume;
+  const whole = bindMount(source, path, readOnly);
+  if (subpath === undefined) return whole;
+  const VolumeOptions = {
+    NoCopy: true,
+    Subpath: requirePath(subpath, 'entry'),
+    Labels: { [SUBPATHS_LABEL]: container },
+    DriverConfig: { Name: 'local', Options: { type: 'none', o: 'bind', device: source } },
+  };
+  const Source = `${container}-${createHash('sha256').update(source).digest('hex').slice(0, 16)}`;
+  return { ...whole, Type: 'volume', Source, VolumeOptions };
 }
 
 /**

@@ -15,9 +15,9 @@ export class ContainerFiles {
   async put(containerId: string, files: readonly InstanceFile[]): Promise<void> {
     if (files.length === 0 && !this.#present.has(containerId)) return;
     // The archive is unpacked at the root.
-    const entries = files.map(({ path, text }) => ({
-      path: partsOf(requirePath(path, 'file')).join('/'),
-      text,
+    const entries = files.map((file) => ({
+      ...file,
+      path: partsOf(requirePath(file.path, 'file')).join('/'),
     }));
     await this.#engine.putFiles(containerId, entries);
     this.#present.set(containerId, files);

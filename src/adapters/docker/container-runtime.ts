@@ -44,11 +44,13 @@ import {
   containerConfig,
   containerName,
   describeLabels,
+  hasSubpaths,
   IMAGE_VOLUMES_LABEL,
   INSTANCE_LABEL,
   imageRequestOf,
   type NetworkAttachment,
   NODE_LABEL,
+  SUBPATHS_LABEL,
   withNetworks,
 } from './container-config.ts';
 import { ContainerCreator } from './container-creator.ts';
@@ -112,6 +114,8 @@ export class ContainerRuntime implements Runtime {
   readonly #imageVolumes: ImageVolumes;
   readonly #networks: ContainerNetworks;
   readonly #shared: SharedNetworks;
+  /** The instances for which the engine has volumes that must be removed with the container. */
+  readonly #withSubpaths = new Set<string>();
   #info: Promise<EngineInfo> | null = null;
   #listener: RuntimeListener = { exited: () => undefined };
   #closed = false;
@@ -195,6 +199,7 @@ export class ContainerRuntime implements Runtime {
         const id = Labels?.[INSTANCE_LABEL] ?? '';
         this.#imageVolumes.adopt(id, Labels?.[IMAGE_VOLUMES_LABEL]);
         this.#shared.adopt(id, Labels);
+        if (Labels?.[SUBPATHS_LABEL]) this.#withSubpaths.add(id);
         const known = this.#instances.get(id);
         const isKnownToRun = known?.containerId === Id && known.phase === 'running';
         if (runs(State) && isKnownToRun)
@@ -237,6 +242,7 @@ export class ContainerRuntime implements Runtime {
       if (known?.phase === 'running') return known.endpoints;
       const folders = request.secrets?.writeFiles(null).folders;
       request.devices?.allow(DEVICE_GROUP);
+      if (hasSubpaths(spec)) this.#withSubpaths.add(id);
       const info = await this.#engineInfo();
       try {
         const attachment = await this.#attach(request, spec);
@@ -347,6 +353,10 @@ export class ContainerRuntime implements Runtime {
         this.#shared.forget(id);
         await this.#networks.prune();
         await this.#imageVolumes.release(id);
+        if (this.#withSubpaths.delete(id)) {
+          const { removeSubpathVolumes } = await import('./container-volumes.ts');
+          await removeSubpathVolumes(this.#engine, containerName(this.#node, id));
+        }
         this.#creator.forget(containerName(this.#node, id));
         if (instance) this.#files.forget(instance.containerId);
         this.#instances.delete(id);

@@ -9,9 +9,11 @@ import { limits } from '../../core/base/limits/limits.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { requirePath, toAbsolutePath } from '../../core/model/spec/paths.ts';
 import type { ServiceSpec } from '../../core/model/spec/service.ts';
+import { syncFileSystem } from '../../io/sync-files.ts';
 import type { StageRequest } from '../../ports/runtime.ts';
 import { NODE_LABEL } from './container-config.ts';
 import { missingSource } from './container-exit.ts';
+import { requireSubpaths } from './container-volumes.ts';
 import type { EngineApi } from './engine/engine-api.ts';
 import type { InspectedImage } from './engine/engine-schemas.ts';
 
@@ -39,24 +41,35 @@ export async function checkMounts(engine: EngineApi, check: MountCheck): Promise
   const { checkImageVolumes, container, image, spec } = check;
   const pathCheck = { container, image: image.Id };
   if (hasUncoveredVolume(image, spec)) await checkImageVolumes?.();
-  await requireHostPaths(engine, pathCheck, spec.mounts);
+  await requireSubpaths(engine, spec.volumes);
+  const required = spec.mounts.filter(({ create }) => !create);
+  await requireHostPaths(engine, pathCheck, required);
   for (const { source } of spec.devices ?? [])
     if (await isAbsent(engine, pathCheck, requirePath(source, 'device')))
       throw new CodedError('node_unsuitable', `device ${source}: no such file or directory`);
 }
 
 /**
- * Rejects with `runtime_failed` if the source of a mount does not exist. This is the only place
- * that decides what a missing source means, for staging and for a start. The engines disagree:
- * Docker refuses the container, while Podman creates an empty folder, even if a disk belongs there.
+ * Rejects with `runtime_failed` if the source of a mount does not exist, unless the mount has
+ * `create`. The engines disagree about a missing source: Docker refuses the container, while Podman
+ * creates an empty folder, even if a disk belongs there. The volume hook has already refused a
+ * start that would create a used folder again (volumes/no-substitute-host-folder).
  */
 export async function requireHostPaths(
   engine: EngineApi,
   check: PathCheck,
-  mounts: readonly { readonly source: string }[],
+  mounts: ContainerSpec['mounts'],
 ): Promise<void> {
-  for (const { source } of mounts)
-    if (await isAbsent(engine, check, requirePath(source, 'host'))) throw missingSource(source);
+  for (const { create, source } of mounts) {
+    const path = requirePath(source, 'host');
+    if (!(await isAbsent(engine, check, path))) continue;
+    if (!create || path.includes(':')) throw missingSource(source);
+    // The engine creates the folder, because it may have other permissions or another view of the
+    // file system. It does that for `Binds` when the container starts, even if the start fails.
+    await tryToCreate(engine, check, { Binds: [`${path}:/tendril-check:ro`] }, true);
+    if (await isAbsent(engine, check, path)) throw missingSource(source);
+    await syncFileSystem(path); // a folder that a power cut has undone would count as lost
+  }
 }
 
 function hasUncoveredVolume(image: InspectedImage, spec: ContainerSpec): boolean {
@@ -100,19 +113,22 @@ function isVisible(path: string): Promise<boolean> {
   return Promise.race([found, timedOut]).catch(() => false);
 }
 
-/** Creates and removes a container that never starts. Rejects if the engine refuses it. */
+/** Creates and removes a container that has no program. Rejects if the engine refuses it. */
 async function tryToCreate(
   engine: EngineApi,
   { container, image }: PathCheck,
   hostConfig: object,
+  shouldStart = false,
 ): Promise<void> {
   const name = `${container}-check`;
   await engine.removeContainer(name); // a crash may have left it behind
   await engine.createContainer(name, {
     Image: image,
+    User: '0',
     Entrypoint: ['/dev/null'],
     Labels: { [NODE_LABEL]: '' }, // otherwise the container inherits this label from its image
     HostConfig: { ...hostConfig, NetworkMode: 'none' },
   });
+  if (shouldStart) await engine.startContainer(name);
   await engine.removeContainer(name);
 }

@@ -1,20 +1,21 @@
 /** Single files in tar archives, the format in which the engine accepts and returns files. */
 import { CodedError } from '../../core/model/errors.ts';
+import type { FileAccess } from '../../core/model/spec/fields.ts';
 import { formatHeader, paddingOf, readTar, TAR_END } from '../../formats/tar.ts';
 
-export interface TarFile {
+export interface TarFile extends FileAccess {
   /** Without a leading slash. */
   readonly path: string;
   readonly text: string;
 }
 
-const FILE = { kind: 'file', mode: 0o644, uid: 0, gid: 0, modifiedMs: 0, target: '' } as const;
+const FILE = { kind: 'file', modifiedMs: 0, target: '' } as const;
 
 export function tarOf(files: readonly TarFile[]): Buffer {
-  const blocks = files.flatMap(({ path, text }) => {
+  const blocks = files.flatMap(({ gid = 0, mode = 0o644, path, text, uid = 0 }) => {
     const content = Buffer.from(text);
     const bytes = content.length;
-    return [formatHeader({ ...FILE, path, bytes }), content, paddingOf(bytes)];
+    return [formatHeader({ ...FILE, path, bytes, mode, uid, gid }), content, paddingOf(bytes)];
   });
   return Buffer.concat([...blocks, TAR_END]);
 }

@@ -1,17 +1,16 @@
 /**
  * Initialises an empty volume with the files and the owner that the image has at its path. Engines
  * do this only for their own volumes, so tendril has the engine fill such a volume, backed by a
- * temporary folder, for a container that never runs. That folder then replaces the empty volume.
+ * temporary folder, for a container that never runs. `fillFolder` then moves the files in.
  *
  *  - docker/fill-once: No instance starts with a partly filled volume, and a volume with data is
  *    never filled.
  */
-import { chmod, mkdir, readdir, rename, rm, stat } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { chmod, readdir, rm, stat } from 'node:fs/promises';
+import { join } from 'node:path';
 import { CodedError } from '../../core/model/errors.ts';
+import { fillFolder } from '../../io/fill-folder.ts';
 import { hasFiles } from '../../io/has-files.ts';
-import { syncFolder } from '../../io/replace-file.ts';
-import { syncFileSystem } from '../../io/sync-files.ts';
 import type { PlacedVolume } from '../../ports/volume-folders.ts';
 import type { EngineApi } from './engine/engine-api.ts';
 import { found, succeeded } from './engine/engine-http.ts';
@@ -26,34 +25,29 @@ export interface FillRequest {
 
 export async function fillVolume(
   engine: EngineApi,
-  { path, source }: PlacedVolume,
+  { path, serviceFolder, source }: PlacedVolume,
   { container, image, onWarning }: FillRequest,
 ): Promise<void> {
-  if (await hasFiles(source)) return;
-  const [helper, copy] = [`${container}-fill`, `${source}.filling`];
-  // Remove any helper container and volume that a crash left behind.
-  await removeHelper(engine, helper);
-  await rm(copy, { recursive: true, force: true });
-  await mkdir(copy);
-  try {
-    await copyFromImage(engine, helper, image, { path, source: copy });
-  } finally {
+  const helper = `${container}-fill`;
+  const write = async (copy: string) => {
+    // Remove any helper container and volume that a crash left behind.
     await removeHelper(engine, helper);
-  }
-  const [{ uid }, current] = await Promise.all([stat(copy), stat(source)]);
-  const isOwnerNew = uid !== 0 && uid !== current.uid;
-  if (isOwnerNew || (await hasFiles(copy))) {
+    try {
+      await copyFromImage(engine, helper, image, { path, source: copy });
+    } finally {
+      await removeHelper(engine, helper);
+    }
+    const [{ uid }, current] = await Promise.all([stat(copy), stat(source)]);
+    const isOwnerNew = uid !== 0 && uid !== current.uid;
+    if (!isOwnerNew && !(await hasFiles(copy))) return false;
     await removeDevices(copy).catch(ignore('EACCES'));
     // A folder owned by root stays writable for all users, like any new volume
     // (runtime/mount-volumes).
     if (uid === 0) await chmod(copy, 0o777).catch(ignore('EPERM'));
-    // The engine does not sync the files, and a volume with empty files is never filled again.
-    await syncFileSystem(copy);
-    const isReplaced = await replace(source, copy);
-    if (!isReplaced)
-      onWarning?.(`the image's files were not copied to ${path}: its volume is not a plain folder`);
-  }
-  await rm(copy, { recursive: true, force: true });
+    return true;
+  };
+  if (!(await fillFolder(source, { mayBeMounted: serviceFolder !== undefined, write })))
+    onWarning?.(`the image's files were not copied to ${path}: its volume is not a plain folder`);
 }
 
 async function copyFromImage(
@@ -94,21 +88,6 @@ async function removeDevices(folder: string): Promise<void> {
     if (entry.isDirectory()) await removeDevices(path);
     else if (entry.isBlockDevice() || entry.isCharacterDevice()) await rm(path);
   }
-}
-
-/**
- * Atomically replaces the empty folder `volume` with `copy`. Returns false if `volume` is a mount
- * point or a link, or is not empty.
- */
-async function replace(volume: string, copy: string): Promise<boolean> {
-  try {
-    await rename(copy, volume);
-  } catch (error) {
-    ignore('EBUSY', 'ENOTDIR', 'ENOTEMPTY')(error);
-    return false;
-  }
-  await syncFolder(dirname(volume));
-  return true;
 }
 
 /** Returns a handler that rethrows all errors except those with these codes. */

@@ -13,6 +13,7 @@ import { isEqual } from '../../core/base/equal.ts';
 import { parseJson } from '../../core/base/parse-json.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { toAbsolutePath } from '../../core/model/spec/paths.ts';
+import { SHARED_MARK } from '../../core/model/spec/volume.ts';
 import { hasFiles } from '../../io/has-files.ts';
 import { replaceFile, syncFolder } from '../../io/replace-file.ts';
 import type { PlacedVolume } from '../../ports/volume-folders.ts';
@@ -40,11 +41,16 @@ export class VolumeMover {
     this.#directory = directory;
   }
 
-  /** The volumes that earlier instances have declared and that still have files, newest first. */
+  /**
+   * The volumes that earlier instances have declared and that still have files, newest first.
+   * Shared volumes are left out, because other services may be using their files.
+   */
   async listMounts(): Promise<VolumeMount[]> {
     const mounts: VolumeMount[] = [];
-    for (const mount of (await this.#read(MOUNTS, mountsSchema)) ?? [])
-      if (await hasFiles(join(this.#directory, mount.name))) mounts.push(mount);
+    for (const mount of (await this.#read(MOUNTS, mountsSchema)) ?? []) {
+      const folder = join(this.#directory, mount.name);
+      if (!existsSync(folder + SHARED_MARK) && (await hasFiles(folder))) mounts.push(mount);
+    }
     return mounts;
   }
 

@@ -125,3 +125,29 @@ test('an update to another path does not need the old folder', async () => {
   await reboot().markUsed(moved);
   expect(await reboot().list()).toMatchObject([{ state: 'present' }]);
 });
+
+function creatorOf(service: string, source: string, readOnly = false) {
+  const mounts = [{ source, target: '/d', readOnly, create: true }];
+  const spec = serviceSpecSchema.parse({ runtime: 'container', image: 'db', mounts });
+  return { id: `${service}-1`, service, spec };
+}
+
+test('a folder with `create` may be absent only before its first use, even if it stays empty', async () => {
+  const { reboot, sh } = await usedFolder();
+  const spool = creatorOf('spool', `${sh('pwd').trim()}/spool`);
+  await reboot().place(spool);
+  sh('mkdir spool');
+  await reboot().markUsed(spool);
+  sh('rmdir spool');
+  await expect(reboot().place(spool)).rejects.toThrow('accept-loss spool/host-folders');
+  const { id } = (await reboot().list()).at(-1) ?? expect.fail();
+  await reboot().place({ ...spool, knownVolumes: [{ name: 'host-folders', id, isLost: true }] });
+});
+
+test('no service creates a folder in the place of the lost data of another', async () => {
+  const { reboot, sh } = await usedFolder();
+  const reader = creatorOf('backup', `${sh('pwd').trim()}/mnt/db/dumps`, true);
+  await reboot().place(reader);
+  sh('rm -r ssd/db');
+  await expect(reboot().place(reader)).rejects.toThrow('accept-loss db/host-folders');
+});

@@ -70,8 +70,7 @@ async function probe(path: string): Promise<HostFolderOnDisk> {
       const before = await locate(path);
       const isEmpty = !(await containsFiles(before.location.realPath));
       if (!isEqual(before, await locate(path))) continue;
-      const content = isEmpty ? 'empty' : before.isVolatile ? 'volatile' : 'files';
-      return { content, location: before.location };
+      return { content: isEmpty ? 'empty' : 'files', ...before };
     }
   } catch (error) {
     if (ioErrorCode(error) === 'ENOENT') return { content: 'absent' };

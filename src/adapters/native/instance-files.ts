@@ -8,6 +8,7 @@ import {
   closeSync,
   constants,
   fchownSync,
+  lstatSync,
   mkdirSync,
   openSync,
   readSync,
@@ -32,7 +33,7 @@ export function writeInstanceFiles(
 ): InstanceFile[] {
   const changed = files.filter((file) =>
     inFolderOf(workFolder, requirePath(file.path, 'relative'), owner, (folder, name) =>
-      writeFile(folder, name, file.text, owner),
+      writeFile(folder, name, file, owner),
     ),
   );
   if (secrets === undefined) return changed;
@@ -83,12 +84,18 @@ function inFolderOf<T>(
   }
 }
 
-/** Returns false if the file already has this content. */
-function writeFile(folder: number, name: string, text: string, owner: FileOwner | null): boolean {
-  const bytes = Buffer.from(text);
-  if (readStart(at(folder, name), bytes.length + 1)?.equals(bytes)) return false;
-  replaceFileSync(at(folder, name), bytes, { owner, isSharedFolder: true });
-  return true;
+/** Returns false if the file already had this content. */
+function writeFile(
+  folder: number,
+  name: string,
+  { mode, text }: InstanceFile,
+  owner: FileOwner | null,
+): boolean {
+  const [path, bytes] = [at(folder, name), Buffer.from(text)];
+  const isSame = readStart(path, bytes.length + 1)?.equals(bytes) ?? false;
+  if (isSame && (mode === undefined || (lstatSync(path).mode & 0o777) === mode)) return false;
+  replaceFileSync(path, bytes, { mode: mode ?? 0o600, owner, isSharedFolder: true });
+  return !isSame;
 }
 
 /** Replaces any previous link, because the target may have moved after a reboot. */

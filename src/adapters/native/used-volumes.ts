@@ -19,6 +19,14 @@ const locationSchema = z.object({
   folderId: z.nullable(z.string()),
 });
 
+const watchedFolderSchema = z.object({
+  path: z.string(),
+  filesAt: z.optional(locationSchema),
+  /** An instance has used the folder, so `mounts[].create` must not create it again. */
+  mustExist: z.optional(z.literal(true)),
+});
+export type WatchedFolder = z.output<typeof watchedFolderSchema>;
+
 const usedVolumeSchema = z.object({
   id: z.string().check(z.regex(VOLUME_ID_PATTERN)),
   /**
@@ -31,7 +39,7 @@ const usedVolumeSchema = z.object({
   /** See `VolumeReport`. Host folders have no folder in the data directory, so `inode` is empty. */
   folders: z.optional(z.array(z.string())),
   /** The host folders of the latest instance, and where each of them last had files. */
-  watched: z.optional(z.array(z.object({ path: z.string(), filesAt: z.optional(locationSchema) }))),
+  watched: z.optional(z.array(watchedFolderSchema)),
 });
 export type UsedVolume = z.output<typeof usedVolumeSchema>;
 const documentSchema = z.record(z.string().check(z.regex(VOLUME_PATTERN)), usedVolumeSchema);

@@ -7,6 +7,7 @@ import {
   readdirSync,
   renameSync,
   rmSync,
+  statSync,
   symlinkSync,
   writeFileSync,
 } from 'node:fs';
@@ -141,4 +142,70 @@ test('a node reports the host folders that a service has written, until they are
   ]);
   await reboot().remove('db', 'host-folders');
   expect(await reboot().list()).toEqual([]);
+});
+
+function userOf(service: string, more: object = { owner: 'shop' }) {
+  const volumes = [{ name: 'media', path: '/media', ...more }];
+  const spec = serviceSpecSchema.parse({ runtime: 'container', image: 'a', volumes });
+  return { id: 'one-1.2', service, spec };
+}
+
+test('the users of a shared volume get one folder, and all notice its loss', async () => {
+  const { reboot, volumes } = emptyNode();
+  const [web, cron] = [userOf('web.blue'), userOf('cron.blue')];
+  const source = join(volumes, 'shop.blue.1/media');
+  for (const user of [web, cron]) expect(await reboot().place(user)).toMatchObject([{ source }]);
+  await reboot().markUsed(web);
+  const [{ id } = expect.fail()] = await reboot().list();
+  remove(source);
+  await expect(reboot().place(cron)).rejects.toThrow('accept-loss shop.blue/media');
+  const lost = { name: 'media', id, isLost: true } as const;
+  await expect(reboot().place({ ...cron, knownVolumes: [lost] })).rejects.toThrow('is gone');
+  await reboot().place({ ...cron, knownVolumes: [{ ...lost, owner: 'shop' }] });
+});
+
+function seedIn(directory: string) {
+  const source = join(directory, 'seed');
+  mkdirSync(join(source, 'sub'), { recursive: true });
+  for (const name of ['a', 'sub/b']) writeFileSync(join(source, name), name);
+  const blob = { sha256: '', bytes: 1 };
+  const files = [
+    { ...blob, path: 'a', mode: 0o640 },
+    { ...blob, path: 'sub/b' },
+  ];
+  return { path: '/media', source, files };
+}
+
+test.each([{}, { owner: 'web' }])('volumes/seed-once: %j gets a whole seed once', async (more) => {
+  const { directory, reboot, volumes } = emptyNode();
+  const [web, seed, folder] = [
+    userOf('web', more),
+    seedIn(directory),
+    join(volumes, 'web.1/media'),
+  ];
+  renameSync(join(seed.source, 'sub/b'), join(directory, 'b'));
+  await expect(reboot().place(web, [seed])).rejects.toThrow();
+  expect(readdirSync(folder)).toEqual([]);
+  renameSync(join(directory, 'b'), join(seed.source, 'sub/b'));
+  await reboot().place(web, [seed]);
+  const modes = ['a', 'sub', 'sub/b'].map((name) => statSync(join(folder, name)).mode & 0o777);
+  expect(modes).toEqual([0o640, 0o777, 0o777]);
+  for (const name of ['a', 'sub']) remove(join(folder, name));
+  await reboot().place(web, [seed]);
+  expect(readdirSync(folder)).toEqual([]);
+  await reboot().remove('web.1', 'media');
+  expect(readdirSync(join(volumes, 'web.1'))).toEqual([]);
+});
+
+test('volumes/seed-once: any user completes a seed that a power cut has interrupted', async () => {
+  const { directory, reboot, volumes } = emptyNode();
+  const folder = join(volumes, 'shop.1/media');
+  await reboot().place(userOf('web'));
+  const { ino } = statSync(folder);
+  renameSync(seedIn(directory).source, `${folder}.filled`);
+  renameSync(`${folder}.filled/a`, join(folder, 'a'));
+  await reboot().place(userOf('cron'));
+  expect(readdirSync(folder, { recursive: true }).toSorted()).toEqual(['a', 'sub', 'sub/b']);
+  expect(statSync(folder).ino).toBe(ino);
+  expect(existsSync(`${folder}.filled`)).toBe(false);
 });

@@ -1,12 +1,16 @@
 /**
- * Keeps volumes as folders in the data directory of a node: `volumes/SERVICE/VOLUME`, with the id
- * in `VOLUME.id` beside it (ADR 0057). The service's folder protects them, because only the
+ * Keeps volumes as folders in the data directory of a node: `volumes/OWNER/VOLUME`, with the id
+ * in `VOLUME.id` beside it (ADR 0057). The owner's folder protects them, because only the
  * instance that uses them can traverse it.
+ *
+ *  - volumes/seed-once: No instance starts with a part of a seed. A volume that has been seeded, or
+ *    that had files when it met its seed, is never seeded again.
  */
 import { randomBytes } from 'node:crypto';
 import { chmod, mkdir, open, readdir, rmdir, stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { KeyedQueue } from '../../async/keyed-queue.ts';
+import { splitLevel } from '../../core/base/ids.ts';
 import { limits } from '../../core/base/limits/limits.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type { Assignment } from '../../core/model/messages/messages.ts';
@@ -16,27 +20,41 @@ import {
   VOLUME_ID_PATTERN,
   type VolumeReport,
 } from '../../core/model/messages/volume-ids.ts';
-import { writableFoldersOf } from '../../core/model/spec/host-folders.ts';
 import {
+  creatableFoldersOf,
+  overlaps,
+  writableFoldersOf,
+} from '../../core/model/spec/host-folders.ts';
+import {
+  fullVolumeName,
   HOST_FOLDERS,
   IMAGE_VOLUMES,
   isHostFolders,
+  isShared,
+  SHARED_MARK,
   VOLUME_PATTERN,
+  type VolumeReference,
   volumeOwner,
 } from '../../core/model/spec/volume.ts';
+import { copyFiles } from '../../io/copy-files.ts';
+import { discardFill, fillFolder, finishFill } from '../../io/fill-folder.ts';
 import { hasFiles } from '../../io/has-files.ts';
 import type { Store } from '../../ports/store.ts';
-import type { PlacedVolume, VolumeFolders } from '../../ports/volume-folders.ts';
+import type { PlacedSeed, PlacedVolume, VolumeFolders } from '../../ports/volume-folders.ts';
 import {
   checkHostFolder,
   isOtherVolumeFolder,
+  isPersistent,
 } from '../../services/volumes/core/host-folder-check.ts';
 import { checkVolume, type VolumeOnDisk } from '../../services/volumes/core/volume-check.ts';
 import { findLocation, HostFolderProbe } from './host-folder-probe.ts';
 import { fileFailure, ioErrorCode } from './io-errors.ts';
 import { VolumeKinds } from './linux/volume-kinds.ts';
 import { emptyFolder } from './remove-folder.ts';
-import { type UsedVolume, UsedVolumes } from './used-volumes.ts';
+import { type UsedVolume, UsedVolumes, type WatchedFolder } from './used-volumes.ts';
+
+/** The extension of a file beside a volume, with the id that the volume had when it was seeded. */
+const SEEDED_MARK = '.seeded';
 
 export class FileVolumeFolders implements VolumeFolders {
   readonly #directory: string;
@@ -68,50 +86,58 @@ export class FileVolumeFolders implements VolumeFolders {
   async check(assignment: Assignment): Promise<void> {
     const { id, service, spec } = assignment;
     await this.#requireData(assignment);
-    if (spec.volumes.length === 0) return;
-    await this.#run(volumeOwner(id, service), async (owner) =>
-      this.#kinds.checkUpdate(join(this.#directory, owner), spec.runtime),
-    );
+    const volumes = spec.volumes.map((one) => fullVolumeName(volumeOwner(id, service), one));
+    for (const owner of new Set(volumes.map((volume) => dirname(volume))))
+      await this.#run(owner, async () =>
+        this.#kinds.checkUpdate(join(this.#directory, owner), spec.runtime),
+      );
   }
 
   /** Rejects with `volume_missing` if a previously used volume or host folder is gone. */
   async #requireData(assignment: Assignment): Promise<void> {
-    const owner = volumeOwner(assignment.id, assignment.service);
-    for (const { name } of assignment.spec.volumes)
-      await this.#run(`${owner}/${name}`, (volume) => this.#isNew(volume, assignment));
-    if (writableFoldersOf(assignment.spec).length === 0) return;
-    await this.#run(`${owner}/${HOST_FOLDERS}`, (volume) =>
-      this.#requireHostFolders(volume, assignment),
-    );
+    const service = volumeOwner(assignment.id, assignment.service);
+    for (const declared of assignment.spec.volumes)
+      await this.#run(fullVolumeName(service, declared), () => this.#isNew(declared, assignment));
+    await this.#requireHostFolders(assignment);
   }
 
-  async place(assignment: Assignment): Promise<readonly PlacedVolume[]> {
-    const owner = volumeOwner(assignment.id, assignment.service);
+  async place(
+    assignment: Assignment,
+    seeds: readonly PlacedSeed[] = [],
+  ): Promise<readonly PlacedVolume[]> {
+    const service = volumeOwner(assignment.id, assignment.service);
     // Check all volumes first, so that nothing is created where a disk has yet to be mounted.
     await this.#requireData(assignment);
-    const folder = join(this.#directory, owner);
     const { runtime } = assignment.spec;
     const placed: PlacedVolume[] = [];
-    for (const { name, path } of assignment.spec.volumes) {
-      await this.#run(`${owner}/${name}`, async (volume) => {
-        this.#kinds.checkStart(folder, runtime);
-        if (await this.#isNew(volume, assignment)) await this.#create(volume);
-        this.#kinds.record(folder, runtime);
+    for (const declared of assignment.spec.volumes) {
+      const { name, path } = declared;
+      const volume = fullVolumeName(service, declared);
+      const source = join(this.#directory, volume);
+      await this.#run(volume, async () => {
+        this.#kinds.checkStart(dirname(source), runtime);
+        if (await this.#isNew(declared, assignment)) await this.#create(volume);
+        this.#kinds.record(dirname(source), runtime);
         await chmod(this.#directory, 0o711);
-        await chmod(folder, 0o700);
-        // A later version that runs as a process may traverse `folder` while a replica of this
-        // version is still running.
-        if (name === IMAGE_VOLUMES) await chmod(join(folder, name), 0o700);
+        await chmod(dirname(source), 0o700);
+        // A later version that runs as a process may traverse the service's folder while a replica
+        // of this version is still running.
+        if (name === IMAGE_VOLUMES) await chmod(source, 0o700);
+        if (isShared(declared)) await this.#markShared(volume);
+        await finishFill(source);
+        const seed = seeds.find((one) => one.path === path);
+        if (seed) await this.#seed(volume, seed, isShared(declared));
       });
-      placed.push({ path, source: join(folder, name) });
+      const serviceFolder = join(this.#directory, service);
+      placed.push(isShared(declared) ? { path, source, serviceFolder } : { path, source });
     }
     return placed;
   }
 
   async markUsed(assignment: Assignment): Promise<void> {
     const { id: instance, service, spec } = assignment;
-    for (const { name } of spec.volumes)
-      await this.#run(`${volumeOwner(instance, service)}/${name}`, async (volume) => {
+    for (const declared of spec.volumes)
+      await this.#run(fullVolumeName(volumeOwner(instance, service), declared), async (volume) => {
         // A container of the same service may have replaced the record before the process started.
         if (spec.runtime !== 'container')
           this.#kinds.record(join(this.#directory, dirname(volume)), spec.runtime);
@@ -127,9 +153,13 @@ export class FileVolumeFolders implements VolumeFolders {
       const used = (await this.#used.read()).get(volume);
       const all = [...new Set([...folders, ...(used?.folders ?? [])])].slice(0, limits.mounts);
       const kept = used && !isLossAccepted(used, assignment) ? used : undefined;
-      const watched = [...new Set(folders)].map(
-        (path) => kept?.watched?.find((one) => one.path === path) ?? { path },
-      );
+      const watched: WatchedFolder[] = [];
+      for (const path of new Set(folders)) {
+        const { filesAt } = kept?.watched?.find((one) => one.path === path) ?? {};
+        const isCreatable = creatableFoldersOf(spec).includes(path);
+        const mustExist = isCreatable && isPersistent(await this.#probe.inspect(path));
+        watched.push({ path, ...(filesAt && { filesAt }), ...(mustExist && { mustExist }) });
+      }
       await this.#used.set(volume, {
         id: kept?.id ?? createId(),
         inode: '',
@@ -159,7 +189,10 @@ export class FileVolumeFolders implements VolumeFolders {
 
   remove(owner: string, name: string): Promise<void> {
     return this.#run(`${owner}/${name}`, async (volume) => {
+      await discardFill(join(this.#directory, volume));
       await removeData(join(this.#directory, volume));
+      for (const mark of [SEEDED_MARK, SHARED_MARK])
+        await this.#storeOf(volume).remove(name + mark);
       await this.#storeOf(volume).remove(idFileOf(volume));
       await this.#used.set(volume, undefined);
     });
@@ -175,27 +208,45 @@ export class FileVolumeFolders implements VolumeFolders {
   }
 
   /** Whether the volume has to be created. Rejects with `volume_missing`. */
-  async #isNew(volume: string, { knownVolumes = [], service }: Assignment): Promise<boolean> {
-    const name = basename(volume);
+  async #isNew(declared: VolumeReference, assignment: Assignment): Promise<boolean> {
+    const { id, knownVolumes = [], service } = assignment;
+    const nameOf = (one: VolumeReference) => fullVolumeName(volumeOwner(id, service), one);
+    const volume = nameOf(declared);
     const used = (await this.#used.read()).get(volume);
-    const known = knownVolumes.filter((one) => one.name === name);
+    const known = knownVolumes.filter((one) => nameOf(one) === volume);
     const verdict = checkVolume(await this.#inspect(volume, used), used?.id ?? null, known);
     if (verdict.action !== 'wait') return verdict.action === 'create';
     const problem = `volumes/${volume} in the data directory ${verdict.problem}`;
-    throw new CodedError('volume_missing', `${problem}; ${describeRemedy(service, name)}`);
+    throw new CodedError('volume_missing', `${problem}; ${describeRemedy(service, declared)}`);
   }
 
   /**
-   * Rejects with `volume_missing` if a host folder that the service has used has lost its files
+   * Rejects with `volume_missing` if a host folder that the service has used has lost its files, or
+   * if the start would create a folder that another service has lost
    * (volumes/no-substitute-host-folder).
    */
-  async #requireHostFolders(volume: string, assignment: Assignment): Promise<void> {
-    const used = (await this.#used.read()).get(volume);
-    if (!used || isLossAccepted(used, assignment)) return;
-    const [problem] = await this.#inspectHostFolders(volume, writableFoldersOf(assignment.spec));
-    if (problem === undefined) return;
-    const wayOut = describeRemedy(assignment.service, HOST_FOLDERS);
-    throw new CodedError('volume_missing', `${problem}; ${wayOut}`);
+  async #requireHostFolders(assignment: Assignment): Promise<void> {
+    const { id, service, spec } = assignment;
+    const [writable, creatable] = [writableFoldersOf(spec), creatableFoldersOf(spec)];
+    if (writable.length + creatable.length === 0) return;
+    const own = `${volumeOwner(id, service)}/${HOST_FOLDERS}`;
+    const all = await this.#used.read();
+    const used = all.get(own);
+    if (used && isLossAccepted(used, assignment)) return;
+    const absent: string[] = [];
+    for (const path of creatable)
+      if ((await this.#probe.inspect(path)).content === 'absent') absent.push(path);
+    const checks = [...all].map(([volume, { folders = [] }]) => ({
+      volume,
+      paths: folders.filter((path) => absent.some((one) => overlaps(one, path))),
+    }));
+    for (const { paths, volume } of [{ volume: own, paths: writable }, ...checks]) {
+      if (paths.length === 0) continue;
+      const [problem] = await this.#run(volume, () => this.#inspectHostFolders(volume, paths));
+      if (problem === undefined) continue;
+      const wayOut = describeRemedy(splitLevel(dirname(volume)).name, { name: HOST_FOLDERS });
+      throw new CodedError('volume_missing', `${problem}; ${wayOut}`);
+    }
   }
 
   /** Records where the watched folders among `paths` have files, and returns their problems. */
@@ -204,10 +255,12 @@ export class FileVolumeFolders implements VolumeFolders {
     if (!used?.watched) return [];
     const problems: string[] = [];
     const watched = [...used.watched];
-    for (const [at, { filesAt: before, path }] of watched.entries()) {
+    for (const [at, { filesAt: before, ...folder }] of watched.entries()) {
+      const { mustExist, path } = folder;
       if (!paths.includes(path)) continue;
-      const { filesAt, problem } = checkHostFolder(await this.#probe.inspect(path), before);
-      watched[at] = filesAt ? { path, filesAt } : { path };
+      const disk = await this.#probe.inspect(path);
+      const { filesAt, problem } = checkHostFolder(disk, before, mustExist);
+      watched[at] = filesAt ? { ...folder, filesAt } : folder;
       if (problem !== null) problems.push(`${path} ${problem}`);
     }
     await this.#used.set(volume, { ...used, watched });
@@ -258,8 +311,35 @@ export class FileVolumeFolders implements VolumeFolders {
     await parent.sync().finally(() => parent.close());
   }
 
-  async #readId(volume: string): Promise<string | null> {
-    const content = await this.#storeOf(volume).read(idFileOf(volume));
+  /** Enforces volumes/seed-once. A volume that replaces a lost one has a new id, and is seeded. */
+  async #seed(volume: string, { files, source }: PlacedSeed, mayBeMounted: boolean): Promise<void> {
+    const mark = basename(volume) + SEEDED_MARK;
+    const id = await this.#readId(volume);
+    if (id === (await this.#readId(volume, mark))) return;
+    const write = async (draft: string) => {
+      // The user of a container is unknown, so files without a mode are writable for all users.
+      const access = { fileMode: 0o777, folders: { mode: 0o777 } };
+      await copyFiles(draft, files, { ...access, sourceOf: ({ path }) => join(source, path) });
+      return files.length > 0;
+    };
+    if (!(await fillFolder(join(this.#directory, volume), { mayBeMounted, write })))
+      throw new CodedError(
+        'runtime_failed',
+        `volumes/${volume} in the data directory is not a plain folder, so it cannot be seeded; copy the files there yourself, or remove seed`,
+      );
+    // A full disk must not stop an instance whose volume has its files. The next start retries.
+    await this.#storeOf(volume)
+      .write(mark, Buffer.from(`${id}\n`))
+      .catch(() => undefined);
+  }
+
+  async #markShared(volume: string): Promise<void> {
+    const [store, mark] = [this.#storeOf(volume), basename(volume) + SHARED_MARK];
+    if (!(await store.read(mark))) await store.write(mark, new Uint8Array());
+  }
+
+  async #readId(volume: string, file = idFileOf(volume)): Promise<string | null> {
+    const content = await this.#storeOf(volume).read(file);
     const id = Buffer.from(content ?? [])
       .toString()
       .trim();

@@ -20,6 +20,14 @@ function beyond(spec: object, allow: object = {}): string[] {
 test.for([
   ['the mount /srv (writable)', mount('/srv'), { mounts: [{ path: '/srv' }] }],
   ['the mount / (read-only)', mount('/', true), { mounts: [{ path: '/', readOnly: true }] }],
+  [
+    'the mount /mnt (writable)',
+    {
+      ...CONTAINER,
+      mounts: [{ source: '/mnt', target: '/m', readOnly: true, propagation: 'rslave' }],
+    },
+    { mounts: [{ path: '/mnt' }] },
+  ],
   ['the network of the node', { ...CONTAINER, hostNetwork: true }, { hostNetwork: true }],
   [
     'the capability NET_ADMIN',

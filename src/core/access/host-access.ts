@@ -117,7 +117,10 @@ function accessOfRuntime(spec: PlainSpec): HostAccess[] {
     ];
   const { capabilities, devices = [], hostNetwork, mounts } = spec;
   return [
-    ...mounts.map(({ readOnly, source }) => pathAccess('mounts', source, readOnly)),
+    // File systems that are mounted later and propagate into a read-only mount are writable.
+    ...mounts.map(({ propagation = 'private', readOnly, source }) =>
+      pathAccess('mounts', source, readOnly && propagation.endsWith('private')),
+    ),
     ...devices.map(({ readOnly, source }) => pathAccess('devices', source, readOnly)),
     ...listOf('capabilities', (capabilities?.add ?? []).map(withoutPrefix)),
     ...(spec.networks ?? []).flatMap(hostAccessOfNetwork),

@@ -97,6 +97,29 @@ describe('an agent', () => {
     expect(node.effectsOf('startInstance')).toMatchObject([{}, { assignment: { id: 'web-2' } }]);
   });
 
+  it('shares a volume only between different services that declare its owner (agent/exclusive-volumes)', () => {
+    const node = new TestNode(null, [], new Set(), { runtimes: ['container'] });
+    const user = (id: string, more: object = { owner: 'db' }) => {
+      const volumes = [{ name: 'data', path: '/d', ...more }];
+      const service = id.slice(0, -2);
+      return { ...assignment(id, { runtime: 'container', image: 'db', volumes }), service };
+    };
+    const started = () =>
+      node
+        .effectsOf('startInstance')
+        .flatMap((one) => ('assignment' in one ? one.assignment.id : []));
+    node.connect();
+    node.want([user('a-1'), user('b-2')]);
+    for (const id of started()) node.started(id);
+    node.want([user('a-3'), user('db-4', {})]);
+    expect(started()).toEqual(['a-1', 'b-2']);
+    // `b` is renamed to `c`.
+    node.want([user('c-5'), user('r-6', { owner: 'db', readOnly: true })], ['b-2']);
+    expect(started()).toEqual(['a-1', 'b-2', 'r-6']);
+    node.step({ type: 'instanceRemoved', id: 'b-2' });
+    expect(started()).toEqual(['a-1', 'b-2', 'r-6', 'c-5']);
+  });
+
   it('runs replicas with image volumes together, but lets a successor wait (agent/exclusive-volumes)', () => {
     const node = new TestNode(null, [], new Set(), { runtimes: ['container'] });
     const replica = (id: string) => assignment(id, { runtime: 'container', image: 'db' });

@@ -31,8 +31,8 @@
  *    by then.
  *  - agent/failure-is-state: Every failure of an instance is a state of that instance.
  *  - agent/exclusive-volumes: An instance starts only when no other instance with the same volumes
- *    is left. It also waits for a stopping instance that writes to one of its writable host
- *    folders.
+ *    is left, unless they belong to different services that both declare the volumes as shared. It
+ *    also waits for a stopping instance that writes to a host folder or volume that it writes to.
  *  - agent/staged-never-starts: An instance whose assignment says `isStaging` does not start, even
  *    after a reboot.
  */

@@ -22,10 +22,13 @@ import { reportedReason } from '../model/messages/messages.ts';
 import { choosesAddresses, competesForAddresses } from '../model/spec/container-networks.ts';
 import { overlaps, writableFoldersOf } from '../model/spec/host-folders.ts';
 import {
+  findCommonVolumes,
+  fullVolumeName,
   hasState,
   IMAGE_VOLUMES,
+  isShared,
+  listedVolumesOf,
   possibleVolumesOf,
-  volumeNamesOf,
   volumeOwner,
 } from '../model/spec/volume.ts';
 import type { AgentInput, EmitEffect, RecoveredInstance } from './contract.ts';
@@ -165,8 +168,15 @@ export class InstanceLifecycle {
       // Replicas each have their own image volumes, but a successor waits to inherit them.
       if (volumeOwner(other.id, other.service) === owner)
         return (hasState(spec) && hasState(other.spec)) || (hasImageVolumes && !isWanted);
-      // A renamed service must not start while its predecessor still writes to the folder.
-      return !isWanted && writableFoldersOf(other.spec).some(isOwnFolder);
+      const common = findCommonVolumes(
+        { service: owner, volumes: spec.volumes },
+        { service: volumeOwner(other.id, other.service), volumes: other.spec.volumes },
+      );
+      if (common.some((pair) => !pair.every(isShared))) return true;
+      // A renamed service must not start while its predecessor still writes to the same data.
+      if (isWanted) return false;
+      const bothWrite = common.some((pair) => pair.every(({ readOnly }) => !readOnly));
+      return bothWrite || writableFoldersOf(other.spec).some(isOwnFolder);
     });
   }
 
@@ -256,8 +266,8 @@ export class InstanceLifecycle {
    * a cordoned node, and its update would be rolled back only at the deadline.
    */
   #hasDataOf({ assignment: { id, service, spec } }: InstanceOnNode): boolean {
-    return [...volumeNamesOf(spec), ...possibleVolumesOf(spec)].some((name) =>
-      this.#components.hasVolume(`${volumeOwner(id, service)}/${name}`),
+    return [...listedVolumesOf(spec), ...possibleVolumesOf(spec)].some((volume) =>
+      this.#components.hasVolume(fullVolumeName(volumeOwner(id, service), volume)),
     );
   }
 

@@ -36,6 +36,7 @@ function textFields(schema: z.core.$ZodType, path: readonly string[] = []): stri
 /** Texts that name no resource of a namespace. A new field goes here, or into references.ts. */
 const OTHER_TEXTS = `
   command.* args.* entrypoint.* script image module commandLine workingDir user env.* parameters.*
+  volumes.*.owner volumes.*.subpath
   configs.*.folder secrets.*.folder files.*.path files.*.text artifacts.*.path inputs.*.path
   outputs.*.path volumes.*.name volumes.*.path mounts.*.source mounts.*.target tmpfs.*.path
   devices.*.source devices.*.target capabilities.add.* capabilities.drop.* ports.*.name

@@ -62,6 +62,7 @@ export const REFERENCE_FIELDS: Readonly<Record<string, ReferenceFields>> = {
       Object.entries(OF_RUNTIME).map(([path, named]) => [`variants.*.${path}`, named]),
     ),
     'uses.*.service': 'service',
+    'volumes.*.seed': 'artifact',
   },
   Task: {
     ...OF_PROGRAM,

@@ -11,7 +11,14 @@ import { isEqual } from '../../core/base/equal.ts';
 import { DiskQuotas } from '../../core/model/messages/disk-quotas.ts';
 import type { DiskUse, DiskVerdict } from '../../core/model/messages/disk-use.ts';
 import { exclusiveFoldersOf } from '../../core/model/spec/host-folders.ts';
-import { hasState, IMAGE_VOLUMES, volumeOwner } from '../../core/model/spec/volume.ts';
+import type { ServiceSpec } from '../../core/model/spec/service.ts';
+import {
+  fullVolumeName,
+  hasState,
+  IMAGE_VOLUMES,
+  isShared,
+  volumeOwner,
+} from '../../core/model/spec/volume.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { DiskMeter, Meter } from '../../ports/meter.ts';
 import type { Runtime } from '../../ports/runtime.ts';
@@ -35,11 +42,8 @@ export interface DiskGuardComponents {
 
 interface MeasurableWorkload extends DiskWorkload {
   readonly runtime: () => Runtime;
-  /**
-   * The folder of the workload's volumes, relative to the data directory. Null if it has no
-   * volumes.
-   */
-  readonly volumeFolder: string | null;
+  /** The folders of the workload's declared volumes, relative to the data directory. */
+  readonly volumeFolders: readonly string[];
   readonly hasState: boolean;
 }
 
@@ -127,7 +131,7 @@ export class DiskGuard {
           declaredBytes: spec.resources.disk,
           quotaBytes: this.quotas.isEmpty ? null : this.quotas.bytesOf(scopeOfInstance(id)),
           runtime: () => runtimes.get(spec.runtime),
-          volumeFolder: spec.volumes.length > 0 ? `volumes/${volumeOwner(id, service)}` : null,
+          volumeFolders: volumeFoldersOf(volumeOwner(id, service), spec),
           hasState: hasState(spec),
           hostFolders: hasState(spec) ? exclusiveFoldersOf(spec, othersOf(id)) : [],
         });
@@ -138,7 +142,7 @@ export class DiskGuard {
         declaredBytes,
         quotaBytes,
         runtime: () => runtime,
-        volumeFolder: null,
+        volumeFolders: [],
         hasState: false,
       });
     }
@@ -164,17 +168,30 @@ export class DiskGuard {
   }
 }
 
+/**
+ * A shared volume counts for every service that can write to it, because the node cannot tell which
+ * of them fills it.
+ */
+function volumeFoldersOf(service: string, { volumes }: ServiceSpec): string[] {
+  const own = volumes.every(isShared) ? [] : [service];
+  const shared = volumes
+    .filter((volume) => isShared(volume) && !volume.readOnly)
+    .map((volume) => fullVolumeName(service, volume))
+    .filter((name) => !own.some((folder) => name.startsWith(`${folder}/`)));
+  return [...new Set([...own, ...shared])].map((name) => `volumes/${name}`);
+}
+
 async function measure(workload: MeasurableWorkload, disk: DiskMeter): Promise<DiskUse> {
-  const { hostFolders = [], id, runtime, volumeFolder } = workload;
+  const { hostFolders = [], id, runtime, volumeFolders } = workload;
   const own = (await runtime().writablePlaces?.(id)) ?? [];
   const keepsData =
     workload.hasState || own.some(({ path }) => path.includes(`/${IMAGE_VOLUMES}/`));
-  // The volumes declared by a container's image are inside `volumeFolder`, so filter them out to
-  // avoid counting them twice.
-  const places =
-    volumeFolder === null
-      ? own
-      : [...own.filter(({ path }) => !path.includes(`/${volumeFolder}/`)), { path: volumeFolder }];
+  // The volumes declared by a container's image are inside the service's folder, so filter them
+  // out to avoid counting them twice.
+  const places = [
+    ...own.filter(({ path }) => !volumeFolders.some((folder) => path.includes(`/${folder}/`))),
+    ...volumeFolders.map((path) => ({ path })),
+  ];
   const mounted = hostFolders.map((path) => ({ path, isHostFolder: true }));
   const { bytes, localBytes } = await disk.measure([...places, ...mounted]);
   return { bytes, localBytes, keepsData };

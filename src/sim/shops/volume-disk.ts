@@ -6,7 +6,7 @@
 import { CodedError } from '../../core/model/errors.ts';
 import type { Assignment } from '../../core/model/messages/messages.ts';
 import type { VolumeReport } from '../../core/model/messages/volume-ids.ts';
-import { volumeOwner } from '../../core/model/spec/volume.ts';
+import { fullVolumeName, volumeOwner } from '../../core/model/spec/volume.ts';
 import type { PlacedVolume, VolumeFolders } from '../../ports/volume-folders.ts';
 import { checkVolume } from '../../services/volumes/core/volume-check.ts';
 
@@ -88,5 +88,8 @@ export class VolumeDisk implements VolumeFolders {
 }
 
 function volumesOf({ id, service, spec }: Assignment) {
-  return spec.volumes.map((one) => ({ ...one, source: `${volumeOwner(id, service)}/${one.name}` }));
+  return spec.volumes.map((one) => ({
+    ...one,
+    source: fullVolumeName(volumeOwner(id, service), one),
+  }));
 }

@@ -194,7 +194,10 @@ export class EngineApi {
   /** Copies files into a container, creating missing folders. The container need not be running. */
   async putFiles(container: string, files: readonly TarFile[]): Promise<void> {
     const path = `/containers/${container}/archive`;
-    succeeded(await this.#call({ method: 'PUT', path, query: { path: '/' }, body: tarOf(files) }));
+    // Podman gives the files to the container's user, unless it is asked to keep their owners.
+    const hasOwners = files.some(({ gid, uid }) => (uid ?? gid) !== undefined);
+    const query = hasOwners ? { path: '/', copyUIDGID: 'false' } : { path: '/' };
+    succeeded(await this.#call({ method: 'PUT', path, query, body: tarOf(files) }));
   }
 
   /**

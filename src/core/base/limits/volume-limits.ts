@@ -7,6 +7,8 @@ export const volumeLimits = {
    * Protects the orchestrator's memory and snapshots.
    */
   volumeSets: 10_000,
+  /** Services that a shared volume remembers as its users. Protects the size of snapshots. */
+  volumeUsers: 64,
   /** Volumes that one node or cluster reports. Protects the memory and the log of its parent. */
   reportedVolumes: 1_024,
   /** Characters in the host folders that one child reports. Protects its messages and the log. */

@@ -5,10 +5,12 @@
  */
 import { type SpecWithMounts, sharesFolder } from '../../model/spec/host-folders.ts';
 import type { Nearness } from '../../model/spec/nearness.ts';
+import { type DeclaredVolume, findCommonVolumes } from '../../model/spec/volume.ts';
 
 interface NamedService {
   readonly metadata: { readonly name: string };
   readonly spec: SpecWithMounts & {
+    readonly volumes?: readonly DeclaredVolume[];
     readonly sharedWith?: readonly string[] | undefined;
     readonly uses: readonly { readonly service: string; readonly near?: Nearness | undefined }[];
   };
@@ -29,7 +31,7 @@ export function inApplyOrder<T extends NamedService>(services: readonly T[]): T[
     }
     reversed.push(service);
   };
-  for (const service of groupByFolders(services).toReversed()) visit(service);
+  for (const service of groupByData(services).toReversed()) visit(service);
   const ordered = reversed.toReversed();
   // Apply shared services first, because another namespace can refer to a service only once it is
   // shared.
@@ -38,17 +40,26 @@ export function inApplyOrder<T extends NamedService>(services: readonly T[]): T[
 }
 
 /**
- * Puts each service right after one with which it shares a host folder. The first services are
- * placed before the last ones are known, so two writers would otherwise go to different nodes
- * before the service that reads from both arrives (volumes/follow-host-folders).
+ * Puts each service right after one with which it shares a host folder or a volume. The first
+ * services are placed before the last ones are known, so two writers would otherwise go to
+ * different nodes before the service that reads from both arrives (volumes/follow-host-folders).
  */
-function groupByFolders<T extends NamedService>(services: readonly T[]): T[] {
+function groupByData<T extends NamedService>(services: readonly T[]): T[] {
   const ordered = new Set<T>();
   const add = (service: T) => {
     if (ordered.has(service)) return;
     ordered.add(service);
-    for (const other of services) if (sharesFolder(service.spec, other.spec)) add(other);
+    for (const other of services) if (sharesData(service, other)) add(other);
   };
   for (const service of services) add(service);
   return [...ordered];
+}
+
+function sharesData(one: NamedService, other: NamedService): boolean {
+  const volumesOf = ({ metadata, spec: { volumes = [] } }: NamedService) => ({
+    service: metadata.name,
+    volumes,
+  });
+  const common = findCommonVolumes(volumesOf(one), volumesOf(other));
+  return common.length > 0 || sharesFolder(one.spec, other.spec);
 }

@@ -5,7 +5,7 @@
 import * as z from 'zod/mini';
 import { boundedString, maxItems } from '../../base/length-checks.ts';
 import { limits } from '../../base/limits/limits.ts';
-import { VOLUME_PATTERN } from '../spec/volume.ts';
+import { fullVolumeName, VOLUME_PATTERN, type VolumeReference } from '../spec/volume.ts';
 
 export const VOLUME_ID_PATTERN = /^[0-9a-f]{16}$/;
 const id = boundedString(16).check(z.regex(VOLUME_ID_PATTERN));
@@ -44,8 +44,9 @@ export function limitFolders(reports: readonly VolumeReport[]): VolumeReport[] {
 }
 
 const knownVolumeSchema = z.strictObject({
-  /** The volume's name, as in `spec.volumes`. */
+  /** The volume's name and owner, as in `spec.volumes`. */
   name: boundedString(63),
+  owner: z.optional(boundedString(63)),
   id,
   /** An operator has accepted the loss of this volume. */
   isLost: z.optional(z.literal(true)),
@@ -60,6 +61,7 @@ export const knownVolumesSchema = z
  * Tells a user what to do about a missing volume. `service` is the service's name at the
  * orchestrator where it was declared.
  */
-export function describeRemedy(service: string, name: string): string {
-  return `restore the data, or accept the loss: tendril volume accept-loss ${service}/${name}`;
+export function describeRemedy(service: string, volume: VolumeReference): string {
+  const name = fullVolumeName(service, volume);
+  return `restore the data, or accept the loss: tendril volume accept-loss ${name}`;
 }

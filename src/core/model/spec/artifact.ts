@@ -8,6 +8,7 @@ import { maxItems } from '../../base/length-checks.ts';
 import { limits } from '../../base/limits/limits.ts';
 import { parseJson } from '../../base/parse-json.ts';
 import { CodedError } from '../errors.ts';
+import { fileAccessOf, ownerIdSchema } from './fields.ts';
 import { pathSchema } from './paths.ts';
 
 export const HASH_PATTERN = /^[0-9a-f]{64}$/;
@@ -34,6 +35,12 @@ export interface BlobSender {
 export const fileBlobSchema = z.strictObject({ sha256: hashSchema, bytes: blobBytesSchema });
 export type FileBlob = z.output<typeof fileBlobSchema>;
 
+const storedAccessFields = {
+  mode: z.optional(z.int().check(z.minimum(0), z.maximum(0o777))),
+  uid: z.optional(ownerIdSchema),
+  gid: z.optional(ownerIdSchema),
+};
+
 /** An artifact as an instance receives it. Only the orchestrator writes this. */
 export const instanceBlobSchema = z.strictObject({
   ...blobReferenceSchema.shape,
@@ -42,6 +49,9 @@ export const instanceBlobSchema = z.strictObject({
   path: z.string(),
   /** If set, only nodes that run this variant need the blob. */
   variant: z.optional(z.string()),
+  /** The blob is not mounted, but fills the volume at `path`. */
+  isSeed: z.optional(z.literal(true)),
+  ...storedAccessFields,
 });
 export type InstanceBlob = z.output<typeof instanceBlobSchema>;
 
@@ -52,6 +62,7 @@ const folderSchema = z.object({
         path: pathSchema('entry'),
         sha256: hashSchema,
         bytes: blobBytesSchema,
+        ...storedAccessFields,
       }),
     )
     .check(maxItems(limits.artifactFiles)),
@@ -61,7 +72,7 @@ export type FolderFile = z.output<typeof folderSchema>['files'][number];
 /** Encodes a folder as a blob. The same files always produce the same blob. */
 export function writeFolder(files: readonly FolderFile[]): string {
   const sorted = files
-    .map(({ path, sha256, bytes }) => ({ path, sha256, bytes }))
+    .map(({ path, sha256, bytes, ...file }) => ({ path, sha256, bytes, ...fileAccessOf(file) }))
     .sort((a, b) => (a.path < b.path ? -1 : 1));
   return JSON.stringify({ files: sorted });
 }

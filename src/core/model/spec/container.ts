@@ -29,6 +29,10 @@ const mountSchema = z.strictObject({
   source: pathSchema('host'),
   target: pathInContainer,
   readOnly,
+  /** Creates `source` as a folder on its first use on a node. */
+  create: z.optional(z.boolean()),
+  /** Whether later mounts below the path are passed on, as in mount_namespaces(7). */
+  propagation: z.optional(z.enum(['private', 'rprivate', 'shared', 'rshared', 'slave', 'rslave'])),
 });
 
 const deviceSchema = z.strictObject({
@@ -87,7 +91,10 @@ interface PortNumbers {
 }
 
 export function checkContainer(
-  spec: ContainerFields & { readonly ports?: readonly PortNumbers[] },
+  spec: ContainerFields & {
+    readonly ports?: readonly PortNumbers[];
+    readonly mounts?: readonly z.output<typeof mountSchema>[];
+  },
 ): z.core.$ZodRawIssue[] {
   const issues: z.core.$ZodRawIssue[] = [];
   const refuse = (path: (string | number)[], message: string) =>
@@ -95,6 +102,9 @@ export function checkContainer(
   for (const field of ['imageLogin', 'imagePullPolicy'] as const)
     if (spec.imageArchive !== undefined && spec[field] !== undefined)
       refuse([field], 'an image from an archive is never pulled: remove this field');
+  for (const [at, { create, source }] of (spec.mounts ?? []).entries())
+    if (create && source.includes(':'))
+      refuse(['mounts', at, 'create'], 'container engines cannot create a path with ":"');
   for (const [at, { containerPort, hostPort }] of (spec.ports ?? []).entries())
     if (spec.hostNetwork && containerPort !== undefined && containerPort !== hostPort)
       refuse(

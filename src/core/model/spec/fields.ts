@@ -5,6 +5,7 @@ import { DURATION_PATTERN, parseDurationMs } from '../../base/duration.ts';
 import { boundedString, maxItems } from '../../base/length-checks.ts';
 import { limits } from '../../base/limits/limits.ts';
 import { BYTES_PATTERN, CORES_PATTERN, parseBytes, parseCores } from '../../base/quantity.ts';
+import { forManifests } from '../compatibility.ts';
 import { pathSchema } from './paths.ts';
 
 /**
@@ -84,3 +85,54 @@ export const words = z
 
 /** The path at which an instance or a task receives a file. */
 export const filePathSchema = pathSchema('file', 1024);
+
+const MODE_PATTERN = /^0?[0-7]{3}$/;
+const MODE_HINT = 'an octal mode in quotes, such as "0644"';
+/** YAML reads an unquoted 0440 as the decimal number 440, which is a valid but different mode. */
+const MISREAD_MODES = [400, 440, 444];
+const modeSchema = z.union(
+  [
+    z
+      .int()
+      .check(
+        z.minimum(0, `expected ${MODE_HINT}`),
+        z.maximum(0o777, `expected ${MODE_HINT}`),
+        forManifests(z.refine((mode) => !MISREAD_MODES.includes(mode), `expected ${MODE_HINT}`)),
+      ),
+    z.pipe(
+      z.string().check(z.regex(MODE_PATTERN, `expected ${MODE_HINT}`)),
+      z.transform((text: string) => Number.parseInt(text, 8)),
+    ),
+  ],
+  `expected ${MODE_HINT}`,
+);
+z.globalRegistry.add(modeSchema, { description: MODE_HINT, pattern: MODE_PATTERN.source });
+
+/** The numeric id of a user or a group. */
+export const ownerIdSchema = z.int().check(z.minimum(0), z.maximum(2 ** 31 - 1));
+
+/** The permission bits and the owner of a file. There is no setuid, setgid or sticky bit. */
+export const fileAccessFields = {
+  mode: z.optional(modeSchema),
+  uid: z.optional(ownerIdSchema),
+  gid: z.optional(ownerIdSchema),
+};
+
+export interface FileAccess {
+  readonly mode?: number | undefined;
+  readonly uid?: number | undefined;
+  readonly gid?: number | undefined;
+}
+
+/** Copies the fields that are set, so that the result can override other values. */
+export function fileAccessOf({ gid, mode, uid }: FileAccess): FileAccess {
+  return {
+    ...(mode !== undefined && { mode }),
+    ...(uid !== undefined && { uid }),
+    ...(gid !== undefined && { gid }),
+  };
+}
+
+export function hasFileAccess({ gid, mode, uid }: FileAccess): boolean {
+  return (mode ?? uid ?? gid) !== undefined;
+}

@@ -11,6 +11,7 @@ export interface HostFolder {
 interface Mount {
   readonly source: string;
   readonly readOnly?: boolean | undefined;
+  readonly create?: boolean | undefined;
 }
 
 export interface SpecWithMounts {
@@ -73,6 +74,13 @@ export function hostFoldersOf(spec: SpecWithMounts): readonly HostFolder[] {
 /** The paths of the host folders that a spec can write to. */
 export function writableFoldersOf(spec: SpecWithMounts): string[] {
   return hostFoldersOf(spec).flatMap(({ isWritable, path }) => (isWritable ? path : []));
+}
+
+/** The host folders that a node creates for a spec if they do not exist. */
+export function creatableFoldersOf({ mounts = [] }: SpecWithMounts): string[] {
+  return mounts
+    .flatMap(({ create, source }) => (create ? toAbsolutePath(source) : []))
+    .filter((path) => !isSystemPath(path));
 }
 
 /**

@@ -3,6 +3,7 @@
  * alternative. The conformance suite and docs/reference/runtimes.md follow the same table.
  */
 import type * as z from 'zod/mini';
+import { type FileAccess, hasFileAccess } from './fields.ts';
 import type { RuntimeName } from './service.ts';
 
 /**
@@ -72,10 +73,10 @@ interface SpecWithNeeds {
   readonly uses: readonly unknown[];
   readonly objects: readonly unknown[];
   readonly volumes: readonly unknown[];
-  readonly artifacts: readonly unknown[];
+  readonly artifacts: readonly FileAccess[];
   readonly configs: Changing;
   readonly secrets: Changing;
-  readonly files: Changing;
+  readonly files: readonly (Changing[number] & FileAccess)[];
   readonly health: Readonly<Record<string, { readonly command?: unknown } | undefined>>;
   readonly stopGrace: number;
   readonly resources: { readonly devices?: object | undefined };
@@ -113,8 +114,24 @@ function* needsOf(spec: SpecWithNeeds): Generator<Need> {
 
 /** Finds the fields that ask for something that the runtime cannot do. */
 export function checkAbilities(spec: SpecWithNeeds): z.core.$ZodRawIssue[] {
-  return [...needsOf(spec)].flatMap(([ability, ...path]) => {
+  const lacking = [...needsOf(spec)].flatMap(([ability, ...path]) => {
     const message = explainInability(spec.runtime, ability);
-    return message === null ? [] : { code: 'custom', input: spec, path, message };
+    return message === null ? [] : { path, message };
   });
+  return [...lacking, ...findFileOwners(spec)].map((issue) => ({
+    code: 'custom',
+    input: spec,
+    ...issue,
+  }));
+}
+
+/** Outside a container, an instance owns its files, and all instances share one artifact file. */
+function* findFileOwners({ artifacts, files, runtime }: SpecWithNeeds) {
+  if (runtime === 'container') return;
+  for (const [at, { gid, uid }] of files.entries())
+    if ((uid ?? gid) !== undefined)
+      yield { path: ['files', at], message: 'only containers can set uid and gid' };
+  for (const [at, artifact] of artifacts.entries())
+    if (hasFileAccess(artifact))
+      yield { path: ['artifacts', at], message: 'only containers can set mode, uid and gid' };
 }

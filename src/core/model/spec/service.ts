@@ -19,7 +19,14 @@ import { checkContainer, hostAccessFields, IMAGE_PULL_POLICIES, imageSchema } fr
 import { containerNetworkFields, hostNameSchema } from './container-networks.ts';
 import { checkDeclaredSpec } from './declared-spec.ts';
 import { deviceCountsSchema } from './devices.ts';
-import { cpuSchema, durationSchema, filePathSchema, memorySchema, words } from './fields.ts';
+import {
+  cpuSchema,
+  durationSchema,
+  fileAccessFields,
+  filePathSchema,
+  memorySchema,
+  words,
+} from './fields.ts';
 import { checkHealthPorts, healthSchema } from './health.ts';
 import { nearnessSchema } from './nearness.ts';
 import { pathSchema } from './paths.ts';
@@ -271,6 +278,7 @@ const fileSchema = z.strictObject({
   path: pathSchema('file', 1280),
   text: boundedString(limits.configBytes),
   onChange,
+  ...fileAccessFields,
 });
 export type InstanceFile = z.output<typeof fileSchema>;
 
@@ -278,6 +286,7 @@ const artifactUseSchema = z.strictObject({
   name: fullNameSchema,
   /** Relative to the working folder of a process; absolute in a container. */
   path: filePathSchema,
+  ...fileAccessFields,
 });
 
 /** `per-node`: one instance on each suitable node. `per-site`: one at each suitable site. */

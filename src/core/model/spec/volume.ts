@@ -7,12 +7,21 @@ import * as z from 'zod/mini';
 import { levelOf, NAME_HINT, NAME_PATTERN, splitLevel } from '../../base/ids.ts';
 import { maxItems } from '../../base/length-checks.ts';
 import { limits } from '../../base/limits/limits.ts';
-import { FULL_NAME_SOURCE } from '../../base/namespaces.ts';
+import { FULL_NAME_SOURCE, fullName, namespaceOf } from '../../base/namespaces.ts';
+import { fullNameSchema } from '../names.ts';
 import { filePathSchema } from './fields.ts';
 import { hostFoldersOf, type SpecWithMounts } from './host-folders.ts';
+import { pathSchema } from './paths.ts';
+
+const shortName = z.string().check(z.regex(NAME_PATTERN, `expected ${NAME_HINT}`));
 
 const volumeSchema = z.strictObject({
-  name: z.string().check(z.regex(NAME_PATTERN, `expected ${NAME_HINT}`)),
+  name: shortName,
+  /**
+   * The volume belongs to this name instead of the service. Containers of one namespace that give
+   * the same owner and name share the volume.
+   */
+  owner: z.optional(shortName),
   /**
    * Where the instance sees the volume: relative to the working folder of a process, or absolute in
    * a container.
@@ -20,7 +29,14 @@ const volumeSchema = z.strictObject({
   path: filePathSchema,
   /** Mounts the volume read-only. Only containers support this. */
   readOnly: z.optional(z.boolean()),
+  /** Mounts only this folder or file of the volume. Only containers support this. */
+  subpath: z.optional(pathSchema('entry', 1024)),
+  /** An empty volume does not get the files that the image has at `path`. */
+  noCopy: z.optional(z.boolean()),
+  /** A folder artifact whose files a new volume starts with. */
+  seed: z.optional(fullNameSchema),
 });
+export type DeclaredVolume = z.output<typeof volumeSchema>;
 export const volumesSchema = z.array(volumeSchema).check(maxItems(limits.volumes));
 
 /** Matches a volume's full name, `OWNER/NAME`, such as `db/data` (see `volumeOwner`). */
@@ -46,10 +62,55 @@ export function keepsImageVolumes(spec: SpecWithMounts & { selfOrganising?: unkn
   return runtimes.includes('container') && spec.selfOrganising === undefined;
 }
 
+/** A volume as a spec names it. Without `owner`, it belongs to the spec's service. */
+export type VolumeReference = Pick<DeclaredVolume, 'name' | 'owner'>;
+
 /** The volumes that a node may create for a spec. Host folders are not among them. */
-export function possibleVolumesOf(spec: SpecWithState): string[] {
-  const names = spec.volumes.map(({ name }) => name);
-  return keepsImageVolumes(spec) ? [...names, IMAGE_VOLUMES] : names;
+export function possibleVolumesOf(spec: SpecWithState): readonly VolumeReference[] {
+  return keepsImageVolumes(spec) ? [...spec.volumes, { name: IMAGE_VOLUMES }] : spec.volumes;
+}
+
+/** The extension of an empty file beside the folder of a volume that has ever been shared. */
+export const SHARED_MARK = '.shared';
+
+/** Whether other services may mount the volume at the same time. */
+export function isShared({ owner }: VolumeReference): boolean {
+  return owner !== undefined;
+}
+
+/**
+ * The owner of a volume of `service`, which is given as `volumeOwner` returns it. A declared owner
+ * gets the namespace and the level of the service, so no spec can name a volume outside them.
+ */
+export function ownerOfVolume(service: string, { owner }: VolumeReference): string {
+  if (owner === undefined) return service;
+  const { level, name } = splitLevel(service);
+  const full = fullName(owner, namespaceOf(name));
+  return level === 0 ? full : `${full}.${level}`;
+}
+
+/** The full name of a volume of `service`, such as `db/data`. See `ownerOfVolume`. */
+export function fullVolumeName(service: string, volume: VolumeReference): string {
+  return `${ownerOfVolume(service, volume)}/${volume.name}`;
+}
+
+/** A service, named as `volumeOwner` returns it, and the volumes that it declares. */
+export interface ServiceVolumes {
+  readonly service: string;
+  readonly volumes: readonly DeclaredVolume[];
+}
+
+/** Pairs the declarations with which two services name the same volume. */
+export function findCommonVolumes(
+  one: ServiceVolumes,
+  other: ServiceVolumes,
+): (readonly [DeclaredVolume, DeclaredVolume])[] {
+  return one.volumes.flatMap((own) =>
+    other.volumes
+      .filter(({ name }) => name === own.name)
+      .filter((its) => ownerOfVolume(one.service, own) === ownerOfVolume(other.service, its))
+      .map((its) => [own, its] as const),
+  );
 }
 
 interface SpecWithState extends SpecWithMounts {
@@ -68,10 +129,9 @@ function writesHostFolder(spec: SpecWithMounts): boolean {
   return hostFoldersOf(spec).some(({ isWritable }) => isWritable);
 }
 
-/** The names under which `tendril get volumes` lists the state of a spec. */
-export function volumeNamesOf(spec: SpecWithState): string[] {
-  const names = spec.volumes.map(({ name }) => name);
-  return writesHostFolder(spec) ? [...names, HOST_FOLDERS] : names;
+/** The volumes under which `tendril get volumes` lists the state of a spec. */
+export function listedVolumesOf(spec: SpecWithState): readonly VolumeReference[] {
+  return writesHostFolder(spec) ? [...spec.volumes, { name: HOST_FOLDERS }] : spec.volumes;
 }
 
 /** What keeps an instance on its node, for messages such as `n1 has its volumes`. */
@@ -79,14 +139,22 @@ export function describeStateKind(spec: SpecWithState): string {
   return spec.volumes.length === 0 && hostFoldersOf(spec).length > 0 ? 'host folders' : 'volumes';
 }
 
+const CONTAINER_OPTIONS = [
+  ['readOnly', 'have read-only volumes'],
+  // A process gets its volumes by becoming the owner of their files, which excludes everyone else.
+  ['owner', 'can share a volume'],
+  ['subpath', 'can mount a part of a volume'],
+  ['noCopy', 'have an image to copy from'],
+] as const;
+
 interface SpecWithVolumes extends SpecWithState {
   readonly selfOrganising?: unknown;
   readonly update: { readonly order?: string | undefined; readonly strategy: string };
 }
 
 /**
- * Validates the volumes of a spec, and the settings that conflict with them. Two instances never
- * share the same data, so an update must stop the old one before it starts the new one.
+ * Validates the volumes of a spec, and the settings that conflict with them. Two instances of a
+ * service never share data, so an update must stop the old one before it starts the new one.
  */
 export function checkVolumes(spec: SpecWithVolumes): z.core.$ZodRawIssue[] {
   const { runtime, selfOrganising, update, volumes } = spec;
@@ -95,7 +163,8 @@ export function checkVolumes(spec: SpecWithVolumes): z.core.$ZodRawIssue[] {
     issues.push({ code: 'custom', input: spec, path, message });
   if (!hasState(spec)) return issues;
   const kind = describeStateKind(spec);
-  for (const [at, { name, path, readOnly }] of volumes.entries()) {
+  for (const [at, volume] of volumes.entries()) {
+    const { name, owner, path } = volume;
     const isAbsolute = path.startsWith('/');
     if (runtime === 'container' && !isAbsolute)
       refuse(['volumes', at, 'path'], 'expected an absolute path in the container');
@@ -104,11 +173,15 @@ export function checkVolumes(spec: SpecWithVolumes): z.core.$ZodRawIssue[] {
         ['volumes', at, 'path'],
         'expected a path in the working directory, without a leading "/"',
       );
-    if (runtime !== 'container' && readOnly)
-      refuse(['volumes', at, 'readOnly'], 'only containers have read-only volumes');
+    for (const [field, ability] of runtime === 'container' ? [] : CONTAINER_OPTIONS)
+      if (volume[field]) refuse(['volumes', at, field], `only containers ${ability}`);
     if (name === HOST_FOLDERS || name === IMAGE_VOLUMES)
       refuse(['volumes', at, 'name'], 'is reserved; choose another name');
-    if (volumes.findIndex((other) => other.name === name || other.path === path) < at)
+    // Only a container can mount one volume at several paths.
+    const isRival = (other: DeclaredVolume) =>
+      other.path === path ||
+      (runtime !== 'container' && other.name === name && other.owner === owner);
+    if (volumes.slice(0, at).some(isRival))
       refuse(['volumes', at], 'another volume has the same name or path');
   }
   if (selfOrganising !== undefined)
@@ -127,7 +200,7 @@ export function checkVolumes(spec: SpecWithVolumes): z.core.$ZodRawIssue[] {
 }
 
 /**
- * The owner of an instance's volumes, which is its service, such as `db`. The parent's service `db`
+ * The default owner of an instance's volumes: its service, such as `db`. The parent's service `db`
  * is a different service, so it is called `db.1` here, and the grandparent's is `db.2`.
  */
 export function volumeOwner(instance: string, service: string): string {

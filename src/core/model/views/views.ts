@@ -260,6 +260,8 @@ export const volumeViewSchema = z.strictObject({
   child: nameSchema,
   /** The instance that is using the volume, or null if there is none. */
   instance: z.nullable(z.string()),
+  /** The instances of other services that are using a shared volume, too. */
+  otherInstances: z.optional(z.array(z.string())),
   createdAtMs: z.number(),
   /**
    * The id stored beside the volume's data. Absent until the volume has been used. A cluster shows

@@ -380,9 +380,12 @@ export interface ChildState {
   stamps?: readonly { readonly version: number; readonly atMs: number }[] | undefined;
 }
 
-/** The volumes of one instance. They remain on their child after the instance is gone. */
+/**
+ * The volumes of one instance, or one shared volume. They remain on their child after the instances
+ * are gone.
+ */
 export interface VolumeSet {
-  /** The service that owns the volumes, such as `db` or `db.1` (see `volumeOwner`). */
+  /** The owner of the volumes, such as `db` or `db.1` (see `ownerOfVolume`). */
   readonly owner: string;
   readonly child: string;
   names: readonly string[];
@@ -395,6 +398,11 @@ export interface VolumeSet {
   leftBy?: readonly { readonly name: string; readonly project: string }[] | undefined;
   /** The stop of a service that the parent has since removed (stops/local-stop-holds). */
   stop?: ServiceStop | undefined;
+  /**
+   * Only for a shared volume, which has a set to itself: the services that have used it at this
+   * child, newest first, each with the equivalent of `stop`.
+   */
+  users?: readonly { readonly service: string; stop?: ServiceStop | undefined }[] | undefined;
   /** The volumes in `names` whose deletion has begun. Part of their data may be gone. */
   deleting?: readonly string[] | undefined;
   readonly createdAtMs: number;

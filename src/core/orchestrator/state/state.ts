@@ -13,8 +13,8 @@
  *  - state/unique-instance-numbers: The number of an instance is never used again. So an old
  *    instance on a node that returns after months is never taken for a new one.
  *  - state/moving-index: `moving` contains exactly the instances that have a move.
- *  - state/exclusive-volumes: Two instances never have the same volumes: a node has at most one of
- *    a service with volumes.
+ *  - state/exclusive-volumes: Two instances of a service never have the same volumes: a node has at
+ *    most one instance of a service with volumes.
  */
 
 import { FEATURE_QUERIES, FEATURE_STATE } from '../../../features/state.ts';

@@ -37,14 +37,15 @@ function registerPut(group: Command, shell: Shell): void {
     .command('put')
     .description('Creates or updates an artifact. Services that use it get new instances.')
     .argument('<name>', 'name of the artifact')
-    .argument('<path>', 'file or folder');
+    .argument('<path>', 'file or folder')
+    .option('--preserve', 'keep the modes and owners of the files in a folder');
   addExamples(put, 'tendril artifact put model ./model.bin').action(
-    (written: string, path: string, _flags: unknown, called: Command) =>
+    (written: string, path: string, { preserve }: { readonly preserve?: true }, called: Command) =>
       withClient(shell, called, async (client) => {
         const blobs = new BlobClient(client.transport);
         const name = fullNameIn(client, 'artifact', written);
         const guard = await UploadGuard.open(shell, called.optsWithGlobals());
-        const origins = await originsOf(guard, path);
+        const origins = await originsOf(guard, path, preserve);
         const { blob } = must(origins.at(-1), 'a blob');
         const spec = { ...blob, sharedWith: await sharedWithOf(client, name) };
         const { effect } = await sendContents(blobs, shell, origins, () => blobs.name(name, spec));

@@ -13,6 +13,7 @@ import {
   type FolderFile,
   writeFolder,
 } from '../../../core/model/spec/artifact.ts';
+import type { FileAccess } from '../../../core/model/spec/fields.ts';
 import { findPathProblem } from '../../../core/model/spec/paths.ts';
 
 /** A blob, with its bytes or the file that contains them. */
@@ -23,15 +24,21 @@ export interface BlobOrigin {
 
 /**
  * Returns the blobs to upload for a path. For a folder, these are the blobs of its files, followed
- * by the blob with its file list.
+ * by the blob with its file list, which has the files' modes and owners if `shouldPreserve` is set.
  */
 export async function originsOf(
   guard: UploadGuard,
   written: string,
+  shouldPreserve = false,
 ): Promise<readonly BlobOrigin[]> {
   const path = await guard.admitArgument(written);
   const found = await stat(path).catch(() => null);
   if (found === null) throw new CodedError('invalid_request', `${path} does not exist`);
+  if (!found.isDirectory() && shouldPreserve)
+    throw new CodedError(
+      'invalid_request',
+      `${path} is not a folder; for a single file, set mode, uid and gid in spec.artifacts`,
+    );
   if (!found.isDirectory()) return [await fileOrigin(guard, path)];
   const files: FolderFile[] = [];
   const origins: BlobOrigin[] = [];
@@ -44,9 +51,15 @@ export async function originsOf(
       );
     const origin = await fileOrigin(guard, await guard.admitFrom(path, name));
     origins.push(origin);
-    files.push({ path: name, ...origin.blob });
+    const access = shouldPreserve ? await accessOf(join(path, name)) : {};
+    files.push({ path: name, ...origin.blob, ...access });
   }
   return [...origins, folderOrigin(files)];
+}
+
+async function accessOf(path: string): Promise<FileAccess> {
+  const { gid, mode, uid } = await stat(path);
+  return { mode: mode & 0o777, uid, gid };
 }
 
 export function folderOrigin(files: readonly FolderFile[]): BlobOrigin {

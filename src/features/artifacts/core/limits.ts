@@ -32,6 +32,8 @@ export const artifactLimits = {
    * programs of the machine.
    */
   diskReserveBytes: 256 * 1024 * 1024,
+  /** Copies of one artifact with different modes or owners on a node. Protects its disk. */
+  artifactCopies: 16,
   /** Files that a machine fetches at the same time. Protects its memory and its link. */
   blobFetches: 4,
   /** Files for which an orchestrator remembers the user who uploaded them. Protects its memory. */

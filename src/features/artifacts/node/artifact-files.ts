@@ -3,13 +3,16 @@
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';
 import { limits } from '../../../core/base/limits/limits.ts';
+import { namespaceOf } from '../../../core/base/namespaces.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import {
   type BlobReference,
   blobOf,
+  diskBytesOfFolder,
   type FileBlob,
   type InstanceBlob,
 } from '../../../core/model/spec/artifact.ts';
+import { fileAccessOf, hasFileAccess } from '../../../core/model/spec/fields.ts';
 import type { PlacedArtifact } from '../../../ports/runtime.ts';
 import type { ArtifactPlacer } from './artifact-loader.ts';
 import { BlobCache, type BlobCacheComponents } from './blob-cache.ts';
@@ -20,10 +23,12 @@ export function childBlobPath({ bytes, sha256 }: BlobReference, from: number): s
   return `/v1/children/blobs/${sha256}?bytes=${bytes}&from=${from}`;
 }
 
+type PlacedFiles = Omit<PlacedArtifact, 'path'>;
+
 export class ArtifactFiles implements ArtifactPlacer {
   readonly cache: BlobCache;
   readonly #store: FileBlobStore;
-  readonly #placing = new Map<string, Promise<string>>();
+  readonly #placing = new Map<string, Promise<PlacedFiles>>();
 
   /** `directory` is the machine's data directory. */
   constructor(components: Omit<BlobCacheComponents, 'store'>, directory: string) {
@@ -31,9 +36,13 @@ export class ArtifactFiles implements ArtifactPlacer {
     this.cache = new BlobCache({ ...components, store: this.#store });
   }
 
-  async place(blobs: readonly InstanceBlob[]): Promise<readonly PlacedArtifact[]> {
+  async place(
+    blobs: readonly InstanceBlob[],
+    isMounted = false,
+  ): Promise<readonly PlacedArtifact[]> {
     const placed: PlacedArtifact[] = [];
-    for (const blob of blobs) placed.push({ path: blob.path, source: await this.#placeOnce(blob) });
+    for (const blob of blobs)
+      placed.push({ path: blob.path, ...(await this.#placeOnce(blob, isMounted)) });
     return placed;
   }
 
@@ -72,21 +81,30 @@ export class ArtifactFiles implements ArtifactPlacer {
    * Places a blob, sharing the work between concurrent calls for the same blob, because tasks
    * arrive in batches with the same artifacts.
    */
-  #placeOnce(blob: InstanceBlob): Promise<string> {
-    const key = `${blob.name}/${blob.sha256}/${blob.folder}`;
+  #placeOnce(blob: InstanceBlob, isMounted: boolean): Promise<PlacedFiles> {
+    const key = JSON.stringify([{ ...blob, path: '' }, isMounted]);
     const placing =
-      this.#placing.get(key) ?? this.#place(blob).finally(() => this.#placing.delete(key));
+      this.#placing.get(key) ??
+      this.#place(blob, isMounted).finally(() => this.#placing.delete(key));
     this.#placing.set(key, placing);
     return placing;
   }
 
-  async #place(blob: InstanceBlob): Promise<string> {
-    const { folder: isFolder, name, sha256 } = blob;
+  async #place(blob: InstanceBlob, isMounted: boolean): Promise<PlacedFiles> {
+    const { bytes, folder: isFolder, isSeed, name, sha256 } = blob;
     try {
       await this.cache.obtain(blob);
-      if (!isFolder) return this.#store.pathOf(sha256);
+      const files = isFolder ? await this.cache.filesOf(blob) : [{ path: 'file', sha256, bytes }];
+      if (isMounted && !isSeed && [blob, ...files].some(hasFileAccess)) {
+        const makeRoom = () => this.cache.freeUpSpace(diskBytesOfFolder(files));
+        const access = { ...fileAccessOf(blob), isFolder, namespace: namespaceOf(name) };
+        const copy = await this.#store.copyFolder(sha256, files, access, makeRoom);
+        return { source: isFolder ? copy : join(copy, 'file') };
+      }
+      if (!isFolder) return { source: this.#store.pathOf(sha256) };
       const freeUpSpace = (folders: number) => this.cache.freeUpSpace(folders * limits.blockBytes);
-      return await this.#store.linkFolder(sha256, await this.cache.filesOf(blob), freeUpSpace);
+      const source = await this.#store.linkFolder(sha256, files, freeUpSpace);
+      return isSeed ? { source, seedFiles: files } : { source };
     } catch (error) {
       if (!(error instanceof CodedError)) throw error;
       throw new CodedError('artifact_unavailable', `${name}: ${error.message}`, [], error);

@@ -4,8 +4,11 @@ import type { InstanceHook } from '../../../drivers/agent/instance-hooks.ts';
 import type { PlacedArtifact } from '../../../ports/runtime.ts';
 
 export interface ArtifactPlacer {
-  /** Fetches what is missing on this machine. Rejects with a `CodedError`. */
-  place(blobs: readonly InstanceBlob[]): Promise<readonly PlacedArtifact[]>;
+  /**
+   * Fetches what is missing on this machine. Rejects with a `CodedError`. The files get their modes
+   * and owners only if they will be `isMounted` read-only, because other instances use them too.
+   */
+  place(blobs: readonly InstanceBlob[], isMounted?: boolean): Promise<readonly PlacedArtifact[]>;
   /** Stores a file as a blob, calling `read` twice. Rejects with a `CodedError`. */
   keep(read: () => AsyncIterable<Uint8Array>): Promise<FileBlob>;
   /** The bytes of a stored file from this position on. */
@@ -37,8 +40,8 @@ export class ArtifactLoader {
   createHook(assignments: () => Iterable<ArtifactUser>): InstanceHook {
     this.retain(() => [...assignments()].flatMap(({ spec }) => spec.blobs ?? []));
     return {
-      download: ({ spec: { blobs } }) =>
-        blobs && this.#opened().then((placer) => placer.place(blobs)),
+      download: ({ spec: { blobs, runtime } }) =>
+        blobs && this.#opened().then((placer) => placer.place(blobs, runtime === 'container')),
     };
   }
 

@@ -6,8 +6,13 @@
 import { DEFAULT_NAMESPACE, namespaceOf } from '../../../core/base/namespaces.ts';
 import type { ConfigSpec } from '../../../core/kinds/config/schema.ts';
 import type { SealedSecretSpec } from '../../../core/kinds/secret/schema.ts';
-import { type BlobReference, contentsOf } from '../../../core/model/spec/artifact.ts';
+import {
+  type BlobReference,
+  contentsOf,
+  type InstanceBlob,
+} from '../../../core/model/spec/artifact.ts';
 import { IMAGE_ARCHIVE_PATH, imageArchiveOf } from '../../../core/model/spec/container.ts';
+import { fileAccessOf } from '../../../core/model/spec/fields.ts';
 import {
   imageLoginOf,
   type SecretUse,
@@ -52,7 +57,7 @@ function contentsFor(state: Contents, namespace: string): Contents {
 
 /** A service or a task. */
 type UserOfContents = Pick<PlainSpec, 'runtime' | 'configs' | 'secrets' | 'artifacts'> &
-  Partial<Pick<ServiceSpec, 'publish'>>;
+  Partial<Pick<ServiceSpec, 'publish' | 'volumes'>>;
 
 /** The configs, secrets and artifacts that the service or the task uses, as `Config/web`. */
 export function resourcesUsedBy(spec: UserOfContents | SpecWithVariants): string[] {
@@ -95,17 +100,26 @@ export function missingContents(
   for (const { name, path } of bootArtifactsOf(spec))
     if (artifactNamed(state, name)?.folder)
       missing.push(`a file for spec.${path} in artifact ${name}, which is a folder`);
+  for (const { name } of seedsOf(spec))
+    if (artifactNamed(state, name)?.folder === false)
+      missing.push(`a folder to seed a volume in artifact ${name}, which is a file`);
   for (const secret of certificatesOf(spec).flatMap((name) => providersOf(state, name)))
     if (!('certificate' in secret.spec.digests && 'key' in secret.spec.digests))
       missing.push(`certificate and key in secret ${secret.name}`);
   return missing;
 }
 
-/** Lists the spec's artifacts, including its image archive or a VM's boot files. */
-function artifactsOf(spec: UserOfContents): ServiceSpec['artifacts'] {
+type ArtifactUse = Omit<InstanceBlob, keyof BlobReference>;
+
+/** Lists the spec's artifacts, including seeds, and its image archive or a VM's boot files. */
+function artifactsOf(spec: UserOfContents): readonly ArtifactUse[] {
   const name = imageArchiveOf(spec);
-  if (name === undefined) return [...spec.artifacts, ...bootArtifactsOf(spec)];
-  return [...spec.artifacts, { name, path: IMAGE_ARCHIVE_PATH }];
+  const program = name === undefined ? bootArtifactsOf(spec) : [{ name, path: IMAGE_ARCHIVE_PATH }];
+  return [...spec.artifacts, ...program, ...seedsOf(spec)];
+}
+
+function seedsOf({ volumes = [] }: UserOfContents): readonly ArtifactUse[] {
+  return volumes.flatMap(({ path, seed }) => (seed ? { name: seed, path, isSeed: true } : []));
 }
 
 /** The secrets with the certificates of published hosts. */
@@ -149,6 +163,7 @@ export function withContents(all: Contents, declared: ServiceSpec, namespace: st
     ...(siteTable ? { siteTable } : { sealed: sealedSecretsOf(state, spec) }),
     artifacts: [],
     blobs: blobsOf(state, spec),
+    volumes: spec.volumes.map(({ seed: _, ...volume }) => volume),
     publish: spec.publish.map(({ certificate: _, ...port }) => port),
   };
   if (spec.runtime === undefined)
@@ -178,9 +193,10 @@ function withoutNames(variant: Variant): Variant {
 
 function blobsOf(state: Contents, spec: ServiceSpec): ServiceSpec['blobs'] {
   const blobs = plainSpecsOf(spec).flatMap((plain) =>
-    artifactsOf(plain).flatMap(({ name, path }) => {
+    artifactsOf(plain).flatMap(({ isSeed, name, path, ...use }) => {
       const present = artifactNamed(state, name);
-      return present ? { name, path, ...present, ...variantOf(plain) } : [];
+      const options = { ...variantOf(plain), ...fileAccessOf(use), ...(isSeed && { isSeed }) };
+      return present ? { name, path, ...present, ...options } : [];
     }),
   );
   return blobs.length === 0 ? undefined : blobs;

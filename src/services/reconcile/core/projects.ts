@@ -13,6 +13,7 @@ import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import {
   HOST_FOLDERS,
   keepsImageVolumes,
+  ownerOfVolume,
   possibleVolumesOf,
 } from '../../../core/model/spec/volume.ts';
 import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts';
@@ -92,14 +93,18 @@ function describeForeignVolume(
   spec: ServiceSpec,
   project: string,
 ): string | null {
-  const names = possibleVolumesOf(spec);
-  const left = state.volumes.of(service).flatMap(({ leftBy = [] }) => leftBy);
+  const leftOf = (owner: string) =>
+    state.volumes.of(owner).flatMap(({ leftBy = [] }) => leftBy.map((one) => ({ ...one, owner })));
+  const named = spec.volumes.flatMap((volume) =>
+    leftOf(ownerOfVolume(service, volume)).filter(({ name }) => name === volume.name),
+  );
   // A container also takes over a volume of another name, if its image has a `VOLUME` at that path.
-  const mayTake = (name: string) =>
-    keepsImageVolumes(spec) ? name !== HOST_FOLDERS : names.includes(name);
-  const foreign = left.find((one) => one.project !== project && mayTake(one.name));
+  const unnamed = keepsImageVolumes(spec) ? leftOf(service) : [];
+  const foreign = [...unnamed, ...named].find(
+    (one) => one.project !== project && one.name !== HOST_FOLDERS,
+  );
   return foreign
-    ? `volume ${service}/${foreign.name} has data of project ${foreign.project}, not of project ${project}`
+    ? `volume ${foreign.owner}/${foreign.name} has data of project ${foreign.project}, not of project ${project}`
     : null;
 }
 
@@ -107,7 +112,7 @@ function describeForeignVolume(
 export function retainVolumes(state: OrchestratorState, { key, labels }: ServiceRecord): void {
   const project = projectOf(labels);
   if (project === undefined) return;
-  for (const set of state.volumes.of(key)) {
+  for (const set of state.volumes.privateOf(key)) {
     const { leftBy = [], names } = set;
     const own = names.filter((name) => !leftBy.some((one) => one.name === name));
     set.leftBy = [...leftBy, ...own.map((name) => ({ name, project }))];
@@ -116,7 +121,7 @@ export function retainVolumes(state: OrchestratorState, { key, labels }: Service
 
 /** Transfers ownership of the retained volumes named in an accepted spec to its service. */
 export function takeVolumes(state: OrchestratorState, service: string, spec: ServiceSpec): void {
-  const names = possibleVolumesOf(spec);
-  for (const set of state.volumes.of(service))
-    set.leftBy &&= set.leftBy.filter(({ name }) => !names.includes(name));
+  for (const volume of possibleVolumesOf(spec))
+    for (const set of state.volumes.of(ownerOfVolume(service, volume)))
+      set.leftBy &&= set.leftBy.filter(({ name }) => name !== volume.name);
 }

@@ -34,6 +34,7 @@ import {
 } from '../../live-migration/core/live-move-requests.ts';
 import { noteVersion } from '../../rollouts/core/versions.ts';
 import { isBoundToData } from '../../volumes/core/shared-folders.ts';
+import { describeUnsharedVolume } from '../../volumes/core/shared-volumes.ts';
 import { stopDeletedInstances } from './apply-decision.ts';
 import { explainMissing, missingContents, resourcesUsedBy } from './contents.ts';
 import { retainVolumes, takeVolumes } from './projects.ts';
@@ -117,6 +118,8 @@ function checkService(
       'limit_reached',
       `an orchestrator can keep the volumes of at most ${limits.volumeSets} instances`,
     );
+  const unshared = describeUnsharedVolume(state, name, spec);
+  if (unshared !== null) return refuseRequest('conflict', unshared);
   const namespace = namespaceOf(name);
   const taken = findTakenPort(state, spec, namespace);
   if (taken !== undefined)

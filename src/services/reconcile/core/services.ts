@@ -19,6 +19,7 @@ import type { OrchestratorState } from '../../../core/orchestrator/state/state.t
 import { addVersion, currentVersion, dropUnusedSpecs } from '../../rollouts/core/versions.ts';
 import { changeAtChild, isChangedElsewhere, pathOfChild } from '../../values/core/child-specs.ts';
 import { withSharedTable } from '../../values/core/site-table.ts';
+import { stopKeepersOf } from '../../volumes/core/shared-sets.ts';
 import { ownerOfService } from '../../volumes/core/volumes.ts';
 import { withContents } from './contents.ts';
 
@@ -69,7 +70,7 @@ export function addService(
     updatedAtMs: atMs,
     deleting: false,
   };
-  added.stop = state.volumes.of(ownerOfService(added)).find(({ stop }) => stop)?.stop;
+  added.stop = stopKeepersOf(state, ownerOfService(added), added).find(({ stop }) => stop)?.stop;
   state.addService(added);
   dropUnusedSpecs(state, added);
   return added;
@@ -210,7 +211,8 @@ export function finishService(state: OrchestratorState, key: string, changes: Ch
     return;
   }
   if (!service.deleting) return;
-  for (const set of state.volumes.of(ownerOfService(service))) set.stop = service.stop;
+  for (const keeper of stopKeepersOf(state, ownerOfService(service), service))
+    keeper.stop = service.stop;
   state.removeService(key);
   changes.removedServices.push(key);
   changes.changedServices.delete(key);

@@ -30,11 +30,12 @@ export interface FolderLocation {
 }
 
 export type HostFolderOnDisk =
-  /**
-   * `volatile` means that the folder has files, but on a file system that is expected to be empty
-   * after a reboot.
-   */
-  | { readonly content: 'files' | 'volatile' | 'empty'; readonly location: FolderLocation }
+  | {
+      readonly content: 'files' | 'empty';
+      readonly location: FolderLocation;
+      /** Whether the file system is expected to be empty after a reboot. */
+      readonly isVolatile: boolean;
+    }
   | { readonly content: 'absent' }
   /** The node cannot inspect the folder. The container engine may still be able to mount it. */
   | { readonly content: 'unknown' };
@@ -53,14 +54,16 @@ export interface HostFolderVerdict {
 
 /**
  * Checks whether a host folder has lost its data. `filesAt` comes from the previous verdict for the
- * same folder.
+ * same folder. With `mustExist`, even a folder that was empty may not disappear.
  */
 export function checkHostFolder(
   disk: HostFolderOnDisk,
   filesAt: FolderLocation | undefined,
+  mustExist = false,
 ): HostFolderVerdict {
   if (disk.content === 'unknown') return { filesAt, problem: null };
-  if (disk.content === 'absent') return { filesAt, problem: filesAt ? 'is gone' : null };
+  if (disk.content === 'absent')
+    return { filesAt, problem: filesAt || mustExist ? 'is gone' : null };
   // Files at another location are no evidence of the data: they may be stray files or an old copy
   // below a mount point. Only an operator can tell them from a restored backup.
   const change = filesAt ? describeChange(filesAt, disk.location) : null;
@@ -70,7 +73,13 @@ export function checkHostFolder(
   }
   // A folder that was emptied in place is not treated as lost, because it may be a spool, a cache
   // or a database that was reset.
-  return { filesAt: disk.content === 'files' ? disk.location : undefined, problem: null };
+  const hasData = disk.content === 'files' && !disk.isVolatile;
+  return { filesAt: hasData ? disk.location : undefined, problem: null };
+}
+
+/** Whether the folder exists, and is expected to exist after a reboot. */
+export function isPersistent(disk: HostFolderOnDisk): boolean {
+  return 'location' in disk && !disk.isVolatile;
 }
 
 /**

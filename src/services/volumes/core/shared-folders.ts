@@ -4,7 +4,7 @@
  * Invariant:
  *  - volumes/follow-host-folders: An instance without data of its own goes to a child where its
  *    host folders have been written. If there is none yet, it joins the services that share a
- *    folder with it.
+ *    folder or a volume with it.
  */
 
 import { ok, type Result, refused } from '../../../core/base/result.ts';
@@ -15,11 +15,18 @@ import {
   writableFoldersOf,
 } from '../../../core/model/spec/host-folders.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
-import { hasState } from '../../../core/model/spec/volume.ts';
+import { findCommonVolumes, hasState, isShared } from '../../../core/model/spec/volume.ts';
 import type { RefusalView } from '../../../core/model/views/views.ts';
 import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
-import { type GivenPlace, hasVolumes, ownerOf, WAITS_FOR_VOLUMES } from './volumes.ts';
+import {
+  type GivenPlace,
+  hasVolumes,
+  latestSetsOf,
+  ownerOf,
+  ownerOfService,
+  WAITS_FOR_VOLUMES,
+} from './volumes.ts';
 
 /** The children where an instance may run. Empty means any child. */
 export interface FolderHomes {
@@ -50,7 +57,7 @@ export function findFolderHomes(
   query: FolderQuery,
 ): Result<FolderHomes, readonly RefusalView[]> {
   const folders = hostFoldersOf(query.spec);
-  if (folders.length === 0) return ok({ children: [], what: '' });
+  if (!mayShareData(query.spec)) return ok({ children: [], what: '' });
   const taken = hasState(query.spec) ? childrenOfReplicas(state, query) : new Set();
   const isOpen = (child: string) => !taken.has(child) && query.isEligible(child);
   const writes = [
@@ -65,7 +72,8 @@ export function findFolderHomes(
   const [first] = written;
   if (!first) {
     const children = childrenOfSharers(state, query).filter(isOpen);
-    return ok({ children, what: 'a service that shares a folder with it' });
+    const data = folders.length > 0 ? 'folder' : 'volume';
+    return ok({ children, what: `a service that shares a ${data} with it` });
   }
   const lackingAt = (child: string) => written.find(({ children }) => !children.includes(child));
   const children = first.children.filter((child) => !lackingAt(child));
@@ -94,26 +102,35 @@ function childrenOfReplicas(state: OrchestratorState, query: FolderQuery): Set<s
   return new Set(placed.map(({ child }) => child));
 }
 
+function mayShareData(spec: ServiceSpec): boolean {
+  return hostFoldersOf(spec).length > 0 || spec.volumes.some(isShared);
+}
+
 /**
- * Returns the children that run services sharing a folder with this one. Sharing is transitive: a
- * backup service that reads the folders of two databases ties them together. A `per-node` service
- * runs everywhere, so it ties nothing.
+ * Returns the children that run services sharing a folder or a volume with this one. Sharing is
+ * transitive: a backup service that reads the folders of two databases ties them together. A
+ * `per-node` service runs everywhere, so it ties nothing.
  */
 function childrenOfSharers(state: OrchestratorState, query: FolderQuery): string[] {
   const own = state.services.get(query.service);
   const others = new Map<ServiceRecord, ServiceSpec>();
   for (const service of state.services.values()) {
     const spec = service.specs.get(service.generation);
-    if (!spec || spec.replicas === 'per-node' || hostFoldersOf(spec).length === 0) continue;
+    if (!spec || spec.replicas === 'per-node' || !mayShareData(spec)) continue;
     if (!service.deleting && own && service !== own) others.set(service, spec);
   }
-  const group = [query.spec];
+  const group = [{ service: ownerOf(state, query), spec: query.spec }];
   const children = new Set<string>();
   for (const member of group)
     for (const [service, spec] of others) {
-      if (!sharesFolder(member, spec)) continue;
+      const name = ownerOfService(service);
+      const common = findCommonVolumes(
+        { service: member.service, volumes: member.spec.volumes },
+        { service: name, volumes: spec.volumes },
+      );
+      if (common.length === 0 && !sharesFolder(member.spec, spec)) continue;
       others.delete(service);
-      group.push(spec);
+      group.push({ service: name, spec });
       for (const { child, leaving } of state.instancesOf(service.key))
         if (child !== null && leaving === null) children.add(child);
       for (const one of query.given) if (one.service === service.key) children.add(one.child);
@@ -141,6 +158,6 @@ export function isBoundToData(state: OrchestratorState, instance: InstanceRecord
  */
 export function isRestoredWithoutData(state: OrchestratorState, instance: InstanceRecord): boolean {
   if (state.services.get(instance.service)?.restoredGeneration === undefined) return false;
-  if (state.volumes.findAt(ownerOf(state, instance), instance.child ?? '')) return false;
+  if (latestSetsOf(state, instance).length > 0) return false;
   return hasVolumes(state, instance) || !isBoundToData(state, instance);
 }

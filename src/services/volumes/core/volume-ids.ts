@@ -20,11 +20,13 @@ import { OWN_NODES } from '../../../core/model/spec/replica-count.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import { isSameProgram } from '../../../core/model/spec/spec-change.ts';
 import {
+  fullVolumeName,
   HOST_FOLDERS,
   hasState,
   IMAGE_VOLUMES,
   keepsImageVolumes,
   possibleVolumesOf,
+  type VolumeReference,
 } from '../../../core/model/spec/volume.ts';
 import type { RefusalView } from '../../../core/model/views/views.ts';
 import {
@@ -65,17 +67,27 @@ export function knownVolumesOf(
 ): KnownVolume[] | undefined {
   const records = state.volumes.ids.of(instance.child ?? '');
   if (records.length === 0) return undefined;
-  const owner = ownerOf(state, instance);
-  const known = [...possibleVolumesOf(state.specOf(instance)), HOST_FOLDERS].flatMap((name) =>
+  const service = ownerOf(state, instance);
+  const volumes = [...possibleVolumesOf(state.specOf(instance)), { name: HOST_FOLDERS }];
+  const known = [...byFullName(service, volumes)].flatMap(([volume, { name, owner }]) =>
     records.flatMap(({ id, ...record }): KnownVolume[] => {
-      if (record.name !== `${owner}/${name}` || record.state === 'deleted') return [];
-      if (record.state === 'lost') return [{ name, id, isLost: true }];
+      if (record.name !== volume || record.state === 'deleted') return [];
+      const one = owner === undefined ? { name, id } : { name, owner, id };
+      if (record.state === 'lost') return [{ ...one, isLost: true }];
       // Omit host folders, because only the node that used them can recognise them.
-      return name === HOST_FOLDERS ? [] : [{ name, id }];
+      return name === HOST_FOLDERS ? [] : [one];
     }),
   );
   known.sort((a, b) => Number(b.isLost ?? false) - Number(a.isLost ?? false));
   return known.length > 0 ? known.slice(0, limits.assignedVolumeIds) : undefined;
+}
+
+/** Indexes the volumes of a service. A volume that is mounted twice appears once. */
+function byFullName(
+  service: string,
+  volumes: readonly VolumeReference[],
+): ReadonlyMap<string, VolumeReference> {
+  return new Map(volumes.map((volume) => [fullVolumeName(service, volume), volume]));
 }
 
 /**
@@ -248,11 +260,16 @@ function describeNotMissing(
   child: string | undefined,
 ): string {
   const what = `missing volume ${owner}/${name}${child ? ` on ${child}` : ''}`;
-  for (const service of state.servicesOfParent(owner)) {
-    const volume = `${ownerOfService(service)}/${name}`;
-    const isMissing = state.volumes.ids.named(volume).some((one) => one.state === 'missing');
-    if (isMissing || findAbsent(state, service).includes(name))
-      return `${what}; at this site, use: tendril volume accept-loss ${volume}`;
+  for (const service of state.services.values()) {
+    const declared = service.owner === 'user' ? [] : (service.knownVolumes ?? []);
+    const own = service.owner === 'user' ? [] : [{ name }];
+    for (const one of [...declared, ...own]) {
+      if (fullVolumeName(service.service, one) !== `${owner}/${name}`) continue;
+      const volume = fullVolumeName(ownerOfService(service), one);
+      const isMissing = state.volumes.ids.named(volume).some(({ state }) => state === 'missing');
+      if (isMissing || findAbsent(state, service).has(volume))
+        return `${what}; at this site, use: tendril volume accept-loss ${volume}`;
+    }
   }
   return what;
 }
@@ -276,14 +293,16 @@ export const acceptVolumeLoss: RequestHandler<'acceptVolumeLoss'> = (state, requ
     );
   }
   // A cluster may have no record of the volume, in which case only the parent expects it to exist.
-  const waiting = servicesOf(state, owner).filter((one) => findAbsent(state, one).includes(name));
+  const waiting = servicesOf(state, owner).filter((one) => findAbsent(state, one).has(volume));
   if (missing === undefined && waiting.length === 0)
     return childrenWhere('lost').length > 0
       ? ok({ effect: 'unchanged', name: volume })
       : refuseRequest('not_found', describeNotMissing(state, owner, name, child));
   if (missing !== undefined) markLost(state, missing, (one) => one.name === volume, changes);
   for (const service of servicesOf(state, owner)) {
-    service.knownVolumes &&= service.knownVolumes.filter((one) => one.name !== name);
+    service.knownVolumes &&= service.knownVolumes.filter(
+      (one) => fullVolumeName(ownerOfService(service), one) !== volume,
+    );
     changes.changedServices.add(service.key);
   }
   return ok({ effect: 'changed', name: volume });
@@ -299,24 +318,29 @@ export function takeKnownVolumes(
   changes: Changes,
 ): void {
   service.knownVolumes = known;
-  const owner = ownerOfService(service);
-  for (const { id, isLost, name } of known ?? [])
-    for (const child of isLost ? state.volumes.ids.children() : [])
-      markLost(state, child, (one) => one.id === id && one.name === `${owner}/${name}`, changes);
+  for (const lost of known?.filter(({ isLost }) => isLost) ?? []) {
+    const volume = fullVolumeName(ownerOfService(service), lost);
+    for (const child of state.volumes.ids.children())
+      markLost(state, child, ({ id, name }) => id === lost.id && name === volume, changes);
+  }
 }
 
 /**
- * Lists the volumes that the parent expects in this cluster, but that no node has used or found.
+ * The volumes that the parent expects in this cluster, but that no node has used or found, by their
+ * full names here.
  */
-function findAbsent(state: OrchestratorState, service: ServiceRecord): string[] {
-  if (service.owner === 'user') return [];
-  const expected = service.knownVolumes?.filter(({ isLost }) => !isLost) ?? [];
-  const owner = ownerOfService(service);
-  return [...new Set(expected.map(({ name }) => name))].filter(
-    (name) =>
-      !state.volumes.ids
-        .named(`${owner}/${name}`)
-        .some((one) => one.state !== 'found' || expected.some(({ id }) => id === one.id)),
+function findAbsent(
+  state: OrchestratorState,
+  service: ServiceRecord,
+): ReadonlyMap<string, VolumeReference> {
+  const known = service.owner === 'user' ? [] : (service.knownVolumes ?? []);
+  const expected = known.filter(({ isLost }) => !isLost);
+  const isAbsent = (volume: string) =>
+    !state.volumes.ids
+      .named(volume)
+      .some((one) => one.state !== 'found' || expected.some(({ id }) => id === one.id));
+  return new Map(
+    [...byFullName(ownerOfService(service), expected)].filter(([volume]) => isAbsent(volume)),
   );
 }
 
@@ -347,7 +371,7 @@ function mayHaveUnknownData(service: ServiceRecord, spec: ServiceSpec): boolean 
 export function mayAwaitVolumes(state: OrchestratorState, key: string, spec: ServiceSpec): boolean {
   const service = keepsImageVolumes(spec) && state.services.get(key);
   if (!service) return false;
-  if (findAbsent(state, service).length > 0) return true;
+  if (findAbsent(state, service).size > 0) return true;
   if (!mayHaveUnknownData(service, spec)) return false;
   for (const child of state.children.values()) if (child.awaitsVolumeReport) return true;
   return false;
@@ -361,10 +385,10 @@ export function findAwaitedVolumes(
   state: OrchestratorState,
   { demand, isNew, place, service, spec }: VolumeDemand,
 ): RefusalView | null {
-  const [absent] = findAbsent(state, service);
+  const [absent] = findAbsent(state, service).values();
   if (absent !== undefined) {
     const wayOut = describeRemedy(service.service, absent);
-    const detail = `had its volume ${absent}, but no node has it now; ${wayOut}`;
+    const detail = `had its volume ${absent.name}, but no node has it now; ${wayOut}`;
     return { child: state.name, kind: WAITS_FOR_VOLUMES, detail };
   }
   const hasOwnChild = place !== undefined && place !== OWN_NODES;

@@ -1,6 +1,6 @@
 /**
  * Finds places for instances with volumes or host folders (state/exclusive-volumes,
- * volumes/reuse-latest, volumes/follow-host-folders).
+ * volumes/reuse-latest, volumes/follow-host-folders, volumes/follow-shared-volumes).
  */
 
 import { must } from '../../../core/base/assert.ts';
@@ -16,6 +16,7 @@ import type { Candidate, Demand } from '../../../core/placement/requirement.ts';
 import { placeOfInstance } from '../../reconcile/core/instance-place.ts';
 import type { PlacementRequest, PlacementResult } from '../../scheduling/core/placer.ts';
 import { type FolderHomes, findFolderHomes, isRestoredWithoutData } from './shared-folders.ts';
+import { findSharedHomes, findVolumeElsewhere } from './shared-volumes.ts';
 import { findAwaitedVolumes, mayAwaitVolumes } from './volume-ids.ts';
 import {
   deletingVolume,
@@ -82,7 +83,13 @@ export class VolumePlacer {
       ? volumePlaces(this.#state, asked, this.#given)
       : { keepers: [], userAt: () => null };
     const service = must(this.#state.services.get(request.service), 'a service');
-    const volumeDemand = { service, spec, demand, place: request.place, isNew: !keepers.length };
+    const isEligible = this.#eligibilityOf(request, demand, candidates);
+    const own = { children: keepers, what: `its ${describeVolumes(spec)}` };
+    const query = { ...asked, spec, given: this.#given };
+    const kept = findSharedHomes(this.#state, query, own, isEligible);
+    if (!kept.ok) return kept;
+    const isNew = kept.value.children.length === 0;
+    const volumeDemand = { service, spec, demand, place: request.place, isNew };
     const awaited = findAwaitedVolumes(this.#state, volumeDemand);
     if (awaited) return refused([awaited]);
     const owner = ownerOf(this.#state, asked);
@@ -94,10 +101,7 @@ export class VolumePlacer {
       if (volume !== null)
         exclude.set(name, `has started deleting it; to finish: tendril delete volume ${volume}`);
     }
-    const homes =
-      keepers.length > 0
-        ? ok({ children: keepers, what: `its ${describeVolumes(spec)}` })
-        : this.#findHomes(spec, request, demand, candidates);
+    const homes = isNew ? this.#findHomes(spec, request, isEligible) : kept;
     if (!homes.ok) return homes;
     const { children, what } = homes.value;
     if (!hasData && children.length === 0) return null;
@@ -108,8 +112,8 @@ export class VolumePlacer {
   }
 
   /**
-   * Why a successor may not take the place of `old`: after a restore, its data may be at another
-   * child. Empty if it may.
+   * Why a successor may not take the place of `old`: a shared volume, or after a restore any of its
+   * data, may be at another child. Empty if it may.
    */
   findDataElsewhere(
     successor: InstanceRecord,
@@ -117,10 +121,15 @@ export class VolumePlacer {
     demand: Demand,
   ): readonly RefusalView[] {
     const state = this.#state;
-    if (!isRestoredWithoutData(state, old)) return [];
     const { id, service: key } = successor;
     const spec = state.specOf(successor);
+    const isRestored = isRestoredWithoutData(state, old);
+    if (!isRestored && spec.volumes.length === 0) return [];
     const place = placeOfInstance(state, spec, old);
+    const query = { id, service: key, place, spec, given: this.#given, replaces: old.id };
+    const elsewhere = findVolumeElsewhere(state, query, old.child ?? '');
+    if (elsewhere) return [elsewhere];
+    if (!isRestored) return [];
     const { keepers } = isStateful(state, key, spec)
       ? volumePlaces(state, { id, service: key, place }, this.#given)
       : { keepers: [] };
@@ -138,12 +147,22 @@ export class VolumePlacer {
   #findHomes(
     spec: ServiceSpec,
     { instance: id, place, service }: PlacementRequest,
-    demand: Demand,
-    candidates: readonly Candidate[],
+    isEligible: (child: string) => boolean,
   ): Result<FolderHomes, readonly RefusalView[]> {
     if (place !== undefined && place !== OWN_NODES) return ok({ children: [], what: '' });
-    const byName = new Map(candidates.map((candidate) => [candidate.name, candidate]));
-    const isEligible = (child: string) => {
+    const given = [...this.#given].flatMap(([other, one]) => (other === id ? [] : one));
+    return findFolderHomes(this.#state, { id, service, spec, given, isEligible });
+  }
+
+  /** Returns a test of whether the service's own placement constraints allow a child. */
+  #eligibilityOf(
+    { place }: PlacementRequest,
+    demand: Demand,
+    candidates: readonly Candidate[],
+  ): (child: string) => boolean {
+    let byName: ReadonlyMap<string, Candidate> | undefined;
+    return (child) => {
+      byName ??= new Map(candidates.map((candidate) => [candidate.name, candidate]));
       const kind = this.#state.children.get(child)?.record.kind;
       if (place === OWN_NODES && kind !== 'node') return false;
       const candidate = byName.get(child);
@@ -153,7 +172,5 @@ export class VolumePlacer {
       // instance waits for it.
       return (demand.cluster ?? (kind === 'node' ? demand.node : null) ?? child) === child;
     };
-    const given = [...this.#given].flatMap(([other, one]) => (other === id ? [] : one));
-    return findFolderHomes(this.#state, { id, service, spec, given, isEligible });
   }
 }

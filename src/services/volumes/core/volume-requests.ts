@@ -1,11 +1,10 @@
 /** What operators see of volumes, and how they delete them. */
 
-import { splitLevel } from '../../../core/base/ids.ts';
-import { parentKey } from '../../../core/base/parent-key.ts';
 import { ok, type Result } from '../../../core/base/result.ts';
 import type { RequestRefusal } from '../../../core/model/requests.ts';
 import { isForEachPlace } from '../../../core/model/spec/replica-count.ts';
-import { HOST_FOLDERS } from '../../../core/model/spec/volume.ts';
+import type { ServiceSpec } from '../../../core/model/spec/service.ts';
+import { fullVolumeName, HOST_FOLDERS, ownerOfVolume } from '../../../core/model/spec/volume.ts';
 import type { VolumeView } from '../../../core/model/views/views.ts';
 import {
   type RequestHandler,
@@ -18,7 +17,8 @@ import type {
   VolumeSet,
 } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
-import { hasVolumes, ownerOf, usedVolumesOf } from './volumes.ts';
+import { dropFromSet } from './shared-sets.ts';
+import { hasVolumes, instancesUsing, ownerOf, ownerOfService, usedVolumesOf } from './volumes.ts';
 
 /**
  * The first step of deleting a volume, before the child deletes the data. From now on, the volume
@@ -44,11 +44,8 @@ export const deleteVolume: RequestHandler<'deleteVolume'> = (state, request, cha
   if (!sets.ok) return sets;
   const what = `${owner}/${name}`;
   for (const set of sets.value) {
-    set.names = set.names.filter((one) => one !== name);
-    set.deleting &&= set.deleting.filter((one) => one !== name);
-    set.leftBy &&= set.leftBy.filter((one) => one.name !== name);
     if (name === HOST_FOLDERS) set.folders = undefined;
-    if (set.names.length === 0) state.volumes.remove(set);
+    dropFromSet(state, set, name);
   }
   const records = state.volumes.ids.of(child);
   state.volumes.ids.set(
@@ -80,9 +77,11 @@ export function whyKept(
   child: string,
 ): string | null {
   for (const service of servicesOf(state, owner)) {
-    const users = state
-      .instancesOf(service.key)
-      .filter((one) => usedVolumesOf(state, service.key, state.specOf(one)).includes(name));
+    const isUsedBy = (spec: ServiceSpec) =>
+      usedVolumesOf(state, service.key, spec).some(
+        (volume) => fullVolumeName(ownerOfService(service), volume) === `${owner}/${name}`,
+      );
+    const users = state.instancesOf(service.key).filter((one) => isUsedBy(state.specOf(one)));
     const user = users.find((one) => one.child === child);
     if (user) {
       const isStopping = service.deleting || user.leaving !== null;
@@ -94,22 +93,20 @@ export function whyKept(
     const spec = service.specs.get(service.generation);
     const placed = users.filter((one) => one.leaving === null && one.child !== null).length;
     const isComplete = placed >= service.replicas && spec && !isForEachPlace(spec);
-    if (
-      !service.deleting &&
-      !isComplete &&
-      spec &&
-      usedVolumesOf(state, service.key, spec).includes(name)
-    )
+    if (!service.deleting && !isComplete && spec && isUsedBy(spec))
       return `service ${service.key} needs its volume ${name}; delete the service first`;
   }
   return null;
 }
 
-/** The service that has the volumes of this owner, as a list that is empty if it was deleted. */
+/** The service of this name, unless it was deleted, and those that name it as a volume's owner. */
 export function servicesOf(state: OrchestratorState, owner: string): readonly ServiceRecord[] {
-  const { level, name } = splitLevel(owner);
-  const service = state.services.get(level === 0 ? name : parentKey(name, level));
-  return service ? [service] : [];
+  return [...state.services.values()].filter((record) => {
+    const service = ownerOfService(record);
+    const namesOwner = ({ volumes }: ServiceSpec) =>
+      volumes.some((volume) => ownerOfVolume(service, volume) === owner);
+    return service === owner || [...record.specs.values()].some(namesOwner);
+  });
 }
 
 /**
@@ -135,16 +132,40 @@ export function volumeViews(state: OrchestratorState): VolumeView[] {
     const key = keyOf({ owner: ownerOf(state, instance), child: instance.child });
     users.set(key, [...(users.get(key) ?? []), instance]);
   }
+  const listed = new Set<string>();
   return state.volumes.all().flatMap((set) => {
-    const user = users.get(keyOf(set))?.shift();
+    const [user, ...others] = set.users
+      ? takeSharers(state, set, listed)
+      : [users.get(keyOf(set))?.shift()];
+    const otherInstances = others.flatMap((one) => one?.id ?? []);
     return set.names.map((name) => ({
       name: `${set.owner}/${name}`,
       child: set.child,
       instance: user?.id ?? null,
+      ...(otherInstances.length > 0 && { otherInstances }),
       createdAtMs: set.createdAtMs,
       ...identityOf(state, set, name),
     }));
   });
+}
+
+/**
+ * Returns an instance of each service that uses a shared volume. A cluster can have several copies,
+ * so `listed` collects the instances that earlier rows show.
+ */
+function takeSharers(
+  state: OrchestratorState,
+  { child, names, owner }: VolumeSet,
+  listed: Set<string>,
+): readonly InstanceRecord[] {
+  const volume = `${owner}/${names[0]}`;
+  const byService = new Map<string, InstanceRecord>();
+  for (const instance of instancesUsing(state, volume, child)) {
+    if (byService.has(instance.service) || listed.has(`${volume} ${instance.id}`)) continue;
+    byService.set(instance.service, instance);
+    listed.add(`${volume} ${instance.id}`);
+  }
+  return [...byService.values()];
 }
 
 function identityOf(

@@ -1,9 +1,10 @@
 /**
  * Tracks which children hold the volumes of which services. A volume set contains the volumes of
  * one instance. It stays on its child when the instance ends, and the service's next instance is
- * placed there. Writable host folders count as volumes (ADR 0056).
+ * placed there. Writable host folders count as volumes (ADR 0056). Shared volumes have sets of
+ * their own (shared-sets.ts).
  *
- * Maintains state/exclusive-volumes (two instances never share the same data) and
+ * Maintains state/exclusive-volumes (two instances of a service never share data) and
  * volumes/reuse-latest (an instance is placed where its data is).
  */
 
@@ -14,12 +15,16 @@ import { hostFoldersOf, writableFoldersOf } from '../../../core/model/spec/host-
 import { OWN_NODES } from '../../../core/model/spec/replica-count.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import {
+  fullVolumeName,
   HOST_FOLDERS,
   hasState,
   IMAGE_VOLUMES,
+  isShared,
   keepsImageVolumes,
+  listedVolumesOf,
+  ownerOfVolume,
   possibleVolumesOf,
-  volumeNamesOf,
+  type VolumeReference,
   volumeOwner,
 } from '../../../core/model/spec/volume.ts';
 import type { RefusalView } from '../../../core/model/views/views.ts';
@@ -30,6 +35,7 @@ import type {
 } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { replacedInstances } from '../../rollouts/core/versions.ts';
+import { claimSharedVolume, sharedSetsAt } from './shared-sets.ts';
 import { VolumeIdTable } from './volume-id-table.ts';
 
 const FOLDERS_MAX = limits.mounts * limits.variants;
@@ -57,14 +63,19 @@ export class VolumeTable {
     return this.#sets.get(owner) ?? [];
   }
 
+  /** The owner's sets, without those of shared volumes. */
+  privateOf(owner: string): readonly VolumeSet[] {
+    return this.of(owner).filter(({ users }) => !users);
+  }
+
   /** The sets that decide where the owner's instances run (volumes/adopt-only-on-join). */
   confirmedOf(owner: string): readonly VolumeSet[] {
-    return this.of(owner).filter(({ isUnconfirmed }) => !isUnconfirmed);
+    return this.privateOf(owner).filter(({ isUnconfirmed }) => !isUnconfirmed);
   }
 
   /** Returns the owner's most recent volume set on this child. */
   findAt(owner: string, child: string): VolumeSet | undefined {
-    return this.of(owner).findLast((set) => set.child === child);
+    return this.privateOf(owner).findLast((set) => set.child === child);
   }
 
   isDeleting(owner: string, name: string, child: string): boolean {
@@ -85,7 +96,7 @@ export class VolumeTable {
 
   /** Adds a volume that a child has reported. Sets that instances have used take precedence. */
   adopt({ atMs, child, isUnconfirmed, name, owner }: ReportedVolume): void {
-    const sets = this.of(owner).filter((set) => set.child === child);
+    const sets = this.privateOf(owner).filter((set) => set.child === child);
     for (const set of sets) set.names = [...new Set([...set.names, name])];
     if (!isUnconfirmed) for (const set of sets) set.isUnconfirmed = undefined;
     if (sets.length > 0) return;
@@ -140,15 +151,30 @@ function hasContainerVolume(
   return state.volumes.confirmedOf(ownerOfService(service)).some((set) => set.names.some(matches));
 }
 
-/** The names of the volumes that instances of a service with this spec use. */
+/** The volumes that instances of a service with this spec use. */
 export function usedVolumesOf(
   state: OrchestratorState,
   service: string,
   spec: ServiceSpec,
-): string[] {
-  const names = volumeNamesOf(spec);
+): readonly VolumeReference[] {
+  const volumes = listedVolumesOf(spec);
   const hasImageVolumes = hasContainerVolume(state, service, spec, (one) => one === IMAGE_VOLUMES);
-  return hasImageVolumes ? [...names, IMAGE_VOLUMES] : names;
+  return hasImageVolumes ? [...volumes, { name: IMAGE_VOLUMES }] : volumes;
+}
+
+/** The instances at a child that declare this volume, such as `shop/media`. */
+export function instancesUsing(
+  state: OrchestratorState,
+  volume: string,
+  child: string,
+): readonly InstanceRecord[] {
+  return state
+    .instancesOn(child)
+    .filter((instance) =>
+      state
+        .specOf(instance)
+        .volumes.some((one) => fullVolumeName(ownerOf(state, instance), one) === volume),
+    );
 }
 
 /** The name under which the service owns its volumes, such as `db`, or `db.1` for the parent's. */
@@ -205,15 +231,22 @@ export function claimVolumes(
   instance: InstanceRecord,
   atMs: number,
 ): void {
-  const names = usedVolumesOf(state, instance.service, state.specOf(instance));
+  const volumes = usedVolumesOf(state, instance.service, state.specOf(instance));
   const { child } = instance;
-  if (names.length === 0 || child === null) return;
+  if (volumes.length === 0 || child === null) return;
   const owner = ownerOf(state, instance);
-  const sets = state.volumes.of(owner).filter((set) => set.child === child);
+  const copies = instancesOfOwner(state, instance).filter((one) => one.child === child).length;
+  const shared = volumes.filter(
+    (volume) => isShared(volume) || sharedSetsAt(state, owner, volume, child).length > 0,
+  );
+  for (const volume of shared)
+    claimSharedVolume(state, { service: owner, volume, child, copies, atMs });
+  const names = [...new Set(volumes.flatMap((one) => (shared.includes(one) ? [] : one.name)))];
+  if (names.length === 0) return;
+  const sets = state.volumes.privateOf(owner).filter((set) => set.child === child);
   for (const set of sets) set.names = [...new Set([...set.names, ...names])];
   for (const set of sets) [set.isUnknown, set.isUnconfirmed] = [undefined, undefined];
-  const present = instancesOfOwner(state, instance).filter((one) => one.child === child);
-  if (present.length > sets.length)
+  if (copies > sets.length)
     state.volumes.put({ owner, child, names, createdAtMs: atMs, isUsed: false });
   addFolders(state, owner, child, writableFoldersOf(state.specOf(instance)));
 }
@@ -229,7 +262,7 @@ export function addFolders(
   folders: readonly string[],
 ): void {
   if (folders.length === 0) return;
-  for (const set of state.volumes.of(owner))
+  for (const set of state.volumes.privateOf(owner))
     if (set.child === child)
       set.folders = [...new Set([...folders, ...(set.folders ?? [])])].slice(0, FOLDERS_MAX);
 }
@@ -245,12 +278,24 @@ export function leaveVolumes(
 ): void {
   if (instance.child === null || !hasVolumes(state, instance)) return;
   if (inheritsVolumes(state, instance)) return;
-  const set = state.volumes.findAt(ownerOf(state, instance), instance.child);
-  if (!set) return;
+  const { child, id } = instance;
   // A successor that is staging on the same child takes the volumes over.
-  const isInherited = state.successorOf(instance.id)?.child === instance.child;
-  if (isRefused && !set.isUsed && !isInherited) state.volumes.remove(set);
-  else state.volumes.put(set);
+  const isInherited = state.successorOf(id)?.child === child;
+  const hasOtherUser = ({ names, owner, users }: VolumeSet) =>
+    users && instancesUsing(state, `${owner}/${names[0]}`, child).some((one) => one.id !== id);
+  for (const set of latestSetsOf(state, instance))
+    if (isRefused && !set.isUsed && !isInherited && !hasOtherUser(set)) state.volumes.remove(set);
+    else state.volumes.put(set);
+}
+
+/** The most recent sets at the instance's child: its service's, and those of its shared volumes. */
+export function latestSetsOf(state: OrchestratorState, instance: InstanceRecord): VolumeSet[] {
+  const service = ownerOf(state, instance);
+  const shared = state
+    .specOf(instance)
+    .volumes.flatMap((volume) => sharedSetsAt(state, service, volume, instance.child).slice(-1));
+  const own = state.volumes.findAt(service, instance.child ?? '');
+  return own ? [own, ...shared] : shared;
 }
 
 /**
@@ -267,7 +312,11 @@ export function unusedVolumes(
   instance: InstanceRecord,
 ): readonly VolumeSet[] {
   if (instance.child === null || !hasVolumes(state, instance)) return [];
-  const sets = state.volumes.of(ownerOf(state, instance));
+  const service = ownerOf(state, instance);
+  const shared = state
+    .specOf(instance)
+    .volumes.flatMap((volume) => sharedSetsAt(state, service, volume, instance.child));
+  const sets = [...state.volumes.privateOf(service), ...shared];
   return sets.filter(({ child, isUsed }) => child === instance.child && !isUsed);
 }
 
@@ -280,10 +329,10 @@ export function deletingVolume(
   spec: ServiceSpec,
   child: string,
 ): string | null {
-  const volume = [...volumeNamesOf(spec), ...possibleVolumesOf(spec)].find((name) =>
-    state.volumes.isDeleting(owner, name, child),
+  const volume = [...listedVolumesOf(spec), ...possibleVolumesOf(spec)].find((one) =>
+    state.volumes.isDeleting(ownerOfVolume(owner, one), one.name, child),
   );
-  return volume ? `${owner}/${volume}` : null;
+  return volume ? fullVolumeName(owner, volume) : null;
 }
 
 /**
@@ -360,7 +409,7 @@ export function volumePlaces(
 }
 
 /** An instance that has volumes of the same owner, or will get them. */
-interface VolumeUser {
+export interface VolumeHolder {
   readonly id: string;
   readonly child: string | null;
   readonly spec: ServiceSpec;
@@ -368,11 +417,11 @@ interface VolumeUser {
 }
 
 /** Lists the other instances that use the owner's volumes, including those placed in this round. */
-function otherUsers(
+export function otherUsers(
   state: OrchestratorState,
   asked: Pick<InstanceRecord, 'id' | 'service'>,
   given: ReadonlyMap<string, GivenPlace>,
-): readonly VolumeUser[] {
+): readonly VolumeHolder[] {
   const owner = ownerOf(state, asked);
   const known = instancesOfOwner(state, asked).map((one) => ({
     id: one.id,
@@ -389,10 +438,10 @@ function otherUsers(
 }
 
 /** Returns the volume sets that none of these instances is using, most recently used first. */
-function waitingSets(
-  sets: readonly VolumeSet[],
-  staying: readonly VolumeUser[],
-): readonly VolumeSet[] {
+export function waitingSets<Copy extends Pick<VolumeSet, 'child'>>(
+  sets: readonly Copy[],
+  staying: readonly VolumeHolder[],
+): readonly Copy[] {
   /** For each child, how many of its instances have no set yet. */
   const users = new Map<string | null, number>();
   for (const { child } of staying) users.set(child, (users.get(child) ?? 0) + 1);
@@ -407,8 +456,8 @@ function waitingSets(
 export function describeVolumes(spec: ServiceSpec): string {
   const list = (noun: string, names: readonly string[]) =>
     `${noun}${names.length === 1 ? '' : 's'} ${names.join(' and ')}`;
-  const names = spec.volumes.map(({ name }) => name);
-  if (names.length > 0) return list('volume', names);
+  const names = spec.volumes.map(({ name, owner }) => (owner ? `${owner}/${name}` : name));
+  if (names.length > 0) return list('volume', [...new Set(names)]);
   const [folder] = hostFoldersOf(spec).toSorted((a, b) => +b.isWritable - +a.isWritable);
   return folder ? `folder ${folder.path}` : `volume ${IMAGE_VOLUMES}`;
 }
@@ -454,7 +503,7 @@ export function assertVolumes(state: OrchestratorState): void {
     );
     users.set(key, id);
     assert(
-      state.volumes.findAt(owner, child ?? ''),
+      latestSetsOf(state, instance).length > 0,
       `state/exclusive-volumes: volumes of ${id} on ${child}`,
     );
   }

@@ -4,8 +4,13 @@ import { levelOf } from '../../../core/base/ids.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { Assignment } from '../../../core/model/messages/messages.ts';
 import type { VolumeReport } from '../../../core/model/messages/volume-ids.ts';
-import { possibleVolumesOf, volumeOwner } from '../../../core/model/spec/volume.ts';
-import type { PlacedVolume, VolumeFolders } from '../../../ports/volume-folders.ts';
+import {
+  fullVolumeName,
+  ownerOfVolume,
+  possibleVolumesOf,
+  volumeOwner,
+} from '../../../core/model/spec/volume.ts';
+import type { PlacedSeed, PlacedVolume, VolumeFolders } from '../../../ports/volume-folders.ts';
 import { findVolumeOfOtherLevel } from '../core/volume-check.ts';
 
 export interface NodeVolumesComponents {
@@ -44,9 +49,12 @@ export class NodeVolumes {
     await this.#components.folders.check(assignment);
   }
 
-  async place(assignment: Assignment): Promise<readonly PlacedVolume[]> {
+  async place(
+    assignment: Assignment,
+    seeds?: readonly PlacedSeed[],
+  ): Promise<readonly PlacedVolume[]> {
     await this.#refuseOtherLevel(assignment);
-    return this.#components.folders.place(assignment);
+    return this.#components.folders.place(assignment, seeds);
   }
 
   async markUsed(assignment: Assignment): Promise<void> {
@@ -61,9 +69,10 @@ export class NodeVolumes {
   async remove(owner: string, name: string): Promise<void> {
     const user = this.#components
       .assignments()
-      .find(
-        ({ id, service, spec }) =>
-          volumeOwner(id, service) === owner && possibleVolumesOf(spec).includes(name),
+      .find(({ id, service, spec }) =>
+        possibleVolumesOf(spec).some(
+          (volume) => fullVolumeName(volumeOwner(id, service), volume) === `${owner}/${name}`,
+        ),
       );
     if (user) throw new CodedError('conflict', `volume ${owner}/${name} is used by ${user.id}`);
     await this.#components.folders.remove(owner, name);
@@ -75,14 +84,19 @@ export class NodeVolumes {
    * because the instance would otherwise start with an empty one (volumes/no-substitute-folder).
    */
   async #refuseOtherLevel({ id, service, spec }: Assignment): Promise<void> {
-    const owner = volumeOwner(id, service);
-    const isNew = (name: string) => !this.#reports.some((one) => one.name === `${owner}/${name}`);
-    const names = spec.volumes.map(({ name }) => name).filter(isNew);
-    if (levelOf(id) === 0 || names.length === 0) return;
+    const user = volumeOwner(id, service);
+    const added = spec.volumes.filter(
+      (volume) => !this.#reports.some(({ name }) => name === fullVolumeName(user, volume)),
+    );
+    if (levelOf(id) === 0 || added.length === 0) return;
     const reports = await this.#components.folders.list(); // the first listing may not be done
-    const owners = this.#components.assignments().map((one) => volumeOwner(one.id, one.service));
-    for (const name of names) {
-      const former = findVolumeOfOtherLevel(owner, name, reports, owners);
+    const owners = this.#components.assignments().flatMap((one) => {
+      const own = volumeOwner(one.id, one.service);
+      return [own, ...one.spec.volumes.map((volume) => ownerOfVolume(own, volume))];
+    });
+    for (const volume of added) {
+      const owner = ownerOfVolume(user, volume);
+      const former = findVolumeOfOtherLevel(owner, volume.name, reports, owners);
       if (former === null) continue;
       const [formerOwner] = former.split('/');
       throw new CodedError(

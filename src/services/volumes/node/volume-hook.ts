@@ -1,6 +1,7 @@
 /** Gives an instance its volumes. They outlive the instance, so the hook releases nothing. */
 import { must } from '../../../core/base/assert.ts';
 import type { Assignment } from '../../../core/model/messages/messages.ts';
+import { creatableFoldersOf } from '../../../core/model/spec/host-folders.ts';
 import { hasState, IMAGE_VOLUMES, keepsImageVolumes } from '../../../core/model/spec/volume.ts';
 import type { InstanceHook } from '../../../drivers/agent/instance-hooks.ts';
 import type { NodeVolumes } from './node-volumes.ts';
@@ -8,13 +9,16 @@ import type { NodeVolumes } from './node-volumes.ts';
 export function createVolumeHook(volumes: NodeVolumes): InstanceHook {
   return {
     stage: async (request, declared) => {
-      if (hasState(declared.spec)) await volumes.check(declared);
+      if (needsCheck(declared)) await volumes.check(declared);
       const checkImageVolumes = () => volumes.check(addImageVolumes(declared));
       return keepsImageVolumes(declared.spec) ? { ...request, checkImageVolumes } : request;
     },
     prepare: async (request, afterStart) => {
       const declared = request.assignment;
-      const placed = hasState(declared.spec) ? await volumes.place(declared) : undefined;
+      const seeds = request.artifacts?.flatMap(({ path, seedFiles: files, source }) =>
+        files ? { path, source, files } : [],
+      );
+      const placed = needsCheck(declared) ? await volumes.place(declared, seeds) : undefined;
       // The runtime may extend this through `placeImageVolumes`, because only it knows whether the
       // image has a `VOLUME`.
       let used = declared;
@@ -27,12 +31,18 @@ export function createVolumeHook(volumes: NodeVolumes): InstanceHook {
       });
       return {
         ...request,
+        artifacts: request.artifacts?.filter(({ seedFiles }) => !seedFiles),
         volumes: placed,
         placeImageVolumes: keepsImageVolumes(declared.spec) ? placeImageVolumes : undefined,
       };
     },
     restore: () => volumes.refresh(), // agent/exclusive-volumes needs the list before a start
   };
+}
+
+/** Even a reader must not create a folder in the place of another service's missing data. */
+function needsCheck({ spec }: Assignment): boolean {
+  return hasState(spec) || creatableFoldersOf(spec).length > 0;
 }
 
 function addImageVolumes(assignment: Assignment): Assignment {

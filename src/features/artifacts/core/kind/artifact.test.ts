@@ -5,8 +5,8 @@ import { usedBlobs } from '../used-blobs.ts';
 
 const hashOf = (digit: string) => digit.repeat(64);
 
-function artifact(digit: string): ClientRequest {
-  const spec = { sha256: hashOf(digit), bytes: 3, folder: false };
+function artifact(digit: string, folder = false): ClientRequest {
+  const spec = { sha256: hashOf(digit), bytes: 3, folder };
   return { type: 'applyResource', kind: 'Artifact', name: 'model', labels: {}, spec };
 }
 
@@ -38,4 +38,19 @@ test('an artifact that a service uses cannot be deleted', () => {
   expect(site.request(deletion)).toMatchObject({ error: { code: 'conflict' } });
   site.request({ type: 'deleteService', name: 'web' });
   expect(site.request(deletion)).toMatchObject({ value: { effect: 'deleted' } });
+});
+
+test('a seed must be a folder, and reaches a node without a name that a site could resolve', () => {
+  const site = new TestOrchestrator();
+  site.node('n1');
+  const seeded = web({ replicas: 1, volumes: [{ name: 'data', path: 'data', seed: 'model' }] });
+  site.request(artifact('a'));
+  expect(site.request(seeded)).toMatchObject({
+    error: { what: expect.stringContaining('folder') },
+  });
+  site.request(artifact('b', true));
+  site.request(seeded);
+  const { blobs, volumes } = site.told.get('n1')?.get('web-1')?.spec ?? expect.fail();
+  expect(blobs).toMatchObject([{ path: 'data', sha256: hashOf('b'), isSeed: true }]);
+  expect(volumes).toEqual([{ name: 'data', path: 'data' }]);
 });

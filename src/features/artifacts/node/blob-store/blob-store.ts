@@ -1,7 +1,7 @@
 /**
  * Stores blobs as files in a folder. `HASH` is a complete blob, `HASH.part.NAME` is a draft, and
- * `HASH.folder` holds links to the files of a folder, for containers. The modification time of a
- * file is the time of its last use.
+ * `HASH.folder` holds links to the files of a folder, for containers. `HASH.folder.copies` holds
+ * copies with other modes or owners. The modification time of a file is the time of its last use.
  *
  * Instances have links to these files, so all users may read and execute them, and none may write
  * them. Only tendril can enter the folder, however.
@@ -27,9 +27,11 @@ import { SerialQueue } from '../../../../async/serial-queue.ts';
 import { freeBytesOf } from '../../../../core/base/free-space.ts';
 import { CodedError } from '../../../../core/model/errors.ts';
 import { type FolderFile, subfoldersOf } from '../../../../core/model/spec/artifact.ts';
+import { type FileAccess, fileAccessOf } from '../../../../core/model/spec/fields.ts';
+import { copyFiles } from '../../../../io/copy-files.ts';
 import { linkOrCopy } from '../../../../io/link-or-copy.ts';
 import { syncFolder } from '../../../../io/replace-file.ts';
-import { syncEach } from '../../../../io/sync-files.ts';
+import { syncEach, syncFileSystem } from '../../../../io/sync-files.ts';
 import type { StoredBlob } from '../../core/eviction.ts';
 import { artifactLimits } from '../../core/limits.ts';
 import type { BlobDraft, BlobStore } from '../../ports/blob-store.ts';
@@ -163,10 +165,59 @@ export class FileBlobStore implements BlobStore {
     });
   }
 
+  /**
+   * Like `linkFolder`, but copies the files, because a link cannot have its own mode or owner.
+   * `access` overrides the modes and owners in `files`. Each namespace has its own copies, so that
+   * none can use up the limit of another.
+   */
+  copyFolder(
+    hash: string,
+    files: readonly FolderFile[],
+    access: FileAccess & { readonly isFolder: boolean; readonly namespace: string },
+    freeUpSpace: () => Promise<void>,
+  ): Promise<string> {
+    const { gid, isFolder, mode, namespace, uid } = access;
+    // The namespace comes from an unvalidated name in an assignment, so hash it.
+    const team = createHash('sha256').update(namespace).digest('hex');
+    const copies = join(`${this.pathOf(hash)}.folder.copies`, team);
+    const folder = join(copies, [isFolder ? 'folder' : 'file', mode, uid, gid].join('-'));
+    return this.#folders.run(hash, async () => {
+      if (existsSync(folder)) return folder;
+      const draft = join(copies, 'new');
+      try {
+        await rm(draft, WHOLE);
+        const existing = await readdir(copies).catch(() => []);
+        if (existing.length >= artifactLimits.artifactCopies)
+          throw new CodedError(
+            'too_large',
+            `a node keeps an artifact with at most ${artifactLimits.artifactCopies} different modes and owners; use an earlier one, or change the artifact`,
+          );
+        await freeUpSpace();
+        await mkdir(draft, { recursive: true });
+        await copyFiles(
+          draft,
+          files.map((file) => ({ ...file, ...fileAccessOf(access) })),
+          {
+            sourceOf: ({ sha256 }) => this.pathOf(sha256),
+            fileMode: COMPLETE_MODE,
+            folders: { mode: 0o755, uid, gid },
+          },
+        );
+        await syncFileSystem(copies);
+        await rename(draft, folder);
+        return folder;
+      } catch (error) {
+        await rm(draft, WHOLE).catch(() => undefined);
+        throw error instanceof CodedError ? error : codedBlobError(error);
+      }
+    });
+  }
+
   async remove(hash: string, draft?: string): Promise<void> {
     if (draft !== undefined) return rm(this.#partOf(hash, draft), WHOLE);
     // Remove the blob last, because `list` does not show a folder without it.
-    for (const end of ['.folder.new', '.folder', '']) await rm(this.pathOf(hash) + end, WHOLE);
+    for (const end of ['.folder.copies', '.folder.new', '.folder', ''])
+      await rm(this.pathOf(hash) + end, WHOLE);
   }
 
   #partOf(hash: string, draft: string): string {

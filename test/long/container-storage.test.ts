@@ -1,0 +1,148 @@
+/** Shared volumes, subpaths, seeds, created host folders and file modes, with real engines. */
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { Readable } from 'node:stream';
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
+import { FileStore } from '../../src/adapters/file-store/store.ts';
+import { FileVolumeFolders } from '../../src/adapters/native/volume-folders.ts';
+import { systemClock } from '../../src/adapters/system-clock/clock.ts';
+import { type InstanceBlob, writeFolder } from '../../src/core/model/spec/artifact.ts';
+import { serviceSpecSchema } from '../../src/core/model/spec/service.ts';
+import { ArtifactFiles } from '../../src/features/artifacts/node/artifact-files.ts';
+import { NodeVolumes } from '../../src/services/volumes/node/node-volumes.ts';
+import { createVolumeHook } from '../../src/services/volumes/node/volume-hook.ts';
+import { containerFixture } from '../conformance/container-fixture.ts';
+import { RuntimeNode } from '../conformance/runtime-node.ts';
+import { type EngineRig, startDockerRig } from '../rig/docker.ts';
+import { inOwnNetwork } from '../rig/own-network.ts';
+import { startPodmanRig } from '../rig/podman.ts';
+
+const IMAGE = 'tendril-storage:1';
+
+let rig: EngineRig;
+let directory: string;
+let node: RuntimeNode;
+let artifacts: ArtifactFiles;
+
+/** Starts an instance of a service, and returns a function that runs scripts in it. */
+async function start(service: string, fields: object, blobs: readonly InstanceBlob[] = []) {
+  const base = { runtime: 'container', image: IMAGE, command: ['sleep', '1000000'] };
+  const spec = serviceSpecSchema.parse({ ...base, ...fields });
+  const assignment = { id: `${service}-1`, service, spec };
+  const folders = new FileVolumeFolders((path) => new FileStore(path), directory);
+  const hook = createVolumeHook(
+    new NodeVolumes({ folders, assignments: () => [], changed: () => undefined }),
+  );
+  const placed = await artifacts.place(blobs, true);
+  const initial = { assignment, hostPorts: {}, address: '127.0.0.1', artifacts: placed };
+  const request = (await hook.prepare?.(initial, () => undefined)) ?? initial;
+  node.started.add(assignment.id);
+  await node.runtime.start(request);
+  return async (script: string) => (await node.execute(request, script)).lines.join(' ');
+}
+
+const keep = (text: string) => artifacts.keep(() => Readable.from([Buffer.from(text)]));
+const shared = (path: string, more: object = {}) => ({
+  volumes: [{ name: 'media', owner: 'shop', path, ...more }],
+});
+
+async function sharesVolume(): Promise<void> {
+  const first = await start('first', shared('/bin2'));
+  // With /bin hidden, the container has no program.
+  await expect(start('plain', shared('/bin', { noCopy: true }))).rejects.toThrow();
+  expect(await first('ls /bin2 | wc -l')).toBe('0');
+  // The image has files in /bin, which the running container must see, too.
+  const second = await start('second', shared('/bin'));
+  await second('echo hello >/bin/note');
+  expect(await first('cat /bin2/note; ls /bin2/sleep')).toBe('hello /bin2/sleep');
+}
+
+async function mountsSubpaths(engine: string): Promise<void> {
+  const part = (service: string, subpath: string) => start(service, shared('/p', { subpath }));
+  if (engine === 'Podman') return await expect(part('a', 'a')).rejects.toThrow('needs Docker 26');
+  const whole = await start('whole', shared('/all'));
+  await (await part('a', 'new/deep'))('echo hello >/p/note');
+  expect(await whole('cat /all/new/deep/note')).toBe('hello');
+  await whole(`ln -s ${directory} /all/out; ln -s ../.. /all/up`);
+  for (const [at, subpath] of ['out', 'out/made', 'up', 'up/made'].entries())
+    await expect(part(`bad${at}`, subpath), subpath).rejects.toThrow();
+  for (const made of ['made', 'volumes/made'])
+    expect(existsSync(join(directory, made))).toBe(false);
+  // A restart of an existing container must not follow a new link either.
+  await node.runtime.stop('a-1', 0);
+  await whole(`mv /all/new/deep /all/kept; ln -s ${directory} /all/new/deep`);
+  await expect(part('a', 'new/deep')).rejects.toThrow();
+  await part('b', 'kept');
+  await node.restart();
+  await node.runtime.list();
+  await node.runtime.remove('b-1');
+  expect(await rig.docker('volume', 'ls', '-q')).not.toContain('-b-1-');
+  expect(readFileSync(join(directory, 'volumes/shop/media/kept/note'), 'utf8')).toBe('hello\n');
+}
+
+async function createsHostFolder(): Promise<void> {
+  const source = join(directory, 'srv/data');
+  const fields = { mounts: [{ source, target: '/d', create: true, propagation: 'private' }] };
+  const spec = serviceSpecSchema.parse({ runtime: 'container', image: IMAGE, ...fields });
+  await node.runtime.stage?.({ assignment: { id: 'db-1', service: 'db', spec } });
+  expect(existsSync(source)).toBe(false);
+  await (await start('db', fields))('touch /d/rows');
+  expect(readdirSync(source)).toEqual(['rows']);
+  const name = await rig.docker('ps', '-q', '--filter', 'name=db-1');
+  expect(await rig.docker('inspect', name.trim())).toMatch(/"Propagation": "private"/);
+}
+
+async function keepsModes(): Promise<void> {
+  const file = await keep('text');
+  const list = await keep(writeFolder([{ ...file, path: 'sub/f', mode: 0o640, uid: 7, gid: 8 }]));
+  const folder = { ...list, folder: true, name: 'folder' };
+  const run = await start(
+    'web',
+    { user: '7', files: [{ path: '/f', text: '', mode: '0750', uid: 5, gid: 6 }], ...shared('/v') },
+    [
+      { ...folder, path: '/folder' },
+      { ...folder, path: '/v', isSeed: true },
+      { ...file, folder: false, name: 'one', path: '/one', mode: 0o400, uid: 7 },
+    ],
+  );
+  expect(await run('stat -c %a.%u.%g /f /folder/sub/f /v/sub/f /one')).toBe(
+    '750.5.6 640.7.8 640.7.8 400.7.0',
+  );
+  expect(await run('echo more >>/v/sub/f; cat /v/sub/f /one')).toBe('textmore text');
+  // A process could write to a file of its own, so it gets the read-only blob.
+  const [plain = expect.fail()] = await artifacts.place([{ ...folder, path: 'folder' }]);
+  expect(statSync(join(plain.source, 'sub/f'))).toMatchObject({ uid: 0, mode: 0o100555 });
+}
+
+function defineTests(engine: string, startRig: () => Promise<EngineRig>): void {
+  describe(engine, () => {
+    beforeAll(async () => {
+      rig = await startRig();
+      await rig.makeBusyboxImage(IMAGE);
+    });
+    afterAll(() => rig?.stop());
+
+    beforeEach(async () => {
+      directory = mkdtempSync(join(tmpdir(), 'tendril-storage-'));
+      const components = { clock: systemClock, sources: () => [], used: () => [] };
+      artifacts = new ArtifactFiles(components, directory);
+      node = new RuntimeNode(containerFixture(rig, IMAGE), directory, `uid-${performance.now()}`);
+      await node.open();
+    });
+    afterEach(async () => {
+      await node.dispose();
+      rmSync(directory, { recursive: true });
+    });
+
+    test('an image fills a shared volume that another service has mounted', sharesVolume);
+    test('docker/subpath-stays-inside', () => mountsSubpaths(engine));
+    test('a start creates a host folder, but staging does not', createsHostFolder);
+    test('files, artifacts and seeds have exact modes and owners', keepsModes);
+  });
+}
+
+if (!process.env.TENDRIL_TEST_HAS_OWN_NETWORK) defineTests('Docker', startDockerRig);
+inOwnNetwork('containers get their storage with Podman', import.meta.filename, () =>
+  defineTests('Podman', startPodmanRig),
+);
