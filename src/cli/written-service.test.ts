@@ -51,7 +51,7 @@ describe('a written service', () => {
           maxFailures: 5,
           rollback: 'automatic',
         },
-        restart: { backoff: '1s', maxBackoff: '1m', resetAfter: '30s' },
+        restart: { policy: 'always', backoff: '1s', maxBackoff: '1m', resetAfter: '30s' },
         disconnect: { lostAfter: '5m', replace: true },
         health: { liveness: { command: ['ok'], interval: '1m30s', timeout: '1s', threshold: 3 } },
         ports: [{ name: 'http', hostPort: 80, protocol: 'tcp', reach: 'network' }],

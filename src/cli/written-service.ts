@@ -65,6 +65,20 @@ function writtenNamespace(spec: NamespaceSpec): object {
   return { ...spec, quota: { ...spec.quota, ...amounts } };
 }
 
+const CHECK_DURATIONS = ['interval', 'timeout', 'startPeriod', 'startInterval'];
+
+function writtenHealth(health: ServiceSpec['health']): object {
+  const write = ([field, value]: [string, unknown]) => [
+    field,
+    CHECK_DURATIONS.includes(field) && typeof value === 'number' ? writtenDuration(value) : value,
+  ];
+  return Object.fromEntries(
+    Object.entries(health).flatMap(([kind, check]) =>
+      check === undefined ? [] : [[kind, Object.fromEntries(Object.entries(check).map(write))]],
+    ),
+  );
+}
+
 export function writtenSpec(spec: ServiceSpec): Record<string, unknown> {
   const { resources, disconnect, restart, update, health, stopGrace, placement, uses, ...rest } =
     spec;
@@ -93,6 +107,7 @@ export function writtenSpec(spec: ServiceSpec): Record<string, unknown> {
       deadline: writtenDuration(update.deadline),
     },
     restart: {
+      ...restart,
       backoff: writtenDuration(restart.backoff),
       maxBackoff: writtenDuration(restart.maxBackoff),
       resetAfter: writtenDuration(restart.resetAfter),
@@ -106,18 +121,7 @@ export function writtenSpec(spec: ServiceSpec): Record<string, unknown> {
         stopOnNodeAfter: writtenDuration(disconnect.stopOnNodeAfter),
       }),
     },
-    health: Object.fromEntries(
-      Object.entries(health).flatMap(([kind, check]) => {
-        if (check === undefined) return [];
-        const { interval, timeout } = check;
-        return [
-          [
-            kind,
-            { ...check, interval: writtenDuration(interval), timeout: writtenDuration(timeout) },
-          ],
-        ];
-      }),
-    ),
+    health: writtenHealth(health),
     ...(selfOrganising && {
       selfOrganising: {
         ...selfOrganising,

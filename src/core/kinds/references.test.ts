@@ -49,6 +49,7 @@ const OTHER_TEXTS = `
   .trim()
   .split(/\s+/)
   .concat(
+    ['dependsOn.*.service', 'health.engine.test', 'health.engine.test.*'],
     CHECK_KINDS.flatMap((kind) =>
       ['http.path', 'http.port', 'tcp.port', 'command.*'].map((field) => `health.${kind}.${field}`),
     ),

@@ -32,6 +32,7 @@ const FIELD_SINCE: Readonly<Record<KeysOf<ServiceSpec>, number | ((spec: Service
     command: 1,
     commandLine: 1,
     configs: 1,
+    dependsOn: 1,
     devices: 1,
     disconnect: 1,
     disk: 1,

@@ -97,6 +97,13 @@ export const limits = {
    * once a second.
    */
   restartMaxBackoffMinMs: 1_000,
+  /** Entries in the `dependsOn` of a service. Protects the node's CPU. */
+  dependencies: 64,
+  /**
+   * Time for which an instance that was running before a reboot waits for its `dependsOn`. Protects
+   * an unattended site from a dependency that never becomes healthy.
+   */
+  dependencyWaitMs: 300_000,
   /** Minimum interval and minimum timeout of a health check. Protects the node's CPU. */
   healthCheckMinMs: 100,
   /** Maximum interval and maximum timeout of a health check. Protects users from a typing error. */

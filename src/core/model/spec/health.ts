@@ -6,7 +6,7 @@ import * as z from 'zod/mini';
 import { DURATION_PATTERN, parseDurationMs } from '../../base/duration.ts';
 import { boundedString } from '../../base/length-checks.ts';
 import { limits } from '../../base/limits/limits.ts';
-import { quantity, words } from './fields.ts';
+import { durationSchema, quantity, words } from './fields.ts';
 import type { PortSpec } from './service.ts';
 
 /** The kinds of health checks, in the order in which they start. */
@@ -59,6 +59,41 @@ function checkSchema(interval: number, threshold: number) {
     );
 }
 
+const engineIntervalSchema = durationSchema.check(
+  z.refine((ms) => ms === 0 || ms >= limits.healthCheckMinMs, 'expected at least 100ms'),
+);
+
+/**
+ * A check that the container engine runs, like `healthcheck` in a Compose file. A field that is
+ * omitted or 0 has the value of the image's `HEALTHCHECK`, or else the engine's default.
+ */
+const engineCheckSchema = z.strictObject({
+  /** `[CMD, program, ...]`, `[CMD-SHELL, line]`, `[NONE]`, or a line for the shell. */
+  test: z.optional(
+    z.union([
+      boundedString(limits.commandWordBytes).check(z.minLength(1)),
+      words.check(
+        z.refine(
+          ([kind, ...rest]) =>
+            kind === 'NONE' || ((kind === 'CMD' || kind === 'CMD-SHELL') && rest.length > 0),
+          'expected [CMD, program, ...], [CMD-SHELL, line] or [NONE]',
+        ),
+      ),
+    ]),
+  ),
+  interval: z.optional(engineIntervalSchema),
+  timeout: z.optional(durationSchema),
+  /** The number of consecutive failures after which the container is unhealthy. */
+  retries: z.optional(z.int().check(z.minimum(0))),
+  /** Failures within this time after the start do not count, until a check has passed. */
+  startPeriod: z.optional(durationSchema),
+  /** The interval during `startPeriod`. */
+  startInterval: z.optional(engineIntervalSchema),
+  /** Turns off the image's check. */
+  disable: z.optional(z.boolean()),
+});
+export type EngineCheckSpec = z.output<typeof engineCheckSchema>;
+
 export const healthSchema = z.strictObject({
   /** The other checks start once the startup check has passed. */
   startup: z.optional(checkSchema(1_000, 60)),
@@ -66,6 +101,8 @@ export const healthSchema = z.strictObject({
   readiness: z.optional(checkSchema(10_000, 3)),
   /** An instance that fails this check is restarted. */
   liveness: z.optional(checkSchema(10_000, 3)),
+  /** Takes the place of `readiness`. A container without a check is ready as soon as it runs. */
+  engine: z.optional(engineCheckSchema),
 });
 type HealthSpec = z.output<typeof healthSchema>;
 export type HealthCheckSpec = NonNullable<HealthSpec[CheckKind]>;

@@ -4,6 +4,7 @@
  */
 import type * as z from 'zod/mini';
 import { type FileAccess, hasFileAccess } from './fields.ts';
+import type { CheckKind } from './health.ts';
 import type { RuntimeName } from './service.ts';
 
 /**
@@ -77,7 +78,7 @@ interface SpecWithNeeds {
   readonly configs: Changing;
   readonly secrets: Changing;
   readonly files: readonly (Changing[number] & FileAccess)[];
-  readonly health: Readonly<Record<string, { readonly command?: unknown } | undefined>>;
+  readonly health: { readonly [Kind in CheckKind]?: { readonly command?: unknown } | undefined };
   readonly stopGrace: number;
   readonly resources: { readonly devices?: object | undefined };
   /** The input files of a task. Services have none. */
@@ -108,8 +109,8 @@ function* needsOf(spec: SpecWithNeeds): Generator<Need> {
   }
   for (const field of ['artifacts', 'inputs', 'outputs'] as const)
     if (spec[field]?.length) yield ['useFiles', field];
-  for (const [kind, check] of Object.entries(spec.health))
-    if (check?.command !== undefined) yield ['execute', 'health', kind, 'command'];
+  for (const kind of ['startup', 'readiness', 'liveness'] as const)
+    if (spec.health[kind]?.command !== undefined) yield ['execute', 'health', kind, 'command'];
 }
 
 /** Finds the fields that ask for something that the runtime cannot do. */

@@ -28,6 +28,7 @@ import {
   words,
 } from './fields.ts';
 import { checkHealthPorts, healthSchema } from './health.ts';
+import { checkLifecycle, lifecycleFields } from './lifecycle.ts';
 import { nearnessSchema } from './nearness.ts';
 import { pathSchema } from './paths.ts';
 import { publishSchema } from './publish.ts';
@@ -204,18 +205,6 @@ const updateSchema = z.strictObject({
   rollback: z._default(z.enum(['automatic', 'manual']), 'automatic'),
 });
 
-const restartSchema = z.strictObject({
-  /**
-   * The back-off before the second restart, which doubles with each failure. The first restart is
-   * immediate.
-   */
-  backoff: z._default(durationSchema, 1_000),
-  /** The upper limit of the back-off. */
-  maxBackoff: z._default(durationSchema, 60_000),
-  /** The back-off is reset once the instance has run for this long. */
-  resetAfter: z._default(durationSchema, 30_000),
-});
-
 /** The memory that an instance reserves by default. */
 export const DEFAULT_MEMORY_BYTES = 64 * 2 ** 20;
 
@@ -326,7 +315,7 @@ const common = {
   placement: z.prefault(placementSchema, {}),
   disconnect: z.prefault(disconnectSchema, {}),
   update: z.prefault(updateSchema, {}),
-  restart: z.prefault(restartSchema, {}),
+  ...lifecycleFields,
   health: z.prefault(healthSchema, {}),
   /**
    * The service runs near its users, and stops when it has none. `replicas` is the initial number
@@ -455,6 +444,9 @@ export const serviceSpecSchema = z.discriminatedUnion('runtime', specs, runtimeE
   },
   (context) => {
     context.issues.push(...checkUserPorts(context.value), ...checkVolumes(context.value));
+  },
+  (context) => {
+    context.issues.push(...checkLifecycle(context.value));
   },
   // Checked only in manifests: a spec from the parent has blobs instead of boot files, and clients
   // must still be able to read it.

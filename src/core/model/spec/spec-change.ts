@@ -63,6 +63,7 @@ function programOf({
   replicas,
   update,
   restart,
+  dependsOn,
   stopGrace,
   disconnect,
   placement,

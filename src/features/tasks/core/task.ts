@@ -39,6 +39,7 @@ const OF_SERVICES = {
   disconnect: true,
   update: true,
   restart: true,
+  dependsOn: true,
   volumes: true,
   health: true,
   selfOrganising: true,

@@ -3,9 +3,10 @@
 import { must } from '../../../core/base/assert.ts';
 import { isEqual } from '../../../core/base/equal.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
-import { namespaceOf } from '../../../core/base/namespaces.ts';
+import { fullName, namespaceOf, shortName } from '../../../core/base/namespaces.ts';
 import { ok } from '../../../core/base/result.ts';
 import { CANCELLED } from '../../../core/model/messages/live-migration.ts';
+import { findDependencyCycle } from '../../../core/model/spec/lifecycle.ts';
 import { clampReplicas, replicasOf } from '../../../core/model/spec/replica-count.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import { describeStateKind, hasState } from '../../../core/model/spec/volume.ts';
@@ -121,6 +122,16 @@ function checkService(
   const unshared = describeUnsharedVolume(state, name, spec);
   if (unshared !== null) return refuseRequest('conflict', unshared);
   const namespace = namespaceOf(name);
+  const cycle = findDependencyCycle(shortName(name), (short) => {
+    if (short === shortName(name)) return spec.dependsOn;
+    const other = findOwnService(state, fullName(short, namespace));
+    return other?.specs.get(other.generation)?.dependsOn;
+  });
+  if (cycle)
+    return refuseRequest(
+      'conflict',
+      `spec.dependsOn forms a cycle: ${cycle.join(' -> ')}; remove one of these dependencies first`,
+    );
   const taken = findTakenPort(state, spec, namespace);
   if (taken !== undefined)
     return refuseRequest(
