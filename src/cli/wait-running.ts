@@ -33,6 +33,7 @@ export async function runningMessage(client: ApiClient, name: string): Promise<s
     const lines = [...reasons, ...more].map((one) => `\n  skipped: ${printable(one)}`);
     return `service/${name} ${outcome}${lines.join('')}`;
   }
+  if (phase === 'COMPLETED') return `service/${name} has completed`;
   return wanted === 0
     ? `service/${name} has no instances, so its program has not been tested`
     : `service/${name} is running`;
@@ -74,7 +75,8 @@ async function unknownUses(client: ApiClient, name: string): Promise<readonly st
 
 /**
  * Waits until the services are ready at all online sites. Throws `update_failed` after a rollback,
- * `rollout_halted`, or `timed_out` with the reasons if the services are not ready in time.
+ * `rollout_halted`, `service_failed`, or `timed_out` with the reasons if the services are not ready
+ * in time.
  */
 export async function waitForServices(
   client: ApiClient,
@@ -118,6 +120,7 @@ export async function waitForServices(
       const openMs = names.map(remainingMs).filter((ms) => ms > 0);
       if (synced) throwFailedUpdate(names, services, failedBefore);
       if (synced) throwHalted(names, services);
+      if (synced) throwGivenUp(names, services);
       if (synced && openMs.length === 0) return;
       if (synced) progress.changed();
       const proving = new Promise<'proven'>((resolve) => {
@@ -180,12 +183,21 @@ function throwHalted(names: readonly string[], services: ReadonlyMap<string, Ser
   if (first) throw new CodedError('rollout_halted', first.field, details);
 }
 
+function throwGivenUp(names: readonly string[], services: ReadonlyMap<string, ServiceView>): void {
+  const details = names.flatMap((name) => {
+    const service = services.get(name);
+    return service?.hasGivenUp ? [{ field: `service/${name}`, message: service.reason }] : [];
+  });
+  const [first] = details;
+  if (first) throw new CodedError('service_failed', first.field, details);
+}
+
 function runs(service: ServiceView | undefined): boolean {
   if (!service) return false;
   if (service.isCanaryReady || service.phase === 'STOPPED') return true; // the next step is the user's
   if (service.skipped) return true; // the remaining sites catch up when they return
   const settled =
-    service.phase === 'RUNNING' || (service.wanted === 0 && service.phase !== 'REQUESTED');
+    service.phase === 'RUNNING' || service.phase === 'COMPLETED' || (service.wanted === 0 && service.phase !== 'REQUESTED');
   return service.running === service.wanted && settled;
 }
 
@@ -217,7 +229,7 @@ class ReadySince {
   /** The time until all instances count as stable, or Infinity if too few of them are ready. */
   lacksMs(service: ServiceView | undefined, instances: ReadonlyMap<string, InstanceView>): number {
     if (!service) return Number.POSITIVE_INFINITY;
-    if (service.phase === 'STOPPED') return 0;
+    if (service.phase === 'STOPPED' || service.phase === 'COMPLETED') return 0;
     const running = instancesOf(service.name, instances).flatMap(
       ({ id }) => this.#runs.get(id) ?? [],
     );
@@ -335,13 +347,13 @@ function timedOut(
   );
   if (failed === undefined) return new CodedError('timed_out', what, details);
   const hint = instancesOf(failed, instances).some(({ exitCode }) => exitCode === 0)
-    ? 'A service must keep running. For a program that runs to completion, use kind: Task (docs/how-to/tasks.md).'
+    ? 'The program exits and is restarted. To run it only once, set restart.policy: never (docs/how-to/start-order.md), or use kind: Task.'
     : `See its output: ${program} logs ${failed}`;
   return new HintedError('timed_out', what, details, hint);
 }
 
 function isReady({ ready, state }: InstanceView): boolean {
-  return ready && state === 'RUNNING';
+  return ready && (state === 'RUNNING' || state === 'COMPLETED');
 }
 
 function stateOf({ ready, state }: InstanceView): string {

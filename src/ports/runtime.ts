@@ -188,6 +188,17 @@ export interface RuntimeExit {
   readonly exitCode: number | null;
   /** Human-readable, such as `exited with code 1` or `killed by SIGKILL (out of memory)`. */
   readonly reason: string;
+  /**
+   * Set if something else asked the program to stop, or may have, such as an engine that shuts
+   * down. The exit code then says nothing about the program's work.
+   */
+  readonly isInterrupted?: true;
+}
+
+/** The result of a container's own health check. `output` is that of the latest check. */
+export interface EngineHealth {
+  readonly status: 'none' | 'starting' | 'healthy' | 'unhealthy';
+  readonly output: string;
 }
 
 export interface LogQuery {
@@ -305,6 +316,8 @@ export interface Runtime {
    * human-readable form such as `http (tcp/31234)`.
    */
   closedPorts(id: string, ports: readonly PortSpec[]): Promise<readonly string[]>;
+  /** Returns the result of `health.engine`. Rejects if the instance is not running. */
+  engineHealth?(id: string): Promise<EngineHealth>;
   /**
    * Finds the process that listens on the service's `ports`. Returns null if the instance is not
    * running on this machine.

@@ -113,8 +113,12 @@ export class Host {
   }
 
   crash(id: string): void {
+    this.exit(id, 1);
+  }
+
+  exit(id: string, exitCode: number): void {
     const instance = this.instances.get(id);
-    if (instance?.isRunning) this.#ended(instance, 1, 'exited with code 1');
+    if (instance?.isRunning) this.#ended(instance, exitCode, `exited with code ${exitCode}`);
   }
 
   /** The program does not answer until the returned function is called. */

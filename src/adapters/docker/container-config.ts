@@ -21,6 +21,7 @@ import type { FoundInstance, StageRequest, StartRequest } from '../../ports/runt
 import type { SecretFolder } from '../../ports/secret-files.ts';
 import type { PlacedVolume } from '../../ports/volume-folders.ts';
 import { devicesOf } from './container-devices.ts';
+import { healthcheckOf } from './container-health.ts';
 import type { EngineInfo } from './engine/engine-api.ts';
 
 export const NODE_LABEL = 'tendril.node';
@@ -140,6 +141,7 @@ export function containerConfig(
     ...(spec.user === undefined ? {} : { User: spec.user }),
     ...(spec.workingDir === undefined ? {} : { WorkingDir: requirePath(spec.workingDir, 'file') }),
     Env: wordsOf(env),
+    ...healthcheckOf(spec.health.engine),
     ExposedPorts: Object.fromEntries(forwarded.map(({ inside }) => [inside, {}])),
     HostConfig: {
       PortBindings: bindings(forwarded, engine),

@@ -10,7 +10,7 @@
  */
 import { CodedError } from '../../core/model/errors.ts';
 import type { Endpoint } from '../../core/model/messages/messages.ts';
-import type { RuntimeExit } from '../../ports/runtime.ts';
+import type { EngineHealth, RuntimeExit } from '../../ports/runtime.ts';
 import {
   type ContainerLabels,
   endpointsOf,
@@ -19,6 +19,7 @@ import {
   NODE_LABEL,
 } from './container-config.ts';
 import { CONTAINER_GONE, containerExit, KILLED_EXIT_CODE, runs } from './container-exit.ts';
+import { engineHealthOf } from './container-health.ts';
 import type { EngineApi, EngineEvent } from './engine/engine-api.ts';
 
 export interface ContainerInstance {
@@ -30,6 +31,13 @@ export interface ContainerInstance {
   /** The container exited while `starting`, and is inspected once the start call has returned. */
   diedEarly: boolean;
   outOfMemory: boolean;
+  /**
+   * The engine has signalled the container, as it does when it shuts down, or the container exited
+   * while the event stream was closed.
+   */
+  isInterrupted: boolean;
+  /** The result of the container's health check, cached until the engine reports a change. */
+  health: Promise<EngineHealth> | null;
   /** The pid of the container's main process on the engine's machine; 0 until it is known. */
   pid: number;
   /**
@@ -53,6 +61,9 @@ export interface ContainerInstancesComponents {
   readonly onChanged: (id: string) => void;
   readonly onExited: (id: string, exit: RuntimeExit) => void;
 }
+
+/** SIGHUP, which tendril sends after a change of files, does not ask a program to stop. */
+const RELOAD_SIGNAL = '1';
 
 export class ContainerInstances {
   readonly #components: ContainerInstancesComponents;
@@ -81,6 +92,23 @@ export class ContainerInstances {
     throw new CodedError('conflict', `instance ${id} is not running`);
   }
 
+  /** Throws if the instance is not running. */
+  async healthOf(id: string): Promise<EngineHealth> {
+    const instance = this.get(id);
+    const notRunning = () => new CodedError('conflict', `instance ${id} is not running`);
+    if (instance?.phase !== 'running') throw notRunning();
+    const inspect = async () => {
+      const container = await this.#components.engine.inspectContainer(instance.containerId);
+      if (container === null || !runs(container.State.Status)) throw notRunning();
+      return engineHealthOf(container);
+    };
+    instance.health ??= inspect().catch((error: unknown) => {
+      instance.health = null;
+      throw error;
+    });
+    return await instance.health;
+  }
+
   delete(id: string): void {
     this.#instances.delete(id);
   }
@@ -98,6 +126,8 @@ export class ContainerInstances {
       phase: 'ended',
       diedEarly: false,
       outOfMemory: false,
+      isInterrupted: false,
+      health: null,
       pid: 0,
       gateway: '',
       endedAt: undefined,
@@ -150,6 +180,9 @@ export class ContainerInstances {
     const instance = this.#instances.get(event.attributes[INSTANCE_LABEL] ?? '');
     if (instance === undefined || instance.containerId !== event.containerId) return;
     if (event.action === 'oom') instance.outOfMemory = true;
+    if (event.action === 'kill' && event.attributes.signal !== RELOAD_SIGNAL)
+      instance.isInterrupted = true;
+    if (event.action.startsWith('health_status')) instance.health = null;
     if (event.action !== 'die') return;
     instance.endedAt = toSeconds(event.timeNano / 1e6);
     if (instance.phase === 'starting') instance.diedEarly = true;
@@ -173,12 +206,16 @@ export class ContainerInstances {
     await Promise.all(
       unknown.map(({ Id, Labels }) => this.adopt(Labels?.[INSTANCE_LABEL] ?? '', Id, Labels)),
     );
-    await Promise.all(running.map((instance) => this.#inspect(instance)));
+    for (const instance of running) instance.health = null;
+    await Promise.all(running.map((instance) => this.#inspect(instance, true)));
     for (const { id } of running) this.#components.onChanged(id);
   }
 
-  /** Reports the exit of an instance if its container has exited. */
-  async #inspect(instance: ContainerInstance): Promise<void> {
+  /**
+   * Reports the exit of an instance if its container has exited. `hasGap` means that events may
+   * have been missed.
+   */
+  async #inspect(instance: ContainerInstance, hasGap = false): Promise<void> {
     const container = await this.#components.engine
       .inspectContainer(instance.containerId)
       .catch(() => undefined);
@@ -187,6 +224,7 @@ export class ContainerInstances {
     if (container === null) return this.#ended(instance, CONTAINER_GONE);
     const { State } = container;
     if (runs(State.Status)) return;
+    instance.isInterrupted ||= hasGap;
     const finishedAt = toSeconds(Date.parse(State.FinishedAt));
     if (Number(finishedAt) > Number(instance.endedAt ?? 0)) instance.endedAt = finishedAt;
     this.#ended(instance, containerExit(State.ExitCode, instance.outOfMemory || State.OOMKilled));
@@ -195,7 +233,7 @@ export class ContainerInstances {
   #ended(instance: ContainerInstance, exit: RuntimeExit): void {
     if (instance.phase !== 'running' || this.#instances.get(instance.id) !== instance) return;
     instance.phase = 'ended';
-    this.#components.onExited(instance.id, exit);
+    this.#components.onExited(instance.id, instance.isInterrupted ? { ...exit, isInterrupted: true } : exit);
   }
 }
 

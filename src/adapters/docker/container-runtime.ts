@@ -155,7 +155,8 @@ export class ContainerRuntime implements Runtime {
       {
         filters: {
           type: ['container'],
-          event: ['die', 'died', 'oom'], // Podman reports `die`, but filters it as `died`
+          // Podman reports `die`, but filters it as `died`.
+          event: ['die', 'died', 'oom', 'kill', 'health_status'],
           label: [`${NODE_LABEL}=${init.node}`],
         },
         onEvent: (event) => this.#instances.handleEvent(event),
@@ -288,6 +289,10 @@ export class ContainerRuntime implements Runtime {
     await this.#findProcess(instance);
     this.#isEngineLocal ||= isHere(instance);
     return await closedPortsOf(instance, ports, this.#listeningPorts, this.#isEngineLocal);
+  }
+
+  async engineHealth(id: string) {
+    return await this.#instances.healthOf(id);
   }
 
   async listeningProcess(id: string, ports: readonly PortSpec[]): Promise<ListeningProcess | null> {
@@ -440,6 +445,8 @@ export class ContainerRuntime implements Runtime {
       instance.phase = 'starting';
       instance.diedEarly = false;
       instance.outOfMemory = false;
+      instance.isInterrupted = false;
+      instance.health = null;
       instance.pid = 0;
       const outcome = await this.#files
         .put(instance.containerId, files)

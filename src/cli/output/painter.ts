@@ -43,6 +43,7 @@ export type Tone = keyof Painter;
 
 const STATE_TONES: Readonly<Record<string, Tone>> = {
   RUNNING: 'good',
+  COMPLETED: 'good',
   READY: 'good',
   CREATED: 'good',
   ready: 'good',

@@ -8,6 +8,7 @@
  *  - `desired-state.ts`: the assignments, and how they become durable,
  *  - `lifecycle.ts`: the instances, and their next effects,
  *  - `staging.ts`: the downloads of an instance that may not start yet,
+ *  - `dependencies.ts`: the instances that an instance waits for,
  *  - `node-resources.ts`: what the node has, and what is free,
  *  - `node-uplink.ts`: the reports to the parent,
  *  - `usage-monitor.ts`: how self-organising services are used,
@@ -35,6 +36,12 @@
  *    also waits for a stopping instance that writes to a host folder or volume that it writes to.
  *  - agent/staged-never-starts: An instance whose assignment says `isStaging` does not start, even
  *    after a reboot.
+ *  - agent/only-own-exits-count: The restart policy applies only to exits that the program has
+ *    caused itself, as far as this node has seen. After any other exit the program starts again.
+ *  - agent/final-exit-lasts: An instance that its policy does not restart stays completed or failed
+ *    across restarts of tendril and reboots.
+ *  - agent/dependencies-first: An instance starts only after the instances in its `dependsOn`, also
+ *    after a reboot without a parent.
  */
 
 import { UsageMonitor } from '../../services/self-organising/core/usage-monitor.ts';
@@ -175,8 +182,7 @@ export class Agent {
         return;
       case 'runtimeAppeared':
         this.#resources.addRuntime(input.runtime);
-        for (const recovered of input.found)
-          if (!this.#instances.has(recovered.id)) this.#lifecycle.removeStray(recovered);
+        for (const recovered of input.found) this.#lifecycle.foundLate(recovered);
         return;
       case 'devicesChanged':
         this.#resources.devicesChanged(input.devices);
@@ -257,7 +263,7 @@ export class Agent {
         lifecycle.migrationChanged(input, nowMs);
         return;
       case 'instanceExited':
-        lifecycle.exited(input.id, input.exitCode, input.reason, nowMs);
+        lifecycle.exited(input, nowMs);
         return;
       case 'instanceStopped':
         lifecycle.stopped(input.id, nowMs);

@@ -100,12 +100,16 @@ export type AgentInput =
       readonly outcome: 'passed' | 'failed' | 'unknown';
       readonly problem: string;
       readonly output?: string | undefined;
+      /** Set if the container has no check, so that the result cannot change. */
+      readonly isLast?: true;
     }
+  /** `isInterrupted` means that something other than the program itself may have ended it. */
   | {
       readonly type: 'instanceExited';
       readonly id: string;
       readonly exitCode: number | null;
       readonly reason: string;
+      readonly isInterrupted?: boolean | undefined;
     }
   | { readonly type: 'filesChanged'; readonly id: string }
   | { readonly type: 'migrationProgressed'; readonly id: string; readonly report: MigrationReport }
@@ -195,8 +199,8 @@ export type AgentEffect =
       readonly endpoints: readonly Endpoint[];
     }
   /**
-   * Runs one health check. If the spec has no readiness check, `readiness` tests whether the
-   * program listens on all of the service's TCP ports.
+   * Runs one health check. If the spec has no readiness check, `readiness` reads the result
+   * of `health.engine`, or else tests whether the program listens on all of the service's TCP ports.
    */
   | {
       readonly type: 'checkHealth';

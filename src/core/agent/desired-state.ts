@@ -18,6 +18,7 @@ import type { DesiredUpdate } from '../uplink/uplink-session.ts';
 import type { EmitEffect } from './contract.ts';
 import { InstanceOnNode } from './instance-on-node.ts';
 import type { NodeResources } from './node-resources.ts';
+import type { FinalExit } from './restart.ts';
 import type { StoredAssignments } from './stored-assignments.ts';
 import { Withdrawal } from './withdrawal.ts';
 
@@ -102,6 +103,12 @@ export class DesiredState {
   refuse(instance: InstanceOnNode, reason: string): void {
     instance.refusal = { reason, saveNumber: this.#latestSave + 1 };
     this.#saveRefusals();
+  }
+
+  /** Sets or clears the instance's final exit, and saves that (agent/final-exit-lasts). */
+  saveFinalExit(instance: InstanceOnNode, exit: FinalExit | null): void {
+    instance.finalExit = exit;
+    this.#save();
   }
 
   /**
@@ -214,6 +221,11 @@ export class DesiredState {
     const unused = instances.flatMap(({ id, withdrawal }) =>
       withdrawal?.isWaitingForUsers && !assignments.has(id) ? [id] : [],
     );
+    const finished = instances.flatMap((instance) => {
+      const { finalExit, id } = instance;
+      const isKept = finalExit && !assignmentToRemove(instance, assignments.get(id));
+      return isKept ? [{ ...finalExit, id }] : [];
+    });
     return {
       epoch,
       version,
@@ -226,6 +238,7 @@ export class DesiredState {
         return toRemove ? [toRemove] : [];
       }),
       unused: unused.length > 0 ? unused : undefined,
+      finished: finished.length > 0 ? finished : undefined,
     };
   }
 }

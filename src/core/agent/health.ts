@@ -12,6 +12,9 @@
  *
  * Without a readiness check, a service that declares TCP ports is ready once its program listens on
  * them, and other services are ready immediately. Neither is checked again.
+ *
+ * With `health.engine`, the container engine runs the check and counts its failures. The readiness
+ * check then only reads the engine's result.
  */
 import type { Random } from '../base/prng.ts';
 import { type Endpoint, reasonWithOutput, reportedReason } from '../model/messages/messages.ts';
@@ -47,6 +50,8 @@ export interface InstanceHealth {
   /** The program's latest output, as far as it explains why the instance is not ready. */
   output: string;
   nextOutputMs: number;
+  /** Whether the consecutive failures of the readiness check have reached its threshold. */
+  isUnhealthy: boolean;
 }
 
 const FIRST_CHECK_MS = 50;
@@ -56,6 +61,9 @@ const FIRST_PAUSE_MAX_MS = 1_000;
 const UNREPORTED_MS = 1_000;
 /** How often the output of an instance is read while it is not ready. */
 const OUTPUT_EACH_MS = 10_000;
+/** How the engine's result is read. The runtime caches it, so reading it is cheap. */
+const ENGINE_CHECK = { interval: 5_000, threshold: 1, firstPauseMaxMs: 250 };
+const AWAITED = 'has not completed yet';
 
 export class HealthChecks {
   readonly #emit: EmitEffect;
@@ -79,6 +87,7 @@ export class HealthChecks {
       connectingChecks: 0,
       output: '',
       nextOutputMs: nowMs + UNREPORTED_MS,
+      isUnhealthy: false,
     };
     if (instance.migration?.awaitsGuest) return; // the checks begin when the guest runs
     const { startup } = instance.assignment.spec.health;
@@ -86,6 +95,15 @@ export class HealthChecks {
     // The first check runs immediately. Its failure does not count, so that an instance gets
     // `threshold` full intervals.
     else instance.health.checks = [{ ...newCheck('startup', FIRST_CHECK_MS, nowMs), failures: -1 }];
+  }
+
+  /** Records whether another instance waits for this one to complete, which delays readiness. */
+  setAwaited(instance: InstanceOnNode, isAwaited: boolean, nowMs: number): void {
+    if (isAwaited === instance.isAwaited) return;
+    instance.isAwaited = isAwaited;
+    if (instance.health === null) return;
+    if (!isAwaited) this.begin(instance, instance.health.endpoints, nowMs);
+    else if (instance.state === 'RUNNING') instance.setState('STARTING', nowMs, { reason: AWAITED });
   }
 
   checkWhenDue(instance: InstanceOnNode, nowMs: number): void {
@@ -97,7 +115,7 @@ export class HealthChecks {
       const request = this.#latestRequest;
       const { kind } = check;
       check.request = request;
-      check.pauseMs = assignment.spec.health[kind]?.interval ?? FIRST_PAUSE_MAX_MS;
+      check.pauseMs = declaredCheck(assignment.spec, kind)?.interval ?? FIRST_PAUSE_MAX_MS;
       check.nextAtMs = nowMs + check.pauseMs;
       const withOutput = isDecisive(check, instance) || isOutputDue(instance, nowMs);
       if (withOutput) health.nextOutputMs = nowMs + OUTPUT_EACH_MS;
@@ -119,7 +137,7 @@ export class HealthChecks {
    */
   checked(
     instance: InstanceOnNode,
-    { request, outcome, problem, output }: Extract<AgentInput, { type: 'healthChecked' }>,
+    { request, outcome, problem, output, isLast }: Extract<AgentInput, { type: 'healthChecked' }>,
     nowMs: number,
   ): string | null {
     const { health } = instance;
@@ -134,18 +152,22 @@ export class HealthChecks {
     }
     if (outcome === 'passed') {
       check.failures = 0;
+      if (check.kind === 'readiness') health.isUnhealthy = false;
       this.#passed(instance, check, nowMs);
+      if (isLast) health.checks = health.checks.filter(({ kind }) => kind !== check.kind);
       return null;
     }
     if (outcome === 'failed') check.failures += 1;
     health.output = output ?? health.output;
-    const declared = instance.assignment.spec.health[check.kind];
+    const { spec } = instance.assignment;
+    const declared = declaredCheck(spec, check.kind);
     const reason = reasonWithOutput(
-      declared ? `${check.kind}: ${problem}` : problem,
+      spec.health[check.kind] ? `${check.kind}: ${problem}` : problem,
       health.output,
     );
     const hasFailed = declared !== undefined && check.failures >= declared.threshold;
     if (check.kind !== 'readiness' && hasFailed) return reason;
+    if (check.kind === 'readiness') health.isUnhealthy = hasFailed;
     if (check.kind !== 'liveness') this.#notReady(instance, check, reason, hasFailed, nowMs);
     return null;
   }
@@ -164,7 +186,7 @@ export class HealthChecks {
     if (health === null) return;
     const isStarting = state === 'STARTING';
     const isChecked =
-      assignment.spec.health.readiness !== undefined || (isStarting && hasTcpPort(assignment.spec));
+      declaredCheck(assignment.spec, 'readiness') !== undefined || (isStarting && hasTcpPort(assignment.spec));
     const first = { ...newCheck('readiness', FIRST_CHECK_MS, nowMs), isFirst: true };
     health.checks = [...this.#repeated(instance, 'liveness', nowMs), ...(isChecked ? [first] : [])];
     if (isStarting && !isChecked) this.#becomeReady(instance, nowMs);
@@ -175,13 +197,17 @@ export class HealthChecks {
    * intervals, so that instances that started together are not checked together.
    */
   #repeated({ assignment }: InstanceOnNode, kind: CheckKind, nowMs: number): RepeatedCheck[] {
-    const interval = assignment.spec.health[kind]?.interval;
+    const interval = declaredCheck(assignment.spec, kind)?.interval;
     if (interval === undefined) return [];
     return [newCheck(kind, Math.round(interval * (1 + this.#random.next())), nowMs)];
   }
 
   #becomeReady(instance: InstanceOnNode, nowMs: number): void {
     const endpoints = [...(instance.health?.endpoints ?? [])];
+    if (instance.isAwaited) {
+      instance.setState('STARTING', nowMs, { endpoints, reason: AWAITED });
+      return;
+    }
     if (instance.state === 'STARTING') this.#emit({ type: 'noteReady', id: instance.id });
     instance.setState('RUNNING', nowMs, { endpoints, reason: instance.notice });
   }
@@ -202,7 +228,9 @@ export class HealthChecks {
     const isNews = report.reason !== reportedReason(reason);
     if (hasFailed && state === 'RUNNING') check.isFirst = false;
     if (check.isFirst) {
-      check.pauseMs = firstPauseMs(nowMs - check.sinceMs);
+      const { engine } = instance.assignment.spec.health;
+      const maxMs = engine && !hasFailed ? ENGINE_CHECK.firstPauseMaxMs : FIRST_PAUSE_MAX_MS;
+      check.pauseMs = firstPauseMs(nowMs - check.sinceMs, maxMs);
       check.nextAtMs = nowMs + check.pauseMs;
     }
     if (state === 'STARTING') {
@@ -211,6 +239,13 @@ export class HealthChecks {
     } else if (check.kind === 'readiness' && (isReady ? hasFailed : isNews))
       instance.setState('RUNNING', nowMs, { endpoints, reason, ready: false });
   }
+}
+
+function declaredCheck(
+  { health }: ServiceSpec,
+  kind: CheckKind,
+): { readonly interval: number; readonly threshold: number } | undefined {
+  return kind === 'readiness' && health.engine ? ENGINE_CHECK : health[kind];
 }
 
 function newCheck(kind: CheckKind, pauseMs: number, nowMs: number): RepeatedCheck {
@@ -248,8 +283,8 @@ function hasTcpPort({ ports }: ServiceSpec): boolean {
  * The delay before the next check of an instance that is not ready yet. It is a quarter of the time
  * spent checking so far, so readiness is noticed at most 25% late.
  */
-function firstPauseMs(checkedForMs: number): number {
-  return Math.min(Math.max(Math.round(checkedForMs / 4), FIRST_CHECK_MS), FIRST_PAUSE_MAX_MS);
+function firstPauseMs(checkedForMs: number, maxMs: number): number {
+  return Math.min(Math.max(Math.round(checkedForMs / 4), FIRST_CHECK_MS), maxMs);
 }
 
 /** Whether one more failure restarts the instance or makes it unready. */

@@ -15,7 +15,9 @@ import {
 } from '../model/messages/messages.ts';
 import type { InstanceUsage } from '../model/spec/self-organising.ts';
 import { isSameProgram } from '../model/spec/spec-change.ts';
+import type { DependencyRule, DependencyWait } from './dependencies.ts';
 import type { InstanceHealth } from './health.ts';
+import type { FinalExit } from './restart.ts';
 import type { Withdrawal } from './withdrawal.ts';
 
 export class InstanceOnNode {
@@ -75,6 +77,15 @@ export class InstanceOnNode {
   nextStartAtMs = 0;
   /** The length of the back-off that ends at `nextStartAtMs`. */
   pauseMs = 0;
+  /** How many times the restart policy has restarted the program. */
+  attempts = 0;
+  /** Set once the program has exited and its policy does not restart it. */
+  finalExit: FinalExit | null = null;
+  dependencyRule: DependencyRule = 'all';
+  /** Whether another instance waits for this one to complete. It is not ready before that. */
+  isAwaited = false;
+  /** For each dependency with `restart`: the instances that the running program started with. */
+  readonly knownDependencies = new Map<string, readonly string[]>();
   #report: InstanceReport;
 
   constructor(assignment: Assignment, nowMs: number) {
@@ -198,9 +209,31 @@ export class InstanceOnNode {
       ready: changes.ready,
       isStaged: changes.isStaged,
       isDeferred: this.isVolumeMissing || undefined,
+      isFinal: (state === 'FAILED' && this.finalExit !== null) || undefined,
+      isQueued: undefined,
+      problem: undefined,
       hasRun: (isUnready && this.#hasRun) || undefined,
       usage: isSame ? before.usage : undefined,
       sinceMs: isSame ? before.sinceMs : nowMs,
+    };
+  }
+
+  reportFinalExit({ exitCode, reason }: FinalExit, nowMs: number): void {
+    if (exitCode === 0) this.setState('COMPLETED', nowMs, { exitCode, endpoints: [] });
+    else this.setState('FAILED', nowMs, { exitCode, reason, endpoints: [] });
+  }
+
+  /** Reports that the instance waits for a dependency, so that no deadline runs for it. */
+  reportWait(wait: DependencyWait, nowMs: number): void {
+    const reason = reportedReason(wait.reason);
+    if (this.#report.isQueued && this.#report.reason === reason) return;
+    this.setState('SCHEDULED_NODE', nowMs, { reason });
+    // Like an instance that fits no node, a blocked one needs an operator, but has not failed.
+    const problem = { kind: 'unplaced', reason, isPartial: false } as const;
+    this.#report = {
+      ...this.#report,
+      isQueued: true,
+      problem: wait.isBlocked ? problem : undefined,
     };
   }
 

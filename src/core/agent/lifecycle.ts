@@ -1,6 +1,6 @@
 /**
  * The lifecycle of the instances on a node: chooses the next effect for each instance, and records
- * the outcome. Health checks, in-place changes, restart back-off and suspects after a crash are in
+ * the outcome. Health checks, dependencies, restart policies and suspects after a crash are in
  * separate files.
  *
  * Maintains agent/one-effect-per-instance (one effect at a time), agent/stop-unassigned (unwanted
@@ -33,11 +33,12 @@ import {
 } from '../model/spec/volume.ts';
 import type { AgentInput, EmitEffect, RecoveredInstance } from './contract.ts';
 import { CrashedStarts } from './crashed-starts.ts';
+import { InstanceDependencies } from './dependencies.ts';
 import type { DesiredState } from './desired-state.ts';
 import { HealthChecks } from './health.ts';
 import type { InstanceOnNode } from './instance-on-node.ts';
 import type { ParentAbsence } from './parent-absence.ts';
-import { countFailures, restartBackOffMs } from './restart.ts';
+import { countFailures, isRestarted, restartBackOffMs } from './restart.ts';
 import { InstanceStaging } from './staging.ts';
 
 /**
@@ -45,6 +46,8 @@ import { InstanceStaging } from './staging.ts';
  * `stopGrace` is unknown.
  */
 const STRAY_GRACE_MS = 10_000;
+/** The exit code after SIGTERM, which a shutdown of the machine sends to every process. */
+const TERMINATED_EXIT_CODE = 143;
 const MACHINE_ENDED = 'its virtual machine has exited';
 
 export interface LifecycleComponents {
@@ -63,6 +66,7 @@ export class InstanceLifecycle {
   readonly #instances: Map<string, InstanceOnNode>;
   readonly #emit: EmitEffect;
   readonly #health: HealthChecks;
+  readonly #dependencies: InstanceDependencies;
   readonly #crashedStarts = new CrashedStarts();
   /** The ids of the strays that are being removed. */
   readonly #strays = new Set<string>();
@@ -73,6 +77,7 @@ export class InstanceLifecycle {
     this.#instances = components.instances;
     this.#emit = components.emit;
     this.staging = new InstanceStaging(components);
+    this.#dependencies = new InstanceDependencies(components.instances);
     this.#health = new HealthChecks(components.emit, components.random);
   }
 
@@ -88,14 +93,16 @@ export class InstanceLifecycle {
       if (instance.runtimeAssignment !== null) this.#remove(instance);
       return;
     }
-    if (this.#followStop(instance, nowMs)) return;
+    if (this.#followStop(instance, nowMs) || this.#staysFinished(instance, nowMs)) return;
     this.#components.absence.suspendWhenDue(instance, nowMs);
     if (instance.isSuspended) {
+      if (instance.dependencyRule === 'none') instance.dependencyRule = 'resume';
       if (instance.isProcessRunning) this.#stop(instance);
       return;
     }
     if (this.staging.holdsBack(instance)) {
       this.staging.beginWhenDue(instance, nowMs); // agent/staged-never-starts
+      this.staging.followAbsence(instance, this.#dependencies.findAbsent(instance), nowMs);
       return;
     }
     if (this.#followDiskVerdict(instance, nowMs)) return;
@@ -106,14 +113,30 @@ export class InstanceLifecycle {
     }
     followOrder(instance, this.#emit);
     if (instance.isBusy || isHeldByMigration(instance)) return;
+    if (instance.isProcessRunning && this.#dependencies.needsRestart(instance)) {
+      this.#stop(instance);
+      return;
+    }
     applyChangesInPlace(instance, this.#emit);
+    this.#health.setAwaited(instance, this.#dependencies.isAwaited(instance), nowMs);
     this.#health.checkWhenDue(instance, nowMs);
     const isStartDue =
       instance.state === 'SCHEDULED_NODE' ||
       (instance.state === 'FAILED' && !instance.isPaused(nowMs));
     const mustWait =
       this.#crashedStarts.mustWait(instance, nowMs) || this.#areVolumesInUse(instance);
-    if (isStartDue && !mustWait && !this.#areAddressesInUse(instance)) this.#start(instance, nowMs);
+    if (!isStartDue || mustWait || this.#areAddressesInUse(instance)) return;
+    if (!this.#dependencies.holdsBack(instance, nowMs)) this.#start(instance, nowMs);
+  }
+
+  /** Whether the instance does not run again. A changed restart policy can start it after all. */
+  #staysFinished(instance: InstanceOnNode, nowMs: number): boolean {
+    const { assignment, finalExit } = instance;
+    if (finalExit === null) return false;
+    if (!isRestarted(assignment.spec.restart, finalExit)) return true;
+    this.#components.desired.saveFinalExit(instance, null);
+    instance.setState('SCHEDULED_NODE', nowMs);
+    return false;
   }
 
   /** Stops or resumes the instance as an operator has asked. Returns whether it stays stopped. */
@@ -124,10 +147,12 @@ export class InstanceLifecycle {
       return false;
     }
     const reason = reportedReason(describeStop(stop.by));
+    instance.dependencyRule = 'all';
+    if (instance.finalExit) this.#components.desired.saveFinalExit(instance, null);
     if (instance.isProcessRunning) this.#stop(instance);
     else if (instance.state !== 'STOPPED' || instance.report.reason !== reason) {
       // Forget earlier failures, so that the start neither backs off nor counts towards a rollback.
-      instance.failures = instance.nextStartAtMs = 0;
+      instance.attempts = instance.failures = instance.nextStartAtMs = 0;
       instance.restartReason = '';
       instance.stage = null;
       instance.setState('STOPPED', nowMs, { reason, restarts: 0, exitCode: null });
@@ -198,7 +223,7 @@ export class InstanceLifecycle {
         wakeMs = Math.min(wakeMs, instance.endsAtMs(nowMs));
         continue;
       }
-      if (instance.assignment.stop) continue;
+      if (instance.assignment.stop || instance.finalExit) continue;
       if (this.staging.holdsBack(instance)) {
         wakeMs = Math.min(wakeMs, this.staging.nextAttemptMs(instance));
         continue;
@@ -211,6 +236,7 @@ export class InstanceLifecycle {
         wakeMs = Math.min(wakeMs, this.#crashedStarts.waitEndsMs(nowMs));
       else if (instance.state === 'FAILED' && instance.isWanted && !instance.isSuspended)
         wakeMs = Math.min(wakeMs, instance.nextStartAtMs);
+      else wakeMs = Math.min(wakeMs, this.#dependencies.waitEndsMs(instance));
       wakeMs = Math.min(wakeMs, this.#components.absence.suspendsAtMs(instance));
     }
     return wakeMs;
@@ -219,7 +245,7 @@ export class InstanceLifecycle {
   restoreCrashes(startCrashes: ReadonlyMap<string, number>, nowMs: number): void {
     for (const [id, crashes] of startCrashes) {
       const instance = this.#instances.get(id);
-      if (instance) this.#crashedStarts.restore(instance, crashes, nowMs);
+      if (instance && !instance.finalExit) this.#crashedStarts.restore(instance, crashes, nowMs);
     }
   }
 
@@ -232,6 +258,7 @@ export class InstanceLifecycle {
     instance.startCrashes = 0;
     instance.startedAtMs = nowMs;
     instance.warning = warning;
+    instance.dependencyRule = 'none';
     noteProcess(instance, false);
     this.#health.begin(instance, endpoints, nowMs);
   }
@@ -273,6 +300,7 @@ export class InstanceLifecycle {
 
   /** Call this for an instance whose process has survived a restart of tendril. */
   adopted(instance: InstanceOnNode, nowMs: number): void {
+    instance.dependencyRule = 'none';
     noteProcess(instance, true);
     this.#health.begin(instance, instance.endpoints, nowMs);
   }
@@ -302,15 +330,37 @@ export class InstanceLifecycle {
     const outcome = instance && isHeldByMigration(instance) ? 'unknown' : input.outcome;
     const reason = instance ? this.#health.checked(instance, { ...input, outcome }, nowMs) : null;
     if (!instance || reason === null) return;
-    this.#failed(instance, null, reason, nowMs);
+    this.#applyPolicy(instance, null, reason, nowMs);
     this.#stop(instance);
   }
 
-  exited(id: string, exitCode: number | null, reason: string, nowMs: number): void {
+  exited(input: Extract<AgentInput, { type: 'instanceExited' }>, nowMs: number): void {
+    const { exitCode, id, isInterrupted, reason } = input;
     const instance = this.#instances.get(id);
     // While a stop or a start is in progress, its own outcome determines the state.
-    if (instance?.isProcessRunning && !instance.isBusy)
+    if (!instance?.isProcessRunning || instance.isBusy) return;
+    // agent/only-own-exits-count
+    if (isInterrupted || exitCode === null || exitCode === TERMINATED_EXIT_CODE) {
+      instance.dependencyRule = 'resume';
       this.#failed(instance, exitCode, reason, nowMs);
+    } else this.#applyPolicy(instance, exitCode, reason, nowMs);
+  }
+
+  /** Schedules a restart after the program's own exit, if its policy asks for one. */
+  #applyPolicy(
+    instance: InstanceOnNode,
+    exitCode: number | null,
+    reason: string,
+    nowMs: number,
+  ): void {
+    const exit = { exitCode, reason, attempts: instance.attempts };
+    if (isRestarted(instance.assignment.spec.restart, exit)) {
+      instance.attempts += 1;
+      this.#failed(instance, exitCode, reason, nowMs);
+      return;
+    }
+    this.#components.desired.saveFinalExit(instance, exit);
+    instance.reportFinalExit(exit, nowMs);
   }
 
   deviceLost(id: string, reason: string): void {
@@ -352,6 +402,13 @@ export class InstanceLifecycle {
     if (instance.isWanted) this.#components.desired.admit(instance.assignment, nowMs);
   }
 
+  /** Call this for each instance of a runtime that was missing when tendril started. */
+  foundLate(recovered: RecoveredInstance): void {
+    const instance = this.#instances.get(recovered.id);
+    if (!instance) this.removeStray(recovered);
+    else if (instance.dependencyRule === 'all') instance.dependencyRule = 'resume';
+  }
+
   /** Removes an instance that a runtime has and that has no assignment (agent/stop-unassigned). */
   removeStray({ id, runtime }: RecoveredInstance): void {
     this.#strays.add(id);
@@ -366,6 +423,7 @@ export class InstanceLifecycle {
     instance.runtimeAssignment = assignment;
     instance.areFilesWritten = true;
     instance.lostDevice = null;
+    instance.knownDependencies.clear();
     instance.isVolumeMissing = false;
     this.#crashedStarts.startBegins(instance, nowMs);
     if (isRestart) instance.restartReason = `${report.reason}, restarted`;

@@ -1,10 +1,28 @@
 /**
- * The back-off before a failed instance restarts: none after the first failure, then growing, with
- * jitter.
+ * Whether an instance restarts after its program has exited, and the back-off before it does: none
+ * after the first failure, then growing, with jitter.
  */
 import { backOffMs } from '../base/back-off.ts';
 import { limits } from '../base/limits/limits.ts';
 import type { Random } from '../base/prng.ts';
+import type { ServiceSpec } from '../model/spec/service.ts';
+
+/** The exit of a program that its restart policy does not restart. Code 0 means completion. */
+export interface FinalExit {
+  /** Null if the node has stopped the program after a failed health check. */
+  readonly exitCode: number | null;
+  readonly reason: string;
+  /** How many times the policy had restarted the program before. */
+  readonly attempts: number;
+}
+
+export function isRestarted(
+  { maxAttempts = Number.POSITIVE_INFINITY, policy }: ServiceSpec['restart'],
+  { attempts, exitCode }: FinalExit,
+): boolean {
+  if (policy === 'on-failure') return exitCode !== 0 && attempts < maxAttempts;
+  return policy === 'always';
+}
 
 export interface RestartPolicy {
   readonly backoff: number;

@@ -19,7 +19,8 @@ export interface RestoredInstances {
 
 /**
  * Rebuilds the instances from the saved state and from what the runtimes found. Assignments that no
- * runtime has and that were not refused are left out, because they have yet to start.
+ * runtime has are left out, because they have yet to start, unless they were refused or have
+ * finished.
  */
 export function restoreInstances(
   saved: StoredAssignments,
@@ -44,6 +45,17 @@ export function restoreInstances(
     instance.areFilesWritten = false;
     restoreState(instance, recovered, unready?.has(id) ?? false, nowMs);
     if (saved.unused?.includes(id)) instance.withdrawal = new Withdrawal(nowMs, true);
+    instances.set(id, instance);
+  }
+  for (const { id, ...exit } of saved.finished ?? []) {
+    const assignment = assignments.get(id);
+    if (!assignment || found.some((one) => one.id === id && one.running)) continue;
+    const instance = new InstanceOnNode(assignment, nowMs);
+    // The runtime may become available only later, and still has the instance's output then.
+    instance.runtimeAssignment = assignment;
+    instance.finalExit = exit;
+    instance.attempts = exit.attempts;
+    instance.reportFinalExit(exit, nowMs);
     instances.set(id, instance);
   }
   for (const { id, reason } of saved.refused) {
@@ -71,6 +83,9 @@ function restoreState(
   } else if (instance.assignment.stop) {
     instance.setState('STOPPED', nowMs, { endpoints: [...endpoints] });
   } else {
+    // Even code 0 is no completion, because programs also exit with it when the machine shuts down
+    // (agent/only-own-exits-count).
+    instance.dependencyRule = 'resume';
     instance.setState('FAILED', nowMs, {
       reason: 'exited while tendril was not running',
       exitCode,

@@ -6,6 +6,7 @@
  * it.
  */
 import type { AgentInput } from './contract.ts';
+import type { DependencyWait } from './dependencies.ts';
 import type { InstanceOnNode } from './instance-on-node.ts';
 import type { LifecycleComponents } from './lifecycle.ts';
 import { restartBackOffMs } from './restart.ts';
@@ -30,6 +31,17 @@ export class InstanceStaging {
     const restarts = report.restarts + (hasFailed ? 1 : 0);
     instance.setState('SCHEDULED_NODE', nowMs, { reason: report.reason || DOWNLOADING, restarts });
     this.#components.emit({ type: 'stageInstance', assignment });
+  }
+
+  /**
+   * Withholds `isStaged` while a dependency has no instance on this node. The parent would stop the
+   * old instance, and this one could not start.
+   */
+  followAbsence(instance: InstanceOnNode, absence: DependencyWait | null, nowMs: number): void {
+    if (!instance.stage?.isDone) return;
+    if (absence) instance.reportWait(absence, nowMs);
+    else if (instance.report.isQueued)
+      instance.setState('SCHEDULED_NODE', nowMs, { reason: STAGED, isStaged: true });
   }
 
   /** When a failed download is tried again. */

@@ -6,6 +6,7 @@ import { migrationOrderSchema } from '../model/messages/live-migration.ts';
 import { type Assignment, serviceStopSchema } from '../model/messages/messages.ts';
 import { knownVolumesSchema } from '../model/messages/volume-ids.ts';
 import { readPlainSpec, writeSpec } from '../model/spec/stored-spec.ts';
+import type { FinalExit } from './restart.ts';
 
 export interface StoredAssignments {
   readonly epoch: string;
@@ -23,6 +24,8 @@ export interface StoredAssignments {
   readonly leaving: readonly Assignment[];
   /** The instances in `leaving` that stop for lack of users, once nothing is connected to them. */
   readonly unused?: readonly string[] | undefined;
+  /** Which of `assignments` do not run again (agent/final-exit-lasts). */
+  readonly finished?: readonly (FinalExit & { readonly id: string })[] | undefined;
 }
 
 export interface RefusedAssignment {
@@ -58,6 +61,16 @@ const storedAssignmentsSchema = z.object({
   refused: z.array(z.object({ id: z.string(), reason: z.string() })),
   leaving: storedAssignmentsList,
   unused: z.optional(z.array(z.string())),
+  finished: z.optional(
+    z.array(
+      z.object({
+        id: z.string(),
+        exitCode: z.nullable(z.int()),
+        reason: z.string(),
+        attempts: z.int(),
+      }),
+    ),
+  ),
 });
 
 export function writeStoredAssignments(stored: StoredAssignments): string {

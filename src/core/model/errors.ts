@@ -67,6 +67,11 @@ const table = {
     message: 'The update failed and the service was rolled back',
     hint: 'See the output of the failed version: tendril logs SERVICE --previous. Correct the manifest and apply it again.',
   },
+  service_failed: {
+    status: 409,
+    message: 'The service has failed, and its restart policy does not restart it',
+    hint: 'See its output: tendril logs SERVICE. Apply a corrected version, or run it again: tendril restart SERVICE.',
+  },
   rollout_halted: {
     status: 409,
     message: 'The rollout has halted',

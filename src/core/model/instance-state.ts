@@ -11,7 +11,8 @@ export const INSTANCE_STATES = [
   'REFUSED', // refused by its child; the parent chooses another one
   'STARTING', // its node starts it, or waits until it is ready
   'RUNNING',
-  'FAILED', // ended by itself; its node restarts it after a back-off
+  'COMPLETED', // exited with code 0, and its restart policy does not restart it
+  'FAILED', // ended by itself; its node restarts it after a back-off, if its policy allows that
   'STOPPED', // stopped by an operator; it keeps its place until it is started
   'LOST', // its node or cluster cannot be reached, so it may run or not
   'MIGRATING', // runs until its replacement runs on another child
@@ -32,6 +33,7 @@ const NEXT: Readonly<Record<InstanceState, readonly InstanceState[]>> = {
     'SCHEDULED_NODE',
     'STARTING',
     'RUNNING',
+    'COMPLETED',
     'FAILED',
     'REFUSED',
     'REQUESTED',
@@ -46,6 +48,7 @@ const NEXT: Readonly<Record<InstanceState, readonly InstanceState[]>> = {
     'SCHEDULED_CLUSTER',
     'STARTING',
     'RUNNING',
+    'COMPLETED',
     'FAILED',
     'REFUSED',
     'REQUESTED',
@@ -64,6 +67,7 @@ const NEXT: Readonly<Record<InstanceState, readonly InstanceState[]>> = {
     'SCHEDULED_NODE',
     'STARTING',
     'RUNNING',
+    'COMPLETED',
     'FAILED',
     'LOST',
     'MIGRATING',
@@ -75,6 +79,7 @@ const NEXT: Readonly<Record<InstanceState, readonly InstanceState[]>> = {
   STARTING: [
     'REQUESTED',
     'RUNNING',
+    'COMPLETED',
     'FAILED',
     'REFUSED',
     'SCHEDULED_CLUSTER',
@@ -88,6 +93,7 @@ const NEXT: Readonly<Record<InstanceState, readonly InstanceState[]>> = {
   ],
   RUNNING: [
     'REQUESTED',
+    'COMPLETED',
     'FAILED',
     'STARTING',
     'REFUSED',
@@ -104,6 +110,7 @@ const NEXT: Readonly<Record<InstanceState, readonly InstanceState[]>> = {
     'REQUESTED',
     'STARTING',
     'RUNNING',
+    'COMPLETED',
     'REFUSED',
     'SCHEDULED_CLUSTER',
     'SCHEDULED_NODE',
@@ -120,6 +127,7 @@ const NEXT: Readonly<Record<InstanceState, readonly InstanceState[]>> = {
     'SCHEDULED_NODE',
     'STARTING',
     'RUNNING',
+    'COMPLETED',
     'FAILED',
     'REFUSED',
     'MIGRATING',
@@ -134,6 +142,7 @@ const NEXT: Readonly<Record<InstanceState, readonly InstanceState[]>> = {
     'SCHEDULED_NODE',
     'STARTING',
     'RUNNING',
+    'COMPLETED',
     'FAILED',
     'REFUSED',
     'LOST',
@@ -142,6 +151,7 @@ const NEXT: Readonly<Record<InstanceState, readonly InstanceState[]>> = {
     'STOPPING',
     'TERMINATED',
   ],
+  COMPLETED: INSTANCE_STATES,
   STOPPED: INSTANCE_STATES,
   SCALING: ['LOST', 'STOPPING', 'TERMINATED'],
   STOPPING: ['LOST', 'TERMINATED'],

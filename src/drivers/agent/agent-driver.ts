@@ -427,7 +427,7 @@ export class AgentDriver {
       return;
     }
     this.#networks.exited(id);
-    this.#handle({ type: 'instanceExited', id, exitCode: exit.exitCode, reason: exit.reason });
+    this.#handle({ type: 'instanceExited', id, ...exit });
   }
 
   #handleOutcome(outcome: Promise<AgentInput>): void {

@@ -21,7 +21,7 @@ import type { OutputReader } from './output-reader.ts';
 import { OutputTail } from './output-tail.ts';
 
 type CheckRequest = Extract<AgentEffect, { type: 'checkHealth' }>;
-type CheckResult = Pick<Extract<AgentInput, { type: 'healthChecked' }>, 'outcome' | 'problem'>;
+type CheckResult = Pick<Extract<AgentInput, { type: 'healthChecked' }>, 'outcome' | 'problem' | 'isLast'>;
 
 const PASSED: CheckResult = { outcome: 'passed', problem: '' };
 const FIRST_OK = 200;
@@ -50,15 +50,12 @@ export class HealthChecker {
     const { id, spec } = assignment;
     const runtime = this.#components.runtimes.get(spec.runtime);
     const check = spec.health[kind];
-    const result = await this.#guarded(id, () =>
-      check === undefined
-        ? listens(
-            runtime,
-            id,
-            spec.ports.filter(({ protocol }) => protocol === 'tcp'),
-          )
-        : this.#check(check, runtime, effect),
-    );
+    const result = await this.#guarded(id, () => {
+      if (check) return this.#check(check, runtime, effect);
+      if (spec.health.engine) return this.#readEngineHealth(runtime, id);
+      const ports = spec.ports.filter(({ protocol }) => protocol === 'tcp');
+      return listens(runtime, id, ports);
+    });
     const output =
       withOutput && result.outcome === 'failed'
         ? await this.#components.output.readMessage(runtime, id)
@@ -110,6 +107,18 @@ export class HealthChecker {
       cancelTimer();
       this.#running.delete(abort);
     }
+  }
+
+  async #readEngineHealth(runtime: Runtime, id: string): Promise<CheckResult> {
+    const health = await runtime.engineHealth?.(id);
+    if (health === undefined || health.status === 'none') return { ...PASSED, isLast: true };
+    if (health.status === 'healthy') return PASSED;
+    if (health.status === 'starting')
+      return { outcome: 'unknown', problem: 'its health check has not passed yet' };
+    const tail = new OutputTail();
+    tail.add(Buffer.from(health.output));
+    const line = this.#components.output.messageOf(id, tail);
+    return failed(line === '' ? 'unhealthy' : `unhealthy: ${line}`);
   }
 
   async #get(

@@ -46,6 +46,12 @@ export const containerSchema = z.looseObject({
     StartedAt: z._default(text, ''),
     FinishedAt: z._default(text, ''),
     Pid: z._default(z.int(), 0),
+    Health: z.nullish(
+      z.looseObject({
+        Status: z.optional(text),
+        Log: z.nullish(z.array(z.looseObject({ Output: z.optional(text) }))),
+      }),
+    ),
   }),
   NetworkSettings: z.optional(
     z.looseObject({

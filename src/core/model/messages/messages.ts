@@ -131,7 +131,12 @@ export const instanceReportSchema = z.strictObject({
    * a new instance has failed.
    */
   updateFailures: z.optional(z.int().check(z.minimum(0))),
-  /** The cluster updates other instances of the service first, so no deadline runs for this one. */
+  /** Set while the instance is FAILED and its restart policy allows no further restart. */
+  isFinal: z.optional(z.literal(true)),
+  /**
+   * The instance waits for its `dependsOn`, or its cluster updates other instances of the service
+   * first, so no deadline runs for it.
+   */
   isQueued: z.optional(z.literal(true)),
   /**
    * The remaining work is waiting for offline or cordoned nodes, or for a missing volume. That says
@@ -155,7 +160,7 @@ export const instanceReportSchema = z.strictObject({
   rolledBack: z.optional(z.strictObject({ version, to: z.optional(version), reason })),
   /**
    * Set by a cluster if an instance that it runs for this assignment does not serve. `isPartial`
-   * means that another one does.
+   * means that another one does. A node sets it while a dependency is missing or has failed.
    */
   problem: z.optional(
     z.strictObject({

@@ -23,6 +23,7 @@ export const SERVICE_PHASES = [
   'MIGRATING',
   'UPDATING',
   'RUNNING',
+  'COMPLETED', // every instance has completed
   'DEGRADED', // some instances or sites are down or offline, or the rollout has halted
   'FAILED', // an instance has failed, and none serves
   'STOPPING',
@@ -61,6 +62,8 @@ export const serviceViewSchema = z.strictObject({
   isCanaryReady: z.boolean(),
   /** Set if the service was deleted, and is listed only until its instances have stopped. */
   isDeleted: z.optional(z.boolean()),
+  /** Set if every instance has failed, and neither a restart nor a rollback will follow. */
+  hasGivenUp: z.optional(z.boolean()),
   /** Why the rollout has halted: a site has rolled back, or `update.rollback` is `manual`. */
   halted: z.optional(z.string()),
   /**

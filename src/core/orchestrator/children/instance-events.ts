@@ -112,6 +112,8 @@ export function noteReport(
       subject,
       message,
     });
+  if (state === 'COMPLETED' && !isKnown)
+    context.addEvent({ level: 'info', subject, message: `completed on ${where}` });
   if (state === 'REFUSED' || (state === 'FAILED' && !hasFailed))
     context.addEvent({ level: 'warning', subject, message: `${state} on ${where}: ${reason}` });
 }

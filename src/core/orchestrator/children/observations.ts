@@ -222,7 +222,7 @@ export class Observations {
       : null;
   }
 
-  /** Whether clients can be routed to the instance. */
+  /** Whether clients can be routed to the instance, or it has completed and has no endpoints. */
   isReady(instance: InstanceRecord): boolean {
     const report = this.reportOf(instance);
     return instance.leaving === null && !instance.lost && report !== null && isReadyIn(report);
@@ -233,7 +233,12 @@ export class Observations {
     const { runs, version = 0 } = this.children.get(instance.child ?? '') ?? {};
     const run = runs?.get(instance.id);
     const isPresent = version >= (instance.updatedSince ?? 0);
-    return this.isReady(instance) && isPresent && !!run && nowMs - run.sinceMs >= provenAfterMs;
+    if (!this.isReady(instance) || !isPresent || !run) return false;
+    return nowMs - run.sinceMs >= provenAfterMs || this.isCompleted(instance);
+  }
+
+  isCompleted(instance: InstanceRecord): boolean {
+    return this.reportOf(instance)?.state === 'COMPLETED';
   }
 
   /**
@@ -456,5 +461,5 @@ function noteContents(link: ObservedChild, reports: Hello['contents'] = []): voi
 }
 
 function isReadyIn({ state, ready }: InstanceReport): boolean {
-  return state === 'RUNNING' && ready !== false;
+  return (state === 'RUNNING' && ready !== false) || state === 'COMPLETED';
 }

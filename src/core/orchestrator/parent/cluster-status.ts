@@ -285,6 +285,7 @@ function isUnheard(assignment: string, { observations, state }: ViewContext): bo
  */
 const UPWARD_RANK: readonly InstanceState[] = [
   'RUNNING',
+  'COMPLETED',
   'MIGRATING',
   'STARTING',
   'FAILED',
@@ -298,7 +299,7 @@ const UPWARD_RANK: readonly InstanceState[] = [
 
 type PlacesReport = Pick<
   InstanceReport,
-  'state' | 'reason' | 'endpoints' | 'restarts' | 'isDeferred' | 'updateFailures'
+  'state' | 'reason' | 'endpoints' | 'restarts' | 'isDeferred' | 'isFinal' | 'isQueued' | 'updateFailures'
 >;
 
 /**
@@ -330,7 +331,8 @@ function stateOfPlaces(
     const waiting = here.length === 0 ? kept : here.filter((one) => !isDone(one));
     const deferred = waiting.find((one) => observations.reportOf(one)?.isDeferred) ?? waiting[0];
     const reason = describeWarnings(here, context);
-    const done = { state: 'RUNNING', reason, endpoints, restarts: 0 } as const;
+    const isCompleted = here.length > 0 && here.every((one) => observations.isCompleted(one));
+    const done = { state: isCompleted ? 'COMPLETED' : 'RUNNING', reason, endpoints, restarts: 0 } as const;
     return deferred ? { ...done, ...stateOfDeferred(deferred, kept, isPresent, context) } : done;
   }
   const problem = stateOf(first, context).reason;
@@ -346,6 +348,8 @@ function stateOfPlaces(
     // Pass on the restart count, so that the parent can roll back a version whose instances keep
     // failing.
     restarts: report?.restarts ?? 0,
+    isFinal: isPresent(first) ? report?.isFinal : undefined,
+    isQueued: report?.isQueued,
   };
 }
 
@@ -499,6 +503,8 @@ function upwardReport(
     ready: report?.ready,
     isStaged: report?.isStaged,
     isDeferred: report?.isDeferred,
+    isFinal: best.instance.generation === generation ? report?.isFinal : undefined,
+    isQueued: report?.isQueued,
     ...(assignment.migration && { migration: report?.migration }),
     ...progressOfCopies(copies, generation, context),
   };

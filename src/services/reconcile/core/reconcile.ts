@@ -221,7 +221,7 @@ function keepUsedVolumes(plan: ServicePlan): void {
   if (![...specs.values()].some((spec) => isStateful(state, key, spec))) return;
   for (const instance of plan.kept) {
     if (unusedVolumes(state, instance).length === 0) continue;
-    if (observations.reportOf(instance)?.state === 'RUNNING')
+    if (observations.reportOf(instance)?.state === 'RUNNING' || observations.isCompleted(instance))
       plan.decisions.push({ do: 'keepVolumes', instance: instance.id });
   }
 }

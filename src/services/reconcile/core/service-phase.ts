@@ -32,7 +32,7 @@ import {
   type ServiceHealth,
 } from './service-health.ts';
 
-type PhaseView = Pick<ServiceView, 'phase' | 'reason' | 'halted' | 'skipped' | 'stoppedSites'>;
+type PhaseView = Pick<ServiceView, 'phase' | 'reason' | 'halted' | 'hasGivenUp' | 'skipped' | 'stoppedSites'>;
 
 interface PhaseFacts extends ServiceHealth {
   readonly service: ServiceRecord;
@@ -57,7 +57,7 @@ export function phaseOf(
   const isStopped = (one: InstanceRecord) => stoppedBy(context, one) !== undefined;
   const stopped = instances.filter((one) => one.leaving === null && isStopped(one));
   if (stopped.length === 0 && (!stopOf(service) || instances.some((one) => one.leaving === null)))
-    return phaseOfActive(service, instances, wanted, context);
+    return withCompletion(phaseOfActive(service, instances, wanted, context), instances, context);
   const sites = stopped.filter((one) => context.observations.reportOf(one)?.stoppedBy);
   const stoppedSites =
     sites.length > 0 ? [...new Set(sites.map(({ child }) => child ?? ''))] : undefined;
@@ -78,6 +78,17 @@ export function phaseOf(
     return { phase: 'DEGRADED', reason: `${halted}; the rollout is halted`, halted, stoppedSites };
   const reason = [rest.reason, listNames(reasons)].filter((part) => part !== '').join('; ');
   return { ...rest, reason, skipped: skipped || undefined, stoppedSites };
+}
+
+function withCompletion(
+  view: PhaseView,
+  instances: readonly InstanceRecord[],
+  { observations }: ViewContext,
+): PhaseView {
+  if (view.phase !== 'RUNNING') return view;
+  const kept = instances.filter(({ leaving }) => leaving === null);
+  const isCompleted = kept.length > 0 && kept.every((one) => observations.isCompleted(one));
+  return isCompleted ? { ...view, phase: 'COMPLETED' } : view;
 }
 
 /** The phase of a service all of whose instances are meant to be stopped. */
@@ -131,7 +142,8 @@ function phaseOfActive(
   }
   const facts = { ...assessHealth(kept, context), service, kept, wanted, isEverywhere, context };
   const halted = explainHalt(service, kept, context);
-  if (hasFailed(facts)) return { phase: 'FAILED', reason: causeOf(facts), halted };
+  if (hasFailed(facts))
+    return { phase: 'FAILED', reason: causeOf(facts), halted, hasGivenUp: hasGivenUp(facts) || undefined };
   if (halted !== '')
     return { phase: 'DEGRADED', reason: `${halted}; the rollout is halted`, halted };
   const skipped = findSkipped(facts);
@@ -154,6 +166,13 @@ function hasFailed({ context, problems, serving }: PhaseFacts): boolean {
       ? instance.lost
       : observations.hasSession(place) && observations.reportOf(instance)?.state === 'LOST';
   return serving === 0 && problems.some((one) => one.kind === 'down' || isNodeLost(one));
+}
+
+function hasGivenUp(facts: PhaseFacts): boolean {
+  const { context, kept, service } = facts;
+  const isFinal = (one: InstanceRecord) =>
+    context.observations.reportOf(one)?.isFinal && !isOutdated(one, facts);
+  return !isOnTrial(service) && kept.every(isFinal);
 }
 
 function causeOf({ context, isEverywhere, problems }: PhaseFacts): string {

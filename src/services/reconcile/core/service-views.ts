@@ -31,7 +31,7 @@ export function serviceView(service: ServiceRecord, context: ViewContext): Servi
     service.declared ?? must(service.specs.get(service.generation), 'spec'),
   );
   const wanted = wantedOf(service, spec, instances);
-  const { halted, phase, reason, skipped, stoppedSites } = phaseOf(
+  const { halted, hasGivenUp, phase, reason, skipped, stoppedSites } = phaseOf(
     service,
     instances,
     wanted,
@@ -57,6 +57,7 @@ export function serviceView(service: ServiceRecord, context: ViewContext): Servi
     spec: isForEachPlace(spec) ? spec : withShare(service, { ...spec, replicas: service.replicas }),
     failedUpdate: failedUpdateOf(service),
     isCanaryReady: phase === 'UPDATING' && reason !== '' && reason === canaryReason(service),
+    hasGivenUp,
     isDeleted: service.deleting || undefined,
     ...(halted && { halted }),
     ...(skipped && { skipped }),

@@ -67,7 +67,7 @@ export function isUpdatingCopies(
 }
 
 type UpdateReport = Partial<
-  Pick<InstanceReport, 'updateFailures' | 'reason' | 'isQueued' | 'isDeferred'>
+  Pick<InstanceReport, 'updateFailures' | 'reason' | 'isQueued' | 'isDeferred' | 'isFinal'>
 >;
 
 /** What a cluster adds to its report until all copies for an assignment have `generation`. */
@@ -97,6 +97,8 @@ export function progressOfCopies(
   if (isDeferred) return { updateFailures: 0, isDeferred, reason: reportedReason(reason) };
   return {
     updateFailures: updateFailures ?? (report?.state === 'FAILED' ? restarts + 1 : restarts),
+    isFinal: report?.isFinal,
+    isQueued: report?.isQueued,
     reason: reportedReason(reason),
   };
 }

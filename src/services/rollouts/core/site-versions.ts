@@ -230,8 +230,9 @@ export function isJudgedAtSite(plan: ServicePlan, instance: InstanceRecord): boo
   const {
     exitCode = null,
     hasRun = false,
+    isFinal = false,
     rolledBack,
   } = plan.context.observations.reportOf(instance) ?? {};
   const hasTakenOver = instance.replaces !== null && !plan.find(instance.replaces);
-  return hasRun || exitCode !== null || rolledBack !== undefined || hasTakenOver;
+  return hasRun || isFinal || exitCode !== null || rolledBack !== undefined || hasTakenOver;
 }
