@@ -101,6 +101,7 @@ test.each(RUNTIMES)('what the page says to be the default is: %s', (runtime) => 
       runtime,
       configs: [{ name: 'x' }],
       secrets: [{ name: 'x' }],
+      dependsOn: [{ service: 'y' }],
       files: [{ path: 'a', text: '' }],
       ...(runtime !== 'wasm' && serverFields()),
       ...MINIMAL[runtime],

@@ -56,6 +56,18 @@ test('--wait fails at once when the rollout has halted', async () => {
   expect([code, stderr]).toEqual([1, expect.stringContaining(halted)]);
 });
 
+test('--wait succeeds for a completed service, and fails at once for one that has given up', async () => {
+  rig.backend.putService(serviceView({ phase: 'COMPLETED', wanted: 1, running: 1 }));
+  expect(await rig.run('restart web --wait --timeout 5s')).toMatchObject({
+    code: 0,
+    stdout: expect.stringContaining('service/web has completed'),
+  });
+  const reason = 'exited with code 3';
+  rig.backend.putService(serviceView({ phase: 'FAILED', reason, hasGivenUp: true }));
+  const { code, stderr } = await rig.run('scale web 2 --wait --timeout 5s');
+  expect([code, stderr]).toEqual([1, expect.stringContaining(reason)]);
+});
+
 test.each([
   [{ state: 'STARTING', reason: 'nothing listens on port 80' }, 'STARTING'],
   [{ ready: false, reason: 'readiness: GET / returned status 503' }, 'not ready'],

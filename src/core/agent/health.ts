@@ -205,7 +205,8 @@ export class HealthChecks {
   #becomeReady(instance: InstanceOnNode, nowMs: number): void {
     const endpoints = [...(instance.health?.endpoints ?? [])];
     if (instance.isAwaited) {
-      instance.setState('STARTING', nowMs, { endpoints, reason: AWAITED });
+      if (instance.report.reason !== AWAITED)
+        instance.setState('STARTING', nowMs, { endpoints, reason: AWAITED });
       return;
     }
     if (instance.state === 'STARTING') this.#emit({ type: 'noteReady', id: instance.id });
