@@ -258,7 +258,7 @@ test('a container that is killed or removed from outside is reported as ended', 
   await until('the kill is told', () => exits.length === 1);
   expect(exits[0]).toEqual({
     id: 'victim-1',
-    exit: { exitCode: 137, reason: 'killed by SIGKILL' },
+    exit: { exitCode: 137, reason: 'killed by SIGKILL', isInterrupted: true },
   });
   await rig.docker('rm', '--force', containerName(node, 'victim-2'));
   await until('the removal is told', () => exits.length === 2);
@@ -285,6 +285,7 @@ test.each(['SIGTERM', 'SIGKILL'] as const)(
     await rig.resume();
     await until('both exits are told', () => exits.length >= 2);
     expect(exits.map(({ id }) => id).sort()).toEqual(['down-1', 'down-2']);
+    expect(exits.map(({ exit }) => exit.isInterrupted)).toEqual([true, true]);
     await runtime.start(request('down-1', idle));
     expect((await runtime.list()).map(({ id, running }) => `${id} ${running}`).sort()).toEqual([
       'down-1 true',
@@ -293,6 +294,25 @@ test.each(['SIGTERM', 'SIGKILL'] as const)(
     expect(exits).toHaveLength(2);
   },
 );
+
+test('health.engine follows the engine, and takes omitted fields from the image', async () => {
+  const image = 'tendril-checked:1';
+  await runtime.start(request('plain-1', idle, { health: { engine: {} } }));
+  expect(await runtime.engineHealth('plain-1')).toMatchObject({ status: 'none' });
+  const change = 'HEALTHCHECK --interval=1h --retries=1 CMD cat /up';
+  await rig.docker('commit', '--change', change, containerName(node, 'plain-1'), image);
+
+  await runtime.start(request('off-1', idle, { image, health: { engine: { disable: true } } }));
+  expect(await runtime.engineHealth('off-1')).toMatchObject({ status: 'none' });
+  await runtime.start(request('db-1', idle, { image, health: { engine: { interval: '200ms' } } }));
+  const becomes = (status: string) =>
+    until(status, async () => (await runtime.engineHealth('db-1')).status === status);
+  await becomes('unhealthy');
+  expect((await runtime.engineHealth('db-1')).output).toContain('/up');
+  await rig.docker('exec', containerName(node, 'db-1'), 'touch', '/up');
+  await becomes('healthy');
+  expect(exits).toEqual([]);
+});
 
 test('where docker-proxy listens, and from where it connects to the container', async () => {
   const http = await freePort();

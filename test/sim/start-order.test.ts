@@ -91,14 +91,14 @@ it('a first version that fails has given up, and a cycle is refused', async () =
   await s.world.until(() => s.ids('a').length > 0, 20 * SECOND, 'a runs');
   s.world.nodes[0]?.host.crash(must(s.ids('a')[0], 'an instance'));
   await s.world.run(2 * SECOND);
-  const driver = must(s.root.driver, 'the root');
-  const { core } = driver;
+  const { core } = must(s.root.driver, 'the root');
   const service = must(core.state.services.get('a'), 'a');
   expect(serviceView(service, core.viewContext(s.root.clock.nowMs())).hasGivenUp).toBe(true);
 
   await s.apply('b', { dependsOn: [{ service: 'a' }] });
   await s.apply('c', { dependsOn: [{ service: 'b' }] });
   const spec = specOf({ dependsOn: [{ service: 'c' }] });
-  const refusal = s.world.submit(s.root, { type: 'applyService', name: 'a', labels: {}, spec });
-  await expect(refusal).rejects.toThrow('a -> c -> b -> a');
+  expect(
+    await s.world.submit(s.root, { type: 'applyService', name: 'a', labels: {}, spec }),
+  ).toMatchObject({ error: { what: expect.stringContaining('a -> c -> b -> a') } });
 });

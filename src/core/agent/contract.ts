@@ -200,7 +200,7 @@ export type AgentEffect =
     }
   /**
    * Runs one health check. If the spec has no readiness check, `readiness` reads the result
-   * of `health.engine`, or else tests whether the program listens on all of the service's TCP ports.
+   * of `health.engine`, or else tests whether the program listens on all of its TCP ports.
    */
   | {
       readonly type: 'checkHealth';

@@ -45,7 +45,7 @@ export class InstanceDependencies {
     this.#instances = instances;
   }
 
-  /** Call this when the instance is due to start. Returns whether it has to wait, and reports why. */
+  /** Call this when a start is due. Returns whether the instance has to wait, and reports why. */
   holdsBack(instance: InstanceOnNode, nowMs: number): boolean {
     const wait = this.#findWait(instance);
     if (wait && instance.dependencyRule === 'resume') {

@@ -21,6 +21,17 @@ interface World {
   readonly withOutput?: boolean;
 }
 
+function checkerOf(runtime: Runtime, get?: World['get']): HealthChecker {
+  return new HealthChecker({
+    clock: systemClock,
+    logger: silentLogger,
+    runtimes: { get: () => runtime },
+    httpProbe: { get: get ?? (async () => ok(200)) },
+    complete: (assignment) => ({ assignment, secrets: undefined }),
+    output: new OutputReader(systemClock, () => ['tiger']),
+  });
+}
+
 async function check(
   health: object,
   { get, execute = noCommand, closed = [], withOutput = false }: World,
@@ -32,14 +43,7 @@ async function check(
       yield Buffer.from('no license for tiger\n');
     },
   });
-  const checker = new HealthChecker({
-    clock: systemClock,
-    logger: silentLogger,
-    runtimes: { get: () => runtime },
-    httpProbe: { get: get ?? (async () => ok(200)) },
-    complete: (assignment) => ({ assignment, secrets: undefined }),
-    output: new OutputReader(systemClock, () => ['tiger']),
-  });
+  const checker = checkerOf(runtime, get);
   const spec = { runtime: 'process', command: ['x'], ports: [{}], health: { liveness: health } };
   const outcome = await checker.check({
     type: 'checkHealth',
@@ -52,6 +56,27 @@ async function check(
   if (outcome.type !== 'healthChecked') return '';
   return reasonWithOutput(`${outcome.outcome}: ${outcome.problem}`, outcome.output ?? '');
 }
+
+test.each([
+  ['none', { outcome: 'passed', isLast: true }],
+  ['starting', { outcome: 'unknown' }],
+  ['unhealthy', { outcome: 'failed', problem: expect.stringMatching(/^unhealthy: no (?!tiger)/) }],
+] as const)('health.engine with the status %s ignores closed ports', async (status, expected) => {
+  const runtime = testRuntime({
+    closedPorts: async () => ['http'],
+    engineHealth: async () => ({ status, output: 'no tiger\n' }),
+  });
+  const spec = { runtime: 'container', image: 'x', ports: [{}], health: { engine: {} } };
+  const outcome = await checkerOf(runtime).check({
+    type: 'checkHealth',
+    assignment: { id: 'web-1', service: 'web', spec: serviceSpecSchema.parse(spec) },
+    endpoints: [],
+    kind: 'readiness',
+    request: 7,
+    withOutput: false,
+  });
+  expect(outcome).toMatchObject(expected);
+});
 
 /** A command that prints this and ends so. Without an exit it runs until it is aborted. */
 function command(text: string, exit?: RuntimeExit): World {
