@@ -197,7 +197,9 @@ function runs(service: ServiceView | undefined): boolean {
   if (service.isCanaryReady || service.phase === 'STOPPED') return true; // the next step is the user's
   if (service.skipped) return true; // the remaining sites catch up when they return
   const settled =
-    service.phase === 'RUNNING' || service.phase === 'COMPLETED' || (service.wanted === 0 && service.phase !== 'REQUESTED');
+    service.phase === 'RUNNING' ||
+    service.phase === 'COMPLETED' ||
+    (service.wanted === 0 && service.phase !== 'REQUESTED');
   return service.running === service.wanted && settled;
 }
 

@@ -233,7 +233,10 @@ export class ContainerInstances {
   #ended(instance: ContainerInstance, exit: RuntimeExit): void {
     if (instance.phase !== 'running' || this.#instances.get(instance.id) !== instance) return;
     instance.phase = 'ended';
-    this.#components.onExited(instance.id, instance.isInterrupted ? { ...exit, isInterrupted: true } : exit);
+    this.#components.onExited(
+      instance.id,
+      instance.isInterrupted ? { ...exit, isInterrupted: true } : exit,
+    );
   }
 }
 

@@ -121,7 +121,8 @@ export class InstanceDependencies {
     // A download may take hours, so only a migration that has yet to run is worth waiting for.
     const countsStaging = active.length === 0 || dependency.condition === 'completed';
     const counted = countsStaging && !isResuming ? all : active;
-    const found = counted.length > 0 ? counted.map((one) => findObstacle(dependency, one)) : [ABSENT];
+    const found =
+      counted.length > 0 ? counted.map((one) => findObstacle(dependency, one)) : [ABSENT];
     if (isResuming && found.includes(null)) return undefined;
     return found
       .filter((obstacle) => obstacle !== null)

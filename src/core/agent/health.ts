@@ -103,7 +103,8 @@ export class HealthChecks {
     instance.isAwaited = isAwaited;
     if (instance.health === null) return;
     if (!isAwaited) this.begin(instance, instance.health.endpoints, nowMs);
-    else if (instance.state === 'RUNNING') instance.setState('STARTING', nowMs, { reason: AWAITED });
+    else if (instance.state === 'RUNNING')
+      instance.setState('STARTING', nowMs, { reason: AWAITED });
   }
 
   checkWhenDue(instance: InstanceOnNode, nowMs: number): void {
@@ -186,7 +187,8 @@ export class HealthChecks {
     if (health === null) return;
     const isStarting = state === 'STARTING';
     const isChecked =
-      declaredCheck(assignment.spec, 'readiness') !== undefined || (isStarting && hasTcpPort(assignment.spec));
+      declaredCheck(assignment.spec, 'readiness') !== undefined ||
+      (isStarting && hasTcpPort(assignment.spec));
     const first = { ...newCheck('readiness', FIRST_CHECK_MS, nowMs), isFirst: true };
     health.checks = [...this.#repeated(instance, 'liveness', nowMs), ...(isChecked ? [first] : [])];
     if (isStarting && !isChecked) this.#becomeReady(instance, nowMs);

@@ -12,10 +12,14 @@ const NEVER = { restart: { policy: 'never' } };
 const CHECKED = { health: { engine: {} } };
 
 function instance(id: string, spec: object = {}, service = id.replace(/-.*/, '')): Assignment {
-  return { id, service, spec: serviceSpecSchema.parse({ runtime: 'container', image: 'x', ...spec }) };
+  return {
+    id,
+    service,
+    spec: serviceSpecSchema.parse({ runtime: 'container', image: 'x', ...spec }),
+  };
 }
 
-const after = (service: string, condition: string, more = {}) => ({
+const needs = (service: string, condition: string, more = {}) => ({
   dependsOn: [{ service, condition, ...more }],
 });
 
@@ -67,7 +71,11 @@ describe('restart policies', () => {
     ['never', 1, 'FAILED'],
   ])('with %s, exit code %i leads to %s', (policy, exitCode, state) => {
     const node = LifecycleNode.with(instance('job-1', { restart: { policy } }));
-    node.step({ type: 'instanceStarted', id: 'job-1', endpoints: [{ name: 'a', address: 'n1', port: 1 }] });
+    node.step({
+      type: 'instanceStarted',
+      id: 'job-1',
+      endpoints: [{ name: 'a', address: 'n1', port: 1 }],
+    });
     node.exit('job-1', exitCode);
     node.pass(3_600_000);
     expect(node.stateOf('job-1')).toBe(state);
@@ -128,7 +136,7 @@ describe('agent/dependencies-first', () => {
     ];
     const node = LifecycleNode.with(
       instance('app-1', { ...NEVER, dependsOn }),
-      instance('job-1', { ...NEVER, ...after('db', 'healthy') }),
+      instance('job-1', { ...NEVER, ...needs('db', 'healthy') }),
       instance('db-1', { ...NEVER, ...CHECKED }),
     );
     node.started('db-1');
@@ -175,7 +183,7 @@ describe('agent/dependencies-first', () => {
 
   test('a new version waits for the new migration, although the old one has completed', () => {
     const node = runningShop();
-    node.want([instance('app-2', after('job', 'completed')), instance('job-2', NEVER)]);
+    node.want([instance('app-2', needs('job', 'completed')), instance('job-2', NEVER)]);
     node.started('job-2');
     node.exit('job-2', 1);
     expect(node.report('app-2')).toMatchObject({
@@ -186,7 +194,7 @@ describe('agent/dependencies-first', () => {
 
   test('a service of another namespace or level is no dependency', () => {
     const node = LifecycleNode.with(
-      instance('app-1', after('db', 'started')),
+      instance('app-1', needs('db', 'started')),
       instance('shop_db-1', {}, 'db.shop'),
       instance('db-1.1'),
     );
@@ -195,7 +203,7 @@ describe('agent/dependencies-first', () => {
   });
 
   test('an optional dependency is awaited only while it exists and can succeed', () => {
-    const app = instance('app-1', after('db', 'healthy', { required: false }));
+    const app = instance('app-1', needs('db', 'healthy', { required: false }));
     expect(LifecycleNode.with(app).starts).toEqual(['app-1']);
     const node = LifecycleNode.with(app, instance('db-1', CHECKED));
     node.started('db-1');
@@ -206,7 +214,7 @@ describe('agent/dependencies-first', () => {
   });
 
   test('a program that crashes restarts without waiting', () => {
-    const node = LifecycleNode.with(instance('app-1', after('db', 'started')), instance('db-1'));
+    const node = LifecycleNode.with(instance('app-1', needs('db', 'started')), instance('db-1'));
     node.started('db-1');
     node.started('app-1');
     node.exit('db-1', 1);
@@ -215,7 +223,7 @@ describe('agent/dependencies-first', () => {
   });
 
   test('with restart, a replaced dependency restarts the program once', () => {
-    const app = instance('app-1', after('db', 'started', { restart: true }));
+    const app = instance('app-1', needs('db', 'started', { restart: true }));
     const node = LifecycleNode.with(app, instance('db-1'));
     node.started('db-1');
     node.started('app-1');
@@ -229,11 +237,16 @@ describe('agent/dependencies-first', () => {
   });
 
   test('an instance is not staged while a dependency is missing, so the old one keeps running', () => {
-    const assignment = { ...instance('app-2', after('db', 'started')), isStaging: true } as const;
+    const assignment = { ...instance('app-2', needs('db', 'started')), isStaging: true } as const;
     const node = LifecycleNode.with(assignment);
     const [effect] = node.effectsOf('stageInstance');
     if (effect?.type === 'stageInstance')
-      node.step({ type: 'instanceStaged', id: 'app-2', assignment: effect.assignment, failure: null });
+      node.step({
+        type: 'instanceStaged',
+        id: 'app-2',
+        assignment: effect.assignment,
+        failure: null,
+      });
     expect(node.report('app-2').isStaged).toBeUndefined();
     node.want([instance('db-1')]);
     expect(node.report('app-2').isStaged).toBe(true);

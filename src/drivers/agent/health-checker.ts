@@ -21,7 +21,10 @@ import type { OutputReader } from './output-reader.ts';
 import { OutputTail } from './output-tail.ts';
 
 type CheckRequest = Extract<AgentEffect, { type: 'checkHealth' }>;
-type CheckResult = Pick<Extract<AgentInput, { type: 'healthChecked' }>, 'outcome' | 'problem' | 'isLast'>;
+type CheckResult = Pick<
+  Extract<AgentInput, { type: 'healthChecked' }>,
+  'outcome' | 'problem' | 'isLast'
+>;
 
 const PASSED: CheckResult = { outcome: 'passed', problem: '' };
 const FIRST_OK = 200;

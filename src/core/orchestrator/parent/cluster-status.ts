@@ -299,7 +299,14 @@ const UPWARD_RANK: readonly InstanceState[] = [
 
 type PlacesReport = Pick<
   InstanceReport,
-  'state' | 'reason' | 'endpoints' | 'restarts' | 'isDeferred' | 'isFinal' | 'isQueued' | 'updateFailures'
+  | 'state'
+  | 'reason'
+  | 'endpoints'
+  | 'restarts'
+  | 'isDeferred'
+  | 'isFinal'
+  | 'isQueued'
+  | 'updateFailures'
 >;
 
 /**
@@ -332,7 +339,12 @@ function stateOfPlaces(
     const deferred = waiting.find((one) => observations.reportOf(one)?.isDeferred) ?? waiting[0];
     const reason = describeWarnings(here, context);
     const isCompleted = here.length > 0 && here.every((one) => observations.isCompleted(one));
-    const done = { state: isCompleted ? 'COMPLETED' : 'RUNNING', reason, endpoints, restarts: 0 } as const;
+    const done = {
+      state: isCompleted ? 'COMPLETED' : 'RUNNING',
+      reason,
+      endpoints,
+      restarts: 0,
+    } as const;
     return deferred ? { ...done, ...stateOfDeferred(deferred, kept, isPresent, context) } : done;
   }
   const problem = stateOf(first, context).reason;

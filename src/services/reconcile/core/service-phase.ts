@@ -32,7 +32,10 @@ import {
   type ServiceHealth,
 } from './service-health.ts';
 
-type PhaseView = Pick<ServiceView, 'phase' | 'reason' | 'halted' | 'hasGivenUp' | 'skipped' | 'stoppedSites'>;
+type PhaseView = Pick<
+  ServiceView,
+  'phase' | 'reason' | 'halted' | 'hasGivenUp' | 'skipped' | 'stoppedSites'
+>;
 
 interface PhaseFacts extends ServiceHealth {
   readonly service: ServiceRecord;
@@ -143,7 +146,12 @@ function phaseOfActive(
   const facts = { ...assessHealth(kept, context), service, kept, wanted, isEverywhere, context };
   const halted = explainHalt(service, kept, context);
   if (hasFailed(facts))
-    return { phase: 'FAILED', reason: causeOf(facts), halted, hasGivenUp: hasGivenUp(facts) || undefined };
+    return {
+      phase: 'FAILED',
+      reason: causeOf(facts),
+      halted,
+      hasGivenUp: hasGivenUp(facts) || undefined,
+    };
   if (halted !== '')
     return { phase: 'DEGRADED', reason: `${halted}; the rollout is halted`, halted };
   const skipped = findSkipped(facts);

@@ -12,10 +12,16 @@ export function failureOf(plan: ServicePlan, instance: InstanceRecord): string |
   const waitsMs = nowMs - observations.unprovenSinceMs(instance, provenAfter, nowMs);
   // A program that alternates between ready and dead never proves itself.
   const limitMs = plan.isReady(instance) ? deadline + provenAfter : deadline;
-  const { isFinal = false, restarts = 0, state, updateFailures } = observations.reportOf(instance) ?? {};
+  const {
+    isFinal = false,
+    restarts = 0,
+    state,
+    updateFailures,
+  } = observations.reportOf(instance) ?? {};
   const failures = updateFailures ?? (state === 'FAILED' ? restarts + 1 : 0);
   // Until a cluster has received the update, its report counts the failures of the old program.
-  const isCrashing = (isFinal || failures >= maxFailures) && hasReceivedUpdate(instance, observations);
+  const isCrashing =
+    (isFinal || failures >= maxFailures) && hasReceivedUpdate(instance, observations);
   if (!isCrashing && (waitsMs <= limitMs || plan.isProven(instance))) return null;
   const problem = problemOf(instance);
   const subject = instance.place

@@ -64,7 +64,13 @@ export function reportStop(
     kept.length > 0 && kept.every((one) => observations.reportOf(one)?.stoppedBy);
   const own = service.stop || isStoppedBelow ? { stoppedBy: by } : {};
   if (copies.some((one) => isStillRunning(context, one))) return own;
-  const idle = { endpoints: [], restarts: 0, ready: undefined, isDeferred: undefined, isFinal: undefined };
+  const idle = {
+    endpoints: [],
+    restarts: 0,
+    ready: undefined,
+    isDeferred: undefined,
+    isFinal: undefined,
+  };
   return { ...own, ...idle, state: 'STOPPED', reason: reportedReason(describeStop(by)) };
 }
 

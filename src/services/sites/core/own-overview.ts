@@ -129,7 +129,8 @@ function stateOfNode(name: string, context: ViewContext): string | undefined {
 
 function overviewOfService(service: ServiceRecord, context: ViewContext): OverviewService {
   const { phase, reason, running, wanted } = serviceView(service, context);
-  const rollback = phase === 'RUNNING' || phase === 'COMPLETED' ? ownRollbackOf(service) : undefined;
+  const rollback =
+    phase === 'RUNNING' || phase === 'COMPLETED' ? ownRollbackOf(service) : undefined;
   return {
     name: service.service,
     level: scopeOfName(service.key).level,
