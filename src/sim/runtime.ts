@@ -108,6 +108,13 @@ export class Host {
     return [...this.instances.values()].filter((one) => one.isRunning).map((one) => one.id);
   }
 
+  /** The instances whose program has exited with code 0, and is not meant to start again. */
+  completed(): string[] {
+    return [...this.instances.values()].flatMap(({ assignment, exitCode, id }) =>
+      exitCode === 0 && assignment.spec.restart.policy !== 'always' ? id : [],
+    );
+  }
+
   attach(runtime: SimulatedRuntime): void {
     this.#runtimes.set(runtime.name, runtime);
   }

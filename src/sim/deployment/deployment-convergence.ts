@@ -164,7 +164,7 @@ function checkNode(world: DeploymentWorld, node: NodeMachine): string[] {
   if (parent === null) return [];
   const assigned = coreOf(world.orchestrator(parent.machine)).state.instancesOn(parent.child);
   const problems = compare(node.name, assigned, {
-    runs: host.running(),
+    runs: [...host.running(), ...host.completed()],
     'has records of': [...host.instances.keys()],
     reports: [...(driver?.core.reports.keys() ?? [])],
   });
