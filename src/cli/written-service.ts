@@ -87,8 +87,9 @@ export function writtenSpec(spec: ServiceSpec): Record<string, unknown> {
   const written = {
     ...rest,
     ...(spec.runtime === 'container' && {
-      tmpfs: spec.tmpfs?.map(({ path, size }) => ({
-        path,
+      shmSize: spec.shmSize === undefined ? undefined : writtenBytes(spec.shmSize),
+      tmpfs: spec.tmpfs?.map(({ size, ...folder }) => ({
+        ...folder,
         ...(size !== undefined && { size: writtenBytes(size) }),
       })),
     }),
@@ -99,6 +100,7 @@ export function writtenSpec(spec: ServiceSpec): Record<string, unknown> {
       ...(resources.memory !== undefined && { memory: writtenBytes(resources.memory) }),
       disk: writtenBytes(resources.disk),
       ...(resources.devices && { devices: resources.devices }),
+      ...(resources.limits && { limits: writtenLimits(resources.limits) }),
     },
     placement: withoutEmpty({ ...otherPlacement, site: cluster }),
     update: {
@@ -144,6 +146,16 @@ export function writtenSpec(spec: ServiceSpec): Record<string, unknown> {
 
 function withWrittenMode(file: { readonly mode?: number | undefined }): object {
   return file.mode === undefined ? file : { ...file, mode: file.mode.toString(8).padStart(4, '0') };
+}
+
+function writtenLimits(limits: NonNullable<ServiceSpec['resources']['limits']>): object {
+  const { cpu, memory, memorySwap = 0 } = limits;
+  const amounts = {
+    ...(cpu !== undefined && { cpu: writtenCores(cpu) }),
+    ...(memory !== undefined && { memory: writtenBytes(memory) }),
+    ...(memorySwap > 0 && { memorySwap: writtenBytes(memorySwap) }),
+  };
+  return { ...limits, ...amounts };
 }
 
 /**

@@ -300,6 +300,83 @@ export function engineConformance(name: string, rigOf: () => EngineRig, image: s
       expect(await run(requestOf('a-1', fields), fill)).toBe(String(2 ** 20));
     });
 
+    it('engine options: the program sees them, and no variable of Tendril', async () => {
+      const fields: Fields = {
+        hostname: 'till',
+        shmSize: '8Mi',
+        readOnlyRoot: true,
+        dns: ['192.0.2.53'],
+        dnsSearch: ['shop.example'],
+        dnsOptions: ['ndots:3'],
+        extraHosts: [{ name: 'printer', address: '192.0.2.9' }],
+        securityOptions: ['no-new-privileges:true'],
+        sysctls: { 'net.core.somaxconn': 77 },
+        ulimits: { nofile: { soft: 100, hard: 200 } },
+        groupAdd: [4242],
+        oomScoreAdjust: 700,
+        macAddress: '02:00:00:00:00:42',
+        containerLabels: { 'router.domains[0]': 'a' },
+        tmpfs: [{ path: '/new', options: ['exec', 'mode=700'] }],
+        resources: { limits: { memory: '32Mi', pids: 50 } },
+        plainEnvironment: true,
+        env: { 'discovery.type': 'single' },
+      };
+      const request = requestOf('a-1', fields);
+      const cgroup = (...files: string[]) => `cd /sys/fs/cgroup; cat ${files.join(' ')}`;
+      for (const [script, expected] of [
+        ['hostname', /^till$/],
+        ['grep /dev/shm /proc/mounts', /size=8192k/],
+        ['touch /a 2>&1', /Read-only/],
+        ['sort /etc/resolv.conf', /192\.0\.2\.53.*ndots:3.*shop\.example/s],
+        ['grep printer /etc/hosts', /^192\.0\.2\.9\s/],
+        ['cat /proc/1/status', /Groups:[^\n]*4242.*NoNewPrivs:\s1/s],
+        ['cat /proc/sys/net/core/somaxconn /proc/1/oom_score_adj', /^77\n700$/],
+        ['grep files /proc/1/limits', /100 +200/],
+        ['cat /sys/class/net/eth0/address', /^02:00:00:00:00:42$/],
+        ['grep /new /proc/mounts', /^(?!.*noexec).*mode=700/],
+        [cgroup('pids.max', 'pids/pids.max'), /^50$/m],
+        [cgroup('memory.max', 'memory/memory.limit_in_bytes'), /^33554432$/m],
+        ['tr "\\0" " " < /proc/1/environ', /^(?!.*TENDRIL).*discovery\.type=single/],
+      ] as const)
+        expect.soft(await run(request, script), script).toMatch(expected);
+      expect(await rig.docker('ps', '-q', '--filter', 'label=router.domains[0]=a')).not.toBe('');
+    });
+
+    it('engine options: has a terminal, a stop signal and a port on one address', async () => {
+      const port = await freePort();
+      const script = 'trap "echo bye; exit" USR1; httpd -p 80; tty; while :; do sleep 0.05; done';
+      const fields = {
+        command: ['sh', '-c', script],
+        tty: true,
+        stdinOpen: true,
+        stopSignal: 'SIGUSR1',
+        ports: [{ containerPort: 80, hostAddress: '127.0.0.9' }],
+      };
+      await node.runtime.start(requestOf('a-1', fields, { hostPorts: { http: port } }));
+      await node.linesUntil('a-1', (line) => line.includes('pts'));
+      const statusAt = (host: string) =>
+        fetch(`http://${host}:${port}/`).then(
+          ({ status }) => status,
+          () => null,
+        );
+      const hosts = ['127.0.0.9', '127.0.0.1', '127.0.0.8'];
+      expect(await Promise.all(hosts.map(statusAt))).toEqual([404, 404, null]);
+      await node.runtime.stop('a-1', 20_000);
+      expect((await node.lines('a-1')).map((line) => line.trim())).toEqual(['/dev/pts/0', 'bye']);
+      expect((await node.lines('a-1', { timestamps: true }))[1]).toMatch(/^\S{23}Z bye/);
+    });
+
+    it('engine options: shares the namespaces and devices of its node', async () => {
+      const shared = { pid: 'host', ipc: 'host', uts: 'host', cgroupns: 'host' } as const;
+      const links = ['pid', 'ipc', 'uts'].map((kind) => `/proc/self/ns/${kind}`);
+      const script = links.map((link) => `readlink ${link}`).join(';');
+      expect((await run(requestOf('a-1', shared), script)).split('\n')).toEqual(
+        await Promise.all(links.map((link) => readlink(link))),
+      );
+      const open = 'true < /dev/loop-control && echo opened';
+      expect(await run(requestOf('a-2', { privileged: true }), open)).toBe('opened');
+    });
+
     it('listens in the network of its node, and finds used services by name', async () => {
       const port = await freePort();
       const clients: Client[] = [];

@@ -22,6 +22,13 @@ import type { SecretFolder } from '../../ports/secret-files.ts';
 import type { PlacedVolume } from '../../ports/volume-folders.ts';
 import { devicesOf } from './container-devices.ts';
 import { healthcheckOf } from './container-health.ts';
+import {
+  configOptionsOf,
+  hostOptionsOf,
+  limitsOf,
+  requireValidOptions,
+  sorted,
+} from './container-options.ts';
 import type { EngineInfo } from './engine/engine-api.ts';
 
 export const NODE_LABEL = 'tendril.node';
@@ -36,9 +43,6 @@ export const IMAGE_VOLUMES_LABEL = 'tendril.image-volumes';
 export const SUBPATHS_LABEL = 'tendril.subpaths';
 /** A container whose fingerprint has changed is replaced instead of restarted. */
 const FINGERPRINT_LABEL = 'tendril.fingerprint';
-
-/** Below this, the CPU quota would be shorter than the kernel's minimum of 1 ms per 100 ms. */
-const SMALLEST_CPU_CORES = 0.01;
 
 export type ContainerSpec = Extract<ServiceSpec, { runtime: 'container' }>;
 export type ContainerLabels = Readonly<Record<string, string>> | null;
@@ -118,21 +122,21 @@ export function containerConfig(
   engine: EngineInfo,
   secretFolders: readonly SecretFolder[] = [],
 ): ContainerConfig {
+  requireValidOptions(spec);
   const { assignment, secrets, hostPorts, address } = request;
   const image = imageRequestOf(request, spec);
-  const hosts = Object.entries(request.network?.hosts ?? {});
+  const hosts = [
+    ...(spec.extraHosts ?? []).map((host) => [host.name, host.address]),
+    ...Object.entries(request.network?.hosts ?? {}),
+  ];
   const ports = spec.ports.map((port) =>
     published(port, must(hostPorts[port.name], `a host port for ${port.name}`)),
   );
   const forwarded = spec.hostNetwork ? [] : ports;
-  const endpoints = ports.map((port) => endpointOf(port, { address, port: port.host }));
-  const env = {
-    ...portVariables(ports),
-    TENDRIL_INSTANCE: assignment.id,
-    ...serviceVariables(assignment.service),
-    ...spec.env,
-  };
-  const { cpu, memory = 0 } = spec.resources;
+  const endpoints = ports.map((port) =>
+    endpointOf(port, { address: port.hostAddress ?? address, port: port.host }),
+  );
+  const env = spec.plainEnvironment ? spec.env : { ...variablesOf(request, ports), ...spec.env };
   const body = {
     Image: spec.image,
     // An empty string clears the image's entrypoint, but an empty list does not.
@@ -140,6 +144,8 @@ export function containerConfig(
     ...(spec.command === undefined ? {} : { Cmd: spec.command }),
     ...(spec.user === undefined ? {} : { User: spec.user }),
     ...(spec.workingDir === undefined ? {} : { WorkingDir: requirePath(spec.workingDir, 'file') }),
+    ...configOptionsOf(spec),
+    Labels: spec.containerLabels && Object.fromEntries(sorted(spec.containerLabels)),
     Env: wordsOf(env),
     ...healthcheckOf(spec.health.engine),
     ExposedPorts: Object.fromEntries(forwarded.map(({ inside }) => [inside, {}])),
@@ -147,14 +153,11 @@ export function containerConfig(
       PortBindings: bindings(forwarded, engine),
       ...(hosts.length === 0 ? {} : { ExtraHosts: hosts.map((entry) => entry.join(':')) }),
       Mounts: mountsOf(request, spec, secretFolders, containerName(node, assignment.id)),
-      ...devicesOf(spec.devices, request.devices?.list),
+      ...devicesOf(spec.devices, request.devices?.list, spec.groupAdd),
       ...hostAccessOf(spec),
-      // The engine rejects limits that the kernel does not support. MemorySwap is memory plus swap:
-      // if it were unset, an instance could use the same amount again in swap.
-      ...(memory > 0 && engine.memoryLimit ? { Memory: memory, MemorySwap: memory } : {}),
-      ...(cpu > 0 && engine.cpuLimit
-        ? { NanoCpus: Math.round(Math.max(cpu, SMALLEST_CPU_CORES) * 1e9) }
-        : {}),
+      ...hostOptionsOf(spec, engine),
+      ...limitsOf(spec, engine),
+      OomScoreAdj: spec.oomScoreAdjust,
       LogConfig: {
         Type: 'json-file',
         Config: { 'max-size': String(limits.instanceLogBytes), 'max-file': '2' },
@@ -169,19 +172,22 @@ export function containerConfig(
     .digest('hex')
     .slice(0, 32);
   const labels = {
+    ...body.Labels,
     [NODE_LABEL]: node,
     [INSTANCE_LABEL]: assignment.id,
     [SERVICE_LABEL]: assignment.service,
     [ENDPOINTS_LABEL]: JSON.stringify(endpoints),
     [FINGERPRINT_LABEL]: fingerprint,
-    [IMAGE_VOLUMES_LABEL]: '', // otherwise the container inherits this label from its image
+    // Set these even if they are empty, or the container would inherit them from its image.
+    [IMAGE_VOLUMES_LABEL]: '',
+    [NOTE_LABEL]: request.note ?? '',
     ...(hasSubpaths(spec) && { [SUBPATHS_LABEL]: containerName(node, assignment.id) }),
-    ...(request.note === undefined ? {} : { [NOTE_LABEL]: request.note }),
   };
   // Dropped capabilities are not in the fingerprint, so that introducing them does not restart
   // existing containers.
   const CapDrop = droppedCapabilities(spec);
-  const HostConfig = { ...body.HostConfig, CapDrop, OomScoreAdj: limits.instanceOomScore };
+  const OomScoreAdj = spec.oomScoreAdjust ?? limits.instanceOomScore;
+  const HostConfig = { ...body.HostConfig, CapDrop, OomScoreAdj };
   // Secrets are not in the fingerprint either, because labels are visible to more people than the
   // environment.
   const Env = wordsOf({ ...secrets?.env, ...env });
@@ -326,10 +332,11 @@ function volumeMount(volume: ContainerVolume, container: string): BindMount {
 function hostAccessOf({ capabilities, hostNetwork, tmpfs }: ContainerSpec): object {
   // Set the mode explicitly, or the tmpfs would inherit the mode of the image's folder. Old
   // versions of runc inherit it regardless.
-  const folders = tmpfs?.map(({ path, size }) => [
-    requirePath(path, 'mountPoint'),
-    `mode=1777${size ? `,size=${size}` : ''}`,
-  ]);
+  const folders = tmpfs?.map(({ options = [], path, size }) => {
+    const mode = options.some((option) => option.startsWith('mode=')) ? [] : ['mode=1777'];
+    const all = [...mode, ...(size ? [`size=${size}`] : []), ...options];
+    return [requirePath(path, 'mountPoint'), all.join()];
+  });
   return {
     ...(folders && { Tmpfs: Object.fromEntries(folders) }),
     ...(capabilities && { CapAdd: capabilities.add, CapDrop: capabilities.drop }),
@@ -342,13 +349,14 @@ function hostAccessOf({ capabilities, hostNetwork, tmpfs }: ContainerSpec): obje
  * MKNOD, a container could create a device file for the node's disk in a volume, for a process to
  * open later. With NET_RAW, it could forge the frames of neighbouring containers (ADR 0055).
  */
-function droppedCapabilities({ capabilities, hostNetwork }: ContainerSpec): readonly string[] {
-  const { add = [], drop = [] } = capabilities ?? {};
+function droppedCapabilities(spec: ContainerSpec): readonly string[] {
+  const { add = [], drop = [] } = spec.capabilities ?? {};
+  if (spec.privileged) return drop;
   const has = (list: readonly string[], name: string) =>
     list.some((one) => ['ALL', name].includes(one.replace(/^CAP_/, '')));
   // Keep NET_RAW with host networking or NET_ADMIN. Both already require a permission, and images
   // that use them expect raw sockets, for example for iptables or DHCP.
-  const managesNetwork = hostNetwork || has(add, 'NET_ADMIN');
+  const managesNetwork = spec.hostNetwork || has(add, 'NET_ADMIN');
   const unsafe = managesNetwork ? ['MKNOD'] : ['MKNOD', 'NET_RAW'];
   return [...drop, ...unsafe.filter((name) => !has([...add, ...drop], name))];
 }
@@ -368,7 +376,7 @@ function digestsOfVariables({ sealed }: ContainerSpec): string {
 
 function noteOf(labels: ContainerLabels): Pick<StartRequest, 'note'> {
   const note = labels?.[NOTE_LABEL];
-  return note === undefined ? {} : { note };
+  return note ? { note } : {};
 }
 
 export function fingerprintOf(labels: ContainerLabels): string {
@@ -389,6 +397,8 @@ export function endpointsOf(labels: ContainerLabels): readonly Endpoint[] {
 
 interface PublishedPort extends Pick<PortSpec, 'name' | 'reach'> {
   readonly host: number;
+  /** Undefined if the port is open on all addresses. */
+  readonly hostAddress: string | undefined;
   readonly container: number;
   /** The port and protocol inside the container, such as `80/tcp`. */
   readonly inside: string;
@@ -397,7 +407,8 @@ interface PublishedPort extends Pick<PortSpec, 'name' | 'reach'> {
 function published(port: PortSpec, host: number): PublishedPort {
   const container = port.containerPort ?? host;
   const { name, reach } = port;
-  return { name, reach, host, container, inside: `${container}/${port.protocol}` };
+  const hostAddress = port.hostAddress === '0.0.0.0' ? undefined : port.hostAddress;
+  return { name, reach, host, hostAddress, container, inside: `${container}/${port.protocol}` };
 }
 
 function bindings(
@@ -408,14 +419,22 @@ function bindings(
   // given address, even if that is 0.0.0.0.
   const anyAddress = isPodman ? '' : '0.0.0.0';
   const byInside: Record<string, { HostIp: string; HostPort: string }[]> = {};
-  for (const { inside, host, reach } of ports) {
+  for (const { inside, host, hostAddress, reach } of ports) {
+    // Health checks, `port-forward` and connections from other services all arrive on loopback.
+    const restricted = new Set([hostAddress ?? '127.0.0.1', '127.0.0.1']);
+    const addresses = reach === 'network' && !hostAddress ? [anyAddress] : [...restricted];
     byInside[inside] ??= [];
-    byInside[inside].push({
-      HostIp: reach === 'network' ? anyAddress : '127.0.0.1',
-      HostPort: String(host),
-    });
+    byInside[inside].push(...addresses.map((HostIp) => ({ HostIp, HostPort: String(host) })));
   }
   return byInside;
+}
+
+/** The variables that Tendril adds, unless the spec has `plainEnvironment`. */
+function variablesOf(
+  { assignment: { id, service } }: StartRequest,
+  ports: readonly PublishedPort[],
+): Record<string, string> {
+  return { ...portVariables(ports), TENDRIL_INSTANCE: id, ...serviceVariables(service) };
 }
 
 /** The ports to listen on inside the container: `PORT` for the first, `PORT_<NAME>` for each. */

@@ -16,14 +16,17 @@ interface DevicePath {
 
 /**
  * Returns the `HostConfig` fields for the devices in `paths` (the spec's `devices` field) and
- * `reserved` (those the node chose for `resources.devices`). Empty if there are neither, so that
- * the container's fingerprint does not change.
+ * `reserved` (those the node chose for `resources.devices`), and for the additional `groups`. Empty
+ * if there are none, so that the container's fingerprint does not change.
  */
 export function devicesOf(
   paths: readonly DevicePath[] | undefined,
   reserved: readonly Device[] | undefined,
+  groups: readonly (string | number)[] = [],
 ): object {
-  if (!paths && !reserved) return {};
+  const GroupAdd = [...groups, ...(reserved ? [DEVICE_GROUP] : [])].map(String);
+  const membership = GroupAdd.length === 0 ? {} : { GroupAdd };
+  if (!paths && !reserved) return membership;
   const files = (reserved ?? []).flatMap((device) => device.files);
   const all: DevicePath[] = [
     ...(paths ?? []).map(({ readOnly, source, target }) => ({
@@ -40,7 +43,7 @@ export function devicesOf(
       PathInContainer: target,
       CgroupPermissions: readOnly ? 'r' : 'rw',
     })),
-    ...(reserved && { GroupAdd: [String(DEVICE_GROUP)] }),
+    ...membership,
     // Like `docker run --gpus`: NVIDIA's toolkit adds the libraries that match the node's driver.
     ...(DeviceIDs.length > 0 && {
       DeviceRequests: [{ Driver: 'nvidia', DeviceIDs, Capabilities: [['gpu']] }],

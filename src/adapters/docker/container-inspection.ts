@@ -3,9 +3,11 @@
  * field and create something other than what was requested.
  *
  *  - docker/inspect-before-start: A container starts only if the engine reports the requested
- *    mounts, and no device, capability, privilege or network beyond the request.
+ *    mounts and restrictions, and no device, capability, privilege, namespace or network beyond the
+ *    request.
  */
 import * as z from 'zod/mini';
+import { normaliseSecurityOption } from '../../core/model/spec/engine-options.ts';
 import { toAbsolutePath } from '../../core/model/spec/paths.ts';
 
 const listOf = <Item extends z.core.$ZodType>(item: Item) => z.nullish(z.array(item));
@@ -24,6 +26,16 @@ const hostConfigSchema = z.object({
   CapDrop: listOf(z.string()),
   Privileged: z._default(z.boolean(), false),
   NetworkMode: z._default(z.string(), ''),
+  PidMode: z.nullish(z.string()),
+  IpcMode: z.nullish(z.string()),
+  UTSMode: z.nullish(z.string()),
+  UsernsMode: z.nullish(z.string()),
+  CgroupnsMode: z.nullish(z.string()),
+  Runtime: z.nullish(z.string()),
+  ReadonlyRootfs: z.nullish(z.boolean()),
+  SecurityOpt: listOf(z.string()),
+  DeviceCgroupRules: listOf(z.string()),
+  Sysctls: z.nullish(z.record(z.string(), z.string())),
 });
 type HostConfig = z.output<typeof hostConfigSchema>;
 
@@ -62,6 +74,8 @@ const GENERATED_NAME = /^[0-9a-f]{64}$/;
  * settings.
  */
 const PRIVATE_NETWORK_MODES = ['', 'default', 'bridge', 'private', 'slirp4netns', 'pasta'];
+/** Podman keeps these folders writable in a read-only container. */
+const PODMAN_SCRATCH = { Tmpfs: { '/run': '', '/tmp': '', '/var/tmp': '' } };
 
 /**
  * Compares `body`, as sent to POST /containers/create, with `container`, as returned by GET
@@ -74,12 +88,13 @@ export function findDifferences(body: object, container: object, isPodman: boole
   const [wanted, actual] = [request.HostConfig, inspection.HostConfig];
   const wantedMounts = requestedMounts(request);
   const actualMounts = inspectedMounts(inspection, request);
+  const scratch = isPodman && wanted.ReadonlyRootfs ? describeTmpfs(PODMAN_SCRATCH) : [];
   return [
-    ...without(actualMounts, wantedMounts).map((mount) => `it has ${mount}`),
+    ...without(actualMounts, [...wantedMounts, ...scratch]).map((mount) => `it has ${mount}`),
     ...without(wantedMounts, actualMounts).map((mount) => `it lacks ${mount}`),
-    ...findExtraDevices(wanted, actual, isPodman),
-    ...findExtraCapabilities(wanted, actual, isPodman),
-    ...(actual.Privileged && !wanted.Privileged ? ['it is privileged'] : []),
+    ...(wanted.Privileged ? [] : findExtraPrivileges(wanted, actual, isPodman)),
+    ...findSharedNamespaces(wanted, actual),
+    ...findMissingRestrictions(wanted, actual),
     ...(hasWantedNetwork(wanted, actual) ? [] : [`its network mode is ${actual.NetworkMode}`]),
   ];
 }
@@ -111,10 +126,48 @@ function describeMount(type: string, source: string, target: string, isWritable:
   return `a ${isWritable ? 'writable' : 'read-only'} ${type} mount of ${from} at ${at}`;
 }
 
-function describeTmpfs({ Tmpfs }: HostConfig): string[] {
+function describeTmpfs({ Tmpfs }: Pick<HostConfig, 'Tmpfs'>): string[] {
   return Object.keys(Tmpfs ?? {}).map(
     (path) => `a tmpfs at ${JSON.stringify(toAbsolutePath(path))}`,
   );
+}
+
+function findExtraPrivileges(wanted: HostConfig, actual: HostConfig, isPodman: boolean): string[] {
+  const extra = (read: (config: HostConfig) => readonly string[]) =>
+    without(read(actual), read(wanted));
+  // Engines add options of their own, such as `label=disable` with a namespace of the node.
+  const unconfined = extra(securityOptionsOf).filter((option) => option.endsWith('=unconfined'));
+  return [
+    ...findExtraDevices(wanted, actual, isPodman),
+    ...findExtraCapabilities(wanted, actual, isPodman),
+    ...(actual.Privileged ? ['it is privileged'] : []),
+    ...unconfined.map((option) => `it has the security option ${option}`),
+    ...extra((one) => one.DeviceCgroupRules ?? []).map((rule) => `it has the device rule ${rule}`),
+    ...extra((one) => Object.keys(one.Sysctls ?? {})).map((name) => `it has the sysctl ${name}`),
+  ];
+}
+
+function findSharedNamespaces(wanted: HostConfig, actual: HostConfig): string[] {
+  // With version 1 of control groups, containers share the node's cgroup namespace by default.
+  const cgroups = wanted.CgroupnsMode ? (['CgroupnsMode'] as const) : [];
+  return [...(['PidMode', 'IpcMode', 'UTSMode', 'UsernsMode'] as const), ...cgroups]
+    .filter((mode) => actual[mode] !== wanted[mode] && /^host$|:/.test(actual[mode] ?? ''))
+    .map((mode) => `its ${mode} is ${actual[mode]}`);
+}
+
+function findMissingRestrictions(wanted: HostConfig, actual: HostConfig): string[] {
+  const missing = without(securityOptionsOf(wanted), securityOptionsOf(actual));
+  return [
+    ...(wanted.ReadonlyRootfs && !actual.ReadonlyRootfs ? ['its root is writable'] : []),
+    ...(missing.includes('no-new-privileges') ? ['it lacks no-new-privileges'] : []),
+    ...(wanted.Runtime && wanted.Runtime !== actual.Runtime
+      ? [`its runtime is not ${wanted.Runtime}`]
+      : []),
+  ];
+}
+
+function securityOptionsOf({ SecurityOpt }: HostConfig): string[] {
+  return (SecurityOpt ?? []).map(normaliseSecurityOption);
 }
 
 /**

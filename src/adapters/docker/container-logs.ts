@@ -44,7 +44,8 @@ export async function* readContainerLogs(
       if (container.Id !== containerId) since = sinceMs ? toSeconds(sinceMs) : undefined;
       containerId = container.Id;
       const endedBefore = instances.get(id)?.endedAt;
-      const selection = { follow, since, tailLines, timestamps, signal };
+      const hasTerminal = container.Config.Tty;
+      const selection = { follow, since, tailLines, timestamps, hasTerminal, signal };
       yield* (await engine.containerLogs(containerId, selection)) ?? [];
       if (!follow) return;
       tailLines = undefined;
@@ -67,7 +68,7 @@ export async function* readContainerLogs(
  */
 async function* readEndedRuns(
   engine: ContainerLogsComponents['engine'],
-  { Id, State }: Container,
+  { Config, Id, State }: Container,
   query: LogQuery,
 ): AsyncGenerator<Uint8Array> {
   const finishedMs = Date.parse(State.FinishedAt);
@@ -80,6 +81,7 @@ async function* readEndedRuns(
   const timed = await engine.containerLogs(Id, {
     follow: false,
     timestamps: true,
+    hasTerminal: Config.Tty,
     since: sinceMs ? toSeconds(sinceMs) : undefined,
     until: runs(State.Status) ? toSeconds(betweenMs) : undefined,
     signal,

@@ -4,8 +4,8 @@
  * node and instance a container belongs; after a restart tendril adopts containers by their labels.
  *
  * An instance keeps its container, and with it its output, until it is removed or its spec changes.
- * The engine's init process is not used: it would hide from the engine that a command does not
- * exist.
+ * The engine's init process is used only with `init`, because it hides from the engine that a
+ * command does not exist.
  *
  *  - docker/minimal-calls: A start makes only the calls that the engine needs: create, inspect
  *    (docker/inspect-before-start) and start, and for a service a look at the volumes of its image.

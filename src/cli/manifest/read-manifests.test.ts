@@ -277,10 +277,10 @@ describe('invalid manifests', () => {
     ],
     [
       'is a Compose file with faults',
-      'services:\n  web:\n    image: a b\n    build: .\n    environment: { "1": x }\n    privileged: true\n    env_file: no.env\n',
+      'services:\n  web:\n    image: a b\n    build: .\n    environment: { "=": x }\n    privileged: true\n    env_file: no.env\n',
       [
         'web.yaml:3:5: services.web.image: expected an image such as nginx',
-        'web.yaml:5:20: services.web.environment["1"]: an environment variable name may contain only letters',
+        'web.yaml:5:20: services.web.environment["="]: an environment variable name may contain only ASCII',
         'web.yaml:6:5: services.web.privileged: use cap_add and devices',
         'web.yaml:7:5: services.web.env_file: no.env does not exist',
       ],
@@ -387,7 +387,7 @@ describe('malicious manifests', () => {
     ]);
     const ports = Array(1_000).fill('"1-65535"').join();
     expect(await findings(read(`services: { a: { image: a, ports: [${ports}] } }`))).toEqual([
-      expect.stringContaining('services.a.ports: a service has at most 32 ports'),
+      expect.stringContaining('services.a.ports: a service has at most 512 ports'),
     ]);
   });
 

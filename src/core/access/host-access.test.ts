@@ -76,6 +76,79 @@ test.for([
   expect(beyond(spec, allow)).toEqual([]);
 });
 
+test.for<[string, object, object]>([
+  ['privileged mode', { privileged: true }, { privileged: true }],
+  [
+    'the security option apparmor=unconfined',
+    { securityOptions: ['no-new-privileges', 'apparmor:unconfined'] },
+    { securityOptions: ['apparmor=unconfined'] },
+  ],
+  [
+    'the security option seccomp=unconfined',
+    { securityOptions: ['seccomp={"defaultAction":"SCMP_ACT_ALLOW"}'] },
+    { securityOptions: ['seccomp:unconfined'] },
+  ],
+  [
+    'the security option no-new-privileges=false',
+    { securityOptions: ['no-new-privileges:false'] },
+    { securityOptions: ['no-new-privileges=false'] },
+  ],
+  ['the engine runtime runc', { engineRuntime: 'runc' }, { engineRuntimes: ['runc'] }],
+  ['the pid namespace of the node', { pid: 'host' }, { hostNamespaces: ['pid'] }],
+  ['the ipc namespace of the node', { ipc: 'host' }, { hostNamespaces: ['ipc'] }],
+  ['the uts namespace of the node', { uts: 'host' }, { hostNamespaces: ['uts'] }],
+  ['the user namespace of the node', { usernsMode: 'host' }, { hostNamespaces: ['user'] }],
+  ['the cgroup namespace of the node', { cgroupns: 'host' }, { hostNamespaces: ['cgroup'] }],
+  [
+    'the device rule c 188:* rmw',
+    { deviceCgroupRules: ['c 188:* rmw'] },
+    { deviceCgroupRules: ['c 188:* rmw'] },
+  ],
+  [
+    'the MAC address 02:00:00:00:00:ab',
+    { macAddress: '02:00:00:00:00:aB' },
+    { macAddresses: ['02:00:00:00:00:Ab'] },
+  ],
+  [
+    'the sysctl net.ipv4.conf.all.proxy_arp',
+    { sysctls: { 'net.ipv4.conf.all.proxy_arp': 1 } },
+    { sysctls: ['net.ipv4.conf.all.proxy_arp'] },
+  ],
+  [
+    'a raised ulimit memlock',
+    { ulimits: { memlock: { soft: 0, hard: -1 } } },
+    { ulimits: ['memlock'] },
+  ],
+  [
+    'a raised ulimit rtprio',
+    { ulimits: { rtprio: { soft: 1, hard: 1 } } },
+    { ulimits: ['rtprio'] },
+  ],
+  ['priority over other instances', { oomScoreAdjust: 0 }, { priority: true }],
+  [
+    'priority over other instances',
+    { resources: { limits: { cpuShares: 1025 } } },
+    { priority: true },
+  ],
+])('host-access/every-field-classified: %s needs an allowance', ([text, fields, allow]) => {
+  expect(beyond({ ...CONTAINER, ...fields })).toEqual([text]);
+  expect(beyond({ ...CONTAINER, ...fields }, allow)).toEqual([]);
+});
+
+test('the harmless values of engine options need no allowance', () => {
+  const fields = {
+    privileged: false,
+    securityOptions: ['no-new-privileges:true'],
+    ipc: 'shareable',
+    cgroupns: 'private',
+    sysctls: { 'net.core.somaxconn': 1024 },
+    ulimits: { nofile: { soft: 65_536, hard: 65_536 }, nproc: { soft: -1, hard: -1 } },
+    oomScoreAdjust: 500,
+    resources: { limits: { cpuShares: 1024 } },
+  };
+  expect(beyond({ ...CONTAINER, ...fields })).toEqual([]);
+});
+
 test('these give no access to the machine', () => {
   const dropped = { capabilities: { drop: ['ALL'] }, hostNetwork: false };
   expect(beyond({ ...CONTAINER, ...dropped, user: '0', tmpfs: [{ path: '/tmp' }] })).toEqual([]);

@@ -23,6 +23,8 @@ export const NAMESPACE_PERMISSIONS = [
   'host.user',
   'host.unisolated',
   'host.actions',
+  'host.privileged',
+  'host.kernel',
 ] as const;
 
 /** The permissions that apply to the whole orchestrator rather than to a namespace. */

@@ -23,6 +23,17 @@ export function requirementOf(spec: Pick<ServiceSpec, 'resources'>): ResourceVec
   return devices ? withDevices(need, combineCounts(devices, undefined, Math.max)) : need;
 }
 
+/** What one instance counts against a quota: the larger of its reservation and its limit. */
+export function chargeOf({ resources }: Pick<ServiceSpec, 'resources'>): ResourceVector {
+  const { cpu, disk, limits, memory = DEFAULT_MEMORY_BYTES } = resources;
+  const most = {
+    cpu: Math.max(cpu, limits?.cpu ?? 0),
+    memory: Math.max(memory, limits?.memory ?? 0),
+    disk,
+  };
+  return requirementOf({ resources: most });
+}
+
 /** A copy of the vector with its devices replaced. */
 export function withDevices(
   { cpuMilli, memoryBytes, diskBytes }: ResourceVector,

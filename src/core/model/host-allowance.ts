@@ -5,6 +5,14 @@ import { boundedString, maxItems } from '../base/length-checks.ts';
 import { limits } from '../base/limits/limits.ts';
 import { networkDriverSchema, networkNameSchema, subnetSchema } from './spec/container-networks.ts';
 import { DEVICE_KIND_PATTERN } from './spec/devices.ts';
+import {
+  deviceRuleSchema,
+  engineRuntimeSchema,
+  macAddressSchema,
+  securityOptionSchema,
+  sysctlNameSchema,
+  ulimitNameSchema,
+} from './spec/engine-options.ts';
 import { findPathProblem, pathSchema, toAbsolutePath } from './spec/paths.ts';
 
 const listOf = <Item extends z.core.$ZodType>(item: Item) =>
@@ -55,6 +63,17 @@ export const hostAllowanceSchema = z
     hostNetwork: z.optional(z.boolean()),
     unisolated: z.optional(z.boolean()),
     actions: z.optional(z.boolean()),
+    deviceCgroupRules: listOf(deviceRuleSchema),
+    macAddresses: listOf(macAddressSchema),
+    privileged: z.optional(z.boolean()),
+    securityOptions: listOf(securityOptionSchema),
+    engineRuntimes: listOf(engineRuntimeSchema),
+    /** The Linux namespaces of the node that a container may share. */
+    hostNamespaces: listOf(z.enum(['pid', 'ipc', 'uts', 'user', 'cgroup'])),
+    sysctls: listOf(sysctlNameSchema),
+    ulimits: listOf(ulimitNameSchema),
+    /** A lower `oomScoreAdjust` or more `cpuShares` than other instances have. */
+    priority: z.optional(z.boolean()),
   })
   .check(({ issues, value: { mounts = [] } }) => {
     const folders = mounts.map(({ path }) => toAbsolutePath(path).replace(/\/?$/, '/'));

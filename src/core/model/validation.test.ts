@@ -59,7 +59,7 @@ describe('validate', () => {
     [
       'an unknown field',
       { resources: { gpu: 1 } },
-      'spec.resources.gpu: unknown field; valid fields: cpu, memory, disk, devices',
+      'spec.resources.gpu: unknown field; valid fields: cpu, memory, disk, devices, limits',
     ],
     [
       'an unknown runtime',
@@ -96,7 +96,7 @@ describe('validate', () => {
     [
       'a wrong key',
       { env: { '1a': 'x' } },
-      'spec.env["1a"]: an environment variable name may contain only letters, digits and "_"',
+      'spec.env["1a"]: an environment variable name may contain only letters, digits and "_", except in a container',
     ],
     [
       'a missing field',

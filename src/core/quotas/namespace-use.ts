@@ -17,7 +17,7 @@ import { mostCopiesOf } from '../../services/self-organising/core/shares.ts';
 import { must } from '../base/assert.ts';
 import { namespaceOf } from '../base/namespaces.ts';
 import { addUse, largestUse, NO_USE, useOfOne } from '../capacity/quota-use.ts';
-import { requirementOf } from '../capacity/vectors.ts';
+import { chargeOf } from '../capacity/vectors.ts';
 import type { NamespaceSpec } from '../kinds/namespace/schema.ts';
 import { exceededResources, formatQuotaAmount, type Quota, type QuotaUse } from '../model/quota.ts';
 import { isForEachPlace, OWN_NODES } from '../model/spec/replica-count.ts';
@@ -82,7 +82,7 @@ export function useOfSpecs(
 }
 
 function useOfInstance(spec: ServiceSpec): QuotaUse {
-  return useOfOne('instances', requirementOf(spec));
+  return useOfOne('instances', chargeOf(spec));
 }
 
 /** The usage of one additional instance of a service with one instance per place. */

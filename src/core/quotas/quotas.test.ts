@@ -233,6 +233,21 @@ describe('instances for each node', () => {
   });
 });
 
+it('limits reserve nothing on a node, but count against the quota', () => {
+  const site = new QuotaSite({ cpu: 250 });
+  site.runtimes = ['container'];
+  site.node('n1');
+  const resources = { limits: { cpu: 100, memory: '1Ti' } };
+  const program = { runtime: 'container', image: 'a', command: [], resources };
+  site.request(web({ ...program, replicas: 1 }, WEB));
+  site.pass(61_000, 'n1');
+  for (const id of ['shop_a', 'shop_b']) site.submit(id, program);
+  expect(site.on('n1')).toHaveLength(1);
+  expect(site.use).toMatchObject({ cpu: 200, memory: 2 * 2 ** 40, tasks: 1 });
+  expect(site.partOf('shop_b').reason).toMatch(/cpu: needs 100 more/);
+  expect(site.refusalOf(scale(2))).toMatch(/cpu: needs 100 more/);
+});
+
 describe('tasks', () => {
   it('wait above the quota, while those of other namespaces pass', () => {
     const site = new QuotaSite({ tasks: 2 }, 'n1');

@@ -25,7 +25,7 @@ export type CompleteAssignment = (assignment: Assignment) => CompletedAssignment
  */
 export function assignmentCompleter(
   node: PlaceValues,
-  secrets: SecretOpener,
+  secrets: Pick<SecretOpener, 'open'>,
   variablesOf: (assignment: Assignment) => Readonly<Record<string, string>> = () => ({}),
 ): CompleteAssignment {
   return (declared) => {
@@ -41,7 +41,8 @@ export function assignmentCompleter(
         'node_unsuitable',
         `the service uses ${missing}, but the node has no such label; set it with tendril node label NODE KEY=VALUE`,
       );
-    const env = { ...variablesOf(declared), ...spec.env };
+    const isPlain = spec.runtime === 'container' && spec.plainEnvironment;
+    const env = isPlain ? spec.env : { ...variablesOf(declared), ...spec.env };
     const assignment = { ...declared, spec: { ...spec, env } };
     return { assignment, secrets: secrets.open(assignment) };
   };

@@ -39,12 +39,14 @@ import {
   versionSchema,
 } from './engine-schemas.ts';
 import { chooseVersion, type EngineVersion } from './engine-version.ts';
-import { LogFrames, timedPayloadOf } from './log-frames.ts';
+import { LogFrames, timedPayloadOf, timedTerminalOutputOf } from './log-frames.ts';
 
 export interface EngineInfo {
   readonly isPodman: boolean;
   readonly osType: string;
   readonly architecture: string;
+  /** The number of CPU cores; infinite if the engine does not report it. */
+  readonly cores: number;
   /** Whether the kernel supports memory limits. */
   readonly memoryLimit: boolean;
   /** Whether the kernel supports CPU limits. */
@@ -78,6 +80,8 @@ export interface EngineLogQuery {
   readonly since?: string | undefined;
   readonly until?: string | undefined;
   readonly timestamps?: boolean | undefined;
+  /** Whether the container has a terminal, whose output the engine sends without frames. */
+  readonly hasTerminal?: boolean | undefined;
   readonly signal: AbortSignal;
 }
 
@@ -129,6 +133,7 @@ export class EngineApi {
       isPodman: (await this.version()).isPodman,
       osType: info.OSType ?? 'linux',
       architecture: info.Architecture ?? process.arch,
+      cores: info.NCPU || Infinity,
       memoryLimit: info.MemoryLimit ?? true,
       cpuLimit: info.CpuCfsQuota ?? true,
       imageDirectory: usesContainerd ? null : (info.DockerRootDir ?? null),
@@ -164,8 +169,8 @@ export class EngineApi {
   }
 
   /**
-   * Sends SIGTERM, then SIGKILL after `graceSeconds`. Resolves when the container has stopped, or
-   * with false if there is no such container.
+   * Sends the container's stop signal, then SIGKILL after `graceSeconds`. Resolves when the
+   * container has stopped, or with false if there is no such container.
    */
   async stopContainer(container: string, graceSeconds: number): Promise<boolean> {
     const reply = await this.#call({
@@ -275,8 +280,10 @@ export class EngineApi {
       },
       signal: query.signal,
     });
-    const read = query.timestamps ? timedPayloadOf : payloadOf;
-    if (response.statusCode === 200) return read(response);
+    if (response.statusCode === 200) {
+      if (query.hasTerminal) return query.timestamps ? timedTerminalOutputOf(response) : response;
+      return query.timestamps ? timedPayloadOf(response) : payloadOf(response);
+    }
     const reply = await readRefusal(response);
     // 409: the container is being removed.
     if (reply.status === 404 || reply.status === 409) return null;

@@ -7,7 +7,7 @@ import { containerExit, startRefusal } from '../container-exit.ts';
 import { parseImageReference } from '../image-reference.ts';
 import { jsonLines } from './engine-http.ts';
 import { engineSocketPath } from './engine-socket.ts';
-import { LogFrames, timedPayloadOf } from './log-frames.ts';
+import { LogFrames, timedPayloadOf, timedTerminalOutputOf } from './log-frames.ts';
 
 test.each([
   ['busybox', 'busybox', 'latest', null],
@@ -103,6 +103,18 @@ test('gives each line one time, also if it has several frames', async () => {
       expect(text).toBe(
         '2026-03-01T12:00:00.123Z long line\n2026-03-01T12:00:01.000Z from Podman\n',
       );
+    }),
+  );
+});
+
+test('reads the timestamps of a terminal, in chunks of any size', async () => {
+  const output = Buffer.from('2026-03-01T12:00:00.123456789Z a b\r\n2026-03-01T13:00:01+01:00 c');
+  await fc.assert(
+    fc.asyncProperty(fc.array(fc.nat()), async (cuts) => {
+      let text = '';
+      for await (const bytes of timedTerminalOutputOf(Readable.from(cut(output, cuts))))
+        text += Buffer.from(bytes);
+      expect(text).toBe('2026-03-01T12:00:00.123Z a b\r\n2026-03-01T12:00:01.000Z c');
     }),
   );
 });

@@ -18,6 +18,7 @@ export const versionSchema = z.looseObject({
 export const infoSchema = z.looseObject({
   OSType: z.optional(text),
   Architecture: z.optional(text),
+  NCPU: z.optional(z.int()),
   MemoryLimit: z.optional(z.boolean()),
   CpuCfsQuota: z.optional(z.boolean()),
   DockerRootDir: z.optional(text),
@@ -37,7 +38,7 @@ export const containerSchema = z.looseObject({
   Id: text,
   /** The id of the image. */
   Image: text,
-  Config: z.looseObject({ Labels: labels }),
+  Config: z.looseObject({ Labels: labels, Tty: z.optional(z.boolean()) }),
   State: z.looseObject({
     Status: text,
     ExitCode: z.int(),

@@ -80,3 +80,31 @@ export async function* timedPayloadOf(chunks: AsyncIterable<Buffer>): AsyncGener
     if (output.length > 0) yield Buffer.concat(output);
   }
 }
+
+/** The length of a timestamp in RFC 3339 with nanoseconds and a time zone. */
+const TIMESTAMP_LENGTH = 35;
+
+/**
+ * Like `timedPayloadOf`, for a container with a terminal. Its output has no frames, so only a
+ * timestamp at the start of a line can be recognised.
+ */
+export async function* timedTerminalOutputOf(
+  chunks: AsyncIterable<Buffer>,
+): AsyncGenerator<Uint8Array> {
+  /** The part of the line's timestamp that has arrived; null after its end. */
+  let stamp: string | null = '';
+  for await (const chunk of chunks) {
+    const output: Uint8Array[] = [];
+    for (let at = 0; at < chunk.length; ) {
+      const found: number = chunk.indexOf(stamp === null ? NEWLINE : ' ', at);
+      const end: number = found < 0 ? chunk.length : found + 1;
+      if (stamp === null) output.push(chunk.subarray(at, end));
+      else stamp = `${stamp}${chunk.toString('latin1', at, end)}`.slice(0, TIMESTAMP_LENGTH);
+      at = end;
+      if (found < 0) break;
+      if (stamp !== null) output.push(formatTimestamp(Date.parse(stamp.trim()) || 0));
+      stamp = stamp === null ? '' : null;
+    }
+    if (output.length > 0) yield Buffer.concat(output);
+  }
+}

@@ -15,6 +15,17 @@ export const containerLimits = {
   networkSubnets: 4,
   /** Driver options of one network. Protects the log. */
   networkDriverOptions: 16,
+  /**
+   * Entries in each of a container's lists of engine options, such as `dns`, `extraHosts` and
+   * `sysctls`. Protects the log and the messages to nodes.
+   */
+  engineOptions: 64,
+  /** Characters of a security option, which may be a whole seccomp profile. Protects the log. */
+  securityOptionLength: 32 * 1024,
+  /** Entries in `containerLabels`. Protects the log and the engine's list of containers. */
+  containerLabels: 128,
+  /** Characters of a value in `containerLabels`. Protects the log and the engine's responses. */
+  containerLabelLength: 4_096,
   /** Entries in each of a namespace's `allow` lists. Protects the log. */
   hostAllowances: 64,
   /** Concurrent short requests to the container engine. Protects small machines. */

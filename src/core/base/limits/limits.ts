@@ -180,7 +180,7 @@ export const limits = {
   /** Configs of one service, or files of one instance. Protects the messages to nodes. */
   instanceFiles: 256,
   /** Ports of one service. Protects the size of reports. */
-  ports: 32,
+  ports: 512,
   /**
    * Recent changes to a child's desired state that the parent remembers, so that it can recognise
    * the version in a hello. A child that is further behind gets its whole desired state. Protects

@@ -4,6 +4,7 @@ import * as z from 'zod/mini';
 import { boundedString, maxItems } from '../../base/length-checks.ts';
 import { limits } from '../../base/limits/limits.ts';
 import { forManifests } from '../compatibility.ts';
+import { tmpfsOptionsSchema } from './engine-options.ts';
 import { memorySchema } from './fields.ts';
 import { IMAGE_NAME_HINT, isImageName } from './image-name.ts';
 import { describePathProblem, findPathProblem, pathSchema, toAbsolutePath } from './paths.ts';
@@ -42,7 +43,11 @@ const deviceSchema = z.strictObject({
   readOnly,
 });
 
-const tmpfsSchema = z.strictObject({ path: pathInContainer, size: z.optional(memorySchema) });
+const tmpfsSchema = z.strictObject({
+  path: pathInContainer,
+  size: z.optional(memorySchema),
+  options: tmpfsOptionsSchema,
+});
 
 const capabilityList = z._default(
   z

@@ -20,6 +20,12 @@ import { containerNetworkFields, hostNameSchema } from './container-networks.ts'
 import { checkDeclaredSpec } from './declared-spec.ts';
 import { deviceCountsSchema } from './devices.ts';
 import {
+  checkEngineOptions,
+  engineOptionFields,
+  ipAddressSchema,
+  resourceLimitsSchema,
+} from './engine-options.ts';
+import {
   cpuSchema,
   durationSchema,
   fileAccessFields,
@@ -58,6 +64,8 @@ const portSchema = z.strictObject({
   containerPort: z.optional(z.int().check(z.minimum(1), z.maximum(65535))),
   /** A fixed port on the node. Without it, the node chooses a free port. */
   hostPort: z.optional(z.int().check(z.minimum(1), z.maximum(65535))),
+  /** The address of the node on which a container's port is opened. Defaults to all of them. */
+  hostAddress: z.optional(ipAddressSchema),
   protocol: z._default(z.enum(['tcp', 'udp']), 'tcp'),
   /**
    * Who may connect: any host on the network, only this machine, or only services that declare that
@@ -218,6 +226,7 @@ const resourcesSchema = z.strictObject({
   disk: z._default(memorySchema, 0),
   /** How many devices of each kind an instance gets for its exclusive use. */
   devices: z.optional(deviceCountsSchema(limits.nodeDevices)),
+  limits: z.optional(resourceLimitsSchema),
 });
 
 const env = z
@@ -226,8 +235,8 @@ const env = z
       .string()
       .check(
         z.regex(
-          /^[A-Za-z_][A-Za-z0-9_]{0,254}$/,
-          'an environment variable name may contain only letters, digits and "_"',
+          /^[!-<>-~]{1,255}$/,
+          'an environment variable name may contain only ASCII characters other than "=" and spaces',
         ),
       ),
     boundedString(limits.envValueBytes),
@@ -401,6 +410,7 @@ const containerSpec = z.strictObject({
   workingDir: z.optional(pathSchema('file')),
   ...hostAccessFields,
   ...containerNetworkFields,
+  ...engineOptionFields,
   ...common,
 });
 
@@ -446,7 +456,7 @@ export const serviceSpecSchema = z.discriminatedUnion('runtime', specs, runtimeE
     context.issues.push(...checkUserPorts(context.value), ...checkVolumes(context.value));
   },
   (context) => {
-    context.issues.push(...checkLifecycle(context.value));
+    context.issues.push(...checkLifecycle(context.value), ...checkEngineOptions(context.value));
   },
   // Checked only in manifests: a spec from the parent has blobs instead of boot files, and clients
   // must still be able to read it.

@@ -7,6 +7,7 @@ import type { ResourceVector } from '../../../core/model/messages/summary.ts';
 import type { QuotaUse } from '../../../core/model/quota.ts';
 import { attemptId, type PartOfRun } from './records.ts';
 import { quotaNamespaceOf, useOfPart } from './task-quotas.ts';
+import type { TaskDemand } from './waiting-parts.ts';
 
 export interface ChildLeases {
   /** Keyed by attempt id. */
@@ -34,22 +35,22 @@ export class Leases {
   }
 
   /** Records the part as leased to `one.part.child`. */
-  add(one: PartOfRun, need: ResourceVector): void {
+  add(one: PartOfRun, { charge, need }: TaskDemand): void {
     const child = must(one.part.child, 'a child');
     const leases = this.#byChild.get(child) ?? { parts: new Map(), need: ZERO };
     this.#byChild.set(child, leases);
     leases.parts.set(attemptId(one), one);
     leases.need = add(leases.need, need);
-    this.#count(one, need, 1);
+    this.#count(one, charge, 1);
   }
 
-  remove(one: PartOfRun, need: ResourceVector): void {
+  remove(one: PartOfRun, { charge, need }: TaskDemand): void {
     const child = must(one.part.child, 'a child');
     const leases = this.of(child);
     leases.parts.delete(attemptId(one));
     leases.need = subtract(leases.need, need);
     if (leases.parts.size === 0) this.#byChild.delete(child);
-    this.#count(one, need, -1);
+    this.#count(one, charge, -1);
   }
 
   clear(): void {
@@ -57,11 +58,11 @@ export class Leases {
     this.#byNamespace.clear();
   }
 
-  #count(one: PartOfRun, need: ResourceVector, sign: 1 | -1): void {
+  #count(one: PartOfRun, charge: ResourceVector, sign: 1 | -1): void {
     // An offline site must not use up the quota that the other sites need.
     if (one.part.wait) return;
     const namespace = quotaNamespaceOf(one.run);
-    const use = addUse(this.useOf(namespace), useOfPart(one, need), sign);
+    const use = addUse(this.useOf(namespace), useOfPart(one, charge), sign);
     if (use.tasks === 0) this.#byNamespace.delete(namespace);
     else this.#byNamespace.set(namespace, use);
   }

@@ -71,7 +71,7 @@ export function planLeases(
   let comparisons = 0;
   let count = 0;
   for (let line = lines.pop(); line && count < most; line = lines.pop()) {
-    if (!planned.allows(line.first, line.first.demand.need)) continue;
+    if (!planned.allows(line.first, line.first.demand.charge)) continue;
     if (line.rooms === null) {
       comparisons += line.first.demand.place ? 1 : rooms.length;
       if (comparisons > COMPARISONS_MAX && comparisons > rooms.length) break;
@@ -82,7 +82,7 @@ export function planLeases(
       if (nowMs - line.first.run.createdAtMs > RESERVE_AFTER_MS) reserveChild(line.first, byName);
       continue;
     }
-    planned.add(line.first, line.first.demand.need);
+    planned.add(line.first, line.first.demand.charge);
     lines.countLease(line);
     count += 1;
     const next = line.rest.next();
@@ -105,7 +105,7 @@ function freedBy(
     const { parts } = queue.leases.of(step.child);
     for (const { id } of step.reports) {
       const one = parts.get(id);
-      if (one) freed.set(step.child, add(freed.get(step.child) ?? ZERO, queue.needOf(one)));
+      if (one) freed.set(step.child, add(freed.get(step.child) ?? ZERO, queue.demandOf(one).need));
     }
   }
   return freed;

@@ -81,7 +81,7 @@ export function applyTaskStep(context: TaskStepContext, step: TaskStep): void {
       for (const id of step.attempts) {
         const one = queue.find(id);
         if (!one || !isWaiting(one) || one.attempt !== one.part.attempt + 1) continue;
-        if (explainQuotaWait(context.quotas, one, queue.needOf(one)) === null)
+        if (explainQuotaWait(context.quotas, one, queue.demandOf(one).charge) === null)
           queue.lease(one, step.child, changes);
       }
       return;

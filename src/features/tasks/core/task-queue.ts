@@ -17,7 +17,6 @@
 import { assert, must } from '../../../core/base/assert.ts';
 import { idPrefixOf } from '../../../core/base/namespaces.ts';
 import { reportedReason } from '../../../core/model/messages/messages.ts';
-import type { ResourceVector } from '../../../core/model/messages/summary.ts';
 import type { StatePart } from '../../../core/orchestrator/state/state.ts';
 import type { TaskChanges } from './changes.ts';
 import { Leases } from './leases.ts';
@@ -37,7 +36,7 @@ import {
 } from './records.ts';
 import type { TaskReport, TaskWork } from './task-messages.ts';
 import { type StoredTrigger, TaskTriggers } from './triggers.ts';
-import { demandOf, type WaitingPart, WaitingParts } from './waiting-parts.ts';
+import { demandOf, type TaskDemand, type WaitingPart, WaitingParts } from './waiting-parts.ts';
 import { type StoredWorks, type WorkRecord, Works } from './works.ts';
 
 export interface NewRun {
@@ -109,8 +108,8 @@ export class TaskQueue implements StatePart {
     return this.#works.all();
   }
 
-  needOf(one: PartOfRun): ResourceVector {
-    return demandOf(this.workOf(one.run), one.part).need;
+  demandOf(one: PartOfRun): TaskDemand {
+    return demandOf(this.workOf(one.run), one.part);
   }
 
   /**
@@ -248,7 +247,7 @@ export class TaskQueue implements StatePart {
     this.#unqueue(one);
     part.attempt += 1;
     part.child = child;
-    this.leases.add(one, this.needOf(one));
+    this.leases.add(one, this.demandOf(one));
     changes.ordersFor(child).start.push(one);
     changes.runs.add(run.id);
   }
@@ -277,9 +276,9 @@ export class TaskQueue implements StatePart {
     if (wait && run.isOfParent) run.revision ??= 0;
     noteChange(run, changes);
     if (part.child !== undefined) {
-      this.leases.remove(one, this.needOf(one));
+      this.leases.remove(one, this.demandOf(one));
       part.wait = wait;
-      this.leases.add(one, this.needOf(one));
+      this.leases.add(one, this.demandOf(one));
       return;
     }
     const { rolling } = this.workOf(run).rules;
@@ -455,7 +454,7 @@ export class TaskQueue implements StatePart {
 
   #unlease(one: PartOfRun): void {
     if (one.part.child === undefined) return;
-    this.leases.remove(one, this.needOf(one));
+    this.leases.remove(one, this.demandOf(one));
     one.part.child = undefined;
     one.part.wait = undefined;
     one.part.progress = undefined;
@@ -505,7 +504,7 @@ export class TaskQueue implements StatePart {
     const { child, end, isHeld, overdue, pausedUntilMs } = one.part;
     if (overdue !== undefined) this.overdue.set(one.part, one);
     if (end || isHeld) return;
-    if (child !== undefined) this.leases.add(one, this.needOf(one));
+    if (child !== undefined) this.leases.add(one, this.demandOf(one));
     else if (pausedUntilMs !== undefined) this.paused.set(one.part, one);
     else this.#queue(one);
   }

@@ -16,8 +16,8 @@ export function quotaNamespaceOf({ id, isOfParent }: TaskRun): string | null {
   return isOfParent ? null : namespaceOfId(id);
 }
 
-export function useOfPart({ part }: PartOfRun, need: ResourceVector): QuotaUse {
-  const one = useOfOne('tasks', need);
+export function useOfPart({ part }: PartOfRun, charge: ResourceVector): QuotaUse {
+  const one = useOfOne('tasks', charge);
   return part.nodes === undefined ? one : addUse(NO_USE, one, part.nodes);
 }
 
@@ -28,13 +28,13 @@ export function useOfPart({ part }: PartOfRun, need: ResourceVector): QuotaUse {
 export function explainQuotaWait(
   quotas: QuotaLookup,
   one: PartOfRun,
-  need: ResourceVector,
+  charge: ResourceVector,
   planned = NO_USE,
 ): string | null {
   const namespace = quotaNamespaceOf(one.run);
   const found = namespace === null ? null : quotas(namespace);
   if (!found) return null;
-  const scarcity = explainScarcity(found.quota, addUse(found.use, planned), useOfPart(one, need));
+  const scarcity = explainScarcity(found.quota, addUse(found.use, planned), useOfPart(one, charge));
   return scarcity && `waiting for the quota of ${namespace}, ${scarcity}`;
 }
 
@@ -47,14 +47,14 @@ export class PlannedUse {
     this.#quotas = quotas;
   }
 
-  allows(one: PartOfRun, need: ResourceVector): boolean {
+  allows(one: PartOfRun, charge: ResourceVector): boolean {
     const planned = this.#byNamespace.get(quotaNamespaceOf(one.run));
-    return explainQuotaWait(this.#quotas, one, need, planned) === null;
+    return explainQuotaWait(this.#quotas, one, charge, planned) === null;
   }
 
-  add(one: PartOfRun, need: ResourceVector): void {
+  add(one: PartOfRun, charge: ResourceVector): void {
     const namespace = quotaNamespaceOf(one.run);
     const before = this.#byNamespace.get(namespace) ?? NO_USE;
-    this.#byNamespace.set(namespace, addUse(before, useOfPart(one, need)));
+    this.#byNamespace.set(namespace, addUse(before, useOfPart(one, charge)));
   }
 }

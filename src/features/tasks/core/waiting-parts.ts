@@ -5,7 +5,7 @@
  */
 
 import { Heap, type HeapItem } from '../../../core/base/collections/heap.ts';
-import { requirementOf } from '../../../core/capacity/vectors.ts';
+import { chargeOf, requirementOf } from '../../../core/capacity/vectors.ts';
 import type { ResourceVector } from '../../../core/model/messages/summary.ts';
 import { sinceOfSpec } from '../../../core/model/protocol-version.ts';
 import { parseSelector, type Selector } from '../../../core/model/selector.ts';
@@ -18,6 +18,8 @@ import { quotaNamespaceOf } from './task-quotas.ts';
 export interface TaskDemand {
   readonly key: string;
   readonly need: ResourceVector;
+  /** What the part counts against a quota. */
+  readonly charge: ResourceVector;
   readonly runtime: RuntimeName;
   readonly select: Selector;
   /** The protocol version that the child needs. */
@@ -54,6 +56,7 @@ function demandOfWork(work: TaskWork): TaskDemand {
   const select = parseSelector(rules.select ?? '');
   const demand = {
     need: requirementOf(program),
+    charge: chargeOf(program),
     runtime: program.runtime,
     select: select.ok ? select.value : [],
     since: sinceOfSpec(program),

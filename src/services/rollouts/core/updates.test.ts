@@ -278,10 +278,10 @@ describe('an update of a container on a network with a chosen subnet', () => {
     'from %j to %j keeps the old instance until the new one runs: %s',
     (before, after, keepsOld) => {
       const site = new TestOrchestrator();
-    site.runtimes = ['container'];
-    site.node('n1');
-    site.request(web({ replicas: 1, ...onNetwork('web:1', before) }));
-    site.converge('n1');
+      site.runtimes = ['container'];
+      site.node('n1');
+      site.request(web({ replicas: 1, ...onNetwork('web:1', before) }));
+      site.converge('n1');
       site.request(web({ replicas: 1, ...onNetwork('web:2', after) }));
       site.stage('n1');
       site.pass(5_000, 'n1');

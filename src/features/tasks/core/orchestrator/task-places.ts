@@ -100,7 +100,7 @@ function reasonToWait(context: ViewContext, run: TaskRun): string | null {
   const demand = demandOf(context.state.part(TaskQueue).workOf(run), waiting);
   const one = { run, part: waiting, index: run.parts.indexOf(waiting) };
   if (taskChildren(context, () => 0).some((child) => isCandidate(child, demand)))
-    return explainQuotaWait(quotaLookup(context.state), one, demand.need);
+    return explainQuotaWait(quotaLookup(context.state), one, demand.charge);
   const needs = [...(rules.select ? [rules.select] : []), ...devicesOf(demand)];
   return `no connected node has ${[...needs, `the runtime ${demand.runtime}`].join(' and ')}`;
 }
