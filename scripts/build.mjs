@@ -38,6 +38,7 @@ const programs = [
   { name: 'bench', entry: 'bench/main.ts' },
   { name: 'sim', entry: 'scripts/sim.ts' },
   { name: 'fuzz', entry: 'scripts/fuzz.ts' },
+  { name: 'compose-acceptance', entry: 'scripts/compose-acceptance.ts' },
   { name: 'soak', entry: 'scripts/soak.ts' },
   { name: 'screenshots', entry: 'scripts/screenshots.ts' },
 ];

@@ -49,6 +49,7 @@ async function read(manifest: string) {
 
 const compose = (fields: string, more = '') =>
   `services: { web: { image: a, ${fields} } }\n${more}`;
+const OUTSIDE = { details: [{ message: expect.stringContaining('outside the project') }] };
 const resource = (kind: string, spec: string) =>
   `{ apiVersion: tendril/v1, kind: ${kind}, metadata: { name: a }, spec: { ${spec} } }`;
 
@@ -56,10 +57,6 @@ describe.each<[string, (path: string) => string]>([
   ['scriptFile', (path) => resource('Service', `runtime: python, scriptFile: ${path}`)],
   ['moduleFile', (path) => resource('Service', `runtime: wasm, moduleFile: ${path}`)],
   ['dataFiles', (path) => resource('Secret', `dataFiles: { a: ${path} }`)],
-  ['env_file', (path) => compose(`env_file: ${path}`)],
-  ['volumes', (path) => compose(`volumes: ["${path}:/a:ro"]`)],
-  ['configs', (path) => compose('configs: [a]', `configs: { a: { file: ${path} } }`)],
-  ['secrets', (path) => compose('secrets: [a]', `secrets: { a: { file: ${path} } }`)],
 ])('%s', (field, manifestWith) => {
   test('upload/disclose-outside-files: names a file outside the project, and none inside', async () => {
     await symlink('../inside', join(home, 'repo/sub/link'));
@@ -89,9 +86,40 @@ describe.each<[string, (path: string) => string]>([
   });
 });
 
+describe.each<[string, (path: string) => string]>([
+  ['env_file', (path) => compose(`env_file: ${path}`)],
+  ['volumes', (path) => compose(`volumes: ["${path}:/a:ro"]`)],
+  ['configs', (path) => compose('configs: [a]', `configs: { a: { file: ${path} } }`)],
+  ['secrets', (path) => compose('secrets: [a]', `secrets: { a: { file: ${path} } }`)],
+])('%s in a Compose file', (_, manifestWith) => {
+  test('compose/inside-the-project: refuses a path or a link to the outside, and none inside', async () => {
+    await symlink(join(home, 'repo/inside'), join(home, 'repo/sub/link'));
+    await read(manifestWith('./sub/link'));
+    expect(printed()).toBe('');
+    await symlink(join(home, 'outside'), join(home, 'repo/file'));
+    await symlink('..', join(home, 'repo/up'));
+    for (const path of ['./../outside', './../config.yaml', './file', './up/outside'])
+      await expect(read(manifestWith(path))).rejects.toMatchObject(OUTSIDE);
+  });
+
+  test('upload/no-credentials: refuses the config file under any name, and a copy of a token', async () => {
+    await link(join(home, 'config.yaml'), join(home, 'repo/hard'));
+    await expect(read(manifestWith('./hard'))).rejects.toThrow('is your tendril config file');
+    for (const token of [SAVED, IN_ENV, IN_FLAG]) {
+      await write('repo/copy', `A=${token}`);
+      await expect(read(manifestWith('./copy'))).rejects.toThrow('contains your own token');
+    }
+  });
+});
+
+test('upload/no-escaping-links: refuses a folder of a Compose project with a link to the outside', async () => {
+  await symlink('../../outside', join(home, 'repo/sub/link'));
+  await expect(read(compose('volumes: ["./sub:/a:ro"]'))).rejects.toThrow('through a link');
+});
+
 test('upload/no-escaping-links: refuses a .env file or a manifest of a folder that is a link to the outside', async () => {
   await symlink('../outside', join(home, 'repo/.env'));
-  await expect(read(compose('user: a'))).rejects.toThrow('through a link');
+  await expect(read(compose('user: a'))).rejects.toMatchObject(OUTSIDE);
   await symlink('../../outside', join(home, 'repo/sub/a.yaml'));
   await expect(readManifests(shell(), ['repo/sub'])).rejects.toThrow('through a link');
 });

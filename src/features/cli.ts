@@ -1,5 +1,8 @@
 /** What features add to the command line. Their code loads only when a command needs it. */
 import type { CliFeature } from '../cli/feature.ts';
+import type { UploadGuard } from '../cli/upload-guard.ts';
+import { must } from '../core/base/assert.ts';
+import type { BlobReference } from '../core/model/spec/artifact.ts';
 import { siteCli } from '../services/sites/cli/feature.ts';
 import { alertCli } from './alerts/cli/feature.ts';
 import { artifactCli } from './artifacts/cli/feature.ts';
@@ -15,3 +18,13 @@ export const CLI_FEATURES: readonly CliFeature[] = [
   siteCli,
   alertCli,
 ];
+
+/** Returns the blob that a local file or folder has as an artifact. A folder keeps its modes. */
+export async function hashContents(
+  guard: UploadGuard,
+  path: string,
+  isFolder: boolean,
+): Promise<BlobReference> {
+  const { originsOf } = await import('./artifacts/cli/sources.ts');
+  return must((await originsOf(guard, path, isFolder)).at(-1), 'a path has a blob').blob;
+}

@@ -324,7 +324,8 @@ test('a Docker Compose file is taken as it is', async () => {
   await writeFile(join(site.directory, '.env'), 'WHO=edge\n');
   await applyFile(
     'compose.yaml',
-    `services:
+    `name: app
+services:
   composed:
     image: tendril-test/composed:1
     entrypoint: [sh, -c, 'echo "$$1 $$(id -u):$$(id -g) $$(cat /run/secrets/token)"; exec sleep 1000000', sh]
@@ -335,7 +336,7 @@ test('a Docker Compose file is taken as it is', async () => {
 secrets: { token: { environment: WHO } }
 `,
   );
-  const logs = await site.cli('--context', 'root', 'logs', 'composed');
+  const logs = await site.cli('--context', 'root', 'logs', 'app-composed');
   expect(logs.stdout).toContain('hello-edge 1000:1000 edge\n');
   const [container = ''] = await containers();
   const format = '{{.HostConfig.NanoCpus}} {{.HostConfig.Memory}}';
@@ -351,7 +352,9 @@ test('the services of a Docker Compose file find each other at two sites', async
   // Each needs more than half of a node, so they are on three nodes.
   await applyFile(
     'shop.yaml',
-    `x-page: &page { image: "tendril-test/page:1", stop_grace_period: 100ms, mem_limit: 600m }
+    `name: shop
+x-tendril: { spread: true }
+x-page: &page { image: "tendril-test/page:1", stop_grace_period: 100ms, mem_reservation: 600m }
 services:
   order_api:
     <<: *page
@@ -360,19 +363,20 @@ services:
   store:
     <<: *page
     command: sh -c 'echo books > /index.html; exec httpd -f -p 8000 -h /'
+    expose: [8000]
   web:
     <<: *page
     depends_on: [order_api]
     command: sh -c 'until wget -q -O - http://order_api; do sleep 0.2; done; exec sleep 1000000'
 `,
   );
-  const instances = await Promise.all(['order-api', 'store', 'web'].map(running));
+  const instances = await Promise.all(['shop-order-api', 'shop-store', 'shop-web'].map(running));
   expect(instances.map(({ node }) => node).toSorted()).toEqual([
     'garching/e580',
     'ulm/ulm-1',
     'ulm/ulm-2',
   ]);
-  const logs = async () => (await site.cli('--context', 'root', 'logs', 'web')).stdout;
+  const logs = async () => (await site.cli('--context', 'root', 'logs', 'shop-web')).stdout;
   await site.until('web has read it', async () => (await logs()).includes('books'), 30_000);
   expect((await site.cli('--context', 'root', 'delete', '-f', 'shop.yaml')).exitCode).toBe(0);
 });

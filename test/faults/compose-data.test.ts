@@ -26,8 +26,10 @@ afterAll(async () => {
 /** Writes the Compose file of a project with one Postgres, and runs `tendril VERB -f` on it. */
 async function compose(verb: string, project: string, name: string, more = {}): Promise<CliRun> {
   const environment = { POSTGRES_HOST_AUTH_METHOD: 'trust' };
-  const services = { [name]: { image, environment, ...more } };
+  const services = { [name]: { image, environment, restart: 'always', ...more } };
   await mkdir(join(site.directory, project, 'pgdata'), { recursive: true });
+  const data = join(site.directory, `${project}-data`);
+  await writeFile(join(site.directory, project, '.env'), `DATA=${data}`);
   const file = join(project, 'compose.yaml');
   await writeFile(join(site.directory, file), JSON.stringify({ services, volumes: { data: {} } }));
   return await site.cli('--context', 'root', verb, '-f', file);
@@ -47,11 +49,13 @@ function query(service: string, sql: string): Promise<string> {
 }
 
 test.each([
-  ['a host folder', 'folder', { volumes: [`./pgdata:${POSTGRES_DATA}`] }],
+  ['a host folder', 'host', { volumes: [`\${DATA}:${POSTGRES_DATA}`] }],
+  ['a folder of the project', 'folder', { volumes: [`./pgdata:${POSTGRES_DATA}`] }],
   ['the VOLUME of its image', 'image', {}],
   ['a volume, as its own user', 'named', { user: 'postgres', volumes: [`data:${POSTGRES_DATA}`] }],
-])('an update loses no committed row of a Postgres with %s', async (_, name, fields) => {
-  expect(await compose('apply', name, name, fields)).toMatchObject({ exitCode: 0 });
+])('an update loses no committed row of a Postgres with %s', async (_, project, fields) => {
+  const name = `${project}-db`;
+  expect(await compose('apply', project, 'db', fields)).toMatchObject({ exitCode: 0 });
   await query(name, 'create table sales (id int); select 1');
   const [before] = await site.running('root', name, 1, BOUND_MS);
   const [first] = await containersOf(name);
@@ -72,7 +76,10 @@ test.each([
     return committed.length > count && !servers.includes(first ?? '');
   };
   await sell();
-  const update = compose('apply', name, name, { ...fields, command: 'postgres -c work_mem=2MB' });
+  const update = compose('apply', project, 'db', {
+    ...fields,
+    command: 'postgres -c work_mem=2MB',
+  });
   await site.until('the new server takes rows', sell, BOUND_MS);
   expect(await update).toMatchObject({ exitCode: 0 });
 
@@ -84,29 +91,36 @@ test.each([
 });
 
 test('the VOLUME of an image survives a power cut, and the restart after it', async () => {
-  expect(await compose('apply', 'till', 'till')).toMatchObject({ exitCode: 0 });
-  await query('till', 'create table sales as select 42 as id; select 1');
-  const [instance] = await site.running('root', 'till', 1, BOUND_MS);
+  expect(await compose('apply', 'till', 'db')).toMatchObject({ exitCode: 0 });
+  await query('till-db', 'create table sales as select 42 as id; select 1');
+  const [instance] = await site.running('root', 'till-db', 1, BOUND_MS);
   const node = site.node(instance?.node.split('/').at(-1) ?? '');
   await node.kill();
-  await engine.docker('kill', ...(await containersOf('till')));
+  await engine.docker('kill', ...(await containersOf('till-db')));
   await node.start();
-  expect(await query('till', 'select id from sales')).toBe('42');
-  const [old = ''] = await containersOf('till');
-  expect(await site.cli('--context', 'root', 'restart', 'till')).toMatchObject({ exitCode: 0 });
-  await site.until('it stops', async () => !(await containersOf('till')).includes(old), BOUND_MS);
-  expect(await query('till', 'select id from sales')).toBe('42');
+  expect(await query('till-db', 'select id from sales')).toBe('42');
+  const [old = ''] = await containersOf('till-db');
+  expect(await site.cli('--context', 'root', 'restart', 'till-db')).toMatchObject({ exitCode: 0 });
+  await site.until(
+    'it stops',
+    async () => !(await containersOf('till-db')).includes(old),
+    BOUND_MS,
+  );
+  expect(await query('till-db', 'select id from sales')).toBe('42');
 });
 
 test('the file of another project neither replaces nor deletes a service', async () => {
-  expect(await compose('apply', 'shop', 'db')).toMatchObject({ exitCode: 0 });
+  // Both services are called shop-main-db.
+  expect(await compose('apply', 'shop', 'main-db')).toMatchObject({ exitCode: 0 });
   for (const verb of ['apply', 'delete']) {
-    const { exitCode, stderr } = await compose(verb, 'blog', 'db', { command: 'sleep 1000' });
-    expect(stderr).toContain('service db belongs to project shop, not to project blog');
+    const { exitCode, stderr } = await compose(verb, 'shop-main', 'db', { command: 'sleep 1000' });
+    expect(stderr).toContain(
+      'service shop-main-db belongs to project shop, not to project shop-main',
+    );
     expect(exitCode).not.toBe(0);
   }
-  expect(await query('db', 'select 1')).toBe('1');
-  expect(await compose('delete', 'shop', 'db')).toMatchObject({ exitCode: 0 });
-  const { stderr } = await compose('apply', 'blog', 'db');
-  expect(stderr).toContain('volume db/image-volumes has data of project shop');
+  expect(await query('shop-main-db', 'select 1')).toBe('1');
+  expect(await compose('delete', 'shop', 'main-db')).toMatchObject({ exitCode: 0 });
+  const { stderr } = await compose('apply', 'shop-main', 'db');
+  expect(stderr).toContain('volume shop-main-db/image-volumes has data of project shop');
 });

@@ -1,8 +1,8 @@
 /** Each action and view of the dashboard, and the commands that it shows, with the real CLI. */
 import type { Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { splitWords } from '../../src/cli/compose/split-words.ts';
 import { must } from '../../src/core/base/assert.ts';
+import { splitWords } from '../../src/features/compose/core/split-words.ts';
 import { findAccessibilityProblems, goTo, PHONE, TestBrowser } from '../rig/browser.ts';
 import {
   commandIn,
@@ -27,7 +27,7 @@ afterAll(() => Promise.all([browser?.close(), site?.close()]));
 
 /** Runs a command that the page has shown, and returns its output. */
 async function runCommand(line: string, input = ''): Promise<string> {
-  const [program, ...words] = splitWords(line) as readonly string[];
+  const [program, ...words] = splitWords(line).words;
   expect(program).toBe('tendril');
   const { exitCode, stderr, stdout } = await site.cliWithInput(
     input,

@@ -150,6 +150,9 @@ const FEATURE_DEPENDENCIES: Readonly<Record<string, readonly string[]>> = {
   upgrades: ['artifacts'],
 };
 
+/** Packages that the core of one feature may use. They must be as pure as the core itself. */
+const FEATURE_PACKAGES: Readonly<Record<string, readonly string[]>> = { compose: ['yaml'] };
+
 /** The feature lists that are not part of the pure core. */
 const LAYER_OF_LIST: Readonly<Record<string, string>> = {
   'cli.ts': 'cli',
@@ -227,9 +230,10 @@ function forbiddenImports(
   module: string,
   rule: Rule,
 ): readonly string[] {
+  const packages = [...rule.packages, ...(FEATURE_PACKAGES[featureOf(path) ?? ''] ?? [])];
   return imports
     .filter(({ ours, target }) => {
-      if (!ours) return target.startsWith('node:') ? !rule.node : !rule.packages.includes(target);
+      if (!ours) return target.startsWith('node:') ? !rule.node : !packages.includes(target);
       const imported = moduleOf(target);
       // Every layer may use the pure feature lists. Another test limits direct imports.
       if (imported === 'core/feature' && target.startsWith('src/features/')) return false;

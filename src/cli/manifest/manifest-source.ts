@@ -1,15 +1,23 @@
 /** The source of a manifest, and the files that it can refer to. */
 import type { Result } from '../../core/base/result.ts';
-import type { FileBlob } from '../../core/model/spec/artifact.ts';
-import type { Variables } from '../compose/interpolate.ts';
+import type { FileTree } from '../../core/model/file-tree.ts';
+import type { BlobReference, FileBlob } from '../../core/model/spec/artifact.ts';
+
+/** The folder of a manifest, for a `ProjectFormat`. */
+export interface LocalFolder {
+  /** The absolute path. */
+  readonly path: string;
+  readonly tree: FileTree;
+  /** Throws if a file that was read from `tree` must not leave this machine. */
+  checkReads(): Promise<void>;
+  /** Hashes a file or a folder for an artifact. Throws if it cannot be sent. */
+  hash(absolutePath: string, isFolder: boolean): Promise<BlobReference>;
+}
 
 /** Paths are as written in the manifest: absolute, or relative to the manifest. */
 export interface LocalFiles {
-  /**
-   * Resolves a path to an absolute one, expanding `~` to the user's home directory. Returns null if
-   * the manifest's folder is unknown.
-   */
-  absolutePathOf(path: string): string | null;
+  /** Missing if the manifest's folder is unknown. */
+  readonly folder?: LocalFolder;
   /** Returns null if the path does not exist. */
   typeOf(path: string): Promise<'file' | 'other' | null>;
   /** Reads a text file. An error message is worded to follow the path, as in "is not a file". */
@@ -27,5 +35,7 @@ export interface ManifestSource {
   readonly text: string;
   readonly files: LocalFiles;
   /** The environment of the user, for Compose files. */
-  readonly variables: Variables;
+  readonly variables: Readonly<Record<string, string | undefined>>;
+  /** Sources in a `ProjectFormat` form one project if they have the same key. */
+  readonly projectKey?: string;
 }

@@ -18,12 +18,11 @@ import {
 } from '../../core/model/spec/edgeio.ts';
 import { API_VERSION } from '../../core/model/spec/service.ts';
 import { type Finding, validate } from '../../core/model/validation.ts';
-import { FEATURE_FORMATS } from '../../features/manifest-formats.ts';
-import { isComposeFile } from '../compose/parse-compose.ts';
+import { FEATURE_FORMATS, PROJECT_FORMAT } from '../../features/manifest-formats.ts';
 import type { ForeignFormat } from './foreign-format.ts';
 import type { ManifestSource } from './manifest-source.ts';
 import { readModuleFile } from './module-file.ts';
-import { type PlacedResource, readCompose } from './read-compose.ts';
+import type { PlacedResource } from './project-format.ts';
 import { findUnsupportedFormat } from './unsupported-formats.ts';
 import { type DocumentPath, parseYamlDocuments, type YamlDocument } from './yaml-documents.ts';
 
@@ -31,7 +30,7 @@ export interface Manifest {
   readonly resource: Resource;
   readonly file: string;
   readonly line: number;
-  /** For an artifact, the local file that `apply` uploads first. */
+  /** For an artifact, the local file or folder that `apply` uploads first. */
   readonly contentsPath?: string | undefined;
 }
 
@@ -58,34 +57,24 @@ export async function parseManifests(
   const manifests: Manifest[] = [];
   const problems: ErrorDetail[] = [];
   const seen = new Map<string, Manifest>();
-  for (const source of sources) {
-    const documents = parseSource(source);
-    if (!documents.ok) {
-      problems.push(...documents.error);
+  for (const outcome of await readSources(sources, onNote)) {
+    if (!outcome.ok) {
+      problems.push(...outcome.error);
       continue;
     }
-    if (documents.value.length === 0)
-      problems.push({ file: source.name, field: '', message: 'is empty' });
-    for (const document of documents.value) {
-      const outcome = await readResources(source, document, onNote);
-      if (!outcome.ok) {
-        problems.push(...outcome.error);
-        continue;
-      }
-      for (const { place, ...read } of outcome.value) {
-        const resource = withFullName(read.resource, namespace);
-        const manifest = { ...read, resource, file: source.name };
-        const { kind, metadata } = resource;
-        const { name } = metadata;
-        const first = seen.get(`${kind}/${name}`);
-        if (first)
-          problems.push({
-            ...place,
-            message: `${kind} ${name} is already defined in ${first.file}:${first.line}`,
-          });
-        else seen.set(`${kind}/${name}`, manifest);
-        manifests.push(manifest);
-      }
+    for (const { place, ...read } of outcome.value) {
+      const resource = withFullName(read.resource, namespace);
+      const manifest = { ...read, resource, file: place.file ?? '' };
+      const { kind, metadata } = resource;
+      const { name } = metadata;
+      const first = seen.get(`${kind}/${name}`);
+      if (first)
+        problems.push({
+          ...place,
+          message: `${kind} ${name} is already defined in ${first.file}:${first.line}`,
+        });
+      else seen.set(`${kind}/${name}`, manifest);
+      manifests.push(manifest);
     }
   }
   if (problems.length > 0) throw new CodedError('invalid_manifest', '', problems);
@@ -95,6 +84,29 @@ export async function parseManifests(
       `the files contain ${manifests.length} resources; the maximum is ${limits.manifestDocuments}`,
     );
   return manifests;
+}
+
+type ReadResources = Result<readonly PlacedResource[], readonly ErrorDetail[]>;
+
+/** Reads each document of the manifests, and then each project as a whole. */
+async function readSources(
+  sources: readonly ManifestSource[],
+  onNote: (note: ErrorDetail) => void,
+): Promise<ReadResources[]> {
+  const outcomes: ReadResources[] = [];
+  const projects = new Map<string | undefined, ManifestSource[]>();
+  for (const source of sources) {
+    const documents = parseSource(source);
+    if (PROJECT_FORMAT.matches(source.text, documents.ok ? documents.value[0]?.value : undefined))
+      projects.set(source.projectKey, [...(projects.get(source.projectKey) ?? []), source]);
+    else if (!documents.ok) outcomes.push(documents);
+    else if (documents.value.length === 0)
+      outcomes.push(refused([{ file: source.name, field: '', message: 'is empty' }]));
+    else
+      for (const document of documents.value) outcomes.push(await readResources(source, document));
+  }
+  for (const files of projects.values()) outcomes.push(await PROJECT_FORMAT.read(files, onNote));
+  return outcomes;
 }
 
 function parseSource({
@@ -118,11 +130,8 @@ function withFullName(resource: Resource, namespace: string): Resource {
 async function readResources(
   source: ManifestSource,
   document: YamlDocument,
-  onNote: (note: ErrorDetail) => void,
-): Promise<Result<readonly PlacedResource[], readonly ErrorDetail[]>> {
+): Promise<ReadResources> {
   const { start, value } = document;
-  if (isObject(value) && isComposeFile(value))
-    return readCompose(source, { ...document, value }, onNote);
   const where = { line: start.line, place: at(source, document, ['metadata', 'name'], '') };
   if (!isObject(value) || !isObject(value.spec) || !hasModuleFile(value.spec)) {
     const read = await readDocument(source, document);

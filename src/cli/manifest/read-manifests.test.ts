@@ -127,15 +127,18 @@ worker_node: e580
     await writeFile(join(directory, '.env'), 'TAG=1.4\nLEVEL=debug\n');
     await writeFile(join(directory, 'web.env'), 'GREETING=hello\n');
     await writeFile(join(directory, 'token.txt'), 's3cret');
+    await mkdir(join(directory, 'conf'));
+    await writeFile(join(directory, 'conf/a'), '');
     await writeFile(
       join(directory, 'compose.yaml'),
       `version: "3"
+name: shop
 services:
   my_web:
     image: web:\${TAG}
     env_file: web.env
     environment: [LEVEL]
-    volumes: ["./web.env:/etc/web:ro", "./:/all:ro"]
+    volumes: ["./web.env:/etc/web:ro", "./conf:/conf:ro"]
     secrets: [token]
 secrets: { token: { file: ./token.txt } }
 `,
@@ -143,23 +146,46 @@ secrets: { token: { file: ./token.txt } }
     const shell = { ...shellWith(), env: { LEVEL: 'info' } };
     const manifests = await readManifests(shell, ['compose.yaml']);
     expect(manifests.map(({ line, resource }) => [resource.kind, line])).toEqual([
-      ['Secret', 9],
-      ['Service', 3],
+      ['Artifact', 8],
+      ['Secret', 10],
+      ['Service', 4],
     ]);
-    expect(manifests[1]?.resource).toMatchObject({
-      metadata: { name: 'my-web' },
+    expect(manifests[0]).toMatchObject({
+      resource: { metadata: { name: 'shop-files-conf' }, spec: { folder: true } },
+      contentsPath: join(directory, 'conf'),
+    });
+    expect(manifests[2]?.resource).toMatchObject({
+      metadata: { name: 'shop-my-web' },
       spec: {
         image: 'web:1.4',
         env: { GREETING: 'hello', LEVEL: 'info' },
         files: [{ path: '/etc/web', text: 'GREETING=hello\n' }],
-        mounts: [{ source: directory, target: '/all' }],
+        artifacts: [{ name: 'shop-files-conf', path: '/conf' }],
       },
     });
-    expect(
-      shell.stderr.read().toString(),
-    ).toContain(`note: compose.yaml:1:1: version: has no effect, as in Docker Compose
-note: compose.yaml:3:3: services.my_web: is called my-web; other services also find it as my_web
-`);
+    expect(String(shell.stderr.read())).toBe(
+      'note: compose.yaml:1:1: version: has no effect, as in Docker Compose\n',
+    );
+  });
+
+  it.each([
+    [['app'], 'site', ''],
+    [['app/compose.yaml', 'app/compose.override.yaml'], 'site', ''],
+    [['app/compose.yaml'], 'base', 'compose.override.yaml is not read'],
+  ])('merges Compose files as Docker Compose does: %j', async (paths, user, note) => {
+    await mkdir(join(directory, 'app'));
+    await writeFile(
+      join(directory, 'app/compose.yaml'),
+      'services: { a: { image: a, user: base } }',
+    );
+    await writeFile(
+      join(directory, 'app/compose.override.yaml'),
+      'services: { a: { user: site } }',
+    );
+    await writeFile(join(directory, 'app/prometheus.yml'), 'scrape_configs: []');
+    const shell = shellWith();
+    expect(await readManifests(shell, paths)).toMatchObject([{ resource: { spec: { user } } }]);
+    expect(String(shell.stderr.read() ?? '')).toMatch(note || /^$/);
   });
 
   it.each([
@@ -168,8 +194,8 @@ note: compose.yaml:3:3: services.my_web: is called my-web; other services also f
     ['name: blog', { COMPOSE_PROJECT_NAME: 'wiki' }, 'wiki'],
   ])('labels each resource with its Compose project (%j, %j)', async (line, env, project) => {
     await mkdir(join(directory, 'My_Shop'), { recursive: true });
-    const services = 'services: { db: { image: a, configs: [motd] } }';
-    const text = `${line}\n${services}\nconfigs: { motd: { content: hello } }`;
+    const services = 'services: { db: { image: a, secrets: [key] } }';
+    const text = `${line}\n${services}\nsecrets: { key: { file: compose.yaml } }`;
     await writeFile(join(directory, 'My_Shop/compose.yaml'), text);
     const manifests = await readManifests({ ...shellWith(), env }, ['My_Shop/compose.yaml']);
     const labels = { 'com.docker.compose.project': project };
@@ -277,18 +303,23 @@ describe('invalid manifests', () => {
     ],
     [
       'is a Compose file with faults',
-      'services:\n  web:\n    image: a b\n    build: .\n    environment: { "=": x }\n    privileged: true\n    env_file: no.env\n',
+      'services:\n  web:\n    image: a b\n    build: .\n    environment: { "=": x }\n    cgroup_parent: a\n    env_file: no.env\n',
       [
         'web.yaml:3:5: services.web.image: expected an image such as nginx',
         'web.yaml:5:20: services.web.environment["="]: an environment variable name may contain only ASCII',
-        'web.yaml:6:5: services.web.privileged: use cap_add and devices',
+        'web.yaml:6:5: services.web.cgroup_parent: is not supported',
         'web.yaml:7:5: services.web.env_file: no.env does not exist',
       ],
     ],
     [
       'is a Compose file with a service twice',
-      'services: { a_b: { image: x } }\n---\nservices:\n  a-b: { image: x }\n',
-      ['web.yaml:4:3: services.a-b: Service a-b is already defined in web.yaml:1'],
+      'services: { a_b: { image: x } }\n---\nname: shop\nservices:\n  a-b: { image: x }\n',
+      ['web.yaml:5:3: services.a-b: a_b and a-b would both be the service shop-a-b'],
+    ],
+    [
+      'is a Compose file that needs a build',
+      'services:\n  web:\n    build: .\n',
+      ['web.yaml:3:5: services.web.build: apply does not build images'],
     ],
     [
       'names a script that is not there',

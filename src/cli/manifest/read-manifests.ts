@@ -7,10 +7,14 @@ import { limits } from '../../core/base/limits/limits.ts';
 import { formatBytes } from '../../core/base/quantity.ts';
 import { ok, refused } from '../../core/base/result.ts';
 import { CodedError } from '../../core/model/errors.ts';
+import { API_VERSION } from '../../core/model/spec/service.ts';
+import { hashContents } from '../../features/cli.ts';
+import { PROJECT_FORMAT } from '../../features/manifest-formats.ts';
 import { hashOf } from '../file-hash.ts';
 import { printable, type Shell } from '../shell.ts';
 import { formatDetail } from '../texts/error-details.ts';
 import { UploadGuard } from '../upload-guard.ts';
+import { DiskTree } from './disk-tree.ts';
 import type { LocalFiles, ManifestSource } from './manifest-source.ts';
 import { type Manifest, parseManifests } from './parse-manifests.ts';
 
@@ -50,29 +54,44 @@ async function readSources(
   paths: readonly string[],
 ): Promise<ManifestSource[]> {
   const sources: ManifestSource[] = [];
-  const add = (name: string, directory: string, bytes: Buffer) => {
-    const files = filesIn(directory, shell.home, guard);
-    sources.push({ name, text: decode(name, bytes), files, variables: shell.env });
-  };
+  const add = (name: string, directory: string, text: string, projectKey: string) =>
+    sources.push({
+      name,
+      text,
+      files: filesIn(directory, guard),
+      variables: shell.env,
+      projectKey,
+    });
   for (const path of paths) {
     if (path === '-') {
-      add('stdin', shell.cwd, await readBounded(shell.stdin, 'stdin'));
+      add('stdin', shell.cwd, decode('stdin', await readBounded(shell.stdin, 'stdin')), '');
       continue;
     }
-    for (const name of await filesAt(shell.cwd, path)) {
+    for (const { isOptional, name, projectKey } of await filesAt(shell.cwd, path)) {
       const absolute = resolve(shell.cwd, name);
       if (name === path) await guard.admitArgument(basename(absolute), dirname(absolute));
       else await guard.admitFrom(dirname(absolute), absolute);
-      add(name, dirname(absolute), await readFileBounded(absolute, name, limits.manifestBytes));
+      if (isOptional && (await stat(absolute)).size > limits.manifestBytes) continue;
+      const text = decode(name, await readFileBounded(absolute, name, limits.manifestBytes));
+      if (!isOptional || text.includes(API_VERSION)) add(name, dirname(absolute), text, projectKey);
+      else if (PROJECT_FORMAT.matches(text, undefined))
+        shell.stderr.write(`note: ${printable(name)} is read only if you name or include it\n`);
     }
   }
   return sources;
 }
 
-function filesIn(directory: string, home: string, guard: UploadGuard): LocalFiles {
+function filesIn(directory: string, guard: UploadGuard): LocalFiles {
+  const tree = new DiskTree(directory);
   return {
-    absolutePathOf: (path) =>
-      path.startsWith('~') ? join(home, path.slice(1)) : resolve(directory, path),
+    folder: {
+      path: directory,
+      tree,
+      async checkReads() {
+        for (const path of tree.readPaths) await guard.refuseConfigFile(path);
+      },
+      hash: (path, isFolder) => hashContents(guard, path, isFolder),
+    },
     async typeOf(path) {
       const found = await stat(resolve(directory, path)).catch(() => null);
       return found && (found.isFile() ? 'file' : 'other');
@@ -96,18 +115,33 @@ function filesIn(directory: string, home: string, guard: UploadGuard): LocalFile
   };
 }
 
-async function filesAt(cwd: string, path: string): Promise<string[]> {
+interface FoundFile {
+  readonly name: string;
+  readonly projectKey: string;
+  /**
+   * The file is next to a project, so it may be a program's configuration instead of a manifest.
+   */
+  readonly isOptional?: boolean;
+}
+
+/** As in Docker Compose, the files that the user names one by one form a single project. */
+async function filesAt(cwd: string, path: string): Promise<FoundFile[]> {
   const absolute = resolve(cwd, path);
   const found = await stat(absolute).catch((error: unknown) => {
     throw unreadable(path, error);
   });
-  if (!found.isDirectory()) return [path];
+  if (!found.isDirectory()) return [{ name: path, projectKey: '' }];
   const names = (await readdir(absolute)).filter((name) => MANIFEST_FILE.test(name)).sort();
   if (names.length === 0)
     throw new CodedError('invalid_manifest', '', [
       { field: '', file: path, message: 'the directory has no .yaml, .yml or .json file' },
     ]);
-  return names.map((name) => join(path, name));
+  const project = PROJECT_FORMAT.findDefaultFiles(names);
+  const others = names.filter((name) => !project.includes(name)).map((name) => join(path, name));
+  return [
+    ...project.map((name) => ({ name: join(path, name), projectKey: absolute })),
+    ...others.map((name) => ({ name, projectKey: name, isOptional: project.length > 0 })),
+  ];
 }
 
 /**

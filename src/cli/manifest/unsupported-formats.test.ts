@@ -11,7 +11,6 @@ const PAGE = 'docs/reference/other-formats.md';
 const anchors = findAnchors(readFileSync(new URL(`../../../${PAGE}`, import.meta.url), 'utf8'));
 
 const files: LocalFiles = {
-  absolutePathOf: () => null,
   typeOf: async () => null,
   readText: async () => refused('does not exist'),
 };

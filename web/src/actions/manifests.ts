@@ -28,7 +28,6 @@ export interface ParsedManifests {
 const DETAILS_SHOWN = 20;
 
 const NO_FILES: LocalFiles = {
-  absolutePathOf: () => null,
   typeOf: async () => null,
   readText: async () =>
     refused(

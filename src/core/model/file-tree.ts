@@ -1,0 +1,21 @@
+/** A folder of files that pure code can read, whether it is on a disk or in memory. */
+
+/** What is at a path. `mode` has the permission bits, such as 0o755. */
+export type PathFacts =
+  | { readonly type: 'file'; readonly mode: number; readonly bytes: number }
+  | { readonly type: 'folder'; readonly isEmpty: boolean }
+  /** `target` is relative to the link's folder, or absolute if it is outside the tree. */
+  | { readonly type: 'link'; readonly target: string }
+  /** A socket, a pipe or a device. */
+  | { readonly type: 'other' };
+
+/**
+ * Paths are relative to the root, which is the empty string. Callers resolve `..` and links
+ * themselves, so only the last segment of a path can be a link.
+ */
+export interface FileTree {
+  /** Returns null if the path does not exist. */
+  factsOf(path: string): PathFacts | null;
+  /** Returns null if the file is not readable UTF-8 text. */
+  readText(path: string): string | null;
+}

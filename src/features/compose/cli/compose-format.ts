@@ -1,0 +1,104 @@
+/** Connects the converter to `apply`, `diff`, `delete` and the dashboard. */
+import type { LocalFolder, ManifestSource } from '../../../cli/manifest/manifest-source.ts';
+import type { PlacedResource, ProjectFormat } from '../../../cli/manifest/project-format.ts';
+import { ok, refused } from '../../../core/base/result.ts';
+import type { Resource } from '../../../core/kinds/kind.ts';
+import { API_VERSION } from '../../../core/model/spec/service.ts';
+import { findDefaultFiles, isComposeFile, overridesOf } from '../core/compose-files.ts';
+import type { ComposeApplication } from '../core/convert.ts';
+import type { ComposeFinding } from '../core/field.ts';
+
+export const composeFormat: ProjectFormat = {
+  matches: isComposeFile,
+  findDefaultFiles,
+  async read(sources, onNote) {
+    const { convertCompose } = await import('../core/convert.ts');
+    const folder = sources[0]?.files.folder;
+    const { TENDRIL_TOKEN: token, ...shell } = sources[0]?.variables ?? {};
+    const { files, shown } = nameFiles(sources);
+    const outcome = convertCompose({
+      tree: folder?.tree ?? null,
+      files,
+      variables: { shell },
+      folderName: folder?.path.split('/').at(-1),
+    });
+    await folder?.checkReads();
+    if (!outcome.ok) return refused(outcome.error.map(shown));
+    const application = outcome.value;
+    const problems = application.builds.flatMap(({ isNamed, place }) =>
+      isNamed ? [] : { ...place, message: NEEDS_IMAGE },
+    );
+    if (problems.length > 0) return refused(problems.map(shown));
+
+    const start = { file: files[0]?.path ?? '', line: 1, column: 1, field: '' };
+    const override = overridesOf(start.file).find((name) => folder?.tree.factsOf(name));
+    if (override && !files.some(({ path }) => path === override))
+      onNote(
+        shown({ ...start, message: `${override} is not read: add it with -f, or name the folder` }),
+      );
+    if (token && application.variables.includes('TENDRIL_TOKEN'))
+      onNote(shown({ ...start, message: HIDDEN_TOKEN }));
+    for (const note of [...application.notes, ...describeSkippedWork(application)])
+      onNote(shown(note));
+    const artifacts = folder ? await describeUploads(application, folder) : [];
+    return ok(
+      [...artifacts, ...application.manifests].map(
+        (one): PlacedResource => ({ ...one, line: one.place.line, place: shown(one.place) }),
+      ),
+    );
+  },
+};
+
+const NEEDS_IMAGE =
+  'apply does not build images: add image: NAME and run `docker compose build`. Distribute the image ' +
+  'with `docker compose push`, or with `docker save` and `docker load`';
+const HIDDEN_TOKEN =
+  'your TENDRIL_TOKEN is hidden from Compose files; give the service its own token';
+
+/** Names the files relative to the project. `shown` restores the paths that the user wrote. */
+function nameFiles(sources: readonly ManifestSource[]) {
+  const first = sources[0]?.name ?? '';
+  const prefix = first.slice(0, first.lastIndexOf('/') + 1);
+  const files = sources.map(({ name, text }) => ({
+    path: name.startsWith(prefix) ? name.slice(prefix.length) : name,
+    name,
+    text,
+  }));
+  const shown = <T extends { readonly file: string }>(finding: T): T => ({
+    ...finding,
+    file: files.find(({ path }) => path === finding.file)?.name ?? `${prefix}${finding.file}`,
+  });
+  return { files, shown };
+}
+
+function describeSkippedWork({ builds, seeds }: ComposeApplication): ComposeFinding[] {
+  return [
+    ...builds.map(({ image, place }) => ({
+      ...place,
+      message: `has no effect: run \`docker compose build --push\`, so that nodes can pull ${image}`,
+    })),
+    ...seeds.map(({ path, place, volume }) => ({
+      ...place,
+      message: `is the volume ${volume}, which starts without the files in ./${path}; to send them, mount the folder only with :ro`,
+    })),
+  ];
+}
+
+async function describeUploads(
+  { resourceLabels: labels, uploads }: ComposeApplication,
+  folder: LocalFolder,
+) {
+  const artifacts = [];
+  for (const { artifact: name, isFolder, path, place } of uploads) {
+    const contentsPath = `${folder.path}/${path}`;
+    const spec = await folder.hash(contentsPath, isFolder);
+    const resource: Resource = {
+      apiVersion: API_VERSION,
+      kind: 'Artifact',
+      metadata: { name, labels },
+      spec,
+    };
+    artifacts.push({ resource, contentsPath, place });
+  }
+  return artifacts;
+}

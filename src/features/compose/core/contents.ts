@@ -1,0 +1,120 @@
+/**
+ * The secrets and configs of a Compose file. In Compose each is one file, while a Tendril Secret or
+ * Config is a folder, so a secret becomes a Secret with a single value named after the file.
+ */
+import { toName } from '../../../core/base/ids.ts';
+import { escapeTemplates } from '../../../core/model/spec/templates.ts';
+import { type ApplicationDraft, ManifestDraft } from './draft.ts';
+import type { ComposeField } from './field.ts';
+import { cleanPath, folderOf } from './project-files.ts';
+import { sendAlong } from './storage.ts';
+import { formatMode } from './units.ts';
+import { describeSecretMisuse, type VariableValue } from './variables.ts';
+
+/** The folder of a file without an absolute `target`. */
+const FOLDERS = { secrets: '/run/secrets', configs: '' };
+const SOURCES = { secrets: ['file', 'environment'], configs: ['file', 'environment', 'content'] };
+const CONFIG_MODE = 0o444;
+
+interface ContentsGrant {
+  readonly draft: ManifestDraft;
+  /** The entry in the service. */
+  readonly item: ComposeField;
+  readonly key: string;
+  /** The entry at the top of the file. */
+  readonly declared: ComposeField;
+  readonly target: string;
+}
+
+export function convertContents(draft: ManifestDraft, application: ApplicationDraft): void {
+  for (const section of ['secrets', 'configs'] as const)
+    for (const item of draft.field.at(section).items()) {
+      const key = item.at('source').word() ?? item.refuse('has no source');
+      const declared = key && application.findDeclared(section, key, item);
+      if (!key || !declared) continue;
+      const written = item.at('target').word() ?? key;
+      const target = cleanPath(
+        written.startsWith('/') ? written : `${FOLDERS[section]}/${written}`,
+      );
+      const grant = { draft, item, key, declared, target };
+      if (section === 'secrets' && folderOf(target) !== FOLDERS.secrets)
+        item.note(`hides the image's files in ${folderOf(target)}`);
+      const external = declared.at('external');
+      if (external.value instanceof Map || external.flag()) useExternal(section, grant);
+      else if (SOURCES[section].filter((name) => declared.at(name).isSet).length !== 1)
+        declared.refuse(`expected exactly one of ${SOURCES[section].join(', ')}`);
+      else {
+        if (declared.at('name').isSet) declared.at('name').note('has no effect without external');
+        (section === 'secrets' ? convertSecret : convertConfig)(grant, application);
+      }
+    }
+}
+
+function fileNameOf(path: string): string {
+  return path.slice(path.lastIndexOf('/') + 1);
+}
+
+/** An external secret or config is a Tendril resource that exists outside the application. */
+function useExternal(section: string, { declared, draft, item, key, target }: ContentsGrant): void {
+  const external = declared.at('external');
+  const name = toName(external.at('name').or(declared.at('name')).word() ?? key);
+  const kind = section.slice(0, -1);
+  item.note(
+    `uses the ${kind} ${name}, which must exist and have a value named ${fileNameOf(target)}`,
+  );
+  draft.add(section, { name, folder: folderOf(target) || '/' }, item);
+}
+
+function readVariable(field: ComposeField): VariableValue | undefined {
+  const name = field.text() ?? '';
+  return (
+    field.origin.document.variables.get(name) ?? field.refuse(`the variable ${name} is not set`)
+  );
+}
+
+function convertSecret(grant: ContentsGrant, application: ApplicationDraft): void {
+  const { declared, draft, item, key, target } = grant;
+  const file = fileNameOf(target);
+  const identity = file === key ? key : `${key} as ${file}`;
+  const name = application.claimMember(
+    'secret',
+    file === key ? key : `${key}-${file}`,
+    item,
+    identity,
+  );
+  draft.add('secrets', { name, folder: folderOf(target) || '/' }, item);
+  if (application.secrets.has(name)) return;
+  const source = declared.at('file').or(declared.at('environment'));
+  const value = declared.at('file').isSet ? application.files.read(source) : readVariable(source);
+  const secret = new ManifestDraft('Secret', name, declared);
+  secret.set(['data', file], value?.text ?? '', source);
+  application.secrets.set(name, secret);
+}
+
+function convertConfig(grant: ContentsGrant, application: ApplicationDraft): void {
+  const { declared, draft, item, target } = grant;
+  const [file, variable] = [declared.at('file'), declared.at('environment')];
+  if (file.isSet) {
+    for (const field of ['mode', 'uid', 'gid'].map((name) => item.at(name)))
+      if (field.isSet) field.note('has no effect on a config from a file, as in Docker Compose');
+    const found = application.files.find(file);
+    if (found?.facts === null) file.refuse(`${file.value} does not exist`);
+    else if (found?.facts.type === 'other') file.refuse(`${file.value} is not a file`);
+    else if (found) sendAlong(grant, found, application);
+    return;
+  }
+  const value = variable.isSet ? readVariable(variable) : undefined;
+  if (value?.isSecret) {
+    variable.refuse(describeSecretMisuse(variable.text() ?? ''));
+    return;
+  }
+  const entry = {
+    path: target,
+    text: escapeTemplates(value?.text ?? declared.at('content').text() ?? ''),
+    mode: formatMode(item.at('mode').mode() ?? CONFIG_MODE),
+    uid: item.at('uid').number(),
+    gid: item.at('gid').number(),
+  };
+  item.count(entry.text);
+  draft.add('files', entry, item);
+}

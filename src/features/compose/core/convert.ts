@@ -1,0 +1,210 @@
+/**
+ * Converts a Docker Compose project to Tendril manifests (docs/how-to/compose.md, ADR 0072). It
+ * follows the Compose Specification, and Docker Compose where the specification is silent. The
+ * result depends only on the input, so the command line and an orchestrator get the same one.
+ */
+import { toName } from '../../../core/base/ids.ts';
+import { limits } from '../../../core/base/limits/limits.ts';
+import { ok, type Result, refused } from '../../../core/base/result.ts';
+import type { Resource } from '../../../core/kinds/kind.ts';
+import { secretSchema } from '../../../core/kinds/secret/schema.ts';
+import type { FileTree } from '../../../core/model/file-tree.ts';
+import type { Labels } from '../../../core/model/labels.ts';
+import { writableFoldersOf } from '../../../core/model/spec/host-folders.ts';
+import { PROJECT_LABEL } from '../../../core/model/spec/project.ts';
+import { API_VERSION, serviceSchema } from '../../../core/model/spec/service.ts';
+import { formatPath, validate } from '../../../core/model/validation.ts';
+import { convertImage, type ImageBuild } from './builds.ts';
+import { convertContainer } from './container.ts';
+import { convertContents } from './contents.ts';
+import { ApplicationDraft, ManifestDraft, type ProjectUpload, type VolumeSeed } from './draft.ts';
+import { convertEnvironment, convertLabels } from './environment.ts';
+import { type ApplicationTarget, applyExtension, readTarget } from './extension.ts';
+import {
+  type ComposeField,
+  type ComposeFinding,
+  ComposeFindings,
+  ConversionStopped,
+} from './field.ts';
+import { checkFields } from './field-table.ts';
+import { convertDependencies, convertLifecycle, convertUpdate } from './lifecycle.ts';
+import { type ComposeText, ProjectLoader, startOf, stopAtProblems } from './load-project.ts';
+import { withoutDuplicates } from './merge.ts';
+import { convertNetworks } from './networks.ts';
+import { convertPorts } from './ports.ts';
+import { ProjectFiles } from './project-files.ts';
+import { convertResources } from './resources.ts';
+import { convertStorage } from './storage.ts';
+import { createScope, describeSecretMisuse, type VariableLayers } from './variables.ts';
+
+export interface ComposeInput {
+  /** The project's folder, or null if only the Compose files themselves are available. */
+  readonly tree: FileTree | null;
+  /** The files of `-f`, in order. Relative paths in all of them start at the project's folder. */
+  readonly files: readonly ComposeText[];
+  readonly variables: VariableLayers;
+  /** Replaces the variable `COMPOSE_PROFILES`. `*` activates all profiles. */
+  readonly profiles?: readonly string[] | undefined;
+  /** Takes precedence over the variable `COMPOSE_PROJECT_NAME` and over `name` in the files. */
+  readonly name?: string | undefined;
+  /** The name of the project's folder, which is the name of the project if it has no other. */
+  readonly folderName?: string | undefined;
+  /** Takes precedence over `x-tendril`. */
+  readonly target?: Partial<ApplicationTarget>;
+}
+
+export interface ComposeManifest {
+  /** A valid Service or Secret, in parsed form. */
+  readonly resource: Resource;
+  readonly place: ComposeField['place'];
+}
+
+export interface ComposeApplication extends ApplicationTarget {
+  readonly name: string;
+  /** Whether the services may run on different nodes. */
+  readonly isSpread: boolean;
+  /** The labels of every resource of the application, which its artifacts need too. */
+  readonly resourceLabels: Labels;
+  readonly manifests: readonly ComposeManifest[];
+  readonly uploads: readonly ProjectUpload[];
+  readonly builds: readonly ImageBuild[];
+  readonly seeds: readonly VolumeSeed[];
+  readonly notes: readonly ComposeFinding[];
+  /** The variables that were looked up, sorted. No other variable can change the result. */
+  readonly variables: readonly string[];
+}
+
+/** Returns the application, or at most `limits.errorDetails` errors in the order of their lines. */
+export function convertCompose(
+  input: ComposeInput,
+): Result<ComposeApplication, readonly ComposeFinding[]> {
+  const findings = new ComposeFindings();
+  const used = new Set<string>();
+  try {
+    const application = convertProject(input, findings, used);
+    const variables = [...used].sort();
+    if (findings.problems.size === 0)
+      return ok({ ...application, notes: inOrder(findings.notes), variables });
+  } catch (error) {
+    if (!(error instanceof ConversionStopped)) throw error;
+  }
+  return refused(inOrder(findings.problems).slice(0, limits.errorDetails));
+}
+
+function inOrder(findings: ReadonlyMap<string, ComposeFinding>): ComposeFinding[] {
+  const all = [...findings.values()];
+  const files = [...new Set(all.map(({ file }) => file))];
+  return all.sort(
+    (a, b) =>
+      files.indexOf(a.file) - files.indexOf(b.file) || a.line - b.line || a.column - b.column,
+  );
+}
+
+function convertProject(input: ComposeInput, findings: ComposeFindings, used: Set<string>) {
+  const files = new ProjectFiles(input.tree);
+  const loader = new ProjectLoader(files);
+  const context = { findings, folder: '', variables: createScope(input.variables, used) };
+  const start = startOf({ ...context, file: input.files[0]?.path ?? '' });
+  const variables = loader.readVariables(start, [], '');
+  const readSetting = (name: string) => {
+    const value = variables.get(name);
+    return value?.isSecret ? start.stop(describeSecretMisuse(name)) : value?.text || undefined;
+  };
+  const chosen = input.name ?? readSetting('COMPOSE_PROJECT_NAME');
+  const named = chosen ?? loader.findName(input.files, { ...context, variables });
+  const project = (named ?? input.folderName ?? '').toLowerCase().replace(/[^a-z0-9_-]/g, '');
+  // Files that shared a default name could replace each other's services.
+  if (toName(project) === '')
+    start.stop('the project has no name: add a line such as "name: shop" at the top of the file');
+  const scope = variables.withValue('COMPOSE_PROJECT_NAME', project);
+  const profiles = input.profiles ?? readSetting('COMPOSE_PROFILES')?.split(/\s*,\s*/) ?? [];
+  const root = loader.load(input.files, { ...context, variables: scope });
+  stopAtProblems(root);
+
+  const application = new ApplicationDraft(toName(project), root, files);
+  const target = readTarget(root, input.target ?? {});
+  selectServices(application, profiles);
+  const builds = convertServices(application, target);
+  const drafts = [...application.secrets.values(), ...application.services.values()];
+  const resourceLabels = { [PROJECT_LABEL]: project.slice(0, limits.labelValueLength) };
+  return {
+    ...target,
+    name: application.name,
+    isSpread: application.isSpread,
+    resourceLabels,
+    manifests: drafts.flatMap((draft) => toManifest(draft, resourceLabels)),
+    uploads: [...application.uploads.values()],
+    seeds: [...application.seeds.values()],
+    builds,
+  };
+}
+
+/** Adds the services of the active profiles, and checks their fields against the table. */
+function selectServices(application: ApplicationDraft, active: readonly string[]): void {
+  const { root, services } = application;
+  const declared = root.at('services');
+  for (const [key, written] of declared.entries()) {
+    const profiles = written.at('profiles').words();
+    if (profiles && !active.includes('*') && !profiles.some((name) => active.includes(name))) {
+      written.note(`is skipped, because it needs the profile ${profiles.join(' or ')}`);
+      continue;
+    }
+    const name = application.claimMember('service', key, written);
+    services.set(key, new ManifestDraft('Service', name, withoutDuplicates(written)));
+  }
+  if (services.size === 0)
+    declared.stop(
+      declared.isBlank
+        ? 'the project has no services'
+        : 'no service is in an active profile: set COMPOSE_PROFILES',
+    );
+  if (services.size > limits.manifestDocuments)
+    declared.stop(`has ${services.size}; the maximum is ${limits.manifestDocuments}`);
+  const selected = declared.with(new Map([...services].map(([key, { field }]) => [key, field])));
+  checkFields(root.with(new Map([...root.entries(), ['services', selected]])), '');
+}
+
+function convertServices(application: ApplicationDraft, target: ApplicationTarget): ImageBuild[] {
+  const drafts = [...application.services.values()];
+  for (const draft of drafts) {
+    convertContainer(draft, application);
+    convertEnvironment(draft, application);
+    convertLabels(draft, application);
+    convertResources(draft);
+    convertLifecycle(draft, application);
+  }
+  convertDependencies(application);
+  convertNetworks(application);
+  convertStorage(application);
+  return drafts.flatMap((draft) => {
+    const builds = convertImage(draft, application);
+    convertContents(draft, application);
+    convertPorts(draft, application);
+    convertUpdate(draft, checkData(draft));
+    applyExtension(draft, application, target);
+    return builds;
+  });
+}
+
+/** Returns whether a service keeps data on its node, which only one instance may do. */
+function checkData({ field, spec }: ManifestDraft): boolean {
+  const [folder] = writableFoldersOf({ mounts: Array.isArray(spec.mounts) ? spec.mounts : [] });
+  const data = folder ?? (spec.volumes === undefined ? undefined : 'one volume');
+  if (data !== undefined && typeof spec.replicas === 'number' && spec.replicas > 1)
+    field.at('volumes').refuse(`several instances cannot write to ${data}: use one instance`);
+  return data !== undefined;
+}
+
+/** Validates a draft like any other manifest, and reports each error at its Compose field. */
+function toManifest(draft: ManifestDraft, labels: Labels): ComposeManifest[] {
+  const { field, kind, name, spec } = draft;
+  const value = { apiVersion: API_VERSION, kind, metadata: { name, labels }, spec };
+  const outcome = validate(kind === 'Service' ? serviceSchema : secretSchema, value);
+  if (outcome.ok) return [{ resource: outcome.value, place: field.place }];
+  for (const { message, path } of outcome.error) {
+    const origin = draft.originOf(path.slice(1));
+    const isExact = origin !== field && typeof path.at(-2) !== 'number';
+    origin.refuseOnce(isExact ? message : `${message} (${formatPath(path)})`);
+  }
+  return [];
+}

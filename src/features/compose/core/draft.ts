@@ -1,0 +1,158 @@
+/** What a conversion builds, while it is being built. */
+import { toName, trimHyphens } from '../../../core/base/ids.ts';
+import { textHash } from '../../../core/base/text-hash.ts';
+import type { ComposeField } from './field.ts';
+import type { ProjectFiles } from './project-files.ts';
+
+type SpecObject = Record<string, unknown>;
+
+export function isSpecObject(value: unknown): value is SpecObject {
+  return typeof value === 'object' && value !== null && !Array.isArray(value);
+}
+
+/** A manifest that remembers which field of the Compose file each of its values comes from. */
+export class ManifestDraft {
+  readonly kind: 'Service' | 'Secret';
+  readonly name: string;
+  readonly field: ComposeField;
+  readonly spec: SpecObject = {};
+  readonly #origins = new Map<string, ComposeField>();
+
+  constructor(kind: ManifestDraft['kind'], name: string, field: ComposeField) {
+    this.kind = kind;
+    this.name = name;
+    this.field = field;
+  }
+
+  /** Sets the value at a path such as `resources.cpu`, unless it is undefined. */
+  set(path: string | readonly string[], value: unknown, from: ComposeField): void {
+    if (value === undefined) return;
+    const keys = typeof path === 'string' ? path.split('.') : path;
+    if (keys.includes('__proto__')) {
+      from.refuse('is not a valid name');
+      return;
+    }
+    let parent = this.spec;
+    for (const key of keys.slice(0, -1)) {
+      const present = Object.hasOwn(parent, key) ? parent[key] : undefined;
+      const child = isSpecObject(present) ? present : {};
+      parent[key] = child;
+      parent = child;
+    }
+    parent[keys.at(-1) ?? ''] = withoutUndefined(value);
+    this.#origins.set(keys.join('\n'), from);
+  }
+
+  get(path: string | readonly string[]): unknown {
+    return (typeof path === 'string' ? path.split('.') : path).reduce<unknown>(
+      (parent, key) =>
+        isSpecObject(parent) && Object.hasOwn(parent, key) ? parent[key] : undefined,
+      this.spec,
+    );
+  }
+
+  /** Appends an item to the list at a path. */
+  add(path: string | readonly string[], item: unknown, from: ComposeField): void {
+    const keys = typeof path === 'string' ? path.split('.') : path;
+    if (!Array.isArray(this.get(keys))) this.set(keys, [], from);
+    const list = this.get(keys);
+    if (!Array.isArray(list)) return;
+    this.#origins.set([...keys, list.length].join('\n'), from);
+    list.push(withoutUndefined(item));
+  }
+
+  /** The field that caused the value at a path in the spec. */
+  originOf(path: readonly (string | number)[]): ComposeField {
+    for (let length = path.length; length > 0; length -= 1) {
+      const origin = this.#origins.get(path.slice(0, length).join('\n'));
+      if (origin) return origin;
+    }
+    return this.field;
+  }
+}
+
+function withoutUndefined(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(withoutUndefined);
+  if (!isSpecObject(value)) return value;
+  const entries = Object.entries(value).filter(([, part]) => part !== undefined);
+  return Object.fromEntries(entries.map(([key, part]) => [key, withoutUndefined(part)]));
+}
+
+/** A file or folder of the project that becomes an artifact, which the manifests use by name. */
+export interface ProjectUpload {
+  readonly artifact: string;
+  readonly path: string;
+  readonly isFolder: boolean;
+  readonly place: ComposeField['place'];
+}
+
+/** A volume that stands for a writable folder of the project, which has files. */
+export interface VolumeSeed {
+  readonly volume: string;
+  readonly path: string;
+  /** A free name for the artifact, to be set as `volumes[].seed` if the user wants the files. */
+  readonly artifact: string;
+  readonly place: ComposeField['place'];
+}
+
+/** The parts of a conversion that all services share. */
+export class ApplicationDraft {
+  readonly name: string;
+  /** The merged Compose files. */
+  readonly root: ComposeField;
+  readonly files: ProjectFiles;
+  /** The services of the active profiles, by their key in the Compose file. */
+  readonly services = new Map<string, ManifestDraft>();
+  readonly secrets = new Map<string, ManifestDraft>();
+  readonly uploads = new Map<string, ProjectUpload>();
+  readonly seeds = new Map<string, VolumeSeed>();
+  /** Whether services may run on different nodes. */
+  readonly isSpread: boolean;
+  readonly #claims = new Map<string, string>();
+
+  constructor(name: string, root: ComposeField, files: ProjectFiles) {
+    this.name = name;
+    this.root = root;
+    this.files = files;
+    this.isSpread = root.at('x-tendril', 'spread').flag() ?? false;
+  }
+
+  /**
+   * Converts `wanted` to a valid name, and refuses `user` if something else of this kind has the
+   * name. `identity` tells things apart, such as a key or a path.
+   */
+  claim(kind: string, wanted: string, identity: string, user: ComposeField): string {
+    const isLong = wanted.length > 63;
+    const hash = textHash([wanted]).toString(16);
+    const name = isLong ? trimHyphens(`${toName(wanted).slice(0, 54)}-${hash}`) : toName(wanted);
+    const holder = this.#claims.get(`${kind}/${name}`) ?? identity;
+    if (holder !== identity)
+      user.refuse(`${holder} and ${identity} would both be the ${kind} ${name}: rename one`);
+    this.#claims.set(`${kind}/${name}`, holder);
+    return name;
+  }
+
+  /** Like `claim`, for a resource that is named after the application. */
+  claimMember(kind: string, key: string, user: ComposeField, identity = key): string {
+    return this.claim(kind, `${this.name}-${key}`, identity, user);
+  }
+
+  /** Returns the entry of a top-level section that `user` refers to, or refuses `user`. */
+  findDeclared(section: string, key: string, user: ComposeField): ComposeField | undefined {
+    if (this.root.at(section).has(key)) return this.root.at(section, key);
+    return user.refuse(`${key} is not declared: add it to ${section} at the top of the file`);
+  }
+
+  /** Returns the service that `user` refers to, or refuses `user`. */
+  findService(key: string, user: ComposeField): ManifestDraft | undefined {
+    const isDeclared = this.root.at('services').has(key);
+    return (
+      this.services.get(key) ??
+      user.refuse(
+        isDeclared
+          ? `${key} is in no active profile: add its profile to COMPOSE_PROFILES`
+          : `there is no service ${key}`,
+      )
+    );
+  }
+}

@@ -1,0 +1,20 @@
+export const composeLimits = {
+  /**
+   * Values in all files of a project, after aliases, `extends` and port ranges are expanded.
+   * Protects the memory and the CPU of the converter from a YAML bomb.
+   */
+  composeValues: 200_000,
+  /** Characters of those values after variable substitution. Protects memory in the same way. */
+  composeCharacters: 8 * 1024 * 1024,
+  /** Levels of nesting in a Compose file, and steps in a chain of `extends`. Protects the stack. */
+  composeDepth: 40,
+  /** How often one project may load a Compose file. Protects the CPU from nested includes. */
+  composeFiles: 200,
+  /** Links in one path of a project, as in Linux. Protects the CPU from a loop of links. */
+  composeLinks: 40,
+  /**
+   * The largest mounted file that is stored in the service's spec. Protects the log. A larger file
+   * becomes an artifact.
+   */
+  composeInlineBytes: 32 * 1024,
+} as const;

@@ -1,0 +1,157 @@
+/**
+ * Parses a Compose file into fields. Aliases are expanded here, one counted value at a time, so a
+ * YAML bomb ends at a limit while a file with many ordinary aliases works.
+ */
+import {
+  type Alias,
+  type Document,
+  isAlias,
+  isMap,
+  isNode,
+  isScalar,
+  isSeq,
+  LineCounter,
+  type Node,
+  parseAllDocuments,
+  type Scalar,
+  visit,
+  type YAMLMap,
+} from 'yaml';
+import { limits } from '../../../core/base/limits/limits.ts';
+import { ComposeField, type FieldMarks, type FieldOrigin, type SourceDocument } from './field.ts';
+import { composeLimits } from './limits.ts';
+
+const TAGS: Readonly<Record<string, FieldMarks['tag']>> = {
+  '!reset': 'reset',
+  '!override': 'override',
+};
+
+/** Returns the non-empty documents of a file. Stops the conversion if the YAML is invalid. */
+export function parseComposeYaml(text: string, document: SourceDocument): ComposeField[] {
+  const lineCounter = new LineCounter();
+  const originAt: Locate = (offset, path) => {
+    const { col, line } = lineCounter.linePos(offset);
+    return { document, path, line: Math.max(line, 1), column: Math.max(col, 1) };
+  };
+  const stop = (offset: number, message: string) =>
+    new ComposeField(null, originAt(offset, [])).stop(message);
+  if (text.length > limits.manifestBytes)
+    stop(0, `has more than ${limits.manifestBytes} characters`);
+  try {
+    // The failsafe schema leaves scalars as strings. The library's check for duplicate keys is off,
+    // because it takes quadratic time.
+    const options = { lineCounter, prettyErrors: false, schema: 'failsafe', uniqueKeys: false };
+    return [...parseAllDocuments(text, options)].flatMap((parsed) => {
+      const [error] = parsed.errors;
+      if (error?.message.startsWith('Maximum call stack')) stop(0, 'is nested too deeply');
+      if (error) stop(error.pos[0], error.message);
+      const start = originAt(parsed.contents?.range[0] ?? 0, []);
+      const root = new YamlReader(parsed, originAt).read(parsed.contents, start, 0);
+      return root.isSet ? root : [];
+    });
+  } catch (error) {
+    if (error instanceof RangeError) stop(0, 'is nested too deeply');
+    throw error;
+  }
+}
+
+type Locate = (offset: number, path: FieldOrigin['path']) => FieldOrigin;
+
+class YamlReader {
+  readonly #locate: Locate;
+  readonly #targets = new Map<Alias, Node | undefined>();
+
+  constructor(parsed: Document.Parsed, locate: Locate) {
+    this.#locate = locate;
+    const anchors = new Map<string, Node>();
+    visit(parsed, {
+      Node: (_, node) => {
+        if (isAlias(node)) this.#targets.set(node, anchors.get(node.source));
+        else if (node.anchor) anchors.set(node.anchor, node);
+      },
+    });
+  }
+
+  read(written: unknown, origin: FieldOrigin, depth: number): ComposeField {
+    const empty = new ComposeField(null, origin);
+    if (depth > composeLimits.composeDepth)
+      new ComposeField(null, { ...origin, path: origin.path.slice(0, 3) }).stop(
+        'is nested too deeply, or contains an alias of itself',
+      );
+    const node = isAlias(written)
+      ? (this.#targets.get(written) ?? empty.stop(`there is no anchor &${written.source}`))
+      : written;
+    const tag = isNode(node) ? TAGS[node.tag ?? ''] : undefined;
+    let field = empty.with(null, { tag });
+    if (tag === 'reset') return field;
+    if (isMap(node)) field = field.with(this.#readMap(node, origin, depth));
+    else if (isScalar(node)) field = readScalar(node, field);
+    else if (isSeq(node))
+      field = field.with(
+        node.items.map((item, at) => this.read(item, this.#child(origin, item, at), depth + 1)),
+      );
+    field.count();
+    return field;
+  }
+
+  #readMap(map: YAMLMap, origin: FieldOrigin, depth: number): Map<string, ComposeField> {
+    const fields = new Map<string, ComposeField>();
+    const own = new Map<string, number>();
+    for (const { key, value } of map.items) {
+      const keyNode = isAlias(key) ? this.#targets.get(key) : key;
+      if (!isScalar(keyNode))
+        return new ComposeField(null, origin).stop('expected strings as keys');
+      const name = String(keyNode.value);
+      const child = this.#child(origin, key, name);
+      if (name === '<<' && keyNode.type === 'PLAIN') {
+        const at = { ...child, path: origin.path };
+        for (const source of isSeq(value) ? value.items : [value])
+          for (const [inherited, field] of this.#readMerged(source, at, depth))
+            if (!fields.has(inherited)) fields.set(inherited, field);
+        continue;
+      }
+      if (own.has(name))
+        new ComposeField(null, child).stop(
+          `duplicate key "${name}", first in line ${own.get(name)}`,
+        );
+      own.set(name, child.line);
+      fields.set(name, this.read(value, child, depth + 1));
+    }
+    return fields;
+  }
+
+  #readMerged(source: unknown, origin: FieldOrigin, depth: number): Map<string, ComposeField> {
+    const field = this.read(source, origin, depth + 1);
+    return field.value instanceof Map ? field.value : field.stop('<< expects a mapping');
+  }
+
+  #child(parent: FieldOrigin, node: unknown, key: string | number): FieldOrigin {
+    const path = [...parent.path, key];
+    return isNode(node) && node.range ? this.#locate(node.range[0], path) : { ...parent, path };
+  }
+}
+
+function readScalar(node: Scalar, field: ComposeField): ComposeField {
+  const text = String(node.value ?? '');
+  const { tag } = field.marks;
+  if (node.type !== 'PLAIN' || node.tag?.endsWith(':str')) return field.with(text);
+  if (/^(|~|null|Null|NULL)$/.test(text)) return field;
+  if (/^(True|TRUE|False|FALSE)$/.test(text))
+    return field.with(text.toLowerCase(), { tag, isPlain: true });
+  const number = normalizeNumber(text);
+  return field.with(number, { tag, isPlain: true, spelling: number === text ? undefined : text });
+}
+
+/**
+ * Rewrites an unquoted number as Docker Compose passes it on: `022` is octal, and `1.10` is `1.1`.
+ * It works on the digits, so that no number is rounded.
+ */
+function normalizeNumber(text: string): string {
+  if (text.length > 64 || !/^[-+]?\d/.test(text)) return text;
+  const sign = text.startsWith('-') ? '-' : '';
+  const digits = text.replace(/^[-+]|_/g, '');
+  if (/^0[0-7]+$/.test(digits)) return `${sign}${BigInt(`0o${digits}`)}`;
+  if (/^(\d+|0x[\da-f]{1,16}|0o[0-7]+|0b[01]+)$/i.test(digits)) return `${sign}${BigInt(digits)}`;
+  const [, whole, fraction] = /^(\d+)\.(\d*?)0*$/.exec(digits) ?? [];
+  return whole === undefined ? text : `${sign}${BigInt(whole)}${fraction && `.${fraction}`}`;
+}

@@ -1,0 +1,97 @@
+/**
+ * Resolves the paths in a Compose file, and reads the files of the project.
+ *
+ *  - compose/inside-the-project: The converter reads and uploads only paths inside the project,
+ *    after resolving `..` and links.
+ */
+
+import { limits } from '../../../core/base/limits/limits.ts';
+import { formatBytes } from '../../../core/base/quantity.ts';
+import type { FileTree, PathFacts } from '../../../core/model/file-tree.ts';
+import type { ComposeField } from './field.ts';
+import { composeLimits } from './limits.ts';
+
+export interface ProjectPath {
+  /** Relative to the project, without links. The project's own folder is the empty string. */
+  readonly path: string;
+  /** Null if nothing exists at the path. */
+  readonly facts: Exclude<PathFacts, { readonly type: 'link' }> | null;
+}
+
+export interface ProjectFile {
+  readonly path: string;
+  readonly text: string;
+}
+
+/** Resolves `.` and `..` in an absolute path lexically, as Docker does. */
+export function cleanPath(path: string): string {
+  const parts: string[] = [];
+  for (const part of path.split('/'))
+    if (part === '..') parts.pop();
+    else if (part !== '' && part !== '.') parts.push(part);
+  return `/${parts.join('/')}`;
+}
+
+export function folderOf(path: string): string {
+  return path.slice(0, Math.max(path.lastIndexOf('/'), 0));
+}
+
+export class ProjectFiles {
+  readonly #tree: FileTree | null;
+
+  /** `tree` is null if only the Compose file itself is available, as in the dashboard. */
+  constructor(tree: FileTree | null) {
+    this.#tree = tree;
+  }
+
+  /** Resolves the path in `field`. Refuses it and returns undefined if it leaves the project. */
+  find(field: ComposeField, folder = field.origin.document.folder): ProjectPath | undefined {
+    const written = field.word();
+    if (written === undefined) return field.refuse('expected a path');
+    if (this.#tree === null)
+      return field.refuse(`${written} is a local path, which only tendril apply -f can read`);
+    const outside = (how: string) =>
+      field.refuse(`${written} ${how} outside the project: move it into the project's folder`);
+    if (/^[/~]/.test(written)) return outside('is');
+    const pending = `${folder}/${written}`.split('/').reverse();
+    const parts: string[] = [];
+    let links = 0;
+    for (let part = pending.pop(); part !== undefined; part = pending.pop()) {
+      if (part === '' || part === '.') continue;
+      if (part === '..') {
+        if (parts.pop() === undefined) return outside(links > 0 ? 'leads through a link' : 'is');
+        continue;
+      }
+      if (parts.length >= composeLimits.composeDepth) return field.refuse('is nested too deeply');
+      const facts = this.#tree.factsOf([...parts, part].join('/'));
+      if (facts?.type !== 'link') parts.push(part);
+      else if (facts.target.startsWith('/')) return outside('leads through a link');
+      else if (++links > composeLimits.composeLinks)
+        return field.refuse(`${written} leads through a loop of links`);
+      else pending.push(...facts.target.split('/').reverse());
+    }
+    const path = parts.join('/');
+    const facts = this.#tree.factsOf(path);
+    return { path, facts: facts?.type === 'link' ? null : facts };
+  }
+
+  /** Reads the text file that `field` names. Returns undefined if it is refused or missing. */
+  read(field: ComposeField, { isRequired = true, folder = field.origin.document.folder } = {}) {
+    if (this.#tree === null && !isRequired) return undefined;
+    const found = this.find(field, folder);
+    if (found === undefined || (!isRequired && found.facts?.type !== 'file')) return undefined;
+    if (found.facts === null) return field.refuse(`${field.value} does not exist`);
+    if (found.facts.type !== 'file') return field.refuse(`${field.value} is not a file`);
+    const most = formatBytes(limits.manifestBytes);
+    const file = this.readText(found, limits.manifestBytes);
+    field.count(file?.text);
+    return file ?? field.refuse(`${field.value} is not a readable text file of at most ${most}`);
+  }
+
+  /** Returns undefined unless the path is a text file of at most `maxBytes`. */
+  readText({ facts, path }: ProjectPath, maxBytes: number): ProjectFile | undefined {
+    if (facts?.type !== 'file' || facts.bytes > maxBytes) return undefined;
+    const text = this.#tree?.readText(path) ?? null;
+    return text === null || text.includes('\0') ? undefined : { path, text };
+  }
+}

@@ -1,0 +1,257 @@
+/**
+ * What `volumes` and `tmpfs` mean on a node that has never seen the project's folder:
+ *
+ *  - a file of the project, or a folder that no service writes to, travels with the application;
+ *  - a folder of the project that a service writes to is a volume of the application;
+ *  - an absolute path is a path on the node.
+ */
+import { escapeTemplates } from '../../../core/model/spec/templates.ts';
+import type { ApplicationDraft, ManifestDraft } from './draft.ts';
+import type { ComposeField } from './field.ts';
+import { composeLimits } from './limits.ts';
+import { cleanPath, type ProjectPath } from './project-files.ts';
+import { formatMode } from './units.ts';
+
+interface MountRequest {
+  readonly draft: ManifestDraft;
+  /** The entry of `volumes`, in long form. */
+  readonly item: ComposeField;
+  readonly target: string;
+  readonly readOnly: boolean;
+}
+
+export function convertStorage(application: ApplicationDraft): void {
+  const inProject: [MountRequest, ProjectPath][] = [];
+  const known = new Map<ManifestDraft, MountRequest[]>();
+  for (const draft of application.services.values()) {
+    for (const item of draft.field.at('tmpfs').items()) convertShortTmpfs(draft, item);
+    for (const request of requestsOf(draft, application, known)) {
+      const found = convertMount(request, application);
+      if (found) inProject.push([request, found]);
+    }
+  }
+  const written = new Map(
+    inProject
+      .filter(([{ readOnly }, { facts }]) => !readOnly && facts?.type !== 'file')
+      .map(([, found]) => [found.path, found]),
+  );
+  const writtenBelow = new Map(
+    [...written.keys()].flatMap((path) => ancestorsOf(path).map((folder) => [folder, path])),
+  );
+  for (const [request, found] of inProject) {
+    // Services that mount the same data, or a part of it, must see each other's changes.
+    const [outermost] = ancestorsOf(found.path).flatMap((folder) => written.get(folder) ?? []);
+    if (found.facts?.type === 'file') {
+      if (!request.readOnly)
+        request.item.note('is sent with the application, so changes to the file do not last');
+      sendAlong(request, found, application);
+    } else if (outermost || found.facts === null || isEmptyFolder(found))
+      mountFolderVolume(request, found, outermost ?? found, application);
+    else {
+      const inner = writtenBelow.get(found.path);
+      if (inner) request.item.note(`does not show what services write to ./${inner}`);
+      sendAlong(request, found, application);
+    }
+  }
+}
+
+/** The folders from the project's own one down to `path`, including both. */
+function ancestorsOf(path: string): string[] {
+  const parts = path.split('/');
+  return ['', ...parts.map((_, at) => parts.slice(0, at + 1).join('/'))];
+}
+
+function isEmptyFolder({ facts }: ProjectPath): boolean {
+  return facts?.type === 'folder' && facts.isEmpty;
+}
+
+/** The mounts of a service, including those from `volumes_from`, which has no cycles by now. */
+function requestsOf(
+  draft: ManifestDraft,
+  application: ApplicationDraft,
+  known: Map<ManifestDraft, MountRequest[]>,
+): MountRequest[] {
+  const cached = known.get(draft);
+  if (cached) return cached;
+  const requests = new Map<string, MountRequest>();
+  for (const from of draft.field.at('volumes_from').items()) {
+    const [key = '', mode] = from.word()?.split(':') ?? [];
+    const other = application.services.get(key);
+    if (key === 'container') from.refuse('only services of this project can share their volumes');
+    from.note(`shares the volumes that this file lists for ${key}, but not those of its image`);
+    for (const request of other ? requestsOf(other, application, known) : []) {
+      from.count();
+      if (request.item.at('type').value === 'tmpfs') continue;
+      requests.set(request.target, {
+        ...request,
+        draft,
+        readOnly: request.readOnly || mode === 'ro',
+      });
+    }
+  }
+  for (const item of draft.field.at('volumes').items()) {
+    const target = item.at('target').word() ?? item.refuse('has no target');
+    if (target === undefined) continue;
+    const readOnly = item.at('read_only').flag() ?? false;
+    requests.set(cleanPath(target), { draft, item, target: cleanPath(target), readOnly });
+  }
+  known.set(draft, [...requests.values()]);
+  return [...requests.values()];
+}
+
+/** Converts a mount, unless its source is in the project. In that case, returns the source. */
+function convertMount(
+  request: MountRequest,
+  application: ApplicationDraft,
+): ProjectPath | undefined {
+  const { draft, item, readOnly, target } = request;
+  const kind = item.at('type').or(item.with('volume'));
+  const type = kind.choice({ bind: 'bind', tmpfs: 'tmpfs', volume: 'volume' });
+  for (const section of ['bind', 'tmpfs', 'volume'])
+    if (type !== undefined && section !== type && !item.at(section).isBlank)
+      item.at(section).note(`has no effect on a mount of type ${type}`);
+  if (type === 'tmpfs') {
+    const mode = item.at('tmpfs', 'mode').mode();
+    const options = [mode === undefined ? [] : `mode=${mode.toString(8)}`, readOnly ? 'ro' : []];
+    addTmpfs(draft, target, item.at('tmpfs', 'size'), options.flat(), item);
+  } else if (type === 'volume') return mountVolume(request, application);
+  else if (type === 'bind') return mountPath(request, item.at('source'), application);
+  return undefined;
+}
+
+function mountPath(
+  { draft, item, readOnly, target }: MountRequest,
+  field: ComposeField,
+  application: ApplicationDraft,
+): ProjectPath | undefined {
+  const source = expandHome(field);
+  const create = item.at('bind', 'create_host_path').flag();
+  const propagation = item.at('bind', 'propagation');
+  if (source === undefined) return undefined;
+  if (source.startsWith('/')) {
+    const mount = { source: cleanPath(source), target, readOnly, create: create || undefined };
+    draft.add('mounts', { ...mount, propagation: propagation.word() }, item);
+    return undefined;
+  }
+  if (propagation.isSet) propagation.note('has no effect on a path in the project');
+  const found = application.files.find(field);
+  if (found?.facts?.type === 'other')
+    return field.refuse(`${source} is neither a file nor a folder`);
+  if (found?.facts === null && create === false) return field.refuse(`${source} does not exist`);
+  return found;
+}
+
+function expandHome(field: ComposeField): string | undefined {
+  const source = field.word() ?? field.refuse('expected a path');
+  if (!source?.startsWith('~')) return source;
+  const home = field.origin.document.variables.get('HOME');
+  if (!home?.text.startsWith('/') || home.isSecret)
+    return field.refuse(`${source} needs the variable HOME: write an absolute path`);
+  const path = cleanPath(`${home.text}/${source.slice(1)}`);
+  field.note(`is ${path} on the node`);
+  return path;
+}
+
+function mountVolume(
+  request: MountRequest,
+  application: ApplicationDraft,
+): ProjectPath | undefined {
+  const { draft, item, readOnly, target } = request;
+  const key = item.at('source').word();
+  const declared =
+    key === undefined ? item.with(null) : application.findDeclared('volumes', key, item);
+  if (declared === undefined) return undefined;
+  const subpath = item.at('volume', 'subpath').word();
+  const options = declared.at('driver_opts');
+  if (!options.isBlank) {
+    const device = options.at('device');
+    if (/(^|,)r?bind(,|$)/.test(options.at('o').word() ?? ''))
+      return mountPath(
+        request,
+        device.with([device.word(), subpath ?? []].flat().join('/')),
+        application,
+      );
+    return options.refuse(
+      'only o: bind is supported: mount the storage on the node, and use its path',
+    );
+  }
+  // An anonymous volume is named after the service that declares it, and its mount point.
+  const identity = key ?? `${item.origin.path[1]}${target}`;
+  const volume = {
+    name: application.claim('volume', identity, identity, item),
+    owner: application.name,
+    path: target,
+    readOnly: readOnly || undefined,
+    subpath,
+    noCopy: item.at('volume', 'nocopy').flag() || undefined,
+  };
+  draft.add('volumes', volume, item);
+  return undefined;
+}
+
+/**
+ * Mounts the folder `found`, which is `root` or inside it, from the volume that stands for `root`.
+ */
+function mountFolderVolume(
+  { draft, item, readOnly, target }: MountRequest,
+  found: ProjectPath,
+  root: ProjectPath,
+  application: ApplicationDraft,
+): void {
+  const name = application.claim('volume', `folder-${root.path}`, `./${root.path}`, item);
+  const subpath = found.path.slice(root.path.length).replace(/^\//, '') || undefined;
+  if (found.facts === null && /[^/]\.\w{2,5}$/.test(found.path))
+    item.note(`./${found.path} does not exist, so it is an empty folder, as in Docker Compose`);
+  if (subpath)
+    item.note(`is a part of the volume for ./${root.path}, which needs Docker 26 or later`);
+  // A bind mount hides the files of the image, so the volume must not copy them.
+  const volume = { name, owner: application.name, path: target, subpath, noCopy: true };
+  draft.add('volumes', { ...volume, readOnly: readOnly || undefined }, item);
+  if (root.facts === null || isEmptyFolder(root) || application.seeds.has(name)) return;
+  const artifact = application.claimMember('artifact', `seed-${root.path}`, item);
+  application.seeds.set(name, { volume: name, path: root.path, artifact, place: item.place });
+}
+
+/** Delivers a file or a folder of the project, in the spec if it is a small text file. */
+export function sendAlong(
+  { draft, item, target }: Omit<MountRequest, 'readOnly'>,
+  found: ProjectPath,
+  application: ApplicationDraft,
+): void {
+  const { facts, path } = found;
+  const mode = facts?.type === 'file' ? formatMode(facts.mode) : undefined;
+  // Files in the spec are copied into the container, which a read-only root does not allow.
+  const file = draft.get('readOnlyRoot')
+    ? undefined
+    : application.files.readText(found, composeLimits.composeInlineBytes);
+  if (file) {
+    item.count(file.text);
+    draft.add('files', { path: target, text: escapeTemplates(file.text), mode }, item);
+    return;
+  }
+  const artifact = application.claimMember('artifact', `files-${path}`, item, `./${path}`);
+  const isFolder = facts?.type === 'folder';
+  if (!application.uploads.has(artifact))
+    application.uploads.set(artifact, { artifact, path, isFolder, place: item.place });
+  draft.add('artifacts', { name: artifact, path: target, mode }, item);
+}
+
+/** `PATH[:OPTIONS]` */
+function convertShortTmpfs(draft: ManifestDraft, item: ComposeField): void {
+  const [path = '', written = ''] = item.text()?.split(':') ?? [];
+  const options = written.split(',').filter((option) => option !== '');
+  const size = options.findLast((option) => /^size=[^%]*$/.test(option));
+  const others = options.filter((option) => option !== size);
+  addTmpfs(draft, path, item.with(size?.slice('size='.length) ?? null), others, item);
+}
+
+function addTmpfs(
+  draft: ManifestDraft,
+  path: string,
+  size: ComposeField,
+  options: string[],
+  item: ComposeField,
+) {
+  const entry = { path, size: size.bytes() || undefined };
+  draft.add('tmpfs', options.length > 0 ? { ...entry, options } : entry, item);
+}

@@ -1,0 +1,58 @@
+/**
+ * Substitutes the variables in one document.
+ *
+ *  - compose/secrets-stay-sealed: The value of a secret variable appears only in the data of a
+ *    Secret, never in another manifest, a build, a note or an error.
+ */
+import type { ComposeField, FieldOrigin } from './field.ts';
+import { InterpolationError, interpolate } from './interpolate.ts';
+import { describeSecretMisuse, type VariableLookUp } from './variables.ts';
+
+/** Returns the document with variables replaced in its values. Keys stay as they are. */
+export function substituteVariables(root: ComposeField): ComposeField {
+  const noted = new Set<string>();
+  const visit = (field: ComposeField): ComposeField => {
+    const { value } = field;
+    if (typeof value === 'string') return value.includes('$') ? expand(field, value, noted) : field;
+    if (value === null) return field;
+    if (Array.isArray(value)) return field.with(value.map(visit));
+    // Extensions at the top level only hold anchors, which have been expanded by now.
+    const kept = [...value].filter(([key]) => field !== root || !/^x-(?!tendril$)/.test(key));
+    return field.with(new Map(kept.map(([key, child]) => [key, visit(child)])));
+  };
+  return visit(root);
+}
+
+function expand(field: ComposeField, written: string, noted: Set<string>): ComposeField {
+  const { document, path } = field.origin;
+  // Files use `$PWD/data` for a path in the project, which no node has at the user's location.
+  const lookUp: VariableLookUp = isPathField(path)
+    ? document.variables.withValue('PWD', '.').get
+    : document.variables.get;
+  try {
+    const { secret, text, unset } = interpolate(written, lookUp);
+    for (const name of unset) {
+      if (!noted.has(name)) field.note(`the variable ${name} is not set, so its value is empty`);
+      noted.add(name);
+    }
+    if (secret !== undefined && !isEnvironmentValue(path, written))
+      return field.with(field.refuse(describeSecretMisuse(secret)) ?? null);
+    const expanded = field.with(text, { ...field.marks, isSecret: secret !== undefined });
+    expanded.count();
+    return expanded;
+  } catch (error) {
+    if (!(error instanceof InterpolationError)) throw error;
+    return field.with(field.refuse(error.message) ?? null);
+  }
+}
+
+function isPathField([section, , name]: FieldOrigin['path']): boolean {
+  return section === 'services' ? name === 'volumes' || name === 'env_file' : name === 'file';
+}
+
+/** In the list form, the name before `=` must be free of variables, because it is not sealed. */
+function isEnvironmentValue(path: FieldOrigin['path'], written: string): boolean {
+  const [section, , name, key] = path;
+  if (section !== 'services' || name !== 'environment' || path.length !== 4) return false;
+  return typeof key === 'string' || /^[^$=]+=/.test(written);
+}
