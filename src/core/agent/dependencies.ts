@@ -7,7 +7,7 @@
 import { levelOf } from '../base/ids.ts';
 import { limits } from '../base/limits/limits.ts';
 import { namespaceOf, shortName } from '../base/namespaces.ts';
-import type { ServiceDependency } from '../model/spec/lifecycle.ts';
+import { type ServiceDependency, startDependenciesOf } from '../model/spec/lifecycle.ts';
 import type { InstanceOnNode } from './instance-on-node.ts';
 
 /**
@@ -71,7 +71,7 @@ export class InstanceDependencies {
 
   /** The wait for a required dependency that has no instance on this node, if there is one. */
   findAbsent(instance: InstanceOnNode): DependencyWait | null {
-    const absent = instance.assignment.spec.dependsOn?.find(
+    const absent = startDependenciesOf(instance.assignment.spec).find(
       (one) => one.required !== false && this.#instancesOf(one, instance).length === 0,
     );
     return absent ? describeWait(absent, ABSENT) : null;
@@ -107,7 +107,7 @@ export class InstanceDependencies {
   #findWait(instance: InstanceOnNode): DependencyWait | null {
     const { assignment, dependencyRule } = instance;
     if (dependencyRule === 'none') return null;
-    const waits = (assignment.spec.dependsOn ?? []).flatMap((dependency) => {
+    const waits = startDependenciesOf(assignment.spec).flatMap((dependency) => {
       const obstacle = this.#findObstacleFor(instance, dependency);
       return obstacle ? describeWait(dependency, obstacle) : [];
     });

@@ -202,6 +202,13 @@ describe('agent/dependencies-first', () => {
     expect(node.report('app-1').reason).toBe('waiting for db, which has no instance on this node');
   });
 
+  test('a container waits for the service whose network it shares', () => {
+    const node = LifecycleNode.with(instance('app-1', { networkOf: 'vpn' }), instance('vpn-1'));
+    expect(node.report('app-1').reason).toBe('waiting for vpn to start');
+    node.started('vpn-1');
+    expect(node.starts).toEqual(['vpn-1', 'app-1']);
+  });
+
   test('an optional dependency is awaited only while it exists and can succeed', () => {
     const app = instance('app-1', needs('db', 'healthy', { required: false }));
     expect(LifecycleNode.with(app).starts).toEqual(['app-1']);

@@ -78,9 +78,20 @@ export function checkLifecycle(spec: LifecycleSpec): z.core.$ZodRawIssue[] {
   return issues;
 }
 
+/** The `dependsOn` of a spec, and the service whose network it shares, which must start first. */
+export function startDependenciesOf(spec: {
+  readonly dependsOn?: readonly ServiceDependency[] | undefined;
+  readonly networkOf?: string | undefined;
+}): readonly ServiceDependency[] {
+  const { dependsOn = [], networkOf } = spec;
+  if (networkOf === undefined || dependsOn.some(({ service }) => service === networkOf))
+    return dependsOn;
+  return [...dependsOn, { service: networkOf, condition: 'started' }];
+}
+
 /**
  * Returns a shortest cycle through the service `name`, such as `['a', 'b', 'a']`, or null if there
- * is none. `dependenciesOf` returns the `dependsOn` of a service.
+ * is none. `dependenciesOf` returns the dependencies of a service.
  */
 export function findDependencyCycle(
   name: string,

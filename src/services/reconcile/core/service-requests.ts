@@ -6,7 +6,7 @@ import { limits } from '../../../core/base/limits/limits.ts';
 import { fullName, namespaceOf, shortName } from '../../../core/base/namespaces.ts';
 import { ok } from '../../../core/base/result.ts';
 import { CANCELLED } from '../../../core/model/messages/live-migration.ts';
-import { findDependencyCycle } from '../../../core/model/spec/lifecycle.ts';
+import { findDependencyCycle, startDependenciesOf } from '../../../core/model/spec/lifecycle.ts';
 import { clampReplicas, replicasOf } from '../../../core/model/spec/replica-count.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import { describeStateKind, hasState } from '../../../core/model/spec/volume.ts';
@@ -123,9 +123,9 @@ function checkService(
   if (unshared !== null) return refuseRequest('conflict', unshared);
   const namespace = namespaceOf(name);
   const cycle = findDependencyCycle(shortName(name), (short) => {
-    if (short === shortName(name)) return spec.dependsOn;
+    if (short === shortName(name)) return startDependenciesOf(spec);
     const other = findOwnService(state, fullName(short, namespace));
-    return other?.specs.get(other.generation)?.dependsOn;
+    return startDependenciesOf(other?.specs.get(other.generation) ?? {});
   });
   if (cycle)
     return refuseRequest(
