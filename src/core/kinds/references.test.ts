@@ -36,7 +36,12 @@ function textFields(schema: z.core.$ZodType, path: readonly string[] = []): stri
 /** Texts that name no resource of a namespace. A new field goes here, or into references.ts. */
 const OTHER_TEXTS = `
   command.* args.* entrypoint.* script image module commandLine workingDir user env.* parameters.*
-  volumes.*.owner volumes.*.subpath
+  volumes.*.owner volumes.*.subpath networkOf networks.*.name networks.*.aliases.* networks.*.driver
+  networks.*.ipv4Address networks.*.ipv6Address networks.*.driverOptions.* networks.*.subnets.*.subnet
+  networks.*.subnets.*.gateway networks.*.subnets.*.range hostname domainname dns.* dnsSearch.*
+  dnsOptions.* extraHosts.*.name extraHosts.*.address securityOptions.* sysctls.* groupAdd.*
+  stopSignal engineRuntime deviceCgroupRules.* containerLabels.* macAddress tmpfs.*.options.*
+  ports.*.hostAddress resources.limits.cpuset
   configs.*.folder secrets.*.folder files.*.path files.*.text artifacts.*.path inputs.*.path
   outputs.*.path volumes.*.name volumes.*.path mounts.*.source mounts.*.target tmpfs.*.path
   devices.*.source devices.*.target capabilities.add.* capabilities.drop.* ports.*.name
