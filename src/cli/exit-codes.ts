@@ -47,7 +47,7 @@ const BY_ERROR: Partial<Record<ErrorCode, ExitName>> = {
   not_a_member: 'refused',
   certificate_refused: 'refused',
   conflict: 'refused',
-  other_project: 'refused',
+  other_application: 'refused',
   would_lose_data: 'refused',
   would_stop_services: 'refused',
   upgrade_needed: 'refused',

@@ -2,6 +2,7 @@
 
 import type { StateQueries } from '../core/orchestrator/state/queries.ts';
 import type { StatePartClass } from '../core/orchestrator/state/state.ts';
+import { applicationQueries } from '../services/applications/core/queries.ts';
 import { AlertTable } from './alerts/core/alerts.ts';
 import { alertQueries } from './alerts/core/queries.ts';
 import { ObjectTable } from './artifacts/core/object-table.ts';
@@ -21,6 +22,7 @@ export const FEATURE_STATE: Readonly<Record<string, StatePartClass>> = {
 
 export const FEATURE_QUERIES: readonly StateQueries[] = [
   alertQueries,
+  applicationQueries,
   artifactQueries,
   formationQueries,
   taskQueries,

@@ -27,6 +27,7 @@ import type { StatusView, ViewChange } from '../../core/model/views/views.ts';
 import { definitionOf } from '../../core/orchestrator/requests/requests.ts';
 import { type ChildCall, callChild } from '../../io/node-client.ts';
 import type { LogQuery } from '../../ports/runtime.ts';
+import { partsOf } from '../../services/applications/core/member-requests.ts';
 import type { Backend } from '../backend.ts';
 import { refusalError } from '../errors.ts';
 import type { ApiFeature } from '../feature.ts';
@@ -317,17 +318,19 @@ export class UserBackend implements Omit<Backend, Internal> {
 
   async submit(request: ClientRequest, idempotencyKey?: string): ReturnType<Backend['submit']> {
     this.checkRequest(request);
-    for (const feature of this.#features) {
-      const refusal = await feature.refuseRequest?.(this, request);
-      if (refusal) return refused(refusal);
-    }
+    for (const part of partsOf(request))
+      for (const feature of this.#features) {
+        const refusal = await feature.refuseRequest?.(this, part);
+        if (refusal) return refused(refusal);
+      }
     // Scope the idempotency key to the user. Otherwise one user could read the response to
     // another's request, or suppress that request.
     const isShared = idempotencyKey === undefined || this.may('system.write');
     const key = isShared ? idempotencyKey : `${this.principal.name} ${idempotencyKey}`;
     const outcome = await this.#backend.submit(request, key, this.#init.sender());
     if (!outcome.ok) return refused(visibleRefusal(this.principal, outcome.error));
-    for (const feature of this.#features) await feature.requestAccepted?.(this.principal, request);
+    for (const part of partsOf(request))
+      for (const feature of this.#features) await feature.requestAccepted?.(this.principal, part);
     return outcome;
   }
 

@@ -11,7 +11,6 @@ import { resolveNames } from '../../core/kinds/resolve-names.ts';
 import { inApplyOrder } from '../../core/kinds/service/apply-order.ts';
 import { serviceKind } from '../../core/kinds/service/kind.ts';
 import { CodedError, type ErrorDetail } from '../../core/model/errors.ts';
-import { projectOf } from '../../core/model/spec/project.ts';
 import type { ServiceSpec } from '../../core/model/spec/service.ts';
 import { formatPath, validate } from '../../core/model/validation.ts';
 import type { UserBackend } from '../access/user-backend.ts';
@@ -39,7 +38,7 @@ export function applyRoutes(api: Api): void {
         body: applyBodySchema,
         response: { 200: applyResponseSchema },
       },
-      config: { permission: 'any', errors: ['invalid_manifest', 'unknown_kind', 'other_project'] },
+      config: { permission: 'any', errors: ['invalid_manifest', 'unknown_kind'] },
     },
     async (request) => {
       const resources = readResources(request.body.resources);
@@ -48,7 +47,6 @@ export function applyRoutes(api: Api): void {
         const { metadata, spec } = resource;
         backend.checkRequest(ofResource(resource).applyRequest({ ...metadata, spec }));
       }
-      checkProjects(backend, resources);
       if (request.query.dryRun)
         return { items: resources.map((resource) => difference(backend, resource)) };
       const key = idempotencyKey(request);
@@ -66,21 +64,6 @@ export function applyRoutes(api: Api): void {
       return { items: resources.flatMap((resource) => items.get(resource) ?? []) };
     },
   );
-}
-
-/**
- * Throws `other_project` if a resource's name belongs to another Compose project. This runs before
- * anything is applied, or the remaining services of the file could connect to the other project's
- * database.
- */
-function checkProjects(backend: UserBackend, resources: readonly Resource[]): void {
-  for (const resource of resources) {
-    const { metadata, spec } = resource;
-    if (projectOf(metadata.labels) === undefined) continue;
-    const answer = backend.precheck(ofResource(resource).applyRequest({ ...metadata, spec }));
-    if (answer?.ok === false && answer.error.code === 'other_project')
-      throw refusalError(answer.error);
-  }
 }
 
 /**

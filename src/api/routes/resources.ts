@@ -1,8 +1,6 @@
 /** The routes of all kinds of resources: list, get, put and delete. */
 
 import * as z from 'zod/mini';
-import { boundedString } from '../../core/base/length-checks.ts';
-import { limits } from '../../core/base/limits/limits.ts';
 import { DEFAULT_NAMESPACE, namespaceOf } from '../../core/base/namespaces.ts';
 import type { Resource, ResourceKind } from '../../core/kinds/kind.ts';
 import { KINDS } from '../../core/kinds/registry.ts';
@@ -22,10 +20,6 @@ const listQuerySchema = z.strictObject({
   /** Leaves out the nodes, services and tasks of sites. Other kinds ignore it. */
   brief: z.optional(z.literal('true')),
   ...pageFields,
-});
-
-const deleteQuerySchema = z.strictObject({
-  project: z.optional(boundedString(limits.labelValueLength)),
 });
 
 export function resourceRoutes(api: Api, context: RouteContext): void {
@@ -110,7 +104,7 @@ function writeRoutes(kind: ResourceKind, api: Api): void {
       },
       config: {
         permission: kind.permissions.write,
-        errors: ['impossible', 'limit_reached', 'conflict'],
+        errors: ['impossible', 'limit_reached', 'conflict', 'other_application'],
       },
     },
     (request) => {
@@ -136,23 +130,19 @@ function writeRoutes(kind: ResourceKind, api: Api): void {
       schema: {
         operationId: `delete${kind.kind}`,
         summary: `Deletes a ${singular}`,
-        description: 'With `project`, only if it belongs to this Compose project.',
         tags,
-        querystring: deleteQuerySchema,
         params: paramsOf(kind, kind === serviceKind ? readParamsSchema : nameParamsSchema),
         response: { 200: outcomeSchema },
       },
       config: {
         permission: kind.permissions.write,
-        errors: ['not_found', 'conflict', 'other_project'],
+        errors: ['not_found', 'conflict', 'other_application'],
       },
     },
     (request) => {
-      const { project } = request.query;
       const { name } = request.params;
       const key = kind === serviceKind ? request.backend.serviceNames.ownKeyOf(name) : name;
-      const deletion = kind.deleteRequest(key);
-      return submit(request, { ...deletion, ...(project !== undefined && { project }) });
+      return submit(request, kind.deleteRequest(key));
     },
   );
 }

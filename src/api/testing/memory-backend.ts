@@ -299,6 +299,16 @@ export class MemoryBackend implements Backend {
     return Promise.resolve(outcome);
   }
 
+  #applyToCore(request: ClientRequest & { readonly name: string }, kindName: string): Outcome {
+    const command = { type: 'request', request } as const;
+    const { answer } = apply(this.#core.state, { atMs: 0, command });
+    const kind = must(kindNamed(kindName), `a kind ${kindName}`);
+    const { name } = request;
+    const view = this.resource(kind, name);
+    this.#tell({ kind: 'resource', resource: kind.singular, name, view });
+    return must(answer, 'an answer');
+  }
+
   #apply(request: ClientRequest): Outcome {
     switch (request.type) {
       case 'applyService': {
@@ -326,15 +336,15 @@ export class MemoryBackend implements Backend {
         return ok({ effect: old === null ? 'created' : 'changed', name });
       }
       case 'applyResource':
-      case 'deleteResource': {
-        const command = { type: 'request', request } as const;
-        const { answer } = apply(this.#core.state, { atMs: 0, command });
-        const kind = must(kindNamed(request.kind), `a kind ${request.kind}`);
-        const { name } = request;
-        const view = this.resource(kind, name);
-        this.#tell({ kind: 'resource', resource: kind.singular, name, view });
-        return must(answer, 'an answer');
-      }
+      case 'deleteResource':
+        return this.#applyToCore(request, request.kind);
+      case 'applyApplication':
+      case 'rollbackApplication':
+      case 'deleteApplication':
+      case 'restartApplication':
+      case 'stopApplication':
+      case 'startApplication':
+        return this.#applyToCore(request, 'Application');
       case 'deleteService':
         if (!this.#services.delete(request.name)) return missing(`service ${request.name}`);
         this.#tell({ kind: 'service', name: request.name, view: null });

@@ -103,12 +103,8 @@ export class ApiClient {
     return this.#get(kind.viewSchema, `/v1/${kind.plural}/${encodeURIComponent(name)}`);
   }
 
-  /**
-   * Deletes a resource. With `project`, it is deleted only if it belongs to that Compose project.
-   */
-  deleteResource(kind: ResourceKind, name: string, project?: string): Promise<ApplyOutcome> {
-    const query = project === undefined ? '' : `?project=${encodeURIComponent(project)}`;
-    const path = `/v1/${kind.plural}/${encodeURIComponent(name)}${query}`;
+  deleteResource(kind: ResourceKind, name: string): Promise<ApplyOutcome> {
+    const path = `/v1/${kind.plural}/${encodeURIComponent(name)}`;
     return this.#write(outcomeSchema, 'DELETE', path);
   }
 

@@ -3,7 +3,6 @@
 import type { Command } from 'commander';
 import { KINDS as RESOURCE_KINDS } from '../../core/kinds/registry.ts';
 import { CodedError } from '../../core/model/errors.ts';
-import { projectOf } from '../../core/model/spec/project.ts';
 import { HOST_FOLDERS } from '../../core/model/spec/volume.ts';
 import type { ApiClient } from '../api/api-client.ts';
 import { chooseNamespace, withClient } from '../connect.ts';
@@ -30,10 +29,7 @@ interface DeleteFlags extends WaitFlags {
   readonly ignoreNotFound?: boolean;
 }
 
-interface DeletedResource extends Reference {
-  /** Set if the resource comes from a Compose file. */
-  readonly project?: string | undefined;
-}
+interface DeletedResource extends Reference {}
 
 const DELETABLE = [...RESOURCE_KINDS.map(({ singular }) => singular), 'volume'];
 
@@ -122,9 +118,7 @@ async function referencesOf(
   const kinds = RESOURCE_KINDS.toReversed();
   return kinds.flatMap(({ kind: written, singular }) =>
     manifests.flatMap(({ resource: { kind, metadata } }) =>
-      kind === written
-        ? { kind: singular, name: metadata.name, project: projectOf(metadata.labels) }
-        : [],
+      kind === written ? { kind: singular, name: metadata.name } : [],
     ),
   );
 }
@@ -175,7 +169,7 @@ async function checkOptions(
 
 async function deleteOne(
   { client, shell }: HookContext,
-  { kind, name, project }: DeletedResource,
+  { kind, name }: DeletedResource,
   { ignoreNotFound = false }: DeleteFlags,
   options: DeleteOptions,
 ): Promise<void> {
@@ -183,7 +177,7 @@ async function deleteOne(
     const remove = () =>
       kind === 'volume'
         ? client.deleteVolume(name)
-        : client.deleteResource(resourceKind(kind), name, project);
+        : client.deleteResource(resourceKind(kind), name);
     const { aroundDelete } = await loadHooks(kind);
     let remark: string | null = null;
     if (aroundDelete) remark = await aroundDelete(client, name, options, remove);

@@ -222,6 +222,7 @@ const FIELD_ACCESS: FieldTable<PlainSpec> = {
   restart: 'harmless',
   runtime: 'harmless',
   script: 'harmless',
+  application: 'harmless',
   sealed: 'harmless',
   secrets: 'harmless',
   selfOrganising: 'harmless',

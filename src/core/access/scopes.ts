@@ -63,9 +63,16 @@ const SCOPE_OF_SUBJECT: ReadonlyMap<string, (name: string) => Scope> = new Map([
   ['run', scopeOfRun],
   ['volume', scopeOfVolume],
   ['namespace', (namespace) => ({ namespace, level: 0 })],
-  ...['artifact', 'config', 'queue', 'scalingpolicy', 'secret', 'task', 'topology'].map(
-    (kind) => [kind, scopeOfName] as const,
-  ),
+  ...[
+    'application',
+    'artifact',
+    'config',
+    'queue',
+    'scalingpolicy',
+    'secret',
+    'task',
+    'topology',
+  ].map((kind) => [kind, scopeOfName] as const),
 ]);
 
 /** Returns the scope of an event's subject, or null if the event belongs to no namespace. */

@@ -6,6 +6,7 @@
 
 import { scopeOfInstance } from '../access/scopes.ts';
 import { hasOtherTenant, OTHER_TENANT, type Tenant } from '../access/tenants.ts';
+import { isEqual } from '../base/equal.ts';
 import { countDevices, findScarceKind } from '../capacity/device-counts.ts';
 import { distanceKm } from '../capacity/geo.ts';
 import { summaryOfNode } from '../capacity/summaries.ts';
@@ -130,7 +131,10 @@ export class NodeResources {
     if (tenants && hasOtherTenant(tenantOf(assignment), [...tenants, ...this.taskTenants]))
       return OTHER_TENANT;
     const need = withDevices(this.#needOf(assignment), undefined);
-    const free = this.#free();
+    // The orchestrator knows which members of an application will stop to make room.
+    const free = [...this.#instances.values()]
+      .filter((one) => one.reservesResources && isStagedWith(assignment, one.assignment))
+      .reduce((sum, one) => add(sum, requirementOf(one.assignment.spec)), this.#free());
     if (need.cpuMilli > free.cpuMilli)
       return `needs ${need.cpuMilli}m CPU, ${free.cpuMilli}m are free`;
     if (!fits(need, free))
@@ -205,6 +209,8 @@ export class NodeResources {
       (instance) =>
         instance.reservesResources &&
         !sharePlace(instance.assignment, asking) &&
+        !isStagedWith(asking, instance.assignment) &&
+        !isStagedWith(instance.assignment, asking) &&
         instance.assignment.spec.ports.some(
           (port) => port.hostPort === hostPort && port.protocol === protocol,
         ),
@@ -235,6 +241,14 @@ function sharePlace(a: Assignment, b: Assignment): boolean {
   return (
     (a.isStaging === true && a.replaces === b.id) || (b.isStaging === true && b.replaces === a.id)
   );
+}
+
+/** Whether `staged` waits for an update of the application in which `other` is running. */
+function isStagedWith(staged: Assignment, other: Assignment): boolean {
+  const name = staged.spec.application?.name;
+  if (name === undefined || !staged.isStaging || other.isStaging) return false;
+  if (staged.replaces === other.id || other.spec.application?.name !== name) return false;
+  return isEqual(scopeOfInstance(staged.id), scopeOfInstance(other.id));
 }
 
 function tenantOf({ id, spec }: Assignment): Tenant {

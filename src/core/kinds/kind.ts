@@ -9,8 +9,10 @@ import type { HostUser } from '../access/host-access.ts';
 import type { Permission } from '../access/permissions.ts';
 import type { Principal } from '../access/principal.ts';
 import { must } from '../base/assert.ts';
+import type { Result } from '../base/result.ts';
 import type { ClientRequest, RequestRefusal } from '../model/requests.ts';
 import type { SecretCipher } from '../model/spec/secrets.ts';
+import type { Finding } from '../model/validation.ts';
 import type { ResourceView } from '../model/views/views.ts';
 import type { Changes, RequestResult } from '../orchestrator/state/changes.ts';
 import type { ResourceRecord } from '../orchestrator/state/records.ts';
@@ -85,6 +87,8 @@ export interface ResourceKind<
   readonly permissions: { readonly read: Permission; readonly write: Permission };
   /** Set if resources of this kind belong to namespaces rather than to the whole orchestrator. */
   readonly isNamespaced?: true;
+  /** Set if an application can own resources of this kind of a feature. */
+  readonly isApplicationMember?: true;
   /** A one-line description for help texts and the OpenAPI document. */
   readonly summary: string;
   /** The schema of the whole manifest. */
@@ -93,6 +97,14 @@ export interface ResourceKind<
   readonly nameSchema?: z.ZodMiniType<string, string>;
   readonly viewSchema: z.ZodMiniType<View>;
   readonly columns: readonly KindColumn<View>[];
+  /**
+   * Gives final names to the resources that the spec contains, and passes each to `resolve`. Needed
+   * only if it contains any. `resource` already has its full name.
+   */
+  resolveMembers?(
+    resource: Resource<Spec>,
+    resolve: (member: Resource) => Result<Resource, readonly Finding[]>,
+  ): Result<Resource<Spec>, readonly Finding[]>;
   /**
    * Converts a declaration to its stored form, as soon as the request has been validated. Needed
    * only if `Stored` differs from `Spec`.
@@ -132,6 +144,10 @@ export interface ResourceKind<
  * refuses and changes nothing.
  */
 export interface ResourceRules<Spec = unknown> {
+  /** For members of applications: how many resources of this kind an orchestrator may have. */
+  readonly max?: number;
+  /** For members of applications: why `apply` would refuse the declaration, apart from limits. */
+  findProblem?(state: OrchestratorState, declaration: Declaration<Spec>): string | null;
   apply(
     state: OrchestratorState,
     declaration: Declaration<Spec> & Pick<ResourceRecord, 'folderBytes'>,

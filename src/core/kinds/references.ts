@@ -73,6 +73,7 @@ export const REFERENCE_FIELDS: Readonly<Record<string, ReferenceFields>> = {
   },
   Topology: { queue: 'queue' },
   ScalingPolicy: { cluster: 'cluster' },
+  Application: {},
   Artifact: {},
   Config: {},
   Queue: {},
@@ -127,7 +128,12 @@ export function foreignReferences(kind: string, spec: unknown, namespace: string
   return found;
 }
 
-function mapReferences<Spec>(kind: string, spec: Spec, map: (one: Reference) => string): Spec {
+/** Returns a copy of the spec in which `map` has replaced each reference. */
+export function mapReferences<Spec>(
+  kind: string,
+  spec: Spec,
+  map: (one: Reference) => string,
+): Spec {
   let mapped: unknown = spec;
   for (const [field, named] of Object.entries(REFERENCE_FIELDS[kind] ?? {}))
     mapped = mapField(mapped, field.split('.'), [], (name, path) => map({ named, name, path }));

@@ -4,6 +4,7 @@
  */
 
 import { FEATURE_KINDS } from '../../features/kinds.ts';
+import { applicationKind } from '../../services/applications/core/kind.ts';
 import { siteKind } from '../../services/sites/core/kind.ts';
 import { valueSetKind } from '../../services/values/core/kind.ts';
 import { withoutDefaults } from '../model/compatibility.ts';
@@ -29,6 +30,7 @@ export const KINDS: readonly ResourceKind[] = [
   // A site that is declared last gets its secrets and values at once, and never the defaults.
   siteKind,
   ...FEATURE_KINDS,
+  applicationKind,
   serviceKind,
 ];
 

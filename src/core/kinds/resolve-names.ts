@@ -19,7 +19,11 @@ export function resolveNames(resource: Resource, fallback: string): Resolved<Res
   if (!kind?.isNamespaced) return ok(resource);
   const name = fullNameOf(resource.metadata, fallback);
   const named = { ...resource, metadata: { name, labels: resource.metadata.labels } };
-  return resolveSpec(kind, named, namespaceOf(name));
+  const namespace = namespaceOf(name);
+  return (
+    kind.resolveMembers?.(named, (member) => resolveNames(member, namespace)) ??
+    resolveSpec(kind, named, namespace)
+  );
 }
 
 /**

@@ -174,10 +174,10 @@ const table = {
     message: 'The namespace is not empty',
     hint: 'Delete its resources first: tendril delete KIND NAME -n NAMESPACE.',
   },
-  other_project: {
+  other_application: {
     status: 409,
-    message: 'The name is taken outside this Compose project',
-    hint: 'Give each project its own namespace: tendril namespace create NAME, then add -n NAME. If it is the same project, set name at the top of the file.',
+    message: 'The name belongs to something else',
+    hint: 'To change a member of an application, apply the whole application. Otherwise, choose another name or namespace.',
   },
   would_lose_data: {
     status: 409,

@@ -25,6 +25,7 @@ type KeysOf<Union> = Union extends unknown ? keyof Union : never;
  */
 const FIELD_SINCE: Readonly<Record<KeysOf<ServiceSpec>, number | ((spec: ServiceSpec) => number)>> =
   {
+    application: 1,
     args: 1,
     artifacts: 1,
     blobs: 1,

@@ -1,6 +1,7 @@
 /** The requests that change the state of an orchestrator, as its state machine receives them. */
 
 import type { FeatureRequest } from '../../features/requests.ts';
+import type { ApplicationRequest } from '../../services/applications/core/member-requests.ts';
 import type { ErrorCode, ErrorDetail } from './errors.ts';
 import type { LabelChanges } from './labels.ts';
 import type { ChildKind } from './messages/membership.ts';
@@ -9,37 +10,38 @@ import type { TokenRole } from './token.ts';
 import type { RecordedAction } from './views/audit.ts';
 import type { ReplicaAnnouncement, ReplicaRole } from './views/replicas.ts';
 
+/** Creates or updates the service. Does nothing if the service is unchanged. */
+export interface ServiceRequest {
+  readonly type: 'applyService';
+  readonly name: string;
+  readonly labels: Readonly<Record<string, string>>;
+  readonly spec: ServiceSpec;
+}
+
+/** Creates or updates a resource of any kind other than Service and Application (core/kinds). */
+export interface ResourceRequest {
+  readonly type: 'applyResource';
+  readonly kind: string;
+  readonly name: string;
+  readonly labels: Readonly<Record<string, string>>;
+  readonly spec: unknown;
+  /** For a folder Artifact: the size of its files, as stored by the orchestrator. */
+  readonly folderBytes?: number | undefined;
+}
+
 export type ClientRequest =
   | FeatureRequest
+  | ApplicationRequest
+  | ServiceRequest
+  | ResourceRequest
   /** Only adds a record to the audit trail, for an action outside the log such as `exec`. */
   | ({ readonly type: 'recordAction' } & RecordedAction)
-  /** Creates or updates the service. Does nothing if the service is unchanged. */
-  | {
-      readonly type: 'applyService';
-      readonly name: string;
-      readonly labels: Readonly<Record<string, string>>;
-      readonly spec: ServiceSpec;
-    }
-  /**
-   * Stops all instances and deletes the service. With `project`, the service is deleted only if it
-   * belongs to that project.
-   */
-  | { readonly type: 'deleteService'; readonly name: string; readonly project?: string | undefined }
-  /** Creates or updates a resource of any kind other than Service (core/kinds). */
-  | {
-      readonly type: 'applyResource';
-      readonly kind: string;
-      readonly name: string;
-      readonly labels: Readonly<Record<string, string>>;
-      readonly spec: unknown;
-      /** For a folder Artifact: the size of its files, as stored by the orchestrator. */
-      readonly folderBytes?: number | undefined;
-    }
+  /** Stops all instances and deletes the service. */
+  | { readonly type: 'deleteService'; readonly name: string }
   | {
       readonly type: 'deleteResource';
       readonly kind: string;
       readonly name: string;
-      readonly project?: string | undefined;
     }
   | { readonly type: 'scaleService'; readonly name: string; readonly replicas: number }
   /**
@@ -170,6 +172,6 @@ export interface RequestOutcome {
   readonly effect: 'created' | 'changed' | 'unchanged' | 'deleted';
   /** The name of the service, instance, child or token. */
   readonly name: string;
-  /** For `applyTopologies`: the effect on each topology. */
+  /** For a request with several parts, such as the members of an application: their effects. */
   readonly effects?: readonly RequestOutcome['effect'][];
 }

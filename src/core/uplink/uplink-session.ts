@@ -128,6 +128,8 @@ export class UplinkSession {
    * The assignments received so far, while a whole desired state is arriving in several messages.
    */
   #partialState: SentAssignment[] | null = null;
+  /** The first parts of a change that has not arrived completely. */
+  #partialUpdate: DesiredUpdate | null = null;
   /** The version to which the next message must apply (child-session/update-matches-version). */
   #desiredVersion = 0;
   /**
@@ -159,7 +161,7 @@ export class UplinkSession {
     this.#isAnswered = false;
     this.#hasNewInterval = false;
     this.#sequence = 0;
-    this.#partialState = this.#awaitedEpochs = null;
+    this.#partialState = this.#partialUpdate = this.#awaitedEpochs = null;
     this.#desiredVersion = status.version;
     this.#sentUse = this.#sentReadings = undefined;
     this.#lastHeartbeatMs = nowMs;
@@ -214,6 +216,7 @@ export class UplinkSession {
     const { epoch, from, to, set, unset, withdrawn, unused, more } = message;
     if (from === 0) {
       this.#partialState = [];
+      this.#partialUpdate = null;
       this.#awaitedEpochs ??= new Set();
     } else if (from !== this.#desiredVersion)
       return {
@@ -231,8 +234,10 @@ export class UplinkSession {
       return { kind: 'desired', update };
     }
     if (from === to) return { kind: 'nothing' };
-    const update = { epoch, version: to, all: false, set, unset, withdrawn, unused };
-    return { kind: 'desired', update };
+    const part = { epoch, version: to, all: false, set, unset, withdrawn, unused };
+    const update = this.#partialUpdate ? mergeUpdates(this.#partialUpdate, part) : part;
+    this.#partialUpdate = more ? update : null;
+    return more ? { kind: 'nothing' } : { kind: 'desired', update };
   }
 
   #nextPartOfHello(session: string): Report {
@@ -367,4 +372,15 @@ function takePart<Item>(items: Item[], roomBytes: number): Item[] {
 function sizeOf(value: unknown): number {
   const text = JSON.stringify(value);
   return text.length + 2 * (text.match(/[^ -~]/g)?.length ?? 0);
+}
+
+/** The parts of one change concern different instances. */
+function mergeUpdates(first: DesiredUpdate, next: DesiredUpdate): DesiredUpdate {
+  return {
+    ...next,
+    set: [...first.set, ...next.set],
+    unset: [...first.unset, ...next.unset],
+    withdrawn: [...(first.withdrawn ?? []), ...(next.withdrawn ?? [])],
+    unused: [...(first.unused ?? []), ...(next.unused ?? [])],
+  };
 }

@@ -3,7 +3,12 @@
 import { limits } from '../../core/base/limits/limits.ts';
 import { ok, type Result, refused } from '../../core/base/result.ts';
 import { TokenBucket } from '../../core/base/token-bucket.ts';
-import type { ClientRequest, RequestOutcome, RequestRefusal } from '../../core/model/requests.ts';
+import type {
+  ClientRequest,
+  RequestOutcome,
+  RequestRefusal,
+  ServiceRequest,
+} from '../../core/model/requests.ts';
 import type { SecretCipher } from '../../core/model/spec/secrets.ts';
 import type { ServiceSpec } from '../../core/model/spec/service.ts';
 import type { ChildView } from '../../core/model/views/views.ts';
@@ -11,7 +16,9 @@ import { refuseDataLoss } from '../../core/orchestrator/children/consent.ts';
 import { definitionOf, findRefusal } from '../../core/orchestrator/requests/requests.ts';
 import { stateOf } from '../../core/orchestrator/views/views.ts';
 import type { Clock } from '../../ports/clock.ts';
+import { type MemberRequest, partsOf } from '../../services/applications/core/member-requests.ts';
 import { certificateProblems } from '../../services/connections/node/certificate-check.ts';
+import { type ResourceLister, resourcesWith } from '../../services/values/core/resolver.ts';
 import type { OrchestratorDriver } from './orchestrator-driver.ts';
 
 /** What a feature checks on the leader before a request goes to the log. */
@@ -78,9 +85,17 @@ export class RequestChecker {
       const outage = driver.core.refuseOutage(request.child, clock.nowMs());
       return outage && refused(outage);
     }
-    if (request.type !== 'applyService') return null;
-    const wrong = this.#checkCertificates(request.spec);
-    if (wrong !== null) return wrong;
+    const parts = partsOf(request);
+    for (const part of parts) {
+      if (part.type !== 'applyService') continue;
+      const result =
+        this.#checkCertificates(part.spec, resourcesWith(state, parts)) ?? this.#checkSize(part);
+      if (result) return result;
+    }
+    return null;
+  }
+
+  #checkSize(request: ServiceRequest): Result<RequestOutcome, RequestRefusal> | null {
     const shortfalls = this.#components.driver.core.permanentShortfall(
       request.spec,
       this.#components.clock.nowMs(),
@@ -96,6 +111,15 @@ export class RequestChecker {
 
   /** Call this if `precheck` has returned null. Resolves to the request to propose. */
   async prepare(request: ClientRequest): Promise<Result<ClientRequest, RequestRefusal>> {
+    if (request.type === 'applyApplication') {
+      const members: MemberRequest[] = [];
+      for (const member of request.members) {
+        const prepared = await this.prepare(member);
+        if (!prepared.ok) return prepared;
+        members.push(prepared.value as MemberRequest); // preparing keeps the type of a request
+      }
+      return ok({ ...request, members });
+    }
     let prepared: Result<ClientRequest, RequestRefusal> = ok(request);
     for (const feature of this.#components.hooks)
       if (prepared.ok && feature.prepareRequest)
@@ -104,10 +128,11 @@ export class RequestChecker {
   }
 
   #refusalOfFeatures(request: ClientRequest): RequestRefusal | null {
-    for (const feature of this.#components.hooks) {
-      const refusal = feature.refuseRequest?.(request);
-      if (refusal) return refusal;
-    }
+    for (const part of partsOf(request))
+      for (const feature of this.#components.hooks) {
+        const refusal = feature.refuseRequest?.(part);
+        if (refusal) return refusal;
+      }
     return null;
   }
 
@@ -128,10 +153,12 @@ export class RequestChecker {
     return loss && refused(loss);
   }
 
-  #checkCertificates(spec: ServiceSpec): Result<RequestOutcome, RequestRefusal> | null {
-    const { cipher, driver } = this.#components;
-    const present = cipher();
-    const details = present ? certificateProblems(spec, driver.core.state, present) : [];
+  #checkCertificates(
+    spec: ServiceSpec,
+    resources: ResourceLister,
+  ): Result<RequestOutcome, RequestRefusal> | null {
+    const cipher = this.#components.cipher();
+    const details = cipher ? certificateProblems(spec, resources, cipher) : [];
     return details.length === 0
       ? null
       : refused({ code: 'invalid_manifest', what: '', details: [...details] });

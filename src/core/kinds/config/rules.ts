@@ -46,6 +46,8 @@ export function contentsRules<Spec extends ForNodes>({
   neededAs = (_, name) => name,
 }: ContentsKind<Spec>): ResourceRules<Spec> {
   return {
+    max,
+
     apply(state, { folderBytes, name, labels, spec }, atMs, changes) {
       const present = state.resource(kind, name);
       const isSame = present !== undefined && hasSameContents(present.spec as Spec, spec);

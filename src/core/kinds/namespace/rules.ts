@@ -6,9 +6,9 @@
  */
 
 import type { Scope } from '../../access/principal.ts';
-import { scopeOfObject, scopeOfVolume } from '../../access/scopes.ts';
+import { scopeOfName, scopeOfObject, scopeOfVolume } from '../../access/scopes.ts';
 import { limits } from '../../base/limits/limits.ts';
-import { DEFAULT_NAMESPACE, namespaceOf, shortKey, shortName } from '../../base/namespaces.ts';
+import { DEFAULT_NAMESPACE, shortKey, shortName } from '../../base/namespaces.ts';
 import { SITES } from '../../model/spec/sharing.ts';
 import { refuseRequest } from '../../orchestrator/requests/request-handler.ts';
 import { storedObjects } from '../../orchestrator/state/queries.ts';
@@ -86,7 +86,7 @@ function membersOf(state: OrchestratorState, namespace: string): string[] {
   return [
     ...servicesIn(state, namespace).map(({ key }) => `service ${shortName(key)}`),
     ...resources
-      .filter(({ name }) => namespaceOf(name) === namespace)
+      .filter(({ name }) => isInside(scopeOfName(name)))
       .map(({ kind, name }) => `${kind.toLowerCase()} ${shortName(name)}`),
     ...state.queries.flatMap((feature) => feature.workIn?.(state, namespace) ?? []),
     ...[...state.volumes.all()]

@@ -26,6 +26,7 @@ const rules = contentsRules<SealedSecretSpec>({
 
 export const secretRules = asInputSource<SealedSecretSpec>('Secret', {
   ...rules,
+  findProblem,
   apply(state, secret, atMs, changes) {
     const problem = findProblem(state, secret);
     return problem ? refuseRequest('conflict', problem) : rules.apply(state, secret, atMs, changes);

@@ -1,6 +1,7 @@
 /** Compares two specs of a service to determine what the change means for running instances. */
 
 import { isEqual } from '../../base/equal.ts';
+import { isAbsent } from './membership.ts';
 import { isForProgram } from './secrets.ts';
 import type { InstanceFile, ServiceSpec } from './service.ts';
 import { comparableTable } from './site-table-schema.ts';
@@ -23,6 +24,7 @@ export function changeOf(before: ServiceSpec, after: ServiceSpec): SpecChange {
  * without a restart.
  */
 export function isSameProgram(before: ServiceSpec, after: ServiceSpec): boolean {
+  if (isAbsent(before) || isAbsent(after)) return isAbsent(before) === isAbsent(after);
   return isEqual(programOf(before), programOf(after));
 }
 
@@ -60,6 +62,7 @@ export function changedContents(
  * placement, and files that can be updated while the program runs.
  */
 function programOf({
+  application,
   replicas,
   update,
   restart,

@@ -8,6 +8,7 @@ import { assert } from '../../base/assert.ts';
 import { tolerant, withoutDefaults } from '../compatibility.ts';
 import { namespaceNameSchema } from '../names.ts';
 import { instanceBlobSchema } from './artifact.ts';
+import { membershipSchema } from './membership.ts';
 import { sealedSecretsSchema } from './secrets.ts';
 import {
   type PlainSpec,
@@ -21,6 +22,7 @@ import { checkVariants, variantNameSchema } from './variant-schema.ts';
 const [processSpec, scriptSpec, containerSpec, vmSpec, wasmSpec] = serviceSpecSchema.def.options;
 const contents = {
   namespace: z.optional(namespaceNameSchema),
+  application: z.optional(membershipSchema),
   sealed: z.optional(sealedSecretsSchema),
   siteTable: z.optional(siteTableSchema),
   blobs: z.optional(z.readonly(z.array(instanceBlobSchema))),

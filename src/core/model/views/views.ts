@@ -43,6 +43,8 @@ export const serviceViewSchema = z.strictObject({
   owner: z.enum(['user', 'parent']),
   /** With the owner `parent`: how many levels above this orchestrator the service was declared. */
   level: z.optional(z.int().check(z.minimum(1), z.maximum(99))),
+  /** The application that owns the service. */
+  application: z.optional(z.string()),
   /** A counter that increases with each change of the spec. */
   generation: z.int(),
   phase: z.enum(SERVICE_PHASES),

@@ -8,6 +8,7 @@
  *    allowance stops no program.
  */
 
+import { findEquivalentRequests } from '../../../services/applications/core/requests.ts';
 import { rollbackTarget, specOf } from '../../../services/rollouts/core/versions.ts';
 import {
   beyondAllowance,
@@ -102,6 +103,11 @@ function hostUsersOf(state: OrchestratorState, request: ClientRequest): readonly
       const service = state.services.get(request.name);
       return service ? ofRelease(service, request) : [];
     }
+    case 'applyApplication':
+    case 'rollbackApplication':
+    case 'restartApplication':
+    case 'startApplication':
+      return findEquivalentRequests(state, request).flatMap((one) => hostUsersOf(state, one));
     case 'migrateInstance':
       return ofInstance(state, request.instance);
     case 'applyResource':

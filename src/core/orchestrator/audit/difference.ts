@@ -14,16 +14,19 @@ const WHOLE_FIELD = /^(?:args|command|entrypoint|webhook)$/;
 
 interface Place {
   readonly path: string;
+  readonly hidden: RegExp;
   readonly isHidden: boolean;
   readonly isWhole: boolean;
 }
 
+/** `hidden` matches the names of the fields whose values are not shown. */
 export function differenceOf(
   before: unknown,
   after: unknown,
+  hidden = HIDDEN_FIELD,
 ): Pick<AuditRecord, 'changes' | 'unlisted'> {
   const changes: FieldChange[] = [];
-  compare(before, after, { path: '', isHidden: false, isWhole: false }, changes);
+  compare(before, after, { path: '', hidden, isHidden: false, isWhole: false }, changes);
   const unlisted = changes.splice(limits.auditFields).length;
   return { changes, unlisted };
 }
@@ -50,11 +53,12 @@ function compare(before: unknown, after: unknown, place: Place, changes: FieldCh
   changes.push({ field: shortened(place.path), before: shown(from), after: shown(to) });
 }
 
-function placeOf(key: string, { isHidden, path }: Place): Place {
+function placeOf(key: string, { hidden, isHidden, path }: Place): Place {
   const step = /^\d+$/.test(key) ? `[${key}]` : `.${key}`;
   return {
     path: path === '' ? key : path + step,
-    isHidden: isHidden || HIDDEN_FIELD.test(key),
+    hidden,
+    isHidden: isHidden || hidden.test(key),
     isWhole: WHOLE_FIELD.test(key),
   };
 }

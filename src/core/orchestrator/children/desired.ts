@@ -49,7 +49,9 @@ export function assignmentFor(
     id: instance.id,
     service: service.service,
     spec,
-    ...(old && (isNear || instance.isStaging) ? { replaces: old.id } : {}),
+    ...(old && (isNear || (instance.isStaging && !instance.startsBeside))
+      ? { replaces: old.id }
+      : {}),
     ...(instance.isStaging && { isStaging: true as const }),
     ...(knownVolumes && { knownVolumes }),
     ...(stop && { stop }),
@@ -139,6 +141,8 @@ export function desiredSince(
   const steps = stepsAfter(state, member, from);
 
   const messages: DesiredMessage[] = [];
+  // A site applies all parts together, so that it never gets half of an application's version.
+  const isCluster = member.record.kind === 'cluster';
   let reached = from;
   for (let start = 0; start < steps.length; ) {
     const set: SentAssignment[] = [];
@@ -161,7 +165,13 @@ export function desiredSince(
     }
     const last = end === steps.length;
     const to = last ? member.version : must(steps[end - 1], 'a step').version;
-    const next = message({ from: reached, to, more: from === 0 && !last, set, unset });
+    const next = message({
+      from: reached,
+      to,
+      more: (from === 0 || isCluster) && !last,
+      set,
+      unset,
+    });
     messages.push(
       withdrawn.length > 0
         ? { ...next, withdrawn, ...(unused.length > 0 ? { unused } : {}) }

@@ -246,10 +246,15 @@ export class Observations {
    * Returns `nowMs` if it is proven. Time without a connection to its child does not count, nor
    * does time in its cluster's queue.
    */
-  unprovenSinceMs(instance: InstanceRecord, provenAfterMs: number, nowMs: number): number {
+  unprovenSinceMs(
+    instance: InstanceRecord,
+    provenAfterMs: number,
+    nowMs: number,
+    isQueued = false,
+  ): number {
     const { child, generation, id } = instance;
     const isAway = child !== null && !this.hasSession(child);
-    const isWaiting = isAway || this.reportOf(instance)?.isQueued;
+    const isWaiting = isAway || isQueued || this.reportOf(instance)?.isQueued;
     if (isWaiting || this.isProven(instance, provenAfterMs, nowMs)) {
       this.#unproven.delete(id);
       return nowMs;

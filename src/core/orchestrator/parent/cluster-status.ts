@@ -5,6 +5,7 @@
  */
 
 import type { FeatureStatus } from '../../../features/messages.ts';
+import { reportTrial } from '../../../services/applications/core/site-releases.ts';
 import { copiesForParent } from '../../../services/connections/core/used-services.ts';
 import { wantedGeneration, wantedSpec } from '../../../services/reconcile/core/assignments.ts';
 import { explainNoPlace } from '../../../services/reconcile/core/places.ts';
@@ -20,6 +21,7 @@ import {
 } from '../../../services/rollouts/core/site-updates.ts';
 import { reportRollback } from '../../../services/rollouts/core/site-versions.ts';
 import { reportStop } from '../../../services/rollouts/core/stops.ts';
+import { isOnTrial } from '../../../services/rollouts/core/versions.ts';
 import { clusterUsage } from '../../../services/self-organising/core/cluster-usage.ts';
 import type { UserContext } from '../../../services/self-organising/core/user-context.ts';
 import { WAITS_FOR_VOLUMES } from '../../../services/volumes/core/volumes.ts';
@@ -202,6 +204,7 @@ export class ClusterStatus {
     }
     if (this.#touchedServices.size > 0) this.#touchAssignmentsOfServices(state);
     if (this.#touched.size === 0) return;
+    this.#touchSiblings(state);
     for (const id of this.#touched) {
       const service = state.serviceOfAssignment(id);
       const isProgress = service !== undefined && isForEachPlace(wantedSpec(service));
@@ -210,6 +213,16 @@ export class ClusterStatus {
       if (isProgress && !isCollecting) this.#progressAtMs = nowMs;
     }
     this.#touched.clear();
+  }
+
+  /** The report of a member on trial depends on the other members of its application. */
+  #touchSiblings(state: OrchestratorState): void {
+    const keys = new Set(
+      [...this.#touched].map((id) => state.serviceOfAssignment(id)?.application),
+    );
+    for (const key of keys)
+      for (const service of state.servicesOfApplication(key ?? '').filter(isOnTrial))
+        for (const id of service.assignments?.keys() ?? []) this.#touched.add(id);
   }
 
   #refreshContents(context: ViewContext): readonly ContentsReport[] | undefined {
@@ -239,6 +252,7 @@ export class ClusterStatus {
     const fresh = {
       ...report,
       ...reportProblem(context.state.instancesOfAssignment(id), context),
+      ...reportTrial(service, assignment, report, context),
       ...reportRollback(service, assignment, context),
       ...(!assignment.removal &&
         reportStop(service, context.state.instancesOfAssignment(id), context)),

@@ -32,6 +32,8 @@ export interface RequestDefinition<Request> {
    * so that they cannot displace the user's other records.
    */
   readonly isFrequent?: true;
+  /** Checks that also run before the request is proposed, so that a dry run shows their result. */
+  readonly refuse?: (state: OrchestratorState, request: Request) => RequestRefusal | null;
   /** Returns a refusal if a quota would be exceeded. Null if the request never raises usage. */
   readonly quota: ((state: OrchestratorState, request: Request) => RequestRefusal | null) | null;
   /**

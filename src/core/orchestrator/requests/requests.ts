@@ -1,7 +1,8 @@
 /** Looks up the definition of a request, and applies requests by their definitions. */
 
 import { FEATURE_REQUESTS } from '../../../features/requests.ts';
-import { findProjectConflict } from '../../../services/reconcile/core/projects.ts';
+import { refuseMemberRequest } from '../../../services/applications/core/ownership.ts';
+import { APPLICATION_REQUESTS } from '../../../services/applications/core/requests.ts';
 import { SERVICE_REQUESTS } from '../../../services/reconcile/core/requests.ts';
 import { VOLUME_REQUESTS } from '../../../services/volumes/core/requests.ts';
 import { must } from '../../base/assert.ts';
@@ -18,6 +19,7 @@ import { refuseRequest } from './request-handler.ts';
 import { RESOURCE_REQUESTS } from './resources.ts';
 
 const DEFINITIONS: RequestDefinitions<ClientRequest> = {
+  ...APPLICATION_REQUESTS,
   ...AUDIT_REQUESTS,
   ...MEMBERSHIP_REQUESTS,
   ...RESOURCE_REQUESTS,
@@ -41,13 +43,20 @@ export function sinceOfRequest(request: ClientRequest): number {
   return typeof since === 'number' ? since : since(request);
 }
 
-/** Returns why the request would break a project's ownership or a quota, or null. */
+/**
+ * Returns why the request would break an application's ownership, its own rules or a quota, or
+ * null.
+ */
 export function findRefusal(
   state: OrchestratorState,
   request: ClientRequest,
 ): RequestRefusal | null {
+  const { quota, refuse } = definitionOf(request);
   return (
-    findProjectConflict(state, request) ?? definitionOf(request).quota?.(state, request) ?? null
+    refuseMemberRequest(state, request) ??
+    refuse?.(state, request) ??
+    quota?.(state, request) ??
+    null
   );
 }
 

@@ -5,6 +5,7 @@
  */
 
 import { type FeatureCommand, ORCHESTRATOR_FEATURES } from '../../../features/orchestrator.ts';
+import { applyVersionDecision } from '../../../services/applications/core/verdicts.ts';
 import { applyDecision } from '../../../services/reconcile/core/apply-decision.ts';
 import { applyParentDesired } from '../../../services/reconcile/core/parent-desired.ts';
 import { recordVolumes } from '../../../services/volumes/core/volume-ids.ts';
@@ -16,7 +17,7 @@ import type { CommandHandler, CommandHandlers } from '../feature.ts';
 import { applyRequest } from '../requests/requests.ts';
 import { applyRecovery, foundGroup } from './apply-replicas.ts';
 import { type AppliedChanges, Changes, type RequestResult } from './changes.ts';
-import type { Command, LoggedCommand } from './commands.ts';
+import { type Command, isVersionDecision, type LoggedCommand } from './commands.ts';
 import type { OrchestratorState } from './state.ts';
 import { stampVersions } from './version-stamps.ts';
 
@@ -70,7 +71,9 @@ function applyCommand(
       const { tip, by = { term: 1, leader: state.name, votes: [] } } = command;
       if (tip) state.decisions.witness(tip);
       const decider = { ...by, atMs };
-      for (const decision of command.decisions) applyDecision(state, decision, decider, changes);
+      for (const decision of command.decisions)
+        if (isVersionDecision(decision)) applyVersionDecision(state, decision, atMs, changes);
+        else applyDecision(state, decision, decider, changes);
       return;
     }
     case 'cleanUp':

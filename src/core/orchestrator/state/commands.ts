@@ -49,6 +49,7 @@ export type Decision =
       /** The instance starts without a guest, as the target of a live migration. */
       readonly isLive?: true | undefined;
       readonly isStaging?: true | undefined;
+      readonly startsBeside?: true | undefined;
       readonly child: string | null;
       /** Why the child was chosen. */
       readonly seen?: PlacementFacts | undefined;
@@ -132,6 +133,8 @@ export type Decision =
   | { readonly do: 'confirmShare'; readonly instance: string }
   /** Marks the version as successful, because all instances run it and are ready. */
   | { readonly do: 'completeVersion'; readonly service: string; readonly generation: number }
+  /** Deletes a service that was removed from its application, once no site runs it. */
+  | { readonly do: 'deleteRemoved'; readonly service: string; readonly generation: number }
   /** Rolls the service back to the last version that worked. */
   | {
       readonly do: 'failVersion';
@@ -141,6 +144,15 @@ export type Decision =
       /** The version to which the service rolls back. */
       readonly to?: number | undefined;
     };
+
+const VERSION_DECISIONS = ['completeVersion', 'failVersion', 'deleteRemoved'] as const;
+
+/** A decision about a service's version as a whole, which may concern its application too. */
+export type VersionDecision = Extract<Decision, { do: (typeof VERSION_DECISIONS)[number] }>;
+
+export function isVersionDecision(decision: Decision): decision is VersionDecision {
+  return VERSION_DECISIONS.some((one) => one === decision.do);
+}
 
 export type Command =
   | { readonly type: 'initialise'; readonly epoch: string; readonly name: string }

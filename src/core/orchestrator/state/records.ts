@@ -48,6 +48,10 @@ export interface ServiceRecord {
   readonly owner: 'user' | 'parent';
   /** For a service of the parent: the parent's instances that this cluster runs, by id. */
   readonly assignments?: Map<string, AssignmentRecord> | undefined;
+  /** The key of the service's application, in the same form as `key`. */
+  application?: string | undefined;
+  /** Set from the version that adds the service to its application until an instance starts. */
+  isArriving?: true | undefined;
   labels: Readonly<Record<string, string>>;
   generation: number;
   /**
@@ -267,6 +271,8 @@ export interface InstanceRecord {
   readonly replaces: string | null;
   /** The instance starts only after the one that it replaces has stopped (staging.ts). */
   isStaging?: true | undefined;
+  /** With `isStaging`: it waits only for its application, and starts beside its predecessor. */
+  startsBeside?: true | undefined;
   target: MigrationTarget | null;
   /** The child that the instance moves away from, and must not be placed on. */
   avoid: string | null;
@@ -394,8 +400,8 @@ export interface VolumeSet {
    * `HOST_FOLDERS`.
    */
   folders?: readonly string[] | undefined;
-  /** The volumes in `names` that a deleted service of a Compose project has left behind. */
-  leftBy?: readonly { readonly name: string; readonly project: string }[] | undefined;
+  /** The volumes in `names` that a deleted service of an application has left behind. */
+  leftBy?: readonly { readonly name: string; readonly application: string }[] | undefined;
   /** The stop of a service that the parent has since removed (stops/local-stop-holds). */
   stop?: ServiceStop | undefined;
   /**

@@ -155,6 +155,8 @@ export class OrchestratorState {
   readonly #serviceOfAssignment = new Map<string, ServiceRecord>();
   /** Service keys by `nameWithOwner`. A region and the root can both declare the same name. */
   readonly #byNameWithOwner = new Map<string, Set<string>>();
+  /** The services of each application, sorted by key. */
+  readonly #byApplication = new Map<string, readonly ServiceRecord[]>();
   readonly #successors = new Map<string, Set<string>>();
   readonly #byChild = new Map<string, Set<InstanceRecord>>();
 
@@ -277,9 +279,31 @@ export class OrchestratorState {
   }
 
   addService(service: ServiceRecord): void {
+    const replaced = this.services.get(service.key);
+    if (replaced) this.setApplication(replaced, undefined);
     this.services.set(service.key, service);
+    this.setApplication(service, service.application);
     addTo(this.#byNameWithOwner, nameWithOwner(service), service.key);
     for (const id of service.assignments?.keys() ?? []) this.#serviceOfAssignment.set(id, service);
+  }
+
+  /** The services of an application that are not being deleted, sorted by key. */
+  servicesOfApplication(key: string): ServiceRecord[] {
+    return this.#byApplication.get(key)?.filter(({ deleting }) => !deleting) ?? [];
+  }
+
+  setApplication(service: ServiceRecord, key: string | undefined): void {
+    const { application: before = '' } = service;
+    const others = this.#byApplication.get(before)?.filter((one) => one !== service) ?? [];
+    if (others.length > 0) this.#byApplication.set(before, others);
+    else this.#byApplication.delete(before);
+    service.application = key;
+    if (key === undefined) return;
+    const members = [...(this.#byApplication.get(key) ?? []), service];
+    this.#byApplication.set(
+      key,
+      members.sort((a, b) => (a.key < b.key ? -1 : 1)),
+    );
   }
 
   addAssignment(service: ServiceRecord, assignment: AssignmentRecord): void {
@@ -338,6 +362,7 @@ export class OrchestratorState {
     assert((this.#byService.get(key)?.size ?? 0) === 0, `service ${key} still has instances`);
     const service = this.services.get(key);
     if (service) this.#byNameWithOwner.get(nameWithOwner(service))?.delete(key);
+    if (service) this.setApplication(service, undefined);
     this.services.delete(key);
     this.#byService.delete(key);
   }
@@ -456,6 +481,7 @@ export class OrchestratorState {
     const indexes = [this.#byService, this.#byNameWithOwner, this.#successors, this.#byChild];
     for (const map of [...maps, ...indexes, this.remembered, this.#resources]) map.clear();
     this.#byAssignment.clear();
+    this.#byApplication.clear();
     this.#serviceOfAssignment.clear();
     this.#moving.clear();
     this.decisions = new DecisionChain(this.hash);

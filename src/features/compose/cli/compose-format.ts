@@ -84,10 +84,7 @@ function describeSkippedWork({ builds, seeds }: ComposeApplication): ComposeFind
   ];
 }
 
-async function describeUploads(
-  { resourceLabels: labels, uploads }: ComposeApplication,
-  folder: LocalFolder,
-) {
+async function describeUploads({ uploads }: ComposeApplication, folder: LocalFolder) {
   const artifacts = [];
   for (const { artifact: name, isFolder, path, place } of uploads) {
     const contentsPath = `${folder.path}/${path}`;
@@ -95,7 +92,7 @@ async function describeUploads(
     const resource: Resource = {
       apiVersion: API_VERSION,
       kind: 'Artifact',
-      metadata: { name, labels },
+      metadata: { name, labels: {} },
       spec,
     };
     artifacts.push({ resource, contentsPath, place });

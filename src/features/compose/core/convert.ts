@@ -9,9 +9,7 @@ import { ok, type Result, refused } from '../../../core/base/result.ts';
 import type { Resource } from '../../../core/kinds/kind.ts';
 import { secretSchema } from '../../../core/kinds/secret/schema.ts';
 import type { FileTree } from '../../../core/model/file-tree.ts';
-import type { Labels } from '../../../core/model/labels.ts';
 import { writableFoldersOf } from '../../../core/model/spec/host-folders.ts';
-import { PROJECT_LABEL } from '../../../core/model/spec/project.ts';
 import { API_VERSION, serviceSchema } from '../../../core/model/spec/service.ts';
 import { formatPath, validate } from '../../../core/model/validation.ts';
 import { convertImage, type ImageBuild } from './builds.ts';
@@ -63,8 +61,6 @@ export interface ComposeApplication extends ApplicationTarget {
   readonly name: string;
   /** Whether the services may run on different nodes. */
   readonly isSpread: boolean;
-  /** The labels of every resource of the application, which its artifacts need too. */
-  readonly resourceLabels: Labels;
   readonly manifests: readonly ComposeManifest[];
   readonly uploads: readonly ProjectUpload[];
   readonly builds: readonly ImageBuild[];
@@ -126,13 +122,11 @@ function convertProject(input: ComposeInput, findings: ComposeFindings, used: Se
   selectServices(application, profiles);
   const builds = convertServices(application, target);
   const drafts = [...application.secrets.values(), ...application.services.values()];
-  const resourceLabels = { [PROJECT_LABEL]: project.slice(0, limits.labelValueLength) };
   return {
     ...target,
     name: application.name,
     isSpread: application.isSpread,
-    resourceLabels,
-    manifests: drafts.flatMap((draft) => toManifest(draft, resourceLabels)),
+    manifests: drafts.flatMap(toManifest),
     uploads: [...application.uploads.values()],
     seeds: [...application.seeds.values()],
     builds,
@@ -196,9 +190,9 @@ function checkData({ field, spec }: ManifestDraft): boolean {
 }
 
 /** Validates a draft like any other manifest, and reports each error at its Compose field. */
-function toManifest(draft: ManifestDraft, labels: Labels): ComposeManifest[] {
+function toManifest(draft: ManifestDraft): ComposeManifest[] {
   const { field, kind, name, spec } = draft;
-  const value = { apiVersion: API_VERSION, kind, metadata: { name, labels }, spec };
+  const value = { apiVersion: API_VERSION, kind, metadata: { name }, spec };
   const outcome = validate(kind === 'Service' ? serviceSchema : secretSchema, value);
   if (outcome.ok) return [{ resource: outcome.value, place: field.place }];
   for (const { message, path } of outcome.error) {

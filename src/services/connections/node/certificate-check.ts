@@ -1,15 +1,16 @@
 /** Refuses certificates that users of a published host would not accept. */
+
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import type { SealedSecretSpec } from '../../../core/kinds/secret/schema.ts';
 import type { ErrorDetail } from '../../../core/model/errors.ts';
 import type { SecretCipher, SecretValues } from '../../../core/model/spec/secrets.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
-import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { providersOf } from '../../reconcile/core/contents.ts';
+import type { ResourceLister } from '../../values/core/resolver.ts';
 
 export function certificateProblems(
   { publish }: ServiceSpec,
-  state: OrchestratorState,
+  state: ResourceLister,
   cipher: SecretCipher,
 ): readonly ErrorDetail[] {
   return publish.flatMap(({ certificate = '', host = '' }, index) => {

@@ -12,7 +12,7 @@ import type {
 } from '../../../core/model/views/decisions.ts';
 import { noteStop } from '../../../core/orchestrator/children/instance-events.ts';
 import type { Changes } from '../../../core/orchestrator/state/changes.ts';
-import type { Decision } from '../../../core/orchestrator/state/commands.ts';
+import type { Decision, VersionDecision } from '../../../core/orchestrator/state/commands.ts';
 import {
   describeTarget,
   type InstanceRecord,
@@ -26,7 +26,6 @@ import {
   endLiveMove,
   switchOver,
 } from '../../live-migration/core/live-move-requests.ts';
-import { applyVerdict } from '../../rollouts/core/versions.ts';
 import {
   applyUserDecision,
   countAddition,
@@ -55,7 +54,7 @@ interface DecisionAuthor extends DecidedBy {
 
 export function applyDecision(
   state: OrchestratorState,
-  decision: Decision,
+  decision: Exclude<Decision, VersionDecision>,
   decider: DecisionAuthor,
   changes: Changes,
 ): void {
@@ -67,10 +66,6 @@ export function applyDecision(
   switch (decision.do) {
     case 'create':
       createInstance(state, decision, decider, changes);
-      return;
-    case 'completeVersion':
-    case 'failVersion':
-      applyVerdict(state, decision, atMs, changes);
       return;
     case 'setHalt':
       applyHalt(state, decision, changes);
@@ -122,11 +117,11 @@ function changeInstance(
         changes.capacityFreed = true;
         return;
       }
-      if (decision.isStaging) instance.isStaging = true;
+      if (decision.isStaging) [instance.isStaging, instance.startsBeside] = [true, undefined];
       addToDesiredState(state, instance, decision, decider, changes);
       break;
     case 'activate':
-      instance.isStaging = undefined;
+      instance.isStaging = instance.startsBeside = undefined;
       noteStart(state, instance);
       reviseAssignment(state, instance, changes);
       break;
@@ -196,9 +191,12 @@ function applyHalt(
 
 /** Records which generation may have touched the data (site-versions/resume-before-update). */
 function noteStart(state: OrchestratorState, instance: InstanceRecord): void {
+  if (instance.isStaging || instance.child === null) return;
+  const service = state.services.get(instance.service);
+  const isOnNode = state.children.get(instance.child)?.record.kind === 'node';
+  if (isOnNode && service?.generation === instance.generation) service.isArriving = undefined;
   const assignment = state.assignmentOf(instance);
-  if (!assignment || instance.isStaging || instance.child === null) return;
-  assignment.startedGeneration = instance.generation;
+  if (assignment) assignment.startedGeneration = instance.generation;
 }
 
 /** Unplaces an instance that its child has refused. */
@@ -352,6 +350,7 @@ function createInstance(
     createdAtMs: atMs,
     replaces: decision.replaces,
     isStaging: decision.isStaging,
+    startsBeside: decision.startsBeside,
     target: decision.target,
     avoid: decision.avoid,
     place: decision.place,

@@ -70,3 +70,33 @@ export function placementHintsOf(
     addition: instance.addition ?? (near && { cause: 'demand', near, withinKm: null }),
   };
 }
+
+/** Groups a service's instances by the generation that they should run. */
+export function groupsOf(service: ServiceRecord, state: OrchestratorState): InstanceGroup[] {
+  if (service.owner === 'user') {
+    const { generation, key, replicas } = service;
+    return [{ generation, replicas, instances: state.instancesOf(key) }];
+  }
+  const active = activeAssignments(service);
+  const generations = new Set(active.map((one) => wantedGeneration(service, one)));
+  return [...generations].map((generation) => {
+    const assignments = active.filter((one) => wantedGeneration(service, one) === generation);
+    const replicas = assignments.reduce((sum, one) => sum + wantedCopies(service, one), 0);
+    const instances = assignments.flatMap(({ id }) => state.instancesOfAssignment(id));
+    return { generation, replicas, instances, assignments };
+  });
+}
+
+/**
+ * The instances of a service that should run the same generation. That is all of them, except in a
+ * cluster whose parent has released a version to only some of its assignments.
+ */
+export interface InstanceGroup {
+  readonly generation: number;
+  /** How many instances there should be, or 0 if there is one for each place. */
+  readonly replicas: number;
+  /** Including the instances that are stopping. */
+  readonly instances: readonly InstanceRecord[];
+  /** For a service of the parent: the assignments that the instances run. */
+  readonly assignments?: readonly AssignmentRecord[];
+}

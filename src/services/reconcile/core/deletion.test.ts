@@ -3,7 +3,6 @@ import { expect, test } from 'vitest';
 import { must } from '../../../core/base/assert.ts';
 import { namespaceSchema } from '../../../core/kinds/namespace/schema.ts';
 import type { SentAssignment } from '../../../core/model/messages/messages.ts';
-import { PROJECT_LABEL } from '../../../core/model/spec/project.ts';
 import { serviceSpecSchema } from '../../../core/model/spec/service.ts';
 import { reportOf, TestOrchestrator, web } from '../../../core/orchestrator/testing/site.ts';
 import { useOf } from '../../../core/quotas/namespace-use.ts';
@@ -157,14 +156,4 @@ test('a deleted service blocks neither its quota nor its namespace', () => {
   site.request({ ...DELETE, name });
   const deletion = { type: 'deleteResource', kind: 'Namespace', name: 'shop' } as const;
   expect(site.request(deletion)).toMatchObject({ ok: true });
-});
-
-test('another Compose project may take the name of a deleted service', () => {
-  const ofProject = (project: string) => ({ ...web(), labels: { [PROJECT_LABEL]: project } });
-  const site = new Fleet();
-  site.node('n1');
-  site.request(ofProject('shop'));
-  site.cut('n1');
-  site.request(DELETE);
-  expect(site.request(ofProject('blog'))).toMatchObject({ value: { effect: 'created' } });
 });

@@ -1,4 +1,5 @@
 /** Applies the desired state that the parent has sent to this cluster (ADR 0003). */
+
 import { must } from '../../../core/base/assert.ts';
 import { levelOf } from '../../../core/base/ids.ts';
 import { parentKey } from '../../../core/base/parent-key.ts';
@@ -8,6 +9,7 @@ import type { Changes } from '../../../core/orchestrator/state/changes.ts';
 import type { Command } from '../../../core/orchestrator/state/commands.ts';
 import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { followParentApplication, startFromAbsence } from '../../applications/core/site-history.ts';
 import { passOrderOn } from '../../live-migration/core/live-move-requests.ts';
 import { followParentVersions } from '../../rollouts/core/site-versions.ts';
 import { followParentStop } from '../../rollouts/core/stop-requests.ts';
@@ -15,6 +17,7 @@ import { takeKnownVolumes } from '../../volumes/core/volume-ids.ts';
 import { activeAssignments, recountReplicas } from './assignments.ts';
 import {
   addService,
+  applicationKeyOf,
   finishAssignment,
   finishService,
   markDeleting,
@@ -51,21 +54,49 @@ export function applyParentDesired(
     finishAssignment(state, id, changes);
     if (!received.has(service)) received.set(service, []);
   }
-  for (const [service, assignments] of received) {
-    changes.changedServices.add(service.key);
+  followAssignments(state, received, newIds, atMs, changes);
+  changes.hasNewNodeContents ||= state.upstream === null;
+  state.upstream = { epoch: command.epoch, version: command.version };
+}
+
+/** Updates the versions of the services in `received`, and then their applications. */
+function followAssignments(
+  state: OrchestratorState,
+  received: ReadonlyMap<ServiceRecord, readonly SentAssignment[]>,
+  newIds: ReadonlySet<string>,
+  atMs: number,
+  changes: Changes,
+): void {
+  const applications = new Set<string | undefined>();
+  for (const [service, [sent]] of received) {
+    applications.add(service.application);
     const active = activeAssignments(service);
-    if (active.length > 0) {
-      service.deleting = false;
-      // The parent may have deleted the service and applied another one with the same name
-      // (reconcile/deleted-stays-deleted).
-      if (active.every(({ id }) => newIds.has(id))) service.versions = service.rejected = undefined;
-      followParentVersions(state, service, assignments, atMs, changes);
-    } else if (!service.deleting) markDeleting(service, changes);
+    // The parent may have deleted the service and applied another one with the same name
+    // (reconcile/deleted-stays-deleted).
+    if (sent && active.every(({ id }) => newIds.has(id))) {
+      service.versions = service.rejected = undefined;
+      state.setApplication(service, applicationKeyOf(service.key, sent.spec));
+      applications.add(service.application);
+    }
+    if (active.length > 0) service.deleting = false;
+    else if (!service.deleting) markDeleting(service, changes);
+  }
+  const updated: ServiceRecord[] = [];
+  for (const [service, assignments] of received) {
+    const { generation } = service;
+    changes.changedServices.add(service.key);
+    const [sent] = assignments;
+    if (sent)
+      startFromAbsence(state, service, { spec: specOfAssignment(sent.spec), atMs }, changes);
+    if (!service.deleting) followParentVersions(state, service, assignments, atMs, changes);
+    if (service.generation !== generation) updated.push(service);
     recountReplicas(service);
     finishService(state, service.key, changes);
   }
-  changes.hasNewNodeContents ||= state.upstream === null;
-  state.upstream = { epoch: command.epoch, version: command.version };
+  for (const key of applications) {
+    const members = updated.filter(({ application }) => application === key);
+    if (key !== undefined) followParentApplication(state, { key, updated: members }, atMs, changes);
+  }
 }
 
 function findOrAddService(

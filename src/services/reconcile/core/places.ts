@@ -25,6 +25,7 @@ import {
   countFreeCopies,
   isReserved,
 } from '../../../core/quotas/allowed-copies.ts';
+import { awaitsRelease } from '../../applications/core/site-releases.ts';
 import { isRecreating } from '../../rollouts/core/update-progress.ts';
 import type { PlacementDemand } from '../../scheduling/core/demands.ts';
 import type { ServicePlan } from './service-plan.ts';
@@ -108,7 +109,7 @@ export function matchPlaces(plan: ServicePlan): void {
   const waiting: string[] = [];
   for (const [place, need] of places) {
     if (!plan.mayPlaceMore) return;
-    if (need !== 'open' || covered.has(place)) continue;
+    if (need !== 'open' || covered.has(place) || awaitsRelease(plan, place)) continue;
     const lost = place === OWN_NODES ? plan.lostWithoutSuccessor() : null;
     const isNew = lost === null && !isReserved(plan.service, place);
     if (isNew && free === 0) waiting.push(place);

@@ -11,7 +11,7 @@ import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import type { RefusalView } from '../../../core/model/views/views.ts';
 import type { Observations } from '../../../core/orchestrator/children/observations.ts';
 import type { ChangeFeed } from '../../../core/orchestrator/state/change-feed.ts';
-import type { Decision } from '../../../core/orchestrator/state/commands.ts';
+import { type Decision, isVersionDecision } from '../../../core/orchestrator/state/commands.ts';
 import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import type { StepBudget } from '../../../core/orchestrator/step-budget.ts';
@@ -24,6 +24,7 @@ import type { PlacementRequest, PlacementResult, Placer } from '../../scheduling
 import type { UserContext } from '../../self-organising/core/user-context.ts';
 import { describeVolumes, refusalsOfKeepers } from '../../volumes/core/volumes.ts';
 import { reconcileService } from './reconcile.ts';
+import type { ReconcileContext } from './service-plan.ts';
 
 /**
  * Debounces the reconciliation of large services, because each instance report causes a scan of all
@@ -43,6 +44,11 @@ export interface ReconcileQueueComponents {
   readonly isParentConnected: boolean;
   readonly isOverloaded: boolean;
 }
+
+type RoundContext = Pick<
+  ReconcileContext,
+  'nowMs' | 'unseenLostAfterMs' | 'placementBudget' | 'nextNumber'
+>;
 
 export class ReconcileQueue {
   readonly #components: ReconcileQueueComponents;
@@ -158,13 +164,9 @@ export class ReconcileQueue {
     let number = this.#state.nextNumber;
     this.#placer.beginRound(nowMs);
     this.#placer.addPartners(this.#dirty);
+    this.#addSiblings();
+    const decided = new Set<string | undefined>();
     const decisions: Decision[] = [];
-    const viewed = {
-      state: this.#state,
-      observations: this.#observed,
-      nowMs,
-      refusals: this.#refusals,
-    };
     for (const key of this.#turns()) {
       const placementBudget = limits.decisionsPerRound - decisions.length;
       if (placementBudget <= 0) break; // the others follow when this round is committed
@@ -173,7 +175,7 @@ export class ReconcileQueue {
         this.#dirty.delete(key);
         continue;
       }
-      if (this.#isPausing(key, nowMs)) continue;
+      if (this.#isPausing(key, nowMs) || decided.has(service.application)) continue;
       if (budget.isSpent) {
         budget.continueLater();
         break;
@@ -183,32 +185,52 @@ export class ReconcileQueue {
       if (isForEachPlace(must(service.specs.get(service.generation), 'present spec')))
         this.#forEachPlace.add(key);
       else this.#forEachPlace.delete(key);
-      const steps = reconcileService(service, {
-        state: this.#state,
-        observations: this.#observed,
-        nowMs,
-        unseenLostAfterMs,
-        nextNumber: () => number++,
-        findPlace: (spec, request) => this.#findPlace(key, spec, request),
-        tryPlace: (spec, request) => {
-          const found = this.#placer.findPlace(spec, request);
-          return found.ok ? found.value : null;
-        },
-        users: this.#components.users,
-        isParentConnected: this.#components.isParentConnected,
-        tryPlaceOf: (...pair) => this.#tryPlaceOf(...pair),
-        isAwaitingScores: () => this.#isAwaitingScores(key),
-        placesOf: (spec) => this.#placer.placesOf(spec),
-        waitForQuota: (places) => this.#waitForQuota(key, places),
-        problemOf: (instance) => stateOf(instance, viewed).reason,
-        placementBudget,
-      });
+      const round = { nowMs, unseenLostAfterMs, placementBudget, nextNumber: () => number++ };
+      const steps = reconcileService(service, this.#contextFor(key, round));
+      // The other members would decide on outdated facts, so they wait for the next round.
+      if (service.application !== undefined && steps.some(concernsSiblings))
+        decided.add(service.application);
       for (const step of steps) decisions.push(step);
       if (this.#placer.isPreparing) break;
       if (steps.length < placementBudget) this.#dirty.delete(key);
       if (steps.length === 0 && this.#isLarge(key)) this.#settledAtMs.set(key, nowMs);
     }
     return decisions;
+  }
+
+  #contextFor(key: string, round: RoundContext): ReconcileContext {
+    const { nowMs } = round;
+    const [state, observations] = [this.#state, this.#observed];
+    const viewed = { state, observations, nowMs, refusals: this.#refusals };
+    return {
+      state,
+      observations,
+      nowMs,
+      unseenLostAfterMs: round.unseenLostAfterMs,
+      nextNumber: round.nextNumber,
+      placementBudget: round.placementBudget,
+      findPlace: (spec, request) => this.#findPlace(key, spec, request),
+      tryPlace: (spec, request) => {
+        const found = this.#placer.findPlace(spec, request);
+        return found.ok ? found.value : null;
+      },
+      users: this.#components.users,
+      isParentConnected: this.#components.isParentConnected,
+      tryPlaceOf: (...pair) => this.#tryPlaceOf(...pair),
+      isAwaitingScores: () => this.#isAwaitingScores(key),
+      placesOf: (spec) => this.#placer.placesOf(spec),
+      waitForQuota: (places) => this.#waitForQuota(key, places),
+      problemOf: (instance) => stateOf(instance, viewed).reason,
+    };
+  }
+
+  /** The members of an application switch in the same round (applications/stage-all-first). */
+  #addSiblings(): void {
+    const state = this.#state;
+    const updating = [...this.#dirty].filter((key) => this.#updating.has(key));
+    for (const application of new Set(updating.map((key) => state.services.get(key)?.application)))
+      for (const { isArriving, key } of state.servicesOfApplication(application ?? ''))
+        if (this.#updating.has(key) || isArriving || state.missingOf(key) > 0) this.#dirty.add(key);
   }
 
   /**
@@ -324,4 +346,8 @@ export class ReconcileQueue {
     this.#refusalTexts.set(refusals, text);
     return text;
   }
+}
+
+function concernsSiblings(decision: Decision): boolean {
+  return decision.do === 'adopt' || isVersionDecision(decision);
 }

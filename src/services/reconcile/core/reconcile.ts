@@ -31,6 +31,7 @@
  */
 
 import { must } from '../../../core/base/assert.ts';
+import { isAbsent } from '../../../core/model/spec/membership.ts';
 import { isForEachPlace, OWN_NODES } from '../../../core/model/spec/replica-count.ts';
 import { hasState } from '../../../core/model/spec/volume.ts';
 import { isSilent, lostAfterMs } from '../../../core/orchestrator/children/failure-detection.ts';
@@ -43,7 +44,9 @@ import {
   type RequestedMove,
   type ServiceRecord,
 } from '../../../core/orchestrator/state/records.ts';
-import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { testAwayFromHome } from '../../applications/core/homes.ts';
+import { awaitsRelease } from '../../applications/core/site-releases.ts';
+import { stopRemovedMember } from '../../applications/core/switchover.ts';
 import { advanceLiveMoves } from '../../live-migration/core/live-moves.ts';
 import { failureOf } from '../../rollouts/core/failures.ts';
 import { recordHalts } from '../../rollouts/core/halts.ts';
@@ -59,14 +62,8 @@ import {
 } from '../../rollouts/core/update-progress.ts';
 import { organiseForUsers } from '../../self-organising/core/self-organisation.ts';
 import { hasVolumes, isStateful, unusedVolumes } from '../../volumes/core/volumes.ts';
-import {
-  activeAssignments,
-  selfOrganisingRules,
-  wantedCopies,
-  wantedGeneration,
-} from './assignments.ts';
+import { groupsOf, selfOrganisingRules } from './assignments.ts';
 import { matchPlaces } from './places.ts';
-import type { InstanceGroup } from './service-plan.ts';
 import { type ReconcileContext, ServicePlan } from './service-plan.ts';
 
 export function reconcileService(service: ServiceRecord, context: ReconcileContext): Decision[] {
@@ -78,21 +75,10 @@ export function reconcileService(service: ServiceRecord, context: ReconcileConte
   stopRemoved(all);
   if (service.deleting) return decisions;
   if (service.owner === 'user') reconcileGroup(all);
-  for (const group of groupAssignments(service, context.state))
-    reconcileGroup(new ServicePlan(service, context, group, decisions));
+  else
+    for (const group of groupsOf(service, context.state))
+      reconcileGroup(new ServicePlan(service, context, group, decisions));
   return decisions;
-}
-
-/** Groups the assignments of a parent's service by the generation that they should run. */
-function groupAssignments(service: ServiceRecord, state: OrchestratorState): InstanceGroup[] {
-  const active = activeAssignments(service);
-  const generations = new Set(active.map((one) => wantedGeneration(service, one)));
-  return [...generations].map((generation) => {
-    const assignments = active.filter((one) => wantedGeneration(service, one) === generation);
-    const replicas = assignments.reduce((sum, one) => sum + wantedCopies(service, one), 0);
-    const instances = assignments.flatMap(({ id }) => state.instancesOfAssignment(id));
-    return { generation, replicas, instances, assignments };
-  });
 }
 
 function reconcileGroup(plan: ServicePlan): void {
@@ -105,6 +91,11 @@ function reconcileGroup(plan: ServicePlan): void {
   if (judgeVersion(plan) || refusePlacelessVersion(plan)) return;
   recordHalts(plan);
   adoptSameProgram(plan);
+  if (isAbsent(plan.spec)) {
+    stopRemovedMember(plan);
+    updateOutdated(plan);
+    return;
+  }
   advanceLiveMoves(plan);
   dropSuccessorsWithoutData(plan);
   finishReplacements(plan);
@@ -260,13 +251,15 @@ function forgetTargets(plan: ServicePlan): void {
 
 function beginMoves(plan: ServicePlan): void {
   const { generation } = plan;
+  const isAway = testAwayFromHome(plan);
   for (const instance of plan.kept) {
     if (!plan.isHere(instance) || instance.move?.live) continue;
     const successor = plan.successors.get(instance.id);
     const givesUp = instance.move !== null && hasMoveFailed(plan, instance.move, successor);
     const move = givesUp ? null : instance.move;
     if (givesUp) plan.decisions.push({ do: 'giveUpMove', instance: instance.id });
-    const moves = (move !== null || plan.isDraining(instance)) && canMove(plan, instance);
+    const hasToLeave = plan.isDraining(instance) || isAway(instance);
+    const moves = (move !== null || hasToLeave) && canMove(plan, instance);
     if (moves && !successor && plan.mayPlaceMore)
       plan.create(instance, { target: move?.target ?? null, avoid: instance.child });
     // The move was abandoned, or the node is no longer being drained, so a successor that was
@@ -301,7 +294,7 @@ function matchCount(plan: ServicePlan): void {
   const wanted = plan.group.replicas;
   const counted = plan.kept.filter((instance) => doesCount(plan, instance));
   const have = counted.length;
-  if (have < wanted && isRecreating(plan)) return;
+  if (have < wanted && (isRecreating(plan) || awaitsRelease(plan))) return;
   enforceMaximum(plan, wanted);
   for (
     let missing = wanted - have - stillStopping(plan);

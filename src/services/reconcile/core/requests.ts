@@ -4,7 +4,7 @@ import { scopeOfInstance, scopeOfName } from '../../../core/access/scopes.ts';
 import { namespaceOf } from '../../../core/base/namespaces.ts';
 import { addUse, NO_USE } from '../../../core/capacity/quota-use.ts';
 import type { QuotaUse } from '../../../core/model/quota.ts';
-import type { ClientRequest } from '../../../core/model/requests.ts';
+import type { ClientRequest, ServiceRequest } from '../../../core/model/requests.ts';
 import { isForEachPlace, replicasOf } from '../../../core/model/spec/replica-count.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import { changeOf } from '../../../core/model/spec/spec-change.ts';
@@ -52,11 +52,8 @@ export const SERVICE_REQUESTS = {
     since: ({ spec }) => sinceOfResource('Service', spec),
     needs,
     audit: ofService,
-    quota: (state, { name, spec }) =>
-      checkGrowth(state, namespaceOf(name), () => {
-        const replicas = replicasAfter(findOwnService(state, name), spec);
-        return growthOfService(state, name, replicas, withContents(state, spec, namespaceOf(name)));
-      }),
+    quota: (state, request) =>
+      checkGrowth(state, namespaceOf(request.name), () => growthOfApply(state, request)),
     createsIn: ({ name }) => [namespaceOf(name)],
     withSpecs: (request, convert) => ({ ...request, spec: convert(request.spec) }),
     apply: applyService,
@@ -171,6 +168,12 @@ function growthOfService(
   const specs = [...(next ? [next] : []), ...(isPresentKept ? [present] : []), ...earlier];
   const after = useOfSpecs(specs, replicas, () => countCopies(state, service));
   return addUse(after, useOfService(state, service), -1);
+}
+
+/** Returns how much additional quota applying the service needs. */
+export function growthOfApply(state: OrchestratorState, { name, spec }: ServiceRequest): QuotaUse {
+  const replicas = replicasAfter(findOwnService(state, name), spec);
+  return growthOfService(state, name, replicas, withContents(state, spec, namespaceOf(name)));
 }
 
 function growthOfRollback(

@@ -8,16 +8,13 @@ import { describeOffline, isLongOffline } from '../../../core/orchestrator/child
 import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import { stateOf, type ViewContext } from '../../../core/orchestrator/views/views.ts';
 import { explainWaitingCopies } from '../../../core/quotas/allowed-copies.ts';
+import { isRemoved } from '../../applications/core/members.ts';
 import { canProgress, explainUnavailable } from '../../rollouts/core/availability.ts';
 import { reportedRollback } from '../../rollouts/core/failures.ts';
-import {
-  explainHalt,
-  explainRollbacks,
-  isOnTrial,
-  storedHaltOf,
-} from '../../rollouts/core/halts.ts';
+import { explainHalt, explainRollbacks, storedHaltOf } from '../../rollouts/core/halts.ts';
 import { isUpdatingCopies } from '../../rollouts/core/site-updates.ts';
 import { describeStop, isStillRunning, stopOf, stoppedBy } from '../../rollouts/core/stops.ts';
+import { isOnTrial } from '../../rollouts/core/versions.ts';
 import { explainSkippedSite } from '../../values/core/rollouts.ts';
 import { findSkippedSites } from '../../values/core/skipped-sites.ts';
 import { wantedGeneration } from './assignments.ts';
@@ -57,6 +54,7 @@ export function phaseOf(
   context: ViewContext,
 ): PhaseView {
   if (service.deleting) return { phase: 'STOPPING', reason: explainDeletion(instances, context) };
+  if (isRemoved(service)) return phaseOfRemoved(service, instances, context);
   const isStopped = (one: InstanceRecord) => stoppedBy(context, one) !== undefined;
   const stopped = instances.filter((one) => one.leaving === null && isStopped(one));
   if (stopped.length === 0 && (!stopOf(service) || instances.some((one) => one.leaving === null)))
@@ -92,6 +90,27 @@ function withCompletion(
   const kept = instances.filter(({ leaving }) => leaving === null);
   const isCompleted = kept.length > 0 && kept.every((one) => observations.isCompleted(one));
   return isCompleted ? { ...view, phase: 'COMPLETED' } : view;
+}
+
+/** The phase of a service that the current version of its application does not have. */
+function phaseOfRemoved(
+  service: ServiceRecord,
+  instances: readonly InstanceRecord[],
+  context: ViewContext,
+): PhaseView {
+  const reason = 'is not part of the current version of its application';
+  const left = instances.filter((one) => !context.observations.isCompleted(one));
+  const halted = explainHalt(service, instances, context) || undefined;
+  if (halted) return { phase: 'DEGRADED', reason: `${halted}; the rollout is halted`, halted };
+  if (left.length === 0) return { phase: 'TERMINATED', reason };
+  const skipped = left.filter((one) => !canProgress(context, one, false));
+  const reasons = skipped.slice(0, SKIPPED_SHOWN).map((one) => explainSkipped(one, context));
+  const isDone = skipped.length === left.length;
+  return {
+    phase: 'STOPPING',
+    reason,
+    skipped: isDone ? { count: left.length, reasons } : undefined,
+  };
 }
 
 /** The phase of a service all of whose instances are meant to be stopped. */

@@ -10,7 +10,7 @@ import {
   choosesAddresses,
   competesForAddresses,
 } from '../../../core/model/spec/container-networks.ts';
-import { OWN_NODES } from '../../../core/model/spec/replica-count.ts';
+import { isForEachPlace, OWN_NODES } from '../../../core/model/spec/replica-count.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import { plainSpecsOf } from '../../../core/model/spec/variants.ts';
 import type { PlacementFacts } from '../../../core/model/views/decisions.ts';
@@ -26,6 +26,8 @@ import type {
   StopReason,
 } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { siblingsOf } from '../../applications/core/members.ts';
+import { isJointUpdate, isLocalPlace } from '../../applications/core/switchover.ts';
 import { canProgress } from '../../rollouts/core/availability.ts';
 import { isUpdatingCopies } from '../../rollouts/core/site-updates.ts';
 import { findResumedGeneration } from '../../rollouts/core/site-versions.ts';
@@ -37,7 +39,7 @@ import type { UserContext } from '../../self-organising/core/user-context.ts';
 import { isUnaffected } from '../../values/core/rollouts.ts';
 import { isBoundToData } from '../../volumes/core/shared-folders.ts';
 import { isStateful } from '../../volumes/core/volumes.ts';
-import { placementHintsOf, wantedCopies } from './assignments.ts';
+import { groupsOf, type InstanceGroup, placementHintsOf, wantedCopies } from './assignments.ts';
 import { placeOfInstance } from './instance-place.ts';
 import type { Places } from './places.ts';
 
@@ -86,6 +88,8 @@ export interface ReconcileContext {
   readonly placementBudget: number;
 }
 
+type Creation = Extract<Decision, { do: 'create' }>;
+
 interface NewInstance {
   readonly target?: MigrationTarget | null;
   /** The child to avoid, because the replaced instance is moving away from it. */
@@ -108,20 +112,6 @@ interface NewInstance {
  * Stop reasons that apply while the instance is serving clients, so its address is withdrawn first.
  */
 const WITHDRAWING: readonly StopReason[] = ['updating', 'migrating', 'scaling', 'surplus', 'idle'];
-
-/**
- * The instances of a service that should run the same generation. That is all of them, except in a
- * cluster whose parent has released a version to only some of its assignments.
- */
-export interface InstanceGroup {
-  readonly generation: number;
-  /** How many instances there should be, or 0 if there is one for each place. */
-  readonly replicas: number;
-  /** Including the instances that are stopping. */
-  readonly instances: readonly InstanceRecord[];
-  /** For a service of the parent: the assignments that the instances run. */
-  readonly assignments?: readonly AssignmentRecord[];
-}
 
 export class ServicePlan {
   readonly decisions: Decision[];
@@ -146,6 +136,7 @@ export class ServicePlan {
   readonly successors: Map<string, InstanceRecord>;
   /** Instances that get a successor in this round (reconcile/one-successor). */
   readonly replacedNow: Set<string>;
+  #siblings: readonly ServicePlan[] | undefined;
   /**
    * Whether an instance of each generation has been ready for long enough
    * (reconcile/prove-version-first).
@@ -197,6 +188,17 @@ export class ServicePlan {
       return new ServicePlan(service, context, own, decisions, this);
     };
     return group.assignments?.map(partOf) ?? [this];
+  }
+
+  /** Plans for the current versions of the other members of the service's application. */
+  get siblings(): readonly ServicePlan[] {
+    const { context, decisions, service, whole } = this;
+    whole.#siblings ??= siblingsOf(context.state, service).flatMap((sibling) =>
+      groupsOf(sibling, context.state)
+        .filter(({ generation }) => generation === sibling.generation)
+        .map((group) => new ServicePlan(sibling, context, group, decisions)),
+    );
+    return whole.#siblings;
   }
 
   /** The generation that the instances should run. */
@@ -412,8 +414,11 @@ export class ServicePlan {
       replaces !== null && this.isHere(replaces) && replaces.generation !== generation;
     const { state } = this.context;
     const instance = { id, service: key, target, addition };
-    const isStaging =
-      state.assignmentOf(instance)?.isStaging || (isUpdate && this.isStopFirst) || undefined;
+    const isOrdered = state.assignmentOf(instance)?.isStaging || (isUpdate && this.isStopFirst);
+    const isNew = isUpdate || (replaces === null && this.service.isArriving === true);
+    const isJoint =
+      !isOrdered && isNew && isLocalPlace(state, replaces?.child ?? place) && isJointUpdate(this);
+    const [isStaging, startsBeside] = [isOrdered || isJoint || undefined, isJoint || undefined];
     // A staging instance is created unplaced. The next round places it, possibly where the old
     // instance runs.
     const spec = must(specs.get(generation), 'spec');
@@ -421,7 +426,7 @@ export class ServicePlan {
     const found = isStaging ? null : this.context.findPlace(spec, { ...request, ...hints });
     if (!found && this.context.isAwaitingScores()) return;
     const numbers = { number, generation, replaces: replaces?.id ?? null };
-    this.#decideCreation(request, found, numbers, { isLive, isStaging });
+    this.#decideCreation(request, found, numbers, { isLive, isStaging, startsBeside });
     if (replaces) this.replacedNow.add(replaces.id);
     this.whole.created += 1;
   }
@@ -449,6 +454,15 @@ export class ServicePlan {
     this.create(lost, options);
   }
 
+  /** Creates an instance at a site without a search, because the site checks whether it fits. */
+  createAt(site: string): void {
+    const { generation, service, spec } = this;
+    const { id, number } = this.#nextInstance(null);
+    const place = isForEachPlace(spec) ? site : undefined;
+    const request = { service: service.key, instance: id, target: null, avoid: null, place };
+    this.#decideCreation(request, { child: site }, { number, generation, replaces: null });
+  }
+
   /**
    * Adds an instance at a location that satisfies `addition`. Returns false if there is no such
    * location.
@@ -466,9 +480,9 @@ export class ServicePlan {
 
   #decideCreation(
     request: PlacementRequest,
-    found: PlacementResult | null,
-    numbers: Pick<Extract<Decision, { do: 'create' }>, 'number' | 'generation' | 'replaces'>,
-    { isLive, isStaging }: Pick<Extract<Decision, { do: 'create' }>, 'isLive' | 'isStaging'> = {},
+    found: Partial<PlacementResult> | null,
+    numbers: Pick<Creation, 'number' | 'generation' | 'replaces'>,
+    how: Pick<Creation, 'isLive' | 'isStaging' | 'startsBeside'> = {},
   ): void {
     const { addition, avoid, instance: id, place, service, target } = request;
     const { child = null, facts: seen } = found ?? {};
@@ -484,8 +498,7 @@ export class ServicePlan {
       avoid,
       place,
       addition,
-      isLive,
-      isStaging,
+      ...how,
       child,
       seen,
     });

@@ -6,6 +6,7 @@ import { limits } from '../../../core/base/limits/limits.ts';
 import { fullName, namespaceOf, shortName } from '../../../core/base/namespaces.ts';
 import { ok } from '../../../core/base/result.ts';
 import { CANCELLED } from '../../../core/model/messages/live-migration.ts';
+import type { ServiceRequest } from '../../../core/model/requests.ts';
 import { findDependencyCycle, startDependenciesOf } from '../../../core/model/spec/lifecycle.ts';
 import { clampReplicas, replicasOf } from '../../../core/model/spec/replica-count.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
@@ -16,7 +17,6 @@ import {
 } from '../../../core/orchestrator/access/namespace-borders.ts';
 import {
   type RequestHandler,
-  type RequestOf,
   refuseRequest,
 } from '../../../core/orchestrator/requests/request-handler.ts';
 import type { Changes, RequestResult } from '../../../core/orchestrator/state/changes.ts';
@@ -28,6 +28,8 @@ import {
   type ServiceRecord,
 } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { isColocated, siblingsOf } from '../../applications/core/members.ts';
+import { retainVolumes, takeVolumes } from '../../applications/core/ownership.ts';
 import {
   cancelTransfer,
   endLiveMove,
@@ -38,7 +40,6 @@ import { isBoundToData } from '../../volumes/core/shared-folders.ts';
 import { describeUnsharedVolume } from '../../volumes/core/shared-volumes.ts';
 import { stopDeletedInstances } from './apply-decision.ts';
 import { explainMissing, missingContents, resourcesUsedBy } from './contents.ts';
-import { retainVolumes, takeVolumes } from './projects.ts';
 import {
   addService,
   changeService,
@@ -47,18 +48,15 @@ import {
   markDeleting,
 } from './services.ts';
 
-export const applyService: RequestHandler<'applyService'> = (state, request, changes, atMs) => {
+export const applyService: RequestHandler<'applyService'> = (state, request, changes, atMs) =>
+  checkServices(state, [request]) ?? storeService(state, request, changes, atMs);
+
+/** Applies a service that `checkServices` has accepted. */
+export const storeService: RequestHandler<'applyService'> = (state, request, changes, atMs) => {
   const { name, labels, spec } = request;
   const service = findOwnService(state, name);
   const replicas = replicasAfter(service, spec);
-  const refusal = checkService(state, request, replicas - (service?.replicas ?? 0));
-  if (refusal) return refusal;
   if (!service) {
-    if (!state.services.has(name) && state.services.size >= limits.services)
-      return refuseRequest(
-        'limit_reached',
-        `an orchestrator can have at most ${limits.services} services`,
-      );
     stopDeletedInstances(state, name, atMs, changes);
     const added = addService(state, {
       key: name,
@@ -100,20 +98,41 @@ export const applyService: RequestHandler<'applyService'> = (state, request, cha
   return ok({ effect: 'changed', name });
 };
 
-/**
- * Returns a refusal if the service cannot be applied, or null if it can. `added` is the number of
- * additional instances that it would have.
- */
-function checkService(
+/** Returns a refusal if the services cannot be applied together, or null if they can. */
+export function checkServices(
   state: OrchestratorState,
-  { name, spec }: RequestOf<'applyService'>,
-  added: number,
+  requests: readonly ServiceRequest[],
 ): RequestResult | null {
-  if (wantedInstances(state) + added > limits.instances)
+  let [instances, services] = [wantedInstances(state), state.services.size];
+  for (const { name, spec } of requests) {
+    const service = findOwnService(state, name);
+    instances += replicasAfter(service, spec) - (service?.replicas ?? 0);
+    if (!state.services.has(name)) services += 1;
+  }
+  if (instances > limits.instances)
     return refuseRequest(
       'limit_reached',
       `an orchestrator can have at most ${limits.instances} instances`,
     );
+  if (services > Math.max(limits.services, state.services.size))
+    return refuseRequest(
+      'limit_reached',
+      `an orchestrator can have at most ${limits.services} services`,
+    );
+  const specs = new Map(requests.map(({ name, spec }) => [name, spec]));
+  for (const request of requests) {
+    const refusal = checkService(state, request, specs);
+    if (refusal) return refusal;
+  }
+  return null;
+}
+
+/** `pending` has the specs that are applied together with this one, including its own. */
+function checkService(
+  state: OrchestratorState,
+  { name, spec }: ServiceRequest,
+  pending: ReadonlyMap<string, ServiceSpec>,
+): RequestResult | null {
   if (hasState(spec) && state.volumes.size >= limits.volumeSets)
     return refuseRequest(
       'limit_reached',
@@ -123,9 +142,9 @@ function checkService(
   if (unshared !== null) return refuseRequest('conflict', unshared);
   const namespace = namespaceOf(name);
   const cycle = findDependencyCycle(shortName(name), (short) => {
-    if (short === shortName(name)) return startDependenciesOf(spec);
-    const other = findOwnService(state, fullName(short, namespace));
-    return startDependenciesOf(other?.specs.get(other.generation) ?? {});
+    const full = fullName(short, namespace);
+    const other = findOwnService(state, full);
+    return startDependenciesOf(pending.get(full) ?? other?.specs.get(other.generation) ?? {});
   });
   if (cycle)
     return refuseRequest(
@@ -265,6 +284,13 @@ export const migrateInstance: RequestHandler<'migrateInstance'> = (
     return refuseRequest(
       'conflict',
       `instance ${instance.id} stays on ${instance.child}, which has its ${describeStateKind(state.specOf(instance))}`,
+    );
+  const { application } = state.specOf(instance);
+  const service = must(state.services.get(instance.service), 'a service');
+  if (isColocated(state.specOf(instance)) && siblingsOf(state, service).length > 0)
+    return refuseRequest(
+      'conflict',
+      `instance ${instance.id} stays with application ${application?.name}; to move all of it, drain ${instance.child}`,
     );
   const isAnywhere = target.cluster === null && target.node === null;
   if (isAnywhere && [placement.node, placement.cluster].includes(instance.child))

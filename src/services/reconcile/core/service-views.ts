@@ -3,6 +3,7 @@
 import { must } from '../../../core/base/assert.ts';
 import { namespaceOf } from '../../../core/base/namespaces.ts';
 import { withRelativeNames } from '../../../core/kinds/references.ts';
+import { isAbsent } from '../../../core/model/spec/membership.ts';
 import { isForEachPlace } from '../../../core/model/spec/replica-count.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import { changedFields } from '../../../core/model/spec/spec-change.ts';
@@ -15,6 +16,7 @@ import type {
 } from '../../../core/orchestrator/state/records.ts';
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
 import { explainWaitingCopies } from '../../../core/quotas/allowed-copies.ts';
+import { isRemoved } from '../../applications/core/members.ts';
 import { parentVersionOf } from '../../rollouts/core/site-versions.ts';
 import { currentVersion, specOf } from '../../rollouts/core/versions.ts';
 import { explainRevertedSources } from '../../values/core/rollouts.ts';
@@ -25,12 +27,14 @@ import { canaryReason, phaseOf } from './service-phase.ts';
 
 export function serviceView(service: ServiceRecord, context: ViewContext): ServiceView {
   const instances = context.state.instancesOf(service.key);
-  const running = instances.filter((instance) => context.observations.isReady(instance)).length;
+  const running = instances.filter(
+    (one) => context.observations.isReady(one) && !isAbsent(context.state.specOf(one)),
+  ).length;
   const spec = shownSpec(
     service,
     service.declared ?? must(service.specs.get(service.generation), 'spec'),
   );
-  const wanted = wantedOf(service, spec, instances);
+  const wanted = isRemoved(service) ? 0 : wantedOf(service, spec, instances);
   const { halted, hasGivenUp, phase, reason, skipped, stoppedSites } = phaseOf(
     service,
     instances,
@@ -41,6 +45,7 @@ export function serviceView(service: ServiceRecord, context: ViewContext): Servi
     name: service.key,
     labels: service.labels,
     owner: service.owner,
+    application: service.application,
     generation: service.generation,
     phase,
     reason:
@@ -72,7 +77,7 @@ export function serviceView(service: ServiceRecord, context: ViewContext): Servi
  */
 function shownSpec(
   { service }: ServiceRecord,
-  { sealed: _, namespace: __, siteTable: ___, ...spec }: ServiceSpec,
+  { application, namespace, sealed, siteTable, ...spec }: ServiceSpec,
 ): ServiceSpec {
   const named =
     spec.runtime === 'vm' && spec.blobs ? { ...spec, ...bootNamesOf(spec.blobs) } : spec;
@@ -127,11 +132,13 @@ export function versionViews(service: ServiceRecord): VersionView[] {
       createdAtMs,
       outcome,
       isPresent: generation === service.generation,
-      change: changeTo(
-        version,
-        spec,
-        before && shownSpec(service, before.declared ?? specOf(service, before)),
-      ),
+      change: isAbsent(specOf(service, version))
+        ? 'not part of its application'
+        : changeTo(
+            version,
+            spec,
+            before && shownSpec(service, before.declared ?? specOf(service, before)),
+          ),
       reason,
       spec,
     };

@@ -4,7 +4,8 @@
  */
 
 import { must } from '../../../core/base/assert.ts';
-import { namespaceOf } from '../../../core/base/namespaces.ts';
+import { fullName, namespaceOf } from '../../../core/base/namespaces.ts';
+import { parentKey, splitServiceKey } from '../../../core/base/parent-key.ts';
 import { isForEachPlace, replicasOf } from '../../../core/model/spec/replica-count.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import { changeOf } from '../../../core/model/spec/spec-change.ts';
@@ -60,6 +61,7 @@ export function addService(
     service,
     owner,
     assignments: owner === 'parent' ? new Map() : undefined,
+    application: applicationKeyOf(key, spec),
     labels,
     generation,
     firstGeneration: deleted && generation,
@@ -74,6 +76,14 @@ export function addService(
   state.addService(added);
   dropUnusedSpecs(state, added);
   return added;
+}
+
+/** The key of the application to which a service with this key and spec belongs, if any. */
+export function applicationKeyOf(key: string, { application }: ServiceSpec): string | undefined {
+  if (!application) return undefined;
+  const { level, name: service } = splitServiceKey(key);
+  const name = fullName(application.name, namespaceOf(service));
+  return level === 0 ? name : parentKey(name, level);
 }
 
 /**

@@ -24,7 +24,7 @@ import { describeRollback } from './describe-rollback.ts';
 import { failureOf, reportedRollback, rollbackAtSite } from './failures.ts';
 import { isUpdatingCopies } from './site-updates.ts';
 import { isJudgedAtSite, ownRollbackOf } from './site-versions.ts';
-import { currentVersion, isRollbackManual, lastWorking } from './versions.ts';
+import { currentVersion, isOnTrial, isRollbackManual } from './versions.ts';
 
 /** Stores which instances halt the rollout, because their reports may not last. */
 export function recordHalts(plan: ServicePlan): void {
@@ -77,11 +77,6 @@ export function withoutHalted(
   if (failed.length === 0) return outdated;
   if (failed.some((one) => sentGenerationOf(one) === generation)) return [];
   return outdated.filter((one) => differsOnlyInRows(context.state.specOf(one), spec));
-}
-
-/** Whether the current version replaces one that worked, and has not yet proved itself. */
-export function isOnTrial(service: ServiceRecord): boolean {
-  return currentVersion(service)?.outcome === 'open' && lastWorking(service) !== undefined;
 }
 
 /** The stored cause of a halt, or an empty string. */

@@ -2,12 +2,16 @@
  * Updates that a cluster carries out for its parent (ADR 0066). The parent's instance keeps its id
  * and gets the new version, and the cluster replaces the copies that run it.
  */
+
 import { type InstanceReport, reportedReason } from '../../../core/model/messages/messages.ts';
+import { isAbsent } from '../../../core/model/spec/membership.ts';
 import { isForEachPlace } from '../../../core/model/spec/replica-count.ts';
+import { isSamePlace } from '../../../core/model/spec/spec-change.ts';
 import type { Observations } from '../../../core/orchestrator/children/observations.ts';
 import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts';
 import { stateOf, type ViewContext } from '../../../core/orchestrator/views/views.ts';
 import { needsNoMore } from '../../../core/placement/requirement.ts';
+import { isColocated } from '../../applications/core/members.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
 import { canProgress } from './availability.ts';
 
@@ -36,7 +40,10 @@ export function mayStayAtCluster(plan: ServicePlan, instance: InstanceRecord): b
 /** Whether the instance's cluster should update it, without a search for a better place. */
 export function canClusterUpdate(plan: ServicePlan, instance: InstanceRecord): boolean {
   const { context, generation, replacedNow, spec, successors } = plan;
-  if (isForEachPlace(spec)) return true;
+  if (isForEachPlace(spec) || isAbsent(spec)) return true;
+  // The rest of its application is there, so there is no better place.
+  const isAtHome = isColocated(spec) && isSamePlace(context.state.specOf(instance), spec);
+  if (isAtHome && plan.siblings.length > 0) return mayStayAtCluster(plan, instance);
   const isInReplacement =
     successors.has(instance.id) || replacedNow.has(instance.id) || plan.isSuccessor(instance);
   if (isInReplacement || !mayStayAtCluster(plan, instance)) return false;

@@ -18,6 +18,7 @@ import {
   reportedReason,
   type SentAssignment,
 } from '../../../core/model/messages/messages.ts';
+import { isAbsent } from '../../../core/model/spec/membership.ts';
 import { changeOf, isSameProgram } from '../../../core/model/spec/spec-change.ts';
 import type { Changes } from '../../../core/orchestrator/state/changes.ts';
 import type {
@@ -27,7 +28,11 @@ import type {
 } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
-import { activeAssignments, wantedSpec } from '../../reconcile/core/assignments.ts';
+import {
+  activeAssignments,
+  recountReplicas,
+  wantedSpec,
+} from '../../reconcile/core/assignments.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
 import { changeSettings, specOfAssignment } from '../../reconcile/core/services.ts';
 import type { SiteRollback } from './describe-rollback.ts';
@@ -177,9 +182,22 @@ export function findResumedGeneration({
   spec,
 }: ServicePlan): number | undefined {
   const started = versionOf(service, assignment?.startedGeneration ?? generation);
+  if (service.isArriving || isAbsent(service.specs.get(started?.generation ?? 0))) return undefined;
   if (started?.outcome !== 'worked' || versionOf(service, generation)?.outcome !== 'open')
     return undefined;
   return isSameProgram(specOf(service, started), spec) ? undefined : started.generation;
+}
+
+/** Tries the version that this site has rolled back once more. Does nothing without one. */
+export function retryRejected(service: ServiceRecord, atMs: number, changes: Changes): void {
+  const spec = service.specs.get(service.rejected?.generation ?? 0);
+  if (!spec) return;
+  service.rejected = undefined;
+  addVersion(service, { spec, declared: undefined, cause: 'apply', atMs }, changes);
+  service.updatedAtMs = atMs;
+  recordParentVersion(service);
+  recountReplicas(service);
+  changes.changedServices.add(service.key);
 }
 
 /** Ends a site's rollback if an operator has returned to the program that the parent assigned. */
@@ -225,7 +243,7 @@ export function reportRollback(
  * (site-versions/offline-is-no-failure).
  */
 export function isJudgedAtSite(plan: ServicePlan, instance: InstanceRecord): boolean {
-  if (instance.child === null) return plan.isSuccessor(instance);
+  if (instance.child === null) return plan.isSuccessor(instance) || !!plan.service.isArriving;
   if (instance.isStaging) return false;
   const {
     exitCode = null,

@@ -9,6 +9,13 @@
  */
 
 import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts';
+import { releaseSiblings } from '../../applications/core/site-releases.ts';
+import {
+  areSiblingsStaged,
+  findOutdatedSibling,
+  hasStoppingSibling,
+  mayStartBeside,
+} from '../../applications/core/switchover.ts';
 import { placementHintsOf } from '../../reconcile/core/assignments.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
 import { isRestoredWithoutData } from '../../volumes/core/shared-folders.ts';
@@ -40,10 +47,20 @@ export function placeInstance(plan: ServicePlan, instance: InstanceRecord): void
     if (found) decisions.push({ do: 'place', instance: id, child: found.child, seen: found.facts });
     if (found || !plan.mayPlaceMore) return;
   }
-  if (!old?.child || !(instance.isStaging || mayStopFirst(plan, instance, old))) return;
+  if (!old) placeInsteadOfSibling(plan, instance);
+  const isStopFirst = instance.isStaging && !instance.startsBeside;
+  if (!old?.child || !(isStopFirst || mayStopFirst(plan, instance, old))) return;
   const { facts: seen, fits } = context.tryPlaceOf(instance, old, isBound === true);
   if (!fits || leaveToCluster(plan, instance, old)) return;
   decisions.push({ do: 'place', instance: id, child: old.child, seen, isStaging: true });
+}
+
+/** Stages a new member of an application where the update frees a port or capacity for it. */
+function placeInsteadOfSibling(plan: ServicePlan, instance: InstanceRecord): void {
+  const sibling = instance.startsBeside && findOutdatedSibling(plan);
+  if (!sibling?.child) return;
+  const { facts: seen, fits } = plan.context.tryPlaceOf(instance, sibling, false);
+  if (fits) plan.decisions.push({ do: 'place', instance: instance.id, child: sibling.child, seen });
 }
 
 /**
@@ -58,6 +75,7 @@ function leaveToCluster(
   const isUpdate = old.id === successor.replaces && !plan.hasCurrentVersion(old);
   if (!isUpdate || old.lost || !plan.hasCurrentVersion(successor) || !mayStayAtCluster(plan, old))
     return false;
+  if (!releaseSiblings(plan, old.child ?? '')) return true; // the successor waits for them
   plan.dropSuccessorOf(old);
   const together = plan.isCanaryWaiting
     ? []
@@ -116,10 +134,25 @@ export function advanceStaging(plan: ServicePlan): void {
     const old = plan.find(instance.replaces ?? '');
     if (old && plan.isHere(old) && old.generation !== instance.generation) {
       if (!plan.hasCurrentVersion(instance)) plan.dropSuccessorOf(old);
-      else if (isRecreateDue && isStaged(plan, instance)) stopPredecessor(plan, old);
-    } else if (mayActivate && !mustWait(plan, instance))
+      else if (isRecreateDue && isStaged(plan, instance)) takeOver(plan, instance, old);
+    } else if (instance.startsBeside && instance.replaces === null) startArrival(plan, instance);
+    else if (mayActivate && !mustWait(plan, instance) && !hasStoppingSibling(plan, instance))
       plan.decisions.push({ do: 'activate', instance: instance.id });
   }
+}
+
+function takeOver(plan: ServicePlan, staged: InstanceRecord, old: InstanceRecord): void {
+  if (!staged.startsBeside || plan.isStopFirst) {
+    if (areSiblingsStaged(plan)) stopPredecessor(plan, old);
+  } else if (mayStartBeside(plan, staged))
+    plan.decisions.push({ do: 'activate', instance: staged.id });
+}
+
+/** Starts the first instance of a service that was added to its application. */
+function startArrival(plan: ServicePlan, instance: InstanceRecord): void {
+  if (!plan.hasCurrentVersion(instance)) plan.stop(instance, 'surplus');
+  else if (isStaged(plan, instance) && mayStartBeside(plan, instance))
+    plan.decisions.push({ do: 'activate', instance: instance.id });
 }
 
 function isStaged(plan: ServicePlan, instance: InstanceRecord | undefined): boolean {

@@ -3,6 +3,7 @@
  * reconcile/ready-before-stop to reconcile/keep-unchanged-program are explained in reconcile.ts.
  */
 
+import { isAbsent } from '../../../core/model/spec/membership.ts';
 import { isForEachPlace } from '../../../core/model/spec/replica-count.ts';
 import { isSamePlace, isSameProgram } from '../../../core/model/spec/spec-change.ts';
 import type {
@@ -11,13 +12,15 @@ import type {
   StopReason,
 } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { releaseSiblings } from '../../applications/core/site-releases.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
 import { isUnaffected, keepsProgramAtSite } from '../../values/core/rollouts.ts';
 import { failureOf, rollbackAtSite } from './failures.ts';
 import { withoutHalted } from './halts.ts';
 import { canClusterUpdate, isOnCluster, runsAtOneChild } from './site-updates.ts';
 import { isJudgedAtSite } from './site-versions.ts';
-import { currentVersion, isRollbackManual, lastWorking, versionOf } from './versions.ts';
+import { stopOf } from './stops.ts';
+import { currentVersion, isOnTrial, isRollbackManual, lastWorking, versionOf } from './versions.ts';
 
 /**
  * Decides whether the current version has worked or failed, and returns true if it has failed.
@@ -25,28 +28,12 @@ import { currentVersion, isRollbackManual, lastWorking, versionOf } from './vers
  */
 export function judgeVersion(plan: ServicePlan): boolean {
   const { decisions, kept, service } = plan;
-  const { generation, replicas } = plan.group;
+  const { generation } = plan.group;
   if (generation !== service.generation || currentVersion(service)?.outcome !== 'open')
     return false;
   const { key } = service;
   const present = kept.filter((one) => one.generation === generation && plan.isUpdatable(one));
-  const isDeferred = (one: InstanceRecord) => plan.context.observations.reportOf(one)?.isDeferred;
-  // The last report of an offline site may be about an earlier version.
-  const hasFailed = (one: InstanceRecord) => {
-    if (plan.isUpdatable(one)) return plan.context.observations.reportOf(one)?.rolledBack;
-    if (one.generation !== generation || isUnaffected(plan.context.state, one)) return false;
-    return one.haltReason ?? rollbackAtSite(plan, one);
-  };
-  const isComplete =
-    present.length >= replicas &&
-    present.every((one) => plan.isProven(one) && hasStayedReady(plan, one)) &&
-    !kept.some(hasFailed) &&
-    kept.some((one) => one.generation === generation && plan.isProven(one) && !isDeferred(one)) &&
-    !kept.some((one) => one.generation !== generation && plan.isUpdatable(one));
-  if (isComplete) {
-    decisions.push({ do: 'completeVersion', service: key, generation });
-    return false;
-  }
+  if (completeTrial(plan)) return false;
   const to = returnTarget(plan);
   if (to === undefined || isRollbackManual(service)) return false;
   for (const instance of present) {
@@ -62,6 +49,52 @@ export function judgeVersion(plan: ServicePlan): boolean {
 }
 
 /**
+ * Completes the current version, together with the other members on trial. Returns false if this
+ * version has not proved itself yet.
+ */
+function completeTrial(plan: ServicePlan): boolean {
+  if (!hasProvedItself(plan)) return false;
+  const others = isOnTrial(plan.service)
+    ? plan.siblings.filter((one) => isOnTrial(one.service))
+    : [];
+  // A removal proves nothing, so it is complete only together with the other changes.
+  if (isAbsent(plan.spec) && others.some(({ spec }) => !isAbsent(spec))) return true;
+  const proven = others.filter(hasProvedItself);
+  if (others.some((one) => !proven.includes(one) && canStillProve(one))) return true;
+  for (const { generation, service } of [plan, ...proven])
+    plan.decisions.push({ do: 'completeVersion', service: service.key, generation });
+  return true;
+}
+
+function hasProvedItself(plan: ServicePlan): boolean {
+  const { context, generation, group, kept } = plan;
+  const present = kept.filter((one) => one.generation === generation && plan.isUpdatable(one));
+  const isDeferred = (one: InstanceRecord) => context.observations.reportOf(one)?.isDeferred;
+  // The last report of an offline site may be about an earlier version.
+  const hasFailed = (one: InstanceRecord) => {
+    if (plan.isUpdatable(one)) return context.observations.reportOf(one)?.rolledBack;
+    if (one.generation !== generation || isUnaffected(context.state, one)) return false;
+    return one.haltReason ?? rollbackAtSite(plan, one);
+  };
+  const hasRun =
+    present.length >= group.replicas &&
+    kept.some((one) => one.generation === generation && plan.isProven(one) && !isDeferred(one));
+  return (
+    (hasRun || isAbsent(plan.spec)) &&
+    present.every((one) => plan.isProven(one) && hasStayedReady(plan, one)) &&
+    !kept.some(hasFailed) &&
+    !kept.some((one) => one.generation !== generation && plan.isUpdatable(one))
+  );
+}
+
+/** Whether a verdict on the version can be expected without an operator or a node's return. */
+function canStillProve(plan: ServicePlan): boolean {
+  const { group, kept, service, spec } = plan;
+  if (stopOf(service) || (group.replicas === 0 && !isForEachPlace(spec))) return false;
+  return kept.length === 0 ? !isForEachPlace(spec) : kept.some((one) => plan.isUpdatable(one));
+}
+
+/**
  * A new `placement` that selects no place at all is a mistake, such as a misspelt label. It would
  * remove the service from every site, so the version fails instead. Returns whether the instances
  * have to stay as they are.
@@ -69,7 +102,7 @@ export function judgeVersion(plan: ServicePlan): boolean {
 export function refusePlacelessVersion(plan: ServicePlan): boolean {
   const { context, decisions, kept, service, spec } = plan;
   // A placement that selects no node at one site may well select nodes at the others.
-  if (service.owner === 'parent') return false;
+  if (service.owner === 'parent' || isAbsent(spec)) return false;
   if (!isForEachPlace(spec) || currentVersion(service)?.outcome !== 'open') return false;
   const isMoved = (one: InstanceRecord) =>
     !plan.hasCurrentVersion(one) && !isSamePlace(context.state.specOf(one), spec);
@@ -114,7 +147,9 @@ function returnTarget(plan: ServicePlan): number | undefined {
 export function isUpdating(state: OrchestratorState, service: ServiceRecord): boolean {
   return (
     currentVersion(service)?.outcome === 'open' ||
-    state.instancesOf(service.key).some(({ generation }) => generation !== service.generation)
+    state
+      .instancesOf(service.key)
+      .some(({ generation, startsBeside }) => generation !== service.generation || startsBeside)
   );
 }
 
@@ -223,6 +258,7 @@ export function updateOutdated(plan: ServicePlan): void {
       slots -= releaseToCluster(plan, instance, outdated, slots);
       continue;
     }
+    if (isAbsent(spec)) continue; // it has no successor
     if (instance.child === null && !plan.isCanaryWaiting) {
       plan.stop(instance, 'updating'); // a new one is created for the place that is free then
       slots -= 1;
@@ -267,8 +303,9 @@ function releaseToCluster(
         (one) => one.child === instance.child && plan.isHere(one) && canClusterUpdate(plan, one),
       );
   // The cluster keeps to `maxParallel` among its own instances.
-  if (slots >= Math.min(together.length, plan.spec.update.maxParallel))
-    for (const one of together) plan.adopt(one);
+  if (slots < Math.min(together.length, plan.spec.update.maxParallel)) return together.length;
+  if (!releaseSiblings(plan, instance.child ?? '')) return 0;
+  for (const one of together) plan.adopt(one);
   return together.length;
 }
 

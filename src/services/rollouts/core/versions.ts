@@ -7,6 +7,7 @@ import { must } from '../../../core/base/assert.ts';
 import { isEqual } from '../../../core/base/equal.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { namespaceOf } from '../../../core/base/namespaces.ts';
+import { isAbsent } from '../../../core/model/spec/membership.ts';
 import {
   clampReplicas,
   isForEachPlace,
@@ -43,6 +44,8 @@ interface NewVersion {
 export function addVersion(service: ServiceRecord, version: NewVersion, changes: Changes): void {
   if (service.specs.get(service.generation)?.update.rollback === 'manual')
     service.manualGeneration = service.generation;
+  const wasAbsent = service.isArriving || isAbsent(service.specs.get(service.generation));
+  service.isArriving = (wasAbsent && !isAbsent(version.spec)) || undefined;
   service.generation = unusedGeneration(service);
   service.updatedBy = changes.actor;
   service.specs.set(service.generation, version.spec);
@@ -234,4 +237,9 @@ export function replacedInstances(
   if (old) return [old];
   const assignment = state.assignmentOf(instance)?.replaces;
   return assignment === undefined ? [] : state.instancesOfAssignment(assignment);
+}
+
+/** Whether the current version replaces one that worked, and has not yet proved itself. */
+export function isOnTrial(service: ServiceRecord): boolean {
+  return currentVersion(service)?.outcome === 'open' && lastWorking(service) !== undefined;
 }

@@ -10,6 +10,7 @@ import type { OrchestratorContext } from '../../../core/orchestrator/context.ts'
 import { refuseRequest } from '../../../core/orchestrator/requests/request-handler.ts';
 import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { MovableInstances, RebalanceInput } from '../../../core/placement/rebalance.ts';
+import { isColocated, siblingsOf } from '../../applications/core/members.ts';
 import { currentVersion } from '../../rollouts/core/versions.ts';
 import { isBoundToData } from '../../volumes/core/shared-folders.ts';
 import { describeService } from './module-placer.ts';
@@ -62,6 +63,8 @@ function reasonToStay(
   const instances = presentInstances(context, service);
   const reason = reasonOfSpec(specOf(service));
   if (reason !== null) return reason;
+  if (isColocated(specOf(service)) && siblingsOf(context.state, service).length > 0)
+    return 'has to stay with its application';
   if (placer.isBoundByNear(service)) return 'has to stay near another service';
   if (instances.some((one) => isBoundToData(context.state, one)))
     return `has ${describeStateKind(specOf(service))}`;

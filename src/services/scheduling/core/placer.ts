@@ -6,6 +6,7 @@
  *    hash of the demand, and not by what was ranked before.
  */
 
+import { must } from '../../../core/base/assert.ts';
 import { ok, type Result, refused } from '../../../core/base/result.ts';
 import { release } from '../../../core/capacity/reserve.ts';
 import { requirementOf } from '../../../core/capacity/vectors.ts';
@@ -29,6 +30,12 @@ import { type RankedChoice, Ranking } from '../../../core/placement/ranking.ts';
 import type { Candidate } from '../../../core/placement/requirement.ts';
 import { checkSatisfiable } from '../../../core/placement/satisfiable.ts';
 import { refusalsOf } from '../../../core/placement/scoring.ts';
+import { ApplicationHomes } from '../../applications/core/homes.ts';
+import {
+  isOutdatedInstance,
+  isRemoved,
+  siblingInstancesOn,
+} from '../../applications/core/members.ts';
 import { NearPlaces, type NearRequest } from '../../connections/core/near-places.ts';
 import type { DistantChildren } from '../../connections/core/near-uses.ts';
 import { placementHintsOf } from '../../reconcile/core/assignments.ts';
@@ -71,6 +78,7 @@ export class Placer {
   readonly #counts = new Map<string, Map<string, number>>();
   readonly #places = new PlaceFinder();
   readonly #volumes: VolumePlacer;
+  readonly #homes: ApplicationHomes;
   readonly #budget: StepBudget;
   #isPreparing = false;
   /** For how many rounds in a row this service has waited. */
@@ -91,6 +99,7 @@ export class Placer {
     this.#volumes = new VolumePlacer(state);
     this.#observed = observed;
     this.#demands = new DemandCache(state, init.policy);
+    this.#homes = new ApplicationHomes(state, this.#demands);
     this.#candidates = new Candidates(state, observed, this.#demands);
     this.#rankings = new RankingCache(this.#candidates);
     this.#near = new NearPlaces(state, observed, this.#demands);
@@ -134,6 +143,7 @@ export class Placer {
     this.#counts.clear();
     this.#rankings.beginRound(nowMs);
     this.#volumes.beginRound();
+    this.#homes.beginRound();
     this.module?.scores.beginRound();
     this.#near.beginRound(nowMs);
   }
@@ -185,12 +195,15 @@ export class Placer {
     const near = this.#near.find(spec, request, this.#candidates.all());
     if (!near.ok) return near;
     const { child: place = request.place, distant, distantFromUsers } = near.value;
-    const exclude = excludeLackingChildren(
+    const lacking = excludeLackingChildren(
       this.#state,
       spec,
       place,
       this.#excludedFor(request, distant),
     );
+    const allowed = this.#homes.restrict(request, lacking, this.#candidates.all());
+    if (!allowed.ok) return allowed;
+    const exclude = allowed.value;
     const demanded = this.#demands.of(spec, request);
     if (this.#volumes.handles(spec, request)) {
       const asked = { ...request, exclude, nearPlace: place, demand: demanded.demand };
@@ -301,24 +314,42 @@ export class Placer {
     const staged = { ...successor, isStaging: true } as const;
     const conflict = kind === 'node' && findVolumeConflict(this.#state, staged, candidate);
     if (conflict) exclude.set(name, conflict);
-    const oldSpec = this.#state.specOf(old);
-    const { hostPorts } = this.#demands.of(oldSpec).demand;
-    const usedHostPorts = new Set(
-      [...(candidate.usedHostPorts ?? [])].filter((port) => !hostPorts.includes(port)),
-    );
-    const summary =
-      kind === 'node' ? release(candidate.summary, requirementOf(oldSpec)) : candidate.summary;
+    const vacated = this.#vacate(candidate, successor, old);
     const demanded = this.#demands.of(
       this.#state.specOf(successor),
       placementHintsOf(this.#state, successor),
     );
     const elsewhere = this.#volumes.findDataElsewhere(successor, old, demanded.demand);
     if (elsewhere.length > 0) return refused(elsewhere);
-    const found = chooseByPolicy(demanded, [{ ...candidate, usedHostPorts, summary }], exclude);
+    const found = chooseByPolicy(demanded, [vacated], exclude);
     if (found.ok) return ok(found.value.facts);
     const mayFit =
       found.error.every(isLackOfCapacity) && suitsAvailableNode(demanded.demand, candidate);
     return kind === 'cluster' && mayFit ? ok(undefined) : found;
+  }
+
+  /**
+   * The candidate without `old` and the removed members of its application. The other outdated
+   * members give up only their ports, because their own successors need their capacity.
+   */
+  #vacate(candidate: Candidate, successor: InstanceRecord, old: InstanceRecord): Candidate {
+    const state = this.#state;
+    const service = must(state.services.get(successor.service), 'a service');
+    const own = old.service === service.key ? [old] : [];
+    const siblings = siblingInstancesOn(state, service, candidate.name).filter(
+      (one) => !one.isStaging && isOutdatedInstance(state, one),
+    );
+    const usedHostPorts = new Set(candidate.usedHostPorts);
+    let { summary } = candidate;
+    for (const instance of [...own, ...siblings]) {
+      const spec = state.specOf(instance);
+      for (const port of this.#demands.of(spec).demand.hostPorts) usedHostPorts.delete(port);
+      const isFreed =
+        own.includes(instance) ||
+        isRemoved(must(state.services.get(instance.service), 'a service'));
+      if (isFreed && candidate.kind === 'node') summary = release(summary, requirementOf(spec));
+    }
+    return { ...candidate, usedHostPorts, summary };
   }
 
   /**

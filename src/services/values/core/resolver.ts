@@ -6,8 +6,10 @@
  *  - values/declared-sites-only: Only a declared Site is selected, and only by its declared labels.
  *  - values/one-winner: No two declarations of the highest rank disagree for any site.
  */
+
 import { must } from '../../../core/base/assert.ts';
 import type { SealedSecretSpec } from '../../../core/kinds/secret/schema.ts';
+import type { ClientRequest } from '../../../core/model/requests.ts';
 import {
   matchesParsed,
   type ParsedLabels,
@@ -223,4 +225,16 @@ export function resourcesAfter(resources: ResourceReader, change: PendingChange)
       return change.record ? [...others, change.record] : others;
     },
   };
+}
+
+/** The resources as they will be once the requests have been applied. */
+export function resourcesWith(
+  resources: ResourceReader,
+  requests: readonly ClientRequest[],
+): ResourceReader {
+  let after = resources;
+  for (const record of requests)
+    if (record.type === 'applyResource')
+      after = resourcesAfter(after, { kind: record.kind, name: record.name, record });
+  return after;
 }

@@ -12,7 +12,14 @@ import type {
 } from '../../../core/orchestrator/state/records.ts';
 import { sentGenerationOf } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
-import { changeAtChild, isChangedElsewhere, pathOfChild, problemAtChild } from './child-specs.ts';
+import { currentSpecOf, siblingsOf } from '../../applications/core/members.ts';
+import {
+  changeAtChild,
+  isChangedElsewhere,
+  pathOfChild,
+  problemAtChild,
+  problemsOfSites,
+} from './child-specs.ts';
 import { SiteResolver } from './resolver.ts';
 import { createTable, isSameItem, isSameRow, rowOfSite, rowsOf } from './site-table.ts';
 
@@ -25,9 +32,17 @@ export function explainSkippedSite(
   state: OrchestratorState,
   instance: InstanceRecord,
 ): string | null {
-  const { generation, specs } = must(state.services.get(instance.service), 'service');
+  const service = must(state.services.get(instance.service), 'service');
   if (instance.child === null && instance.place === undefined) return null;
-  return problemAtChild(must(specs.get(generation), 'current spec'), pathOf(state, instance));
+  const path = pathOf(state, instance);
+  const own = problemAtChild(currentSpecOf(service), path);
+  if (own !== null) return own;
+  // A site gets the new version of an application completely or not at all.
+  for (const spec of siblingsOf(state, service).map(currentSpecOf)) {
+    const problem = spec.siteTable && problemsOfSites(spec).size > 0 && problemAtChild(spec, path);
+    if (problem) return problem;
+  }
+  return null;
 }
 
 /**

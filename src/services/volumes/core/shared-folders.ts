@@ -19,6 +19,7 @@ import { findCommonVolumes, hasState, isShared } from '../../../core/model/spec/
 import type { RefusalView } from '../../../core/model/views/views.ts';
 import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { isColocated, siblingInstancesOn } from '../../applications/core/members.ts';
 import {
   type GivenPlace,
   hasVolumes,
@@ -138,9 +139,21 @@ function childrenOfSharers(state: OrchestratorState, query: FolderQuery): string
   return [...children];
 }
 
-/** Whether an instance cannot leave its child: it has data there, or reads another service's. */
+/**
+ * Whether an instance cannot leave its child: it or its application has data there, or it reads
+ * another service's.
+ */
 export function isBoundToData(state: OrchestratorState, instance: InstanceRecord): boolean {
-  if (instance.child === null) return false;
+  const { child } = instance;
+  if (child === null) return false;
+  if (usesDataOfChild(state, instance)) return true;
+  const service = isColocated(state.specOf(instance)) && state.services.get(instance.service);
+  const isBinding = (one: InstanceRecord) =>
+    isColocated(state.specOf(one)) && usesDataOfChild(state, one);
+  return !!service && siblingInstancesOn(state, service, child).some(isBinding);
+}
+
+function usesDataOfChild(state: OrchestratorState, instance: InstanceRecord): boolean {
   if (hasVolumes(state, instance)) return true;
   return hostFoldersOf(state.specOf(instance)).some(({ path }) =>
     state.volumes

@@ -19,6 +19,7 @@ export const artifactKind: ResourceKind<ArtifactSpec, ArtifactView> = {
   short: [],
   permissions: { read: 'objects.read', write: 'objects.write' },
   isNamespaced: true,
+  isApplicationMember: true,
   summary: 'files and folders, such as programs and models, that are delivered to services',
   schema: artifactSchema,
   viewSchema: artifactViewSchema,

@@ -19,6 +19,7 @@ export const taskKind: ResourceKind<DeclaredTask, TaskView> = {
   short: [],
   permissions: { read: 'tasks.read', write: 'tasks.write' },
   isNamespaced: true,
+  isApplicationMember: true,
   summary: 'programs that run to completion: on request, on a schedule, or after other tasks',
   schema: taskSchema,
   viewSchema: taskViewSchema,

@@ -2,7 +2,7 @@
 
 import { namespaceOf } from '../../../../../core/base/namespaces.ts';
 import { refused } from '../../../../../core/base/result.ts';
-import type { ResourceRules } from '../../../../../core/kinds/kind.ts';
+import type { Declaration, ResourceRules } from '../../../../../core/kinds/kind.ts';
 import { KindRecords } from '../../../../../core/kinds/records.ts';
 import { findUnshared } from '../../../../../core/orchestrator/access/namespace-borders.ts';
 import type { OrchestratorState } from '../../../../../core/orchestrator/state/state.ts';
@@ -20,29 +20,20 @@ const KIND = 'Task';
 const records = new KindRecords(KIND, taskLimits.tasks);
 
 export const taskRules: ResourceRules<DeclaredTask> = {
+  max: taskLimits.tasks,
+
+  findProblem,
+
   view: taskView,
 
   hostUsers: hostUsersOfTask,
 
   apply(state, declaration, atMs, changes) {
-    const { name, spec } = declaration;
     const answer = records.check(state, declaration);
     if (answer) return answer;
-    const namespace = namespaceOf(name);
-    const missing = [
-      ...missingContents(state, spec, namespace),
-      ...findUnshared(state, KIND, spec, namespace),
-    ];
-    if (missing.length > 0) {
-      const what = explainMissing(`task ${name}`, missing);
-      return refused({ code: 'conflict', what, details: [] });
-    }
-    const circle = circleOf(state, name, spec);
-    if (circle !== null) {
-      const what = `these tasks would trigger each other in a cycle: ${circle.join(' after ')}`;
-      return refused({ code: 'conflict', what, details: [] });
-    }
-    state.part(TaskQueue).triggers.declared(name, atMs);
+    const what = findProblem(state, declaration);
+    if (what !== null) return refused({ code: 'conflict', what, details: [] });
+    state.part(TaskQueue).triggers.declared(declaration.name, atMs);
     return records.store(state, declaration, atMs, changes);
   },
 
@@ -52,6 +43,20 @@ export const taskRules: ResourceRules<DeclaredTask> = {
     return answer;
   },
 };
+
+function findProblem(
+  state: OrchestratorState,
+  { name, spec }: Declaration<DeclaredTask>,
+): string | null {
+  const namespace = namespaceOf(name);
+  const missing = [
+    ...missingContents(state, spec, namespace),
+    ...findUnshared(state, KIND, spec, namespace),
+  ];
+  if (missing.length > 0) return explainMissing(`task ${name}`, missing);
+  const circle = circleOf(state, name, spec);
+  return circle && `these tasks would trigger each other in a cycle: ${circle.join(' after ')}`;
+}
 
 /** The cycle of tasks that leads from `name` back to itself, or null if there is none. */
 function circleOf(state: OrchestratorState, name: string, spec: DeclaredTask): string[] | null {

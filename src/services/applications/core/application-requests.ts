@@ -1,0 +1,130 @@
+/** Applies, rolls back and deletes the applications that this orchestrator declares. */
+import { isEqual } from '../../../core/base/equal.ts';
+import { ok, refused } from '../../../core/base/result.ts';
+import type { Labels } from '../../../core/model/labels.ts';
+import {
+  type RequestHandler,
+  refuseRequest,
+} from '../../../core/orchestrator/requests/request-handler.ts';
+import type { Changes, RequestResult } from '../../../core/orchestrator/state/changes.ts';
+import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { deleteService } from '../../reconcile/core/service-requests.ts';
+import { currentVersion } from '../../rollouts/core/versions.ts';
+import { checkMembers } from './check-members.ts';
+import type { ApplyApplication } from './member-requests.ts';
+import {
+  APPLICATION_KIND,
+  type ApplicationVersion,
+  findRollbackVersion,
+  hasSameMembers,
+  historyOf,
+  nextVersionOf,
+  readMembers,
+  removeHistory,
+  storeHistory,
+  writeMember,
+} from './records.ts';
+import { isOfParent, rollBackAtSite } from './site-history.ts';
+import { MemberUpdate } from './store-members.ts';
+
+export const applyApplication: RequestHandler<'applyApplication'> = (
+  state,
+  request,
+  changes,
+  atMs,
+) => storeVersion(state, request, { cause: 'apply', atMs }, changes);
+
+export const rollbackApplication: RequestHandler<'rollbackApplication'> = (
+  state,
+  request,
+  changes,
+  atMs,
+) => {
+  const { name, to } = request;
+  const record = state.resource(APPLICATION_KIND, name);
+  if (!record) return refuseRequest('not_found', `application ${name}`);
+  if (isOfParent(name)) return rollBackAtSite(state, request, changes, atMs);
+  const target = findRollbackVersion(state, request);
+  if (!target)
+    return refuseRequest(
+      'not_found',
+      to === undefined
+        ? `application ${name} has no earlier version that worked`
+        : `version ${to} of application ${name}; list its versions with tendril history ${name}`,
+    );
+  const restored = requestOf(name, record.labels, target);
+  const refusal = checkMembers(state, name, restored.members);
+  if (refusal) return refused(refusal);
+  const origin = { cause: 'rollback', sameAs: target.version, atMs } as const;
+  const result = storeVersion(state, restored, origin, changes);
+  for (const service of state.servicesOfApplication(name)) service.promoted = service.generation;
+  return result;
+};
+
+function requestOf(name: string, labels: Labels, version: ApplicationVersion): ApplyApplication {
+  const { isSpread } = version;
+  return { type: 'applyApplication', name, labels, isSpread, members: readMembers(version) };
+}
+
+function storeVersion(
+  state: OrchestratorState,
+  request: ApplyApplication,
+  { atMs, ...origin }: Pick<ApplicationVersion, 'cause' | 'sameAs'> & { readonly atMs: number },
+  changes: Changes,
+): RequestResult {
+  const { isSpread, labels, name: key } = request;
+  const history = historyOf(state, key);
+  const current = history.at(-1);
+  const update = new MemberUpdate(state, request, atMs, changes);
+  update.storeContents();
+  update.storePrograms();
+  const members = request.members.map(writeMember);
+  if (current && update.changed.size === 0 && hasSameMembers(current, { isSpread, members })) {
+    const hasSameLabels = isEqual(state.resource(APPLICATION_KIND, key)?.labels, labels);
+    // Applying the version that a failure has restored is the user's own choice now.
+    const versions = history.with(-1, { ...current, reason: undefined });
+    if (!hasSameLabels || current.cause === 'failure')
+      storeHistory(state, { key, labels, versions, atMs }, changes);
+    return ok({ effect: hasSameLabels ? 'unchanged' : 'changed', name: key });
+  }
+  const version: ApplicationVersion = {
+    ...origin,
+    version: nextVersionOf(history),
+    createdAtMs: atMs,
+    author: changes.actor,
+    outcome: hasOpenVersions(state, key) ? 'open' : 'worked',
+    isSpread,
+    members,
+  };
+  storeHistory(state, { key, labels, versions: [...history, version], atMs }, changes);
+  const change = origin.sameAs ? `rolling back to version ${origin.sameAs}` : 'changed';
+  const message = current ? `${change}: version ${version.version}` : 'created';
+  changes.event(`application/${key}`, message);
+  return ok({ effect: current ? 'changed' : 'created', name: key });
+}
+
+/** Whether a service of the application has yet to prove its current version. */
+export function hasOpenVersions(state: OrchestratorState, key: string): boolean {
+  return state.servicesOfApplication(key).some((service) => {
+    const wantsNone = service.specs.get(service.generation)?.replicas === 0;
+    return !wantsNone && currentVersion(service)?.outcome === 'open';
+  });
+}
+
+export const deleteApplication: RequestHandler<'deleteApplication'> = (
+  state,
+  { name },
+  changes,
+  atMs,
+) => {
+  if (isOfParent(name) || !state.resource(APPLICATION_KIND, name))
+    return refuseRequest('not_found', `application ${name}`);
+  const refusal = checkMembers(state, name, []);
+  if (refusal) return refused(refusal);
+  for (const { key } of state.servicesOfApplication(name))
+    deleteService(state, { type: 'deleteService', name: key }, changes, atMs);
+  new MemberUpdate(state, { name, members: [] }, atMs, changes).storePrograms();
+  removeHistory(state, name, changes);
+  changes.event(`application/${name}`, 'is being deleted');
+  return ok({ effect: 'deleted', name });
+};

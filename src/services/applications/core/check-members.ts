@@ -1,0 +1,167 @@
+/**
+ * Decides whether all members of an application can be applied, before any of them is.
+ *
+ * Invariant:
+ *  - applications/all-or-nothing: A refused application changes nothing, and an accepted one is
+ *    stored completely by the same log entry.
+ */
+import { must } from '../../../core/base/assert.ts';
+import { namespaceOf } from '../../../core/base/namespaces.ts';
+import { addUse, NO_USE } from '../../../core/capacity/quota-use.ts';
+import { programsThatUse, usersOf } from '../../../core/kinds/config/rules.ts';
+import { RULES } from '../../../core/kinds/rules.ts';
+import type {
+  RequestRefusal,
+  ResourceRequest,
+  ServiceRequest,
+} from '../../../core/model/requests.ts';
+import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { checkGrowth } from '../../../core/quotas/check-growth.ts';
+import { providersOf, resourcesUsedBy } from '../../reconcile/core/contents.ts';
+import { growthOfApply } from '../../reconcile/core/requests.ts';
+import { checkServices } from '../../reconcile/core/service-requests.ts';
+import { applicationLimits } from './limits.ts';
+import {
+  describeMember,
+  idOfMember,
+  isResourceMember,
+  isServiceMember,
+  type MemberRequest,
+} from './member-requests.ts';
+import { isColocated } from './members.ts';
+import { refuseForeignMember } from './ownership.ts';
+import { APPLICATION_KIND, historyOf, readMembers } from './records.ts';
+
+/** Returns why the application cannot have exactly these members, or null if it can. */
+export function checkMembers(
+  state: OrchestratorState,
+  name: string,
+  members: readonly MemberRequest[],
+): RequestRefusal | null {
+  const { applications } = applicationLimits;
+  const isNew = !state.resource(APPLICATION_KIND, name);
+  if (isNew && state.countResources(APPLICATION_KIND) >= applications)
+    return refuseLimit(applications, 'application');
+  const foreign = findFirst(members, (member) => refuseForeignMember(state, name, member));
+  if (foreign) return foreign;
+  const resources = members.filter(isResourceMember);
+  const services = members.filter(isServiceMember);
+  const before = resources.map((one) => ({ one, record: state.resource(one.kind, one.name) }));
+  // The rules of each kind read the state, so the resources are stored while they are checked.
+  try {
+    return (
+      findFirst(resources, (resource) => storeForCheck(state, resource)) ??
+      findFirst(resources, (resource) => checkResource(state, resource)) ??
+      checkRemovals(state, name, members) ??
+      checkHostPorts(services) ??
+      checkServiceMembers(state, name, services)
+    );
+  } finally {
+    for (const { one, record } of before)
+      if (record) state.putResource(record);
+      else state.removeResource(one.kind, one.name);
+  }
+}
+
+/** The members of the current version that `members` no longer lists. */
+export function findUnlisted(
+  state: OrchestratorState,
+  name: string,
+  members: readonly MemberRequest[],
+): MemberRequest[] {
+  const listed = new Set(members.map(idOfMember));
+  return readMembers(historyOf(state, name).at(-1)).filter((one) => !listed.has(idOfMember(one)));
+}
+
+function findFirst<Item>(
+  items: readonly Item[],
+  check: (item: Item) => RequestRefusal | null,
+): RequestRefusal | null {
+  for (const item of items) {
+    const refusal = check(item);
+    if (refusal) return refusal;
+  }
+  return null;
+}
+
+function storeForCheck(state: OrchestratorState, resource: ResourceRequest): RequestRefusal | null {
+  const { folderBytes, kind, labels, name, spec } = resource;
+  const rules = must(RULES.get(kind), `the rules of ${kind}`);
+  const max = must(rules.max, `the limit of ${kind}`);
+  if (!state.resource(kind, name) && state.countResources(kind) >= max)
+    return refuseLimit(max, kind.toLowerCase());
+  const refusal = rules.quota?.(state, resource) ?? null;
+  state.putResource({ kind, name, labels, spec, folderBytes, createdAtMs: 0, updatedAtMs: 0 });
+  return refusal;
+}
+
+function checkResource(state: OrchestratorState, resource: ResourceRequest): RequestRefusal | null {
+  const { kind, name } = resource;
+  const problem = RULES.get(kind)?.findProblem?.(state, resource);
+  if (problem) return refuseConflict(problem);
+  const other = (kind === 'Secret' ? providersOf(state, name) : []).find(
+    (one) => one.name !== name && (one.spec.site ?? one.spec.sites) === undefined,
+  );
+  return other ? refuseConflict(`secret ${other.name} already provides ${name}`) : null;
+}
+
+/** Refuses to remove a config, secret or artifact that something would still use. */
+function checkRemovals(
+  state: OrchestratorState,
+  name: string,
+  members: readonly MemberRequest[],
+): RequestRefusal | null {
+  const unlisted = findUnlisted(state, name, members);
+  const isLeaving = (singular: string, user: string) =>
+    unlisted.some((one) => describeMember(one) === `${singular} ${user}`);
+  return findFirst(unlisted.filter(isResourceMember), (removed) => {
+    const id = idOfMember(removed);
+    const ofMembers = members.filter(
+      (one) => isServiceMember(one) && resourcesUsedBy(one.spec).includes(id),
+    );
+    const outside = usersOf(state, id).filter(({ application }) => application !== name);
+    const programs = programsThatUse(state, id).filter((one) => !isLeaving(one.singular, one.name));
+    // Another namespace cannot block the removal, because its services keep their contents.
+    const [user] = [
+      ...ofMembers.map((one) => ({ singular: 'service', name: one.name })),
+      ...outside.map(({ key }) => ({ singular: 'service', name: key })),
+      ...programs,
+    ].filter((one) => namespaceOf(one.name) === namespaceOf(name));
+    if (!user) return null;
+    const removal = `${describeMember(removed)} would be removed`;
+    return refuseConflict(`${removal}, but ${user.singular} ${user.name} uses it`);
+  });
+}
+
+function checkHostPorts(services: readonly ServiceRequest[]): RequestRefusal | null {
+  const users = new Map<string, string>();
+  for (const { name, spec } of services.filter((one) => isColocated(one.spec) && one.spec.replicas))
+    for (const { hostPort, protocol } of spec.ports) {
+      const port = `${hostPort}/${protocol}`;
+      const other = users.get(port) ?? name;
+      if (other !== name) return refuseConflict(`${other} and ${name} both use host port ${port}`);
+      if (hostPort !== undefined) users.set(port, name);
+    }
+  return null;
+}
+
+function checkServiceMembers(
+  state: OrchestratorState,
+  name: string,
+  services: readonly ServiceRequest[],
+): RequestRefusal | null {
+  const result = checkServices(state, services);
+  if (result && !result.ok) return result.error;
+  return checkGrowth(state, namespaceOf(name), () =>
+    services.reduce((sum, service) => addUse(sum, growthOfApply(state, service)), NO_USE),
+  );
+}
+
+function refuseConflict(what: string): RequestRefusal {
+  return { code: 'conflict', what, details: [] };
+}
+
+function refuseLimit(max: number, singular: string): RequestRefusal {
+  const what = `an orchestrator can have at most ${max} ${singular}s`;
+  return { code: 'limit_reached', what, details: [] };
+}

@@ -1,0 +1,113 @@
+import { isAllowed } from '../../../core/access/principal.ts';
+import { scopeOfName } from '../../../core/access/scopes.ts';
+import { must } from '../../../core/base/assert.ts';
+import { namespaceOf, shortName } from '../../../core/base/namespaces.ts';
+import { impactOnService } from '../../../core/kinds/impact.ts';
+import {
+  type Declaration,
+  formatLabels,
+  type Resource,
+  type ResourceKind,
+} from '../../../core/kinds/kind.ts';
+import { describeOrigin } from '../../../core/kinds/service/columns.ts';
+import { APPLICATION_LABEL } from '../../../core/model/spec/membership.ts';
+import { withContents } from '../../reconcile/core/contents.ts';
+import { findOwnService } from '../../reconcile/core/services.ts';
+import { resourcesWith } from '../../values/core/resolver.ts';
+import { type ApplyApplication, isServiceMember, type MemberRequest } from './member-requests.ts';
+import { APPLICATION_KIND } from './records.ts';
+import {
+  type ApplicationSpec,
+  type ApplicationView,
+  applicationSchema,
+  applicationViewSchema,
+  memberKindOf,
+} from './schema.ts';
+import { resolveMembers } from './scoped-names.ts';
+import { applicationView, previewMembers } from './views.ts';
+
+export const applicationKind: ResourceKind<ApplicationSpec, ApplicationView> = {
+  kind: APPLICATION_KIND,
+  since: 1,
+  singular: 'application',
+  plural: 'applications',
+  short: ['app', 'apps'],
+  // Each member also needs the permission of its own kind.
+  permissions: { read: 'services.read', write: 'services.write' },
+  isNamespaced: true,
+  summary: 'services, tasks, configs, secrets and artifacts that are released together',
+  schema: applicationSchema,
+  viewSchema: applicationViewSchema,
+  columns: [
+    { head: 'STATE', value: ({ phase }) => ({ state: phase }) },
+    { head: 'READY', value: describeReady },
+    { head: 'FROM', isNeededBy: ({ owner }) => owner === 'parent', value: describeOrigin },
+    { head: 'VERSION', value: ({ version }) => String(version) },
+    { head: 'LABELS', wide: true, value: ({ labels }) => formatLabels(labels) },
+    { head: 'AGE', value: ({ createdAtMs }) => ({ sinceMs: createdAtMs }) },
+    { head: 'REASON', value: ({ reason }) => ({ reason }) },
+  ],
+  resolveMembers,
+  seal(declaration, cipher) {
+    const resources = declaration.spec.resources.map((member) => {
+      const sealed = memberKindOf(member).seal?.(declarationOf(member), cipher);
+      return sealed ? { ...member, spec: sealed.spec } : member;
+    });
+    return { ...declaration, spec: { ...declaration.spec, resources } };
+  },
+  applyRequest,
+  deleteRequest: (name) => ({ type: 'deleteApplication', name }),
+  views: (context) =>
+    context.state.resourcesOf(APPLICATION_KIND).map((record) => applicationView(record, context)),
+  view(name, context) {
+    const record = context.state.resource(APPLICATION_KIND, name);
+    return record ? applicationView(record, context) : null;
+  },
+  briefView: (view) => ({ ...view, versions: [], spec: { ...view.spec, resources: [] } }),
+  visibleView(view, principal) {
+    const mayRead = (member: { readonly kind: string }) =>
+      isAllowed(principal, memberKindOf(member).permissions.read, scopeOfName(view.name));
+    const versions = view.versions.map((one) => ({ ...one, changes: one.changes.filter(mayRead) }));
+    const resources = view.spec.resources.filter(mayRead);
+    return { ...view, versions, spec: { ...view.spec, resources } };
+  },
+  preview: (declaration, context) => previewMembers(applyRequest(declaration), context),
+  writtenSpec: (spec) => ({
+    ...spec,
+    resources: spec.resources.map((member) => ({
+      ...member,
+      spec: memberKindOf(member).writtenSpec?.(member.spec) ?? member.spec,
+    })),
+  }),
+  impact(declaration, { state }) {
+    const { members, name } = applyRequest(declaration);
+    const contents = resourcesWith(state, members);
+    return members.filter(isServiceMember).flatMap((member) => {
+      const service = findOwnService(state, member.name);
+      const next = withContents(contents, member.spec, namespaceOf(name));
+      return service ? impactOnService(service, next) : [];
+    });
+  },
+};
+
+function declarationOf({ metadata: { labels, name }, spec }: Resource): Declaration {
+  return { name, labels, spec };
+}
+
+function applyRequest({ labels, name, spec }: Declaration<ApplicationSpec>): ApplyApplication {
+  const application = { name: shortName(name), ...(spec.spread && { isSpread: true as const }) };
+  const members = spec.resources.map((member): MemberRequest => {
+    const own = { ...member.metadata.labels, [APPLICATION_LABEL]: application.name };
+    const request = memberKindOf(member).applyRequest({ ...declarationOf(member), labels: own });
+    if (request.type === 'applyService')
+      return { ...request, spec: { ...request.spec, application } };
+    return must(request.type === 'applyResource' ? request : null, 'the request of a member');
+  });
+  return { type: 'applyApplication', name, labels, isSpread: spec.spread, members };
+}
+
+/** How many of the application's services have all of their instances, such as `6/7`. */
+function describeReady({ services }: ApplicationView): string {
+  const ready = services.filter(({ running, wanted }) => running >= wanted && running > 0);
+  return `${ready.length}/${services.length}`;
+}

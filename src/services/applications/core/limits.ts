@@ -1,0 +1,11 @@
+/** The limits of applications. */
+export const applicationLimits = {
+  /** Applications of one orchestrator. Protects its memory and its snapshots. */
+  applications: 2_000,
+  /** Resources of one application. Protects the size of a log entry. */
+  applicationMembers: 200,
+  /** Earlier versions that an application can roll back to. Protects the size of snapshots. */
+  applicationVersions: 10,
+  /** Total size of the versions of one application. Protects the size of snapshots. */
+  applicationVersionsBytes: 4 * 1024 * 1024,
+} as const;

@@ -1,0 +1,57 @@
+/** The services of an application at one orchestrator, whether it declares them or its parent. */
+import { must } from '../../../core/base/assert.ts';
+import { isAbsent } from '../../../core/model/spec/membership.ts';
+import type { ServiceSpec } from '../../../core/model/spec/service.ts';
+import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
+import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+
+export function currentSpecOf({ generation, key, specs }: ServiceRecord): ServiceSpec {
+  return must(specs.get(generation), `current spec of ${key}`);
+}
+
+/** The other services of the service's application. Empty if it belongs to none. */
+export function siblingsOf(state: OrchestratorState, service: ServiceRecord): ServiceRecord[] {
+  const { application } = service;
+  if (application === undefined) return [];
+  return state.servicesOfApplication(application).filter((one) => one !== service);
+}
+
+/** The instances on the child that belong to the other services of the application. */
+export function siblingInstancesOn(
+  state: OrchestratorState,
+  { application, key }: ServiceRecord,
+  child: string,
+): InstanceRecord[] {
+  if (application === undefined) return [];
+  const isSibling = ({ service }: InstanceRecord) =>
+    service !== key && state.services.get(service)?.application === application;
+  return state.instancesOn(child).filter(isSibling);
+}
+
+/** Whether the service has to run on the same node as the rest of its application. */
+export function isColocated(spec: ServiceSpec): boolean {
+  return (
+    spec.application !== undefined && !spec.application.isSpread && spec.replicas !== 'per-node'
+  );
+}
+
+/** Whether the current version of the service's application does not have the service. */
+export function isRemoved(service: ServiceRecord): boolean {
+  return isAbsent(currentSpecOf(service));
+}
+
+/** Whether the instance has another generation than the one that it should run here. */
+export function isOutdatedInstance(state: OrchestratorState, instance: InstanceRecord): boolean {
+  const wanted = state.assignmentOf(instance)?.generation;
+  return instance.generation !== (wanted ?? state.services.get(instance.service)?.generation);
+}
+
+/**
+ * The spec for a version in which the service is not part of its application. It keeps the
+ * placement, so that it reaches the same sites, and needs no values, secrets or downloads.
+ */
+export function absentSpecOf(spec: ServiceSpec): ServiceSpec {
+  const { blobs: _, sealed: __, siteTable: ___, ...rest } = spec;
+  const application = { ...must(spec.application, 'an application'), isAbsent: true } as const;
+  return { ...rest, application, env: {}, files: [], publish: [], uses: [] };
+}

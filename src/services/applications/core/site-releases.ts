@@ -1,0 +1,156 @@
+/**
+ * How a parent releases the version of an application to a site, and how the site reports on it.
+ *
+ * Invariant:
+ *  - applications/release-together: A site is sent the changes of all members by one log entry, so
+ *    it can finish the update, or roll it back, without its uplink.
+ */
+import type { InstanceReport } from '../../../core/model/messages/messages.ts';
+import { isForEachPlace } from '../../../core/model/spec/replica-count.ts';
+import type {
+  AssignmentRecord,
+  InstanceRecord,
+  ServiceRecord,
+} from '../../../core/orchestrator/state/records.ts';
+import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
+import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
+import { canProgress } from '../../rollouts/core/availability.ts';
+import { withoutHalted } from '../../rollouts/core/halts.ts';
+import { canClusterUpdate, isUpdatingCopies } from '../../rollouts/core/site-updates.ts';
+import { stopOf } from '../../rollouts/core/stops.ts';
+import { currentVersion, isOnTrial } from '../../rollouts/core/versions.ts';
+import {
+  isColocated,
+  isOutdatedInstance,
+  isRemoved,
+  siblingInstancesOn,
+  siblingsOf,
+} from './members.ts';
+import { isLocalPlace } from './switchover.ts';
+
+/**
+ * Releases the current versions of the other members to the site. Returns false, and decides
+ * nothing, if a halt or a canary holds one of them back.
+ */
+export function releaseSiblings(plan: ServicePlan, site: string): boolean {
+  const { state } = plan.context;
+  const there = siblingInstancesOn(state, plan.service, site).filter((one) => one.leaving === null);
+  const releases = plan.siblings.map((sibling) => {
+    const own = there.filter(({ service }) => service === sibling.service.key);
+    return { sibling, own, due: own.filter((one) => isDue(sibling, one)) };
+  });
+  if (releases.some(({ due, sibling }) => due.length > 0 && isHeldBack(sibling, due))) return false;
+  for (const { due, own, sibling } of releases) {
+    for (const instance of due) {
+      sibling.dropSuccessorOf(instance);
+      sibling.adopt(instance);
+    }
+    if (own.length === 0 && belongsAt(sibling, site))
+      for (const part of sibling.parts) part.createAt(site);
+  }
+  return true;
+}
+
+function isDue(plan: ServicePlan, instance: InstanceRecord): boolean {
+  if (plan.hasCurrentVersion(instance) || instance.isStaging) return false;
+  if (!isOutdatedInstance(plan.context.state, instance)) return false;
+  return plan.isUpdatable(instance) && canClusterUpdate(plan, instance);
+}
+
+function isHeldBack(plan: ServicePlan, due: readonly InstanceRecord[]): boolean {
+  const hasCanary = plan.isCanaryWaiting && plan.kept.some((one) => plan.hasCurrentVersion(one));
+  return hasCanary || withoutHalted(plan, due).length < due.length;
+}
+
+/** Whether a member without an instance at the site should get one with this release. */
+function belongsAt(plan: ServicePlan, site: string): boolean {
+  const { context, group, kept, service, spec } = plan;
+  if (isRemoved(service)) return false;
+  if (!isForEachPlace(spec)) return isColocated(spec) && kept.length === 0 && group.replicas > 0;
+  return !kept.some(({ place }) => place === site) && context.placesOf(spec).get(site) === 'open';
+}
+
+/**
+ * Whether a missing instance must wait for `releaseSiblings`, because its site still has an earlier
+ * version of another member. `place` is undefined for a service with a fixed count.
+ */
+export function awaitsRelease(plan: ServicePlan, place?: string): boolean {
+  const { state } = plan.context;
+  const { kept, service, spec } = plan;
+  if (place === undefined && (!isColocated(spec) || kept.length > 0)) return false;
+  const instances =
+    place === undefined
+      ? siblingsOf(state, service).flatMap(({ key }) => state.instancesOf(key))
+      : siblingInstancesOn(state, service, place);
+  return instances.some((one) => {
+    const sibling = state.services.get(one.service);
+    const isAtSite = one.leaving === null && !isLocalPlace(state, one.child);
+    // Without data, a service with a fixed count moves away from a lost site.
+    const isMoving = place === undefined && one.lost && state.successorOf(one.id) !== null;
+    return isAtSite && !isMoving && isOutdatedInstance(state, one) && !!sibling && !stopOf(sibling);
+  });
+}
+
+type ReportContext = Pick<ViewContext, 'observations' | 'state'>;
+type MemberReport = Partial<Omit<InstanceReport, 'sinceMs'>>;
+
+/**
+ * What a site adds to the report `own` of a member. A member that only waits for another one is
+ * queued, so that the parent neither fails it nor goes on to the next site.
+ */
+export function reportTrial(
+  service: ServiceRecord,
+  assignment: AssignmentRecord,
+  own: MemberReport,
+  context: ReportContext,
+): MemberReport {
+  const { observations, state } = context;
+  if (service.application === undefined || assignment.removal || assignment.generation) return {};
+  const copies = state.instancesOfAssignment(assignment.id);
+  const siblings = siblingsOf(state, service).filter((one) => !stopOf(one));
+  const isAwaited = siblings.some((one) => isUnderWay(one, context));
+  if (isRemoved(service)) return reportRemoved(service, copies, isAwaited, context);
+  if (!isOnTrial(service)) return {};
+  // A refusal would make the parent take this one member away, so the site judges it instead.
+  if (own.state === 'REFUSED') return { state: 'SCHEDULED_CLUSTER' };
+  const isStaged = copies.some((one) => one.isStaging && observations.reportOf(one)?.isStaged);
+  const deferred = siblings
+    .flatMap(({ key }) => state.instancesOf(key))
+    .map((one) => (one.isStaging ? observations.reportOf(one) : null))
+    .find((report) => report?.isDeferred);
+  if (isStaged && deferred) return { updateFailures: 0, isDeferred: true, reason: deferred.reason };
+  const isDone =
+    (own.state === 'RUNNING' || own.state === 'COMPLETED') && own.updateFailures === undefined;
+  return isAwaited && (isStaged || isDone) ? { updateFailures: 0, isQueued: true } : {};
+}
+
+/** Whether the service is being updated, and the parent's deadline limits how long that takes. */
+function isUnderWay(service: ServiceRecord, context: ReportContext): boolean {
+  const { observations, state } = context;
+  if (!isOnTrial(service) || isRemoved(service)) return false;
+  const kept = state.instancesOf(service.key).filter(({ leaving }) => leaving === null);
+  const isPending = (one: InstanceRecord) => {
+    const isCurrent = !isOutdatedInstance(state, one);
+    if (one.lost || !canProgress(context, one, isCurrent)) return false;
+    return !isCurrent || !observations.isReady(one) || isUpdatingCopies(one, observations);
+  };
+  return kept.length === 0 ? service.isArriving === true : kept.some(isPending);
+}
+
+function reportRemoved(
+  service: ServiceRecord,
+  copies: readonly InstanceRecord[],
+  isAwaited: boolean,
+  context: ReportContext,
+): MemberReport {
+  const reason = 'is not part of the current version of its application';
+  const blank = { reason, isQueued: undefined, isDeferred: undefined, updateFailures: undefined };
+  if (copies.length === 0 && currentVersion(service)?.outcome === 'worked')
+    return { ...blank, state: 'COMPLETED' };
+  const isStopping = copies.some(
+    (one) => one.leaving === null && !one.lost && canProgress(context, one, false),
+  );
+  const state = copies.some((one) => context.observations.isReady(one)) ? 'RUNNING' : 'STARTING';
+  const report = { ...blank, state, updateFailures: 0 } as const;
+  return isAwaited || isStopping ? { ...report, isQueued: true } : { ...report, isDeferred: true };
+}

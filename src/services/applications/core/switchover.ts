@@ -1,0 +1,132 @@
+/**
+ * How the members of an application switch to a new version on an orchestrator's own nodes. All
+ * changed members are staged, then the old instances stop, and then the new ones start.
+ *
+ * Invariants:
+ *  - applications/stage-all-first: No member stops or starts for an update until every changed
+ *    member has a staged instance, so a link that fails cannot leave a mix of versions.
+ *  - applications/stop-before-start: A new instance starts only after the stopping members on its
+ *    node are gone, because it may take over their ports and volumes.
+ */
+import { isForEachPlace, OWN_NODES } from '../../../core/model/spec/replica-count.ts';
+import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
+import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import type { ReconcileContext, ServicePlan } from '../../reconcile/core/service-plan.ts';
+import { isAvailable } from '../../rollouts/core/availability.ts';
+import { stopOf } from '../../rollouts/core/stops.ts';
+import { currentVersion } from '../../rollouts/core/versions.ts';
+import {
+  currentSpecOf,
+  isOutdatedInstance,
+  isRemoved,
+  siblingInstancesOn,
+  siblingsOf,
+} from './members.ts';
+
+/** Whether a child or a place is not a cluster. Without one, a node may still be chosen. */
+export function isLocalPlace(state: OrchestratorState, place: string | null | undefined): boolean {
+  return state.children.get(place ?? OWN_NODES)?.record.kind !== 'cluster';
+}
+
+function localInstancesOf(state: OrchestratorState, { key }: ServiceRecord): InstanceRecord[] {
+  return state
+    .instancesOf(key)
+    .filter(
+      (one) => one.leaving === null && !one.lost && isLocalPlace(state, one.child ?? one.place),
+    );
+}
+
+/** Whether the service has to stop or start an instance on these nodes for its current version. */
+function isChanging(context: ReconcileContext, service: ServiceRecord): boolean {
+  const { state } = context;
+  if (stopOf(service)) return false;
+  const own = localInstancesOf(state, service);
+  const isDue = (one: InstanceRecord) =>
+    one.child !== null && isOutdatedInstance(state, one) && isAvailable(context, one.child);
+  if (own.some(isDue)) return true;
+  if (!service.isArriving) return false;
+  if (own.length > 0) return true;
+  // Its first instance has yet to be created.
+  const spec = currentSpecOf(service);
+  if (!isForEachPlace(spec)) return state.missingOf(service.key) > 0;
+  return [...context.placesOf(spec)].some(
+    ([place, need]) => need === 'open' && isLocalPlace(state, place),
+  );
+}
+
+/** Whether another member changes too, so that new instances have to wait for it. */
+export function isJointUpdate({ context, service }: ServicePlan): boolean {
+  return siblingsOf(context.state, service).some((sibling) => isChanging(context, sibling));
+}
+
+/** Whether all other members are ready for the switch (applications/stage-all-first). */
+export function areSiblingsStaged({ context, service }: ServicePlan): boolean {
+  const { observations, state } = context;
+  const isReady = (one: InstanceRecord) =>
+    one.child !== null &&
+    !isOutdatedInstance(state, one) &&
+    (!one.isStaging || observations.reportOf(one)?.isStaged === true);
+  return siblingsOf(state, service).every(
+    (sibling) =>
+      isRemoved(sibling) ||
+      !isChanging(context, sibling) ||
+      localInstancesOf(state, sibling).some(isReady),
+  );
+}
+
+/** Whether another member on the instance's node is stopping (applications/stop-before-start). */
+export function hasStoppingSibling(plan: ServicePlan, { child }: InstanceRecord): boolean {
+  const { observations, state } = plan.context;
+  if (!isLocalPlace(state, child)) return false;
+  return siblingInstancesOn(state, plan.service, child ?? '').some(
+    (one) => one.leaving !== null && one.leaving !== 'idle' && !observations.isGone(one),
+  );
+}
+
+/** Whether a staged instance that has no predecessor to stop may start. */
+export function mayStartBeside(plan: ServicePlan, instance: InstanceRecord): boolean {
+  const { state } = plan.context;
+  const isAboutToStop = (one: InstanceRecord) => {
+    const successor = state.successorOf(one.id);
+    const service = state.services.get(one.service);
+    if (one.leaving !== null || !service || stopOf(service)) return false;
+    return isRemoved(service) || (successor?.isStaging === true && !successor.startsBeside);
+  };
+  return (
+    areSiblingsStaged(plan) &&
+    !hasStoppingSibling(plan, instance) &&
+    !siblingInstancesOn(state, plan.service, instance.child ?? '').some(isAboutToStop)
+  );
+}
+
+/** An outdated instance of another member, whose node may have room once it has stopped. */
+export function findOutdatedSibling({ context, service }: ServicePlan): InstanceRecord | undefined {
+  const { state } = context;
+  return siblingsOf(state, service)
+    .flatMap((sibling) => localInstancesOf(state, sibling))
+    .find((one) => one.child !== null && isOutdatedInstance(state, one));
+}
+
+/**
+ * Stops the instances of a service that its application no longer has. An instance at a site stays
+ * until the site confirms the version, because the site needs its assignment for a rollback.
+ */
+export function stopRemovedMember(plan: ServicePlan): void {
+  const { context, decisions, generation, group, service } = plan;
+  const hasWorked = currentVersion(service)?.outcome === 'worked';
+  let areStaged: boolean | undefined;
+  for (const instance of plan.kept) {
+    const { child } = instance;
+    if (child === null || instance.isStaging) plan.stop(instance, 'surplus');
+    else if (!isLocalPlace(context.state, child)) {
+      const isConfirmed = plan.isProven(instance) && context.observations.isCompleted(instance);
+      if (hasWorked && instance.generation === generation && isConfirmed)
+        plan.stop(instance, 'deleting');
+    } else if (isAvailable(context, child) || plan.isDraining(instance)) {
+      areStaged ??= areSiblingsStaged(plan);
+      if (areStaged) plan.stop(instance, 'updating');
+    }
+  }
+  if (hasWorked && service.owner === 'user' && group.instances.length === 0)
+    decisions.push({ do: 'deleteRemoved', service: service.key, generation });
+}

@@ -1,0 +1,97 @@
+/**
+ * Applies the leader's verdict on one member to its whole application (applications/one-verdict).
+ */
+import type { Changes } from '../../../core/orchestrator/state/changes.ts';
+import type { Decision, VersionDecision } from '../../../core/orchestrator/state/commands.ts';
+import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts';
+import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { deleteService } from '../../reconcile/core/service-requests.ts';
+import { applyVerdict, currentVersion } from '../../rollouts/core/versions.ts';
+import { hasOpenVersions } from './application-requests.ts';
+import { checkMembers } from './check-members.ts';
+import { isRemoved } from './members.ts';
+import { historyOf, nextVersionOf, readMembers, storeHistory } from './records.ts';
+import { noteWorkingVersions } from './site-history.ts';
+import { MemberUpdate } from './store-members.ts';
+import { siblingsOnTrial } from './trials.ts';
+
+type Failure = Extract<Decision, { do: 'failVersion' }>;
+
+/** Skips the decision if the service has a newer version. */
+export function applyVersionDecision(
+  state: OrchestratorState,
+  decision: VersionDecision,
+  atMs: number,
+  changes: Changes,
+): void {
+  const service = state.services.get(decision.service);
+  if (service?.generation !== decision.generation) return;
+  const { application, key } = service;
+  if (decision.do === 'deleteRemoved') {
+    if (isRemoved(service))
+      deleteService(state, { type: 'deleteService', name: key }, changes, atMs);
+  } else if (application === undefined || currentVersion(service)?.outcome !== 'open')
+    applyVerdict(state, decision, atMs, changes);
+  else if (decision.do === 'failVersion') failTrial(state, service, decision, atMs, changes);
+  else {
+    applyVerdict(state, decision, atMs, changes);
+    if (hasOpenVersions(state, application)) return;
+    if (service.owner === 'parent') noteWorkingVersions(state, application, atMs, changes);
+    else completeApplication(state, application, atMs, changes);
+  }
+}
+
+function completeApplication(
+  state: OrchestratorState,
+  key: string,
+  atMs: number,
+  changes: Changes,
+) {
+  const history = historyOf(state, key);
+  const current = history.at(-1);
+  if (current?.outcome !== 'open') return;
+  const versions = history.with(-1, { ...current, outcome: 'worked' });
+  storeHistory(state, { key, versions, atMs }, changes);
+}
+
+function failTrial(
+  state: OrchestratorState,
+  service: ServiceRecord,
+  decision: Failure,
+  atMs: number,
+  changes: Changes,
+): void {
+  const siblings = siblingsOnTrial(state, service);
+  const reason = `${service.service}: ${decision.reason}`;
+  const returnAll = () => {
+    applyVerdict(state, decision, atMs, changes);
+    for (const { generation, key } of siblings)
+      applyVerdict(state, { do: 'failVersion', service: key, generation, reason }, atMs, changes);
+  };
+  const key = service.application ?? '';
+  const history = historyOf(state, key);
+  const current = history.at(-1);
+  // The trial may come from a restart or a site's values, and sites know only the services.
+  const isOfApplication = current?.outcome === 'open' && currentVersion(service)?.cause === 'apply';
+  if (service.owner === 'parent' || !isOfApplication) {
+    returnAll();
+    return;
+  }
+  const versions = history.with(-1, { ...current, outcome: 'failed', reason });
+  const earlier = versions.filter(({ outcome }) => outcome !== 'failed');
+  const target = earlier.findLast(({ outcome }) => outcome === 'worked') ?? earlier.at(-1);
+  const members = readMembers(target);
+  // Something else may have taken a name or the quota since, and the services return regardless.
+  if (target && checkMembers(state, key, members) === null) {
+    const update = new MemberUpdate(state, { name: key, members }, atMs, changes);
+    update.storeContents();
+    returnAll();
+    update.storePrograms([service, ...siblings]);
+    const { isSpread, outcome, version: sameAs } = target;
+    const origin = { cause: 'failure', sameAs, reason, createdAtMs: atMs } as const;
+    const version = nextVersionOf(history);
+    versions.push({ ...origin, version, outcome, isSpread, members: target.members });
+  } else returnAll();
+  storeHistory(state, { key, versions, atMs }, changes);
+  changes.event(`application/${key}`, `version ${current.version} failed: ${reason}`, 'warning');
+}

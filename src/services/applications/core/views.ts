@@ -1,0 +1,167 @@
+/** What the API shows of an application and its history. */
+import { namespaceOf, relativeName } from '../../../core/base/namespaces.ts';
+import { splitServiceKey } from '../../../core/base/parent-key.ts';
+import { withRelativeNames } from '../../../core/kinds/references.ts';
+import type { SealedSecretSpec } from '../../../core/kinds/secret/schema.ts';
+import { APPLICATION_LABEL } from '../../../core/model/spec/membership.ts';
+import { API_VERSION } from '../../../core/model/spec/service.ts';
+import type { ServiceView } from '../../../core/model/views/views.ts';
+import { differenceOf } from '../../../core/orchestrator/audit/difference.ts';
+import type { ResourceRecord } from '../../../core/orchestrator/state/records.ts';
+import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
+import { serviceView } from '../../reconcile/core/service-views.ts';
+import { type ApplyApplication, kindOfMember, type MemberRequest } from './member-requests.ts';
+import { isRemoved } from './members.ts';
+import {
+  type ApplicationVersion,
+  historyOf,
+  isSameResource,
+  readMembers,
+  type StoredMember,
+} from './records.ts';
+import {
+  type ApplicationVersionView,
+  type ApplicationView,
+  type MemberChange,
+  memberKindOf,
+} from './schema.ts';
+
+/** An application has the first of these phases that one of its services has. */
+const PHASE_ORDER: readonly ServiceView['phase'][] = [
+  'FAILED',
+  'DEGRADED',
+  'UPDATING',
+  'REQUESTED',
+  'STARTING',
+  'MIGRATING',
+  'SCALING',
+  'STOPPING',
+  'RUNNING',
+  'STOPPED',
+  'COMPLETED',
+];
+
+export function applicationView(record: ResourceRecord, context: ViewContext): ApplicationView {
+  const { createdAtMs, labels, name, updatedAtMs } = record;
+  const history = historyOf(context.state, name);
+  const current = history.at(-1);
+  const { level } = splitServiceKey(name);
+  const services = context.state
+    .servicesOfApplication(name)
+    .filter((one) => !isRemoved(one) || context.state.countOf(one.key) > 0)
+    .map((one) => serviceView(one, context));
+  const resources = readMembers(current).map((one) => manifestOf(one, shownSpecOf(one)));
+  return {
+    name,
+    labels,
+    owner: level === 0 ? 'user' : 'parent',
+    level: level || undefined,
+    version: current?.version ?? 0,
+    ...summarise(services),
+    failedUpdate: findFailedUpdate(history),
+    halted: services.find((one) => one.halted)?.halted,
+    createdAtMs,
+    updatedAtMs,
+    services: services.map(({ name, phase, reason, running, skipped, wanted }) => {
+      return { name, phase, reason, running, wanted, skipped };
+    }),
+    versions: versionViews(history),
+    spec: { spread: current?.isSpread ?? false, resources },
+  };
+}
+
+function summarise(services: readonly ServiceView[]): Pick<ApplicationView, 'phase' | 'reason'> {
+  const found = PHASE_ORDER.find((phase) => services.some((one) => one.phase === phase));
+  const stopped = services.find((one) => one.phase === 'STOPPED');
+  const isPartlyStopped = found === 'RUNNING' && stopped !== undefined;
+  const cause = isPartlyStopped
+    ? stopped
+    : services.find((one) => one.phase === found && one.reason);
+  const reason = cause ? `${splitServiceKey(cause.name).name}: ${cause.reason}` : '';
+  return { phase: isPartlyStopped ? 'DEGRADED' : (found ?? 'RUNNING'), reason };
+}
+
+function findFailedUpdate(history: readonly ApplicationVersion[]): ApplicationView['failedUpdate'] {
+  const failed = history.findLast(({ outcome }) => outcome === 'failed');
+  const { reason } = history.at(-1) ?? {};
+  return failed && reason !== undefined ? { generation: failed.version, reason } : null;
+}
+
+/** The spec that the view would have after the request, with changed secret values marked. */
+export function previewMembers(
+  { isSpread, members }: ApplyApplication,
+  context: ViewContext,
+): ApplicationView['spec'] {
+  const resources = members.map((member) => {
+    const isSecret = kindOfMember(member) === 'Secret';
+    const secret = isSecret && memberKindOf({ kind: 'Secret' }).preview?.(member, context);
+    return manifestOf(member, secret || shownSpecOf(member));
+  });
+  return { spread: isSpread, resources };
+}
+
+function shownSpecOf(member: MemberRequest): unknown {
+  const kind = kindOfMember(member);
+  const namespace = namespaceOf(member.name);
+  if (member.type === 'applyService') {
+    const { application: _, ...spec } = member.spec;
+    return withRelativeNames(kind, spec, namespace);
+  }
+  if (kind !== 'Secret') return withRelativeNames(kind, member.spec, namespace);
+  const { digests } = member.spec as SealedSecretSpec; // it was sealed when it was applied
+  return { data: Object.fromEntries(Object.keys(digests).map((key) => [key, null])) };
+}
+
+function manifestOf(member: MemberRequest, spec: unknown) {
+  const { [APPLICATION_LABEL]: _, ...labels } = member.labels;
+  const metadata = { name: relativeName(member.name, namespaceOf(member.name)), labels };
+  return { apiVersion: API_VERSION, kind: kindOfMember(member), metadata, spec };
+}
+
+const knownViews = new WeakMap<readonly ApplicationVersion[], ApplicationVersionView[]>();
+
+function versionViews(history: readonly ApplicationVersion[]): ApplicationVersionView[] {
+  const views =
+    knownViews.get(history) ??
+    history.map((one, at) => {
+      const { author, cause, createdAtMs, outcome, sameAs, version } = one;
+      const before = history[at - 1];
+      const changes = before ? findChanges(comparedOf(before), comparedOf(one)) : [];
+      const reason = outcome === 'failed' ? one.reason : undefined;
+      return { version, createdAtMs, author, cause, sameAs, outcome, reason, changes };
+    });
+  knownViews.set(history, views);
+  return views;
+}
+
+/** A site compares the generations of its services, whose own histories have the details. */
+function comparedOf({ generations, members }: ApplicationVersion): readonly StoredMember[] {
+  if (!generations) return members;
+  return Object.entries(generations).map(([key, version]) => {
+    return { kind: 'Service', name: splitServiceKey(key).name, labels: {}, spec: { version } };
+  });
+}
+
+/** Readers of an application can read its variables and configs, so only digests are hidden. */
+const HIDDEN_FIELD = /^secret$/;
+
+function findChanges(before: readonly StoredMember[], after: readonly StoredMember[]) {
+  const find = (members: readonly StoredMember[], { kind, name }: StoredMember) =>
+    members.find((one) => one.kind === kind && one.name === name);
+  const fieldsOf = ({ kind, labels, spec }: StoredMember) =>
+    kind === 'Secret'
+      ? { labels, secret: (spec as SealedSecretSpec).digests }
+      : { labels, ...(spec as object) };
+  const changed = after.flatMap((member): MemberChange[] => {
+    const { kind, name } = member;
+    const old = find(before, member);
+    if (!old) return [{ kind, name, effect: 'added', fields: [] }];
+    if (isSameResource(member, old)) return [];
+    const { changes } = differenceOf(fieldsOf(old), fieldsOf(member), HIDDEN_FIELD);
+    return [{ kind, name, effect: 'changed', fields: [...changes] }];
+  });
+  const removed = before
+    .filter((member) => !find(after, member))
+    .map(({ kind, name }): MemberChange => ({ kind, name, effect: 'removed', fields: [] }));
+  return [...changed, ...removed];
+}

@@ -1,0 +1,243 @@
+/** An application is updated and rolled back as a whole (ADR 0072), in virtual time. */
+import { describe, expect, it } from 'vitest';
+import { must } from '../../src/core/base/assert.ts';
+import { applicationKind } from '../../src/services/applications/core/kind.ts';
+import { applicationRequest } from '../../src/services/applications/core/testing/manifests.ts';
+import { Scenario } from './scenario.ts';
+
+const SECOND = 1_000;
+const PORT = { ports: [{ name: 'http', hostPort: 8080 }] };
+/** `web` is renamed to `front`, which needs its port. */
+const SPECS: Readonly<Record<string, object>> = {
+  db: { volumes: [{ name: 'data', path: 'data' }] },
+  web: PORT,
+  front: PORT,
+};
+
+type Versions = Readonly<Record<string, string>>;
+
+/** A root and its sites, with the application `shop`. The version `bad` crashes. */
+class Fleet {
+  readonly scenario: Scenario;
+  readonly #common: object;
+  /** While set, the version `slow` is downloading. */
+  isLinkSlow = true;
+  readonly #downloads: (() => void)[] = [];
+
+  private constructor(scenario: Scenario, common: object) {
+    this.scenario = scenario;
+    this.#common = common;
+    for (const { host } of scenario.world.nodes)
+      host.download = ({ spec }) =>
+        new Promise((resolve) => {
+          if (spec.env.VERSION === 'slow' && this.isLinkSlow) this.#downloads.push(resolve);
+          else resolve();
+        });
+  }
+
+  static async start({ clusters, nodes, replicas }: (typeof LAYOUTS)[number]): Promise<Fleet> {
+    const fleet = new Fleet(await Scenario.boot({ clusters }, nodes), { replicas });
+    await fleet.apply(FIRST);
+    await fleet.run(15 * SECOND);
+    return fleet;
+  }
+
+  async apply(versions: Versions, more: Readonly<Record<string, object>> = {}): Promise<void> {
+    const members = Object.entries(versions).map(([name, VERSION]) => [
+      name,
+      { ...this.#common, ...SPECS[name], env: { VERSION }, ...more[name] },
+    ]);
+    const request = applicationRequest('shop', Object.fromEntries(members));
+    expect(await this.scenario.world.submit(this.scenario.root, request)).toMatchObject({
+      ok: true,
+    });
+  }
+
+  #programs(site: string) {
+    return this.scenario.world.nodes
+      .filter(({ name }) => name.startsWith(site))
+      .flatMap(({ host }) =>
+        host.running().map((id) => {
+          const { service, spec } = must(host.instances.get(id), id).assignment;
+          return { host, id, name: service.replace('shop-', ''), version: spec.env.VERSION };
+        }),
+      );
+  }
+
+  /** The version of each service that runs at the site, or anywhere. */
+  versions(site = ''): Versions {
+    const all: Record<string, string> = {};
+    for (const { name, version } of this.#programs(site))
+      all[name] = [all[name], version].filter(Boolean).join(' ');
+    return all;
+  }
+
+  async run(ms: number, observe = () => {}): Promise<void> {
+    for (let passed = 0; passed < ms; passed += 100) {
+      await this.scenario.world.run(100);
+      observe();
+      for (const { host, id, version } of this.#programs('')) if (version === 'bad') host.crash(id);
+      if (!this.isLinkSlow) for (const finish of this.#downloads.splice(0)) finish();
+    }
+  }
+
+  /** Cuts the site's uplink as soon as it has stored any part of a new version. */
+  async cutOnReceipt(site = 'c1'): Promise<void> {
+    const { world } = this.scenario;
+    if (world.clusters.length === 0) return;
+    const stored = () => world.orchestrator(site).driver?.core.state.upstream?.version;
+    const before = stored();
+    await world.until(() => stored() !== before, 10 * SECOND, `${site} has it`);
+    this.scenario.cutOff(site);
+  }
+
+  async reconnect(): Promise<void> {
+    for (const { name } of this.scenario.world.clusters) this.scenario.reconnect(name);
+    await this.run(40 * SECOND);
+  }
+
+  async cutPower(): Promise<void> {
+    const { clusters, nodes, root } = this.scenario.world;
+    const machines = [clusters[0] ?? root, ...nodes];
+    for (const machine of machines) machine.cutPower();
+    await this.scenario.world.run(SECOND);
+    for (const machine of machines) machine.start();
+  }
+
+  get view() {
+    const { clock, driver } = this.scenario.root;
+    const context = must(driver, 'the root').core.viewContext(clock.nowMs());
+    const view = must(applicationKind.view('shop', context), 'shop');
+    return { ...view, known: [...context.state.services.keys()].sort() };
+  }
+}
+
+const FIRST = { db: '1', till: '1', web: '1' };
+const LAYOUTS = [
+  { clusters: 0, nodes: 1, replicas: 1 },
+  { clusters: 1, nodes: 2, replicas: 1 },
+  { clusters: 1, nodes: 1, replicas: 'per-site' },
+];
+const running = (...names: string[]) => ({
+  phase: 'RUNNING',
+  known: names.map((name) => `shop-${name}`),
+});
+
+describe.each(LAYOUTS)('with $clusters sites and replicas: $replicas', (layout) => {
+  it('applications/stage-all-first: nothing changes until every download is done', async () => {
+    const fleet = await Fleet.start(layout);
+    const next = { db: '2', front: '2', till: 'slow' };
+    await fleet.apply(next);
+    await fleet.cutOnReceipt();
+    await fleet.run(20 * SECOND, () => expect(fleet.versions()).toEqual(FIRST));
+    fleet.isLinkSlow = false;
+    await fleet.run(20 * SECOND, () => {
+      const { db, front, web } = fleet.versions();
+      if (front) expect([web, db]).not.toContain('1'); // applications/stop-before-start
+    });
+    expect(fleet.versions()).toEqual(next);
+    await fleet.reconnect();
+    expect(fleet.view).toMatchObject(running('db', 'front', 'till'));
+    expect(fleet.view.versions.map(({ outcome }) => outcome)).toEqual(['worked', 'worked']);
+  });
+
+  it.each([
+    { db: 'bad', till: '2', web: '2' },
+    { db: '2', front: 'bad', till: '1' },
+    { db: '2', till: 'bad', more: '1' },
+  ])('applications/one-verdict: %j rolls back completely without the uplink', async (next) => {
+    const fleet = await Fleet.start(layout);
+    await fleet.apply(next as Versions);
+    await fleet.cutOnReceipt();
+    await fleet.run(30 * SECOND);
+    expect(fleet.versions()).toEqual(FIRST);
+    await fleet.reconnect();
+    expect(fleet.versions()).toEqual(FIRST);
+    expect(fleet.view).toMatchObject({
+      ...running('db', 'till', 'web'),
+      failedUpdate: { generation: 2 },
+    });
+  });
+
+  it.each([0, 300, 3_000])('survives a power cut %d ms into a bad update', async (afterMs) => {
+    const fleet = await Fleet.start(layout);
+    await fleet.apply({ db: '2', front: 'bad', till: '2' });
+    await fleet.cutOnReceipt();
+    await fleet.run(afterMs);
+    await fleet.cutPower();
+    await fleet.run(40 * SECOND);
+    expect(fleet.versions()).toEqual(FIRST);
+  });
+
+  it('rolls nothing back if a changed member may have migrated its data', async () => {
+    const fleet = await Fleet.start(layout);
+    await fleet.apply(
+      { db: '2', till: '1', web: 'bad' },
+      { db: { update: { rollback: 'manual' } } },
+    );
+    await fleet.run(30 * SECOND);
+    expect(fleet.versions()).toEqual({ db: '2', till: '1' });
+    expect(fleet.view.halted).toContain('shop-web');
+  });
+
+  it('rolls back if an added member fits nowhere, and stops nothing meanwhile', async () => {
+    const fleet = await Fleet.start(layout);
+    const big = { resources: { cpu: 1.95 }, update: { deadline: '10s' } };
+    await fleet.apply({ db: '2', till: '1', web: '1', big: '1' }, { big });
+    await fleet.run(40 * SECOND, () => expect(fleet.versions()).toEqual(FIRST));
+    expect(fleet.view).toMatchObject({
+      ...running('db', 'till', 'web'),
+      failedUpdate: { generation: 2 },
+    });
+  });
+});
+
+describe('with three sites', () => {
+  const start = () => Fleet.start({ clusters: 3, nodes: 1, replicas: 'per-site' });
+  const SITES = ['c1', 'c2', 'c3'];
+
+  it('applications/release-together: a bad version reaches only the first site', async () => {
+    const fleet = await start();
+    const touched = new Set<string>();
+    await fleet.apply({ db: '2', front: 'bad', till: '2' });
+    await fleet.run(40 * SECOND, () => {
+      for (const site of SITES)
+        if (JSON.stringify(fleet.versions(site)).match(/2|bad/)) touched.add(site);
+    });
+    expect(touched.size).toBe(1);
+    for (const site of SITES) expect(fleet.versions(site)).toEqual(FIRST);
+  });
+
+  it('a site that returns after several versions gets the last one as a whole', async () => {
+    const fleet = await start();
+    fleet.scenario.cutOff('c3');
+    await fleet.apply({ db: '2', till: '2', more: '1' });
+    await fleet.run(60 * SECOND);
+    const last = { db: '3', front: '3', till: '2' };
+    await fleet.apply(last);
+    await fleet.run(40 * SECOND);
+    expect(SITES.map((site) => fleet.versions(site))).toEqual([last, last, FIRST]);
+    await fleet.reconnect();
+    expect(fleet.versions('c3')).toEqual(last);
+    expect(fleet.view).toMatchObject(running('db', 'front', 'till'));
+  });
+
+  it('an offline site rolls back on request, and a fix for one member updates all', async () => {
+    const fleet = await start();
+    await fleet.apply({ db: '2', more: '1', till: '2', web: '1' });
+    await fleet.run(40 * SECOND);
+    const { world } = fleet.scenario;
+    fleet.scenario.cutOff('c2');
+    await world.submit(world.orchestrator('c2'), {
+      type: 'rollbackApplication',
+      name: 'parent:shop',
+    });
+    await fleet.reconnect();
+    expect([fleet.versions('c2'), fleet.view.phase]).toEqual([FIRST, 'DEGRADED']);
+    const fixed = { db: '2', more: '1', till: '3', web: '1' };
+    await fleet.apply(fixed);
+    await fleet.run(40 * SECOND);
+    for (const site of SITES) expect(fleet.versions(site)).toEqual(fixed);
+    expect(fleet.view.phase).toBe('RUNNING');
+  });
+});
