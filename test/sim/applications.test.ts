@@ -1,8 +1,11 @@
 /** An application is updated and rolled back as a whole (ADR 0072), in virtual time. */
+
 import { describe, expect, it } from 'vitest';
 import { must } from '../../src/core/base/assert.ts';
+import { chance, integerBetween, Prng, pick, type Random } from '../../src/core/base/prng.ts';
 import { applicationKind } from '../../src/services/applications/core/kind.ts';
 import { applicationRequest } from '../../src/services/applications/core/testing/manifests.ts';
+import { series } from '../rig/series.ts';
 import { Scenario } from './scenario.ts';
 
 const SECOND = 1_000;
@@ -96,9 +99,10 @@ class Fleet {
     await this.run(40 * SECOND);
   }
 
-  async cutPower(): Promise<void> {
+  async cutPower(site = 'c1'): Promise<void> {
     const { clusters, nodes, root } = this.scenario.world;
-    const machines = [clusters[0] ?? root, ...nodes];
+    const own = clusters.find(({ name }) => name === site);
+    const machines = [own ?? root, ...nodes.filter(({ name }) => !own || name.startsWith(site))];
     for (const machine of machines) machine.cutPower();
     await this.scenario.world.run(SECOND);
     for (const machine of machines) machine.start();
@@ -113,6 +117,7 @@ class Fleet {
 }
 
 const FIRST = { db: '1', till: '1', web: '1' };
+const RENAMED = expect.arrayContaining(['web', 'front']);
 const LAYOUTS = [
   { clusters: 0, nodes: 1, replicas: 1 },
   { clusters: 1, nodes: 2, replicas: 1 },
@@ -225,7 +230,7 @@ describe('with three sites', () => {
   it('an offline site rolls back on request, and a fix for one member updates all', async () => {
     const fleet = await start();
     await fleet.apply({ db: '2', more: '1', till: '2', web: '1' });
-    await fleet.run(40 * SECOND);
+    await fleet.run(70 * SECOND);
     const { world } = fleet.scenario;
     fleet.scenario.cutOff('c2');
     await world.submit(world.orchestrator('c2'), {
@@ -236,8 +241,54 @@ describe('with three sites', () => {
     expect([fleet.versions('c2'), fleet.view.phase]).toEqual([FIRST, 'DEGRADED']);
     const fixed = { db: '2', more: '1', till: '3', web: '1' };
     await fleet.apply(fixed);
-    await fleet.run(40 * SECOND);
+    await fleet.run(70 * SECOND);
     for (const site of SITES) expect(fleet.versions(site)).toEqual(fixed);
     expect(fleet.view.phase).toBe('RUNNING');
   });
 });
+
+/** Keeps or changes each member, and now and then adds, removes or renames one. */
+function nextVersions(random: Random, before: Versions, version: string): Versions {
+  const names = ['db', 'till', pick(random, ['web', 'web', 'front']), 'more'];
+  const chosen = names.filter((name) => name === 'db' || chance(random, 0.8));
+  const next = chosen.map((name) => [name, (chance(random, 0.5) && before[name]) || version]);
+  return Object.fromEntries(next);
+}
+
+it.each(Array.from({ length: series(3, 150) }, (_, seed) => seed))(
+  'every site ends up with one whole version, whatever happens meanwhile: seed %i',
+  async (seed) => {
+    const random = new Prng(seed);
+    const layout = { ...pick(random, LAYOUTS) };
+    if (layout.clusters > 0) layout.clusters = integerBetween(random, 1, 2);
+    const fleet = await Fleet.start(layout);
+    const sites = fleet.scenario.world.clusters.map(({ name }) => name);
+    const good: Versions[] = [FIRST];
+    const checkPorts = () => {
+      for (const site of sites) expect(Object.keys(fleet.versions(site))).not.toEqual(RENAMED);
+    };
+    for (let step = 2; step < 6; step += 1) {
+      const next = nextVersions(random, must(good.at(-1), 'a version'), String(step));
+      if (chance(random, 0.6)) good.push(next);
+      const bad = good.at(-1) === next ? {} : { [pick(random, Object.keys(next))]: 'bad' };
+      await fleet.apply({ ...next, ...bad });
+      for (let fault = 0; fault < 2; fault += 1) {
+        await fleet.run(pick(random, [0, 100, 500, 2_000, 8_000, 15_000]), checkPorts);
+        const site = pick(random, ['', ...sites]);
+        if (chance(random, 0.25)) await fleet.cutPower(site);
+        else if (site) fleet.scenario[pick(random, ['cutOff', 'reconnect'] as const)](site);
+      }
+      await fleet.run(SECOND);
+    }
+    for (const site of sites) fleet.scenario.cutOff(site);
+    await fleet.run(45 * SECOND, checkPorts);
+    const places = layout.replicas === 1 ? [''] : sites;
+    for (const site of places) expect(good).toContainEqual(fleet.versions(site));
+    await fleet.reconnect();
+    const last = nextVersions(random, must(good.at(-1), 'a version'), 'last');
+    await fleet.apply(last);
+    await fleet.run(80 * SECOND, checkPorts);
+    for (const site of places) expect(fleet.versions(site)).toEqual(last);
+    expect(fleet.view).toMatchObject(running(...Object.keys(last).sort()));
+  },
+);

@@ -1,7 +1,7 @@
 /** The requests that change the state of an orchestrator, as its state machine receives them. */
 
 import type { FeatureRequest } from '../../features/requests.ts';
-import type { ApplicationRequest } from '../../services/applications/core/member-requests.ts';
+import type { ApplicationRequest } from './application-requests.ts';
 import type { ErrorCode, ErrorDetail } from './errors.ts';
 import type { LabelChanges } from './labels.ts';
 import type { ChildKind } from './messages/membership.ts';

@@ -124,6 +124,17 @@ describe('the child of an uplink', () => {
     });
   });
 
+  it('applies the parts of a change together (applications/release-together)', () => {
+    const session = new UplinkSession('cluster', 'test');
+    session.linkOpened('s', status(), 0);
+    session.desiredReceived(desired(0, 1));
+    const first = session.desiredReceived(desired(1, 2, { more: true, unset: ['a-1'] }));
+    expect(first).toEqual({ kind: 'nothing' });
+    expect(session.desiredReceived(desired(2, 3, { unset: ['b-2'] }))).toMatchObject({
+      update: { all: false, version: 3, unset: ['a-1', 'b-2'] },
+    });
+  });
+
   it('sends heartbeats at the interval of the parent, and confirms a new one once', () => {
     const session = new UplinkSession('node', 'test');
     session.linkOpened('s', status(), 0);

@@ -3,6 +3,7 @@
 import { limits } from '../../core/base/limits/limits.ts';
 import { ok, type Result, refused } from '../../core/base/result.ts';
 import { TokenBucket } from '../../core/base/token-bucket.ts';
+import type { MemberRequest } from '../../core/model/application-requests.ts';
 import type {
   ClientRequest,
   RequestOutcome,
@@ -16,7 +17,7 @@ import { refuseDataLoss } from '../../core/orchestrator/children/consent.ts';
 import { definitionOf, findRefusal } from '../../core/orchestrator/requests/requests.ts';
 import { stateOf } from '../../core/orchestrator/views/views.ts';
 import type { Clock } from '../../ports/clock.ts';
-import { type MemberRequest, partsOf } from '../../services/applications/core/member-requests.ts';
+import { partsOf } from '../../services/applications/core/member-requests.ts';
 import { certificateProblems } from '../../services/connections/node/certificate-check.ts';
 import { type ResourceLister, resourcesWith } from '../../services/values/core/resolver.ts';
 import type { OrchestratorDriver } from './orchestrator-driver.ts';

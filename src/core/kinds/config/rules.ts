@@ -47,7 +47,6 @@ export function contentsRules<Spec extends ForNodes>({
 }: ContentsKind<Spec>): ResourceRules<Spec> {
   return {
     max,
-
     apply(state, { folderBytes, name, labels, spec }, atMs, changes) {
       const present = state.resource(kind, name);
       const isSame = present !== undefined && hasSameContents(present.spec as Spec, spec);

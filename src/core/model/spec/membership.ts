@@ -18,8 +18,10 @@ export const membershipSchema = z.strictObject({
   /** This version of the application does not have the service, so no instance runs. */
   isAbsent: z.optional(z.literal(true)),
 });
-export type Membership = z.output<typeof membershipSchema>;
+export type ApplicationMembership = z.output<typeof membershipSchema>;
 
-export function isAbsent(spec: { readonly application?: Membership | undefined } | undefined) {
+export function isAbsent(
+  spec: { readonly application?: ApplicationMembership | undefined } | undefined,
+) {
   return spec?.application?.isAbsent === true;
 }

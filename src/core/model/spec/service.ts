@@ -35,7 +35,7 @@ import {
 } from './fields.ts';
 import { checkHealthPorts, healthSchema } from './health.ts';
 import { checkLifecycle, lifecycleFields } from './lifecycle.ts';
-import type { Membership } from './membership.ts';
+import type { ApplicationMembership } from './membership.ts';
 import { nearnessSchema } from './nearness.ts';
 import { pathSchema } from './paths.ts';
 import { publishSchema } from './publish.ts';
@@ -474,7 +474,7 @@ export const variantsSpecSchema = z.strictObject({
 interface SpecContents {
   /** The service's namespace. Absent for `default`. */
   readonly namespace?: string | undefined;
-  readonly application?: Membership | undefined;
+  readonly application?: ApplicationMembership | undefined;
   readonly sealed?: UsedSecrets | undefined;
   /** Set if the spec uses values, labels or secrets that differ by site. */
   readonly siteTable?: SiteTable | undefined;

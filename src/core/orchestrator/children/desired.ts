@@ -139,7 +139,6 @@ export function desiredSince(
     unset,
   });
   const steps = stepsAfter(state, member, from);
-
   const messages: DesiredMessage[] = [];
   // A site applies all parts together, so that it never gets half of an application's version.
   const isCluster = member.record.kind === 'cluster';

@@ -1,6 +1,8 @@
 /** Applies, rolls back and deletes the applications that this orchestrator declares. */
+
 import { isEqual } from '../../../core/base/equal.ts';
 import { ok, refused } from '../../../core/base/result.ts';
+import type { ApplyApplication } from '../../../core/model/application-requests.ts';
 import type { Labels } from '../../../core/model/labels.ts';
 import {
   type RequestHandler,
@@ -11,7 +13,6 @@ import type { OrchestratorState } from '../../../core/orchestrator/state/state.t
 import { deleteService } from '../../reconcile/core/service-requests.ts';
 import { currentVersion } from '../../rollouts/core/versions.ts';
 import { checkMembers } from './check-members.ts';
-import type { ApplyApplication } from './member-requests.ts';
 import {
   APPLICATION_KIND,
   type ApplicationVersion,
@@ -25,7 +26,7 @@ import {
   writeMember,
 } from './records.ts';
 import { isOfParent, rollBackAtSite } from './site-history.ts';
-import { MemberUpdate } from './store-members.ts';
+import { ApplicationUpdate } from './store-members.ts';
 
 export const applyApplication: RequestHandler<'applyApplication'> = (
   state,
@@ -75,7 +76,7 @@ function storeVersion(
   const { isSpread, labels, name: key } = request;
   const history = historyOf(state, key);
   const current = history.at(-1);
-  const update = new MemberUpdate(state, request, atMs, changes);
+  const update = new ApplicationUpdate(state, request, atMs, changes);
   update.storeContents();
   update.storePrograms();
   const members = request.members.map(writeMember);
@@ -123,7 +124,7 @@ export const deleteApplication: RequestHandler<'deleteApplication'> = (
   if (refusal) return refused(refusal);
   for (const { key } of state.servicesOfApplication(name))
     deleteService(state, { type: 'deleteService', name: key }, changes, atMs);
-  new MemberUpdate(state, { name, members: [] }, atMs, changes).storePrograms();
+  new ApplicationUpdate(state, { name, members: [] }, atMs, changes).storePrograms();
   removeHistory(state, name, changes);
   changes.event(`application/${name}`, 'is being deleted');
   return ok({ effect: 'deleted', name });

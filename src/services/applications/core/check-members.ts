@@ -5,11 +5,13 @@
  *  - applications/all-or-nothing: A refused application changes nothing, and an accepted one is
  *    stored completely by the same log entry.
  */
+
 import { must } from '../../../core/base/assert.ts';
 import { namespaceOf } from '../../../core/base/namespaces.ts';
 import { addUse, NO_USE } from '../../../core/capacity/quota-use.ts';
 import { programsThatUse, usersOf } from '../../../core/kinds/config/rules.ts';
 import { RULES } from '../../../core/kinds/rules.ts';
+import type { MemberRequest } from '../../../core/model/application-requests.ts';
 import type {
   RequestRefusal,
   ResourceRequest,
@@ -26,7 +28,6 @@ import {
   idOfMember,
   isResourceMember,
   isServiceMember,
-  type MemberRequest,
 } from './member-requests.ts';
 import { isColocated } from './members.ts';
 import { refuseForeignMember } from './ownership.ts';

@@ -10,11 +10,12 @@ import {
   type ResourceKind,
 } from '../../../core/kinds/kind.ts';
 import { describeOrigin } from '../../../core/kinds/service/columns.ts';
+import type { ApplyApplication, MemberRequest } from '../../../core/model/application-requests.ts';
 import { APPLICATION_LABEL } from '../../../core/model/spec/membership.ts';
 import { withContents } from '../../reconcile/core/contents.ts';
 import { findOwnService } from '../../reconcile/core/services.ts';
 import { resourcesWith } from '../../values/core/resolver.ts';
-import { type ApplyApplication, isServiceMember, type MemberRequest } from './member-requests.ts';
+import { isServiceMember } from './member-requests.ts';
 import { APPLICATION_KIND } from './records.ts';
 import {
   type ApplicationSpec,

@@ -1,37 +1,10 @@
-/** The requests about applications, and the ordinary requests that one of them consists of. */
-import type { Labels } from '../../../core/model/labels.ts';
+/** The ordinary requests of which the request for an application consists. */
+import type { MemberRequest } from '../../../core/model/application-requests.ts';
 import type {
   ClientRequest,
   ResourceRequest,
   ServiceRequest,
 } from '../../../core/model/requests.ts';
-
-/** Applies one member. It has its final name, its application's label, and no plain secret. */
-export type MemberRequest = ServiceRequest | ResourceRequest;
-
-export interface ApplyApplication {
-  readonly type: 'applyApplication';
-  readonly name: string;
-  readonly labels: Labels;
-  readonly isSpread: boolean;
-  readonly members: readonly MemberRequest[];
-}
-
-export type ApplicationRequest =
-  /** Applies all members or none, and removes the members that are no longer listed. */
-  | ApplyApplication
-  /** Returns to version `to`, or by default to the last version that worked. */
-  | {
-      readonly type: 'rollbackApplication';
-      readonly name: string;
-      readonly to?: number | undefined;
-    }
-  /** Deletes all members. Volumes stay. */
-  | { readonly type: 'deleteApplication'; readonly name: string }
-  /** These do to every service of the application what the request for one service does. */
-  | { readonly type: 'restartApplication'; readonly name: string }
-  | { readonly type: 'stopApplication'; readonly name: string }
-  | { readonly type: 'startApplication'; readonly name: string };
 
 /**
  * Returns the members of an application, or else the request itself. Code that checks services or

@@ -53,5 +53,6 @@ export function isOutdatedInstance(state: OrchestratorState, instance: InstanceR
 export function absentSpecOf(spec: ServiceSpec): ServiceSpec {
   const { blobs: _, sealed: __, siteTable: ___, ...rest } = spec;
   const application = { ...must(spec.application, 'an application'), isAbsent: true } as const;
-  return { ...rest, application, env: {}, files: [], publish: [], uses: [] };
+  const volumes = spec.volumes.map(({ seed, ...volume }) => volume);
+  return { ...rest, application, volumes, env: {}, files: [], publish: [], uses: [] };
 }

@@ -5,7 +5,9 @@
  *  - applications/own-members-only: Only an application's requests change or delete its members,
  *    and they take no resource or retained volume that belongs to something else.
  */
+
 import { shortName } from '../../../core/base/namespaces.ts';
+import type { MemberRequest } from '../../../core/model/application-requests.ts';
 import type { Labels } from '../../../core/model/labels.ts';
 import type { ClientRequest, RequestRefusal } from '../../../core/model/requests.ts';
 import { APPLICATION_LABEL, applicationIn } from '../../../core/model/spec/membership.ts';
@@ -18,7 +20,7 @@ import {
 } from '../../../core/model/spec/volume.ts';
 import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
-import { describeMember, kindOfMember, type MemberRequest } from './member-requests.ts';
+import { describeMember, kindOfMember } from './member-requests.ts';
 
 /** Refuses a request for a single resource that is, or claims to be, a member. */
 export function refuseMemberRequest(

@@ -1,12 +1,14 @@
 /** The stored history of an application. */
+
 import { isEqual } from '../../../core/base/equal.ts';
 import type { SealedSecretSpec } from '../../../core/kinds/secret/schema.ts';
+import type { MemberRequest } from '../../../core/model/application-requests.ts';
 import type { Labels } from '../../../core/model/labels.ts';
 import { readSpec, writeSpec } from '../../../core/model/spec/stored-spec.ts';
 import type { Changes } from '../../../core/orchestrator/state/changes.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { applicationLimits } from './limits.ts';
-import { kindOfMember, type MemberRequest } from './member-requests.ts';
+import { kindOfMember } from './member-requests.ts';
 
 export const APPLICATION_KIND = 'Application';
 

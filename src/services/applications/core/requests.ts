@@ -1,8 +1,13 @@
 /** The definitions of the requests about applications. */
+
 import { isAllowed, type Principal } from '../../../core/access/principal.ts';
 import { scopeOfName } from '../../../core/access/scopes.ts';
 import { namespaceOf } from '../../../core/base/namespaces.ts';
 import { ok } from '../../../core/base/result.ts';
+import type {
+  ApplicationRequest,
+  MemberRequest,
+} from '../../../core/model/application-requests.ts';
 import type { ClientRequest, RequestRefusal } from '../../../core/model/requests.ts';
 import {
   type AuditedAction,
@@ -22,12 +27,7 @@ import {
   rollbackApplication,
 } from './application-requests.ts';
 import { checkMembers, findUnlisted } from './check-members.ts';
-import {
-  type ApplicationRequest,
-  idOfMember,
-  isServiceMember,
-  type MemberRequest,
-} from './member-requests.ts';
+import { idOfMember, isServiceMember } from './member-requests.ts';
 import { isRemoved } from './members.ts';
 import { APPLICATION_KIND, findRollbackVersion, historyOf, readMembers } from './records.ts';
 import { findSiteRollback, isOfParent } from './site-history.ts';

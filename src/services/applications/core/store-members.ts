@@ -1,8 +1,10 @@
 /** Makes the state match the members of an application that `checkMembers` has accepted. */
+
 import { must } from '../../../core/base/assert.ts';
 import { namespaceOf } from '../../../core/base/namespaces.ts';
 import { usersOf } from '../../../core/kinds/config/rules.ts';
 import { RULES } from '../../../core/kinds/rules.ts';
+import type { MemberRequest } from '../../../core/model/application-requests.ts';
 import type { ResourceRequest, ServiceRequest } from '../../../core/model/requests.ts';
 import type { Changes } from '../../../core/orchestrator/state/changes.ts';
 import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts';
@@ -12,12 +14,7 @@ import { storeService } from '../../reconcile/core/service-requests.ts';
 import { changeService, findOwnService } from '../../reconcile/core/services.ts';
 import { currentVersion } from '../../rollouts/core/versions.ts';
 import { findUnlisted } from './check-members.ts';
-import {
-  idOfMember,
-  isResourceMember,
-  isServiceMember,
-  type MemberRequest,
-} from './member-requests.ts';
+import { idOfMember, isResourceMember, isServiceMember } from './member-requests.ts';
 import { absentSpecOf, currentSpecOf, isRemoved } from './members.ts';
 import { isSameResource } from './records.ts';
 import { hasWorked, shareManualRollback } from './trials.ts';
@@ -26,7 +23,7 @@ import { hasWorked, shareManualRollback } from './trials.ts';
 const CONTENTS: readonly string[] = ['Config', 'Secret', 'Artifact'];
 
 /** One log entry's change to the members of an application. Call `storeContents` first. */
-export class MemberUpdate {
+export class ApplicationUpdate {
   /** The ids of the members that were added, changed or removed. */
   readonly changed = new Set<string>();
   readonly #state: OrchestratorState;

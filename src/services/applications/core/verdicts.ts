@@ -12,7 +12,7 @@ import { checkMembers } from './check-members.ts';
 import { isRemoved } from './members.ts';
 import { historyOf, nextVersionOf, readMembers, storeHistory } from './records.ts';
 import { noteWorkingVersions } from './site-history.ts';
-import { MemberUpdate } from './store-members.ts';
+import { ApplicationUpdate } from './store-members.ts';
 import { siblingsOnTrial } from './trials.ts';
 
 type Failure = Extract<Decision, { do: 'failVersion' }>;
@@ -83,7 +83,7 @@ function failTrial(
   const members = readMembers(target);
   // Something else may have taken a name or the quota since, and the services return regardless.
   if (target && checkMembers(state, key, members) === null) {
-    const update = new MemberUpdate(state, { name: key, members }, atMs, changes);
+    const update = new ApplicationUpdate(state, { name: key, members }, atMs, changes);
     update.storeContents();
     returnAll();
     update.storePrograms([service, ...siblings]);

@@ -1,8 +1,10 @@
 /** What the API shows of an application and its history. */
+
 import { namespaceOf, relativeName } from '../../../core/base/namespaces.ts';
 import { splitServiceKey } from '../../../core/base/parent-key.ts';
 import { withRelativeNames } from '../../../core/kinds/references.ts';
 import type { SealedSecretSpec } from '../../../core/kinds/secret/schema.ts';
+import type { ApplyApplication, MemberRequest } from '../../../core/model/application-requests.ts';
 import { APPLICATION_LABEL } from '../../../core/model/spec/membership.ts';
 import { API_VERSION } from '../../../core/model/spec/service.ts';
 import type { ServiceView } from '../../../core/model/views/views.ts';
@@ -10,7 +12,7 @@ import { differenceOf } from '../../../core/orchestrator/audit/difference.ts';
 import type { ResourceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
 import { serviceView } from '../../reconcile/core/service-views.ts';
-import { type ApplyApplication, kindOfMember, type MemberRequest } from './member-requests.ts';
+import { kindOfMember } from './member-requests.ts';
 import { isRemoved } from './members.ts';
 import {
   type ApplicationVersion,

@@ -143,13 +143,12 @@ function returnTarget(plan: ServicePlan): number | undefined {
   return lastWorking(service)?.generation ?? kept.findLast(isOfEarlier)?.generation;
 }
 
-/** Whether the service's next step may depend on the time. */
+/** Whether the service's next step may depend on the time, or on its application. */
 export function isUpdating(state: OrchestratorState, service: ServiceRecord): boolean {
+  const isPending = ({ generation, isStaging }: InstanceRecord) =>
+    generation !== service.generation || (isStaging && service.application !== undefined);
   return (
-    currentVersion(service)?.outcome === 'open' ||
-    state
-      .instancesOf(service.key)
-      .some(({ generation, startsBeside }) => generation !== service.generation || startsBeside)
+    currentVersion(service)?.outcome === 'open' || state.instancesOf(service.key).some(isPending)
   );
 }
 
