@@ -74,6 +74,7 @@ it.each(Object.entries(BROKEN_JOURNEYS))(
 function findRound(isSuitable: BrokenJourney['isSuitable']): { seed: number; round: number } {
   const found = Array.from({ length: SEARCHED_SEEDS }, (_, at) => at + 1).flatMap((seed) => {
     const { rounds, settings } = planJourney(seed);
+    if (settings.format !== 'manifests') return [];
     return rounds.flatMap((round, at) => {
       const { actions, faults } = round;
       // An upgrade would install the correct program.

@@ -2,7 +2,7 @@
 import type { Random } from '../../../src/core/base/prng.ts';
 import type { FaultName, ShopFault } from './faults.ts';
 import type { Journey } from './journey.ts';
-import type { ShopName, ShopService } from './layout.ts';
+import type { ShopFormat, ShopName, ShopService } from './layout.ts';
 
 /** One use of an operation. Each step is optional. */
 export interface OperatorAction {
@@ -27,7 +27,7 @@ export interface OperatorAction {
 }
 
 /** `site`: where most faults of the round strike. */
-export type Operation = (random: Random, site: ShopName) => OperatorAction;
+export type Operation = (random: Random, site: ShopName, format: ShopFormat) => OperatorAction;
 
 /**
  * Permits a service's current instances to stop, as well as instances of a superseded release.

@@ -1,17 +1,29 @@
 /** What the operator declares: the services and their releases, the Sites and the nightly task. */
+
 import { randomBytes } from 'node:crypto';
 import { copyFile, mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { MOSQUITTO_DATA } from '../../rig/mosquitto-image.ts';
 import { POSTGRES_DATA } from '../../rig/postgres-image.ts';
 import { BROKER_LABEL, type ShopChain } from './chain.ts';
-import { HEAD_OFFICE, type ShopName, type ShopService, SITES, type StorageKind } from './layout.ts';
+import { ComposeProject } from './compose-project.ts';
+import {
+  HEAD_OFFICE,
+  isMember,
+  MEMBERS,
+  type ShopFormat,
+  type ShopName,
+  type ShopService,
+  SITES,
+  type StorageKind,
+} from './layout.ts';
 import { HOST_FOLDERS } from './machine.ts';
 
 /** Each release has an artifact of this size, which takes several seconds on a slow link. */
 const PAYLOAD_BYTES = 256 * 1024;
 
 export interface ShopSettings {
+  readonly format: ShopFormat;
   readonly storage: Readonly<Record<'db' | 'mqtt', StorageKind>>;
   /** How many sites update at once. */
   readonly maxParallel: number;
@@ -31,6 +43,8 @@ export class Application {
   wanted: Record<ShopService, number> = { db: 0, mqtt: 0, till: 0, reports: 0 };
   /** The services for which a bad release was applied, or a site was rolled back. */
   readonly rolledBack = new Set<ShopService>();
+  readonly format: ShopFormat;
+  readonly project: ComposeProject;
   readonly #editions: Record<ShopName, number> = { ulm: 1, graz: 1, jena: 1 };
   readonly #chain: ShopChain;
   readonly #init: ShopSettings & { readonly folder: string; readonly evidence: string };
@@ -42,6 +56,8 @@ export class Application {
   ) {
     this.#chain = chain;
     this.#init = init;
+    this.format = init.format;
+    this.project = new ComposeProject(chain, init);
   }
 
   /** Applies a new release. It becomes the wanted one unless it has a defect. */
@@ -52,17 +68,31 @@ export class Application {
     await writeFile(join(folder, 'payload'), randomBytes(PAYLOAD_BYTES));
     if (service === 'till')
       await copyFile(join(import.meta.dirname, 'till.py'), join(folder, 'till.py'));
+    if (defect) this.rolledBack.add(service);
+    if (isMember(service, this.format)) {
+      if (!defect) this.wanted[service] = release;
+      const releases = { ...this.wanted, [service]: release };
+      // The project is first applied once all of its services have a release.
+      if (MEMBERS.every((one) => releases[one] > 0))
+        await this.project.apply(releases, defect && { service, defect });
+      return;
+    }
     const spec = this.#specOf(service, release, defect);
     await writeFile(`${folder}.json`, manifestOf('Service', service, spec));
     await this.#chain.tendril('artifact', 'put', `${service}-${release}`, folder);
-    if (defect) this.rolledBack.add(service);
-    else this.wanted[service] = release;
+    if (!defect) this.wanted[service] = release;
     await this.#chain.tendril('apply', '-f', `${folder}.json`);
   }
 
   /** Applies the manifest of the wanted release again. */
   async reapply(service: ShopService): Promise<void> {
-    await this.#chain.tendril('apply', '-f', `${this.#pathOf(service, this.wanted[service])}.json`);
+    if (isMember(service, this.format)) await this.project.apply(this.wanted);
+    else
+      await this.#chain.tendril(
+        'apply',
+        '-f',
+        `${this.#pathOf(service, this.wanted[service])}.json`,
+      );
   }
 
   /** Declares each Site with its value and its secret, and the nightly task. */
@@ -99,7 +129,7 @@ echo "closed the books of $SHOP"`;
   #manifestsOf(site: ShopName): string[] {
     const [PAYMENT_KEY, VAT] = this.settingsOf(site);
     return [
-      manifestOf('Site', site, { values: { VAT } }),
+      manifestOf('Site', site, { values: { SHOP: site, VAT } }),
       manifestOf('Secret', `payment-${site}`, { provides: 'payment', site, data: { PAYMENT_KEY } }),
     ];
   }

@@ -1,10 +1,12 @@
 /** The chain of shops: its network and machines, and the operator's access to the root. */
+
 import { join } from 'node:path';
 import { must } from '../../../src/core/base/assert.ts';
 import { buildDataRoot } from '../../rig/debian-image.ts';
 import { buildMosquittoImage } from '../../rig/mosquitto-image.ts';
 import type { Network, NetworkHost } from '../../rig/network.ts';
 import { buildPostgresImage } from '../../rig/postgres-image.ts';
+import { buildPythonImage } from '../../rig/python-image.ts';
 import { rawRequest } from '../../rig/raw-request.ts';
 import {
   BOXES,
@@ -12,6 +14,7 @@ import {
   HQ,
   listSuitableBoxes,
   type MachineName,
+  type ShopFormat,
   type ShopName,
   SITES,
 } from './layout.ts';
@@ -24,7 +27,15 @@ const PORT = 7443;
 export const BROKER_LABEL = 'radio';
 
 /** Shared by seeds that run side by side. */
-let dockerDataRoot: Promise<string> | undefined;
+const dockerDataRoots = new Map<ShopFormat, Promise<string>>();
+
+const TILL_MODULES = ['re', 'socket', 'struct', 'uuid', 'encodings.idna', 'encodings.latin_1'];
+
+async function buildImages(format: ShopFormat): Promise<string> {
+  const images = [buildPostgresImage(), buildMosquittoImage()];
+  if (format === 'compose') images.push(buildPythonImage(TILL_MODULES));
+  return buildDataRoot(await Promise.all(images));
+}
 
 export function routerOf(site: ShopName): string {
   return `${site}-router`;
@@ -58,11 +69,10 @@ export class ShopChain {
   }
 
   /** Boots all machines, and joins the sites to the root. */
-  async open(): Promise<void> {
-    dockerDataRoot ??= Promise.all([buildPostgresImage(), buildMosquittoImage()]).then(
-      buildDataRoot,
-    );
-    const dataRoot = await dockerDataRoot;
+  async open(format: ShopFormat): Promise<void> {
+    const building = dockerDataRoots.get(format) ?? buildImages(format);
+    dockerDataRoots.set(format, building);
+    const dataRoot = await building;
     const boxes: ShopMachine[] = [];
     for (const site of SITES)
       for (const name of BOXES[site])

@@ -69,7 +69,7 @@ export async function runJourney(seed: number, options: JourneyOptions = {}): Pr
   let journey: Journey | undefined;
   const play = async () => {
     timeline.note(`seed ${seed}: ${JSON.stringify(settings)}`);
-    await chain.open();
+    await chain.open(settings.format);
     journey = await createJourney({ chain, timeline }, settings, { disks, logs });
     await deploy(journey);
     for (const [index, round] of rounds.entries()) {
@@ -106,7 +106,7 @@ async function createJourney(
   await mkdir(evidence);
   await chmod(evidence, 0o777);
   const application = new Application(chain, { ...settings, folder: scratch, evidence });
-  const monitor = new Monitor(chain, timeline);
+  const monitor = new Monitor(chain, timeline, settings.format);
   return { chain, timeline, application, monitor, faults: new Set(), evidence, scratch };
 }
 

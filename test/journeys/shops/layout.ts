@@ -18,6 +18,34 @@ export type MachineName = BoxName | typeof HQ;
 export const SERVICES = ['db', 'mqtt', 'till', 'reports'] as const;
 export type ShopService = (typeof SERVICES)[number];
 
+/**
+ * Whether `db`, `mqtt` and `till` are separate services, or one application from a Compose file.
+ */
+export type ShopFormat = 'manifests' | 'compose';
+
+/** The name of the Compose project, and its services. */
+export const PROJECT = 'shop';
+export const MEMBERS = ['db', 'mqtt', 'till'] as const satisfies readonly ShopService[];
+
+export function isMember(service: ShopService, format: ShopFormat): boolean {
+  return format === 'compose' && service !== 'reports';
+}
+
+/** The name under which Tendril knows the service. */
+export function nameOf(service: ShopService, format: ShopFormat): string {
+  return isMember(service, format) ? `${PROJECT}-${service}` : service;
+}
+
+/** The services that are rolled back and deleted together with this one, including itself. */
+export function unitOf(service: ShopService, format: ShopFormat): readonly ShopService[] {
+  return isMember(service, format) ? MEMBERS : [service];
+}
+
+/** How commands name the result of `unitOf`. */
+export function referenceTo(service: ShopService, format: ShopFormat): string {
+  return isMember(service, format) ? `application/${PROJECT}` : `service/${service}`;
+}
+
 /** Where a container keeps its data: in `volumes`, in `mounts`, or in its image's `VOLUME`. */
 export const STORAGE_KINDS = ['volume', 'host folder', 'image volume'] as const;
 export type StorageKind = (typeof STORAGE_KINDS)[number];
@@ -33,8 +61,9 @@ export function servicesAt(site: ShopName): readonly ShopService[] {
   return SERVICES.filter((service) => sitesOf(service).includes(site));
 }
 
-export function isStateful(service: ShopService): boolean {
-  return service !== 'till';
+/** In a container, the till has a host folder for its receipts. */
+export function isStateful(service: ShopService, format: ShopFormat): boolean {
+  return service !== 'till' || format === 'compose';
 }
 
 /** The broker needs a label that only the last box of a site has. */

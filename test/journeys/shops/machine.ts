@@ -101,15 +101,19 @@ export class ShopMachine {
     if (!String(output).includes('booted'))
       throw new Error(`${this.name} failed to boot: ${problem}`);
     this.#power = { unshare, initPid: childOf(unshare) };
-    if (images) await this.run('cp', '--archive', images, join(this.#mountPoint, 'docker'));
+    if (images) await this.run('cp', '--archive', images, this.dockerDataRoot);
     if (images) await this.run('sync', '--file-system', this.#mountPoint);
     if (this.name !== HQ) await this.#startDocker();
+  }
+
+  get dockerDataRoot(): string {
+    return join(this.#mountPoint, 'docker');
   }
 
   async #startDocker(): Promise<void> {
     const logPath = `${this.#init.logPath}.docker`;
     const log = openSync(logPath, 'a');
-    const flags = ['--data-root', join(this.#mountPoint, 'docker')];
+    const flags = ['--data-root', this.dockerDataRoot];
     const words = [...this.#enter(), 'dockerd', ...flags, '--cgroup-parent', `/${this.#cgroup}`];
     spawn('nsenter', words, { stdio: ['ignore', log, log] });
     closeSync(log);

@@ -2,7 +2,9 @@
  * Watches the processes of all boxes through `/proc`, without asking Tendril or Docker. It reports
  * two writers of the same data (property 1) and stops that the journey did not cause (property 2).
  */
+
 import { readdirSync, readFileSync } from 'node:fs';
+import { INSTANCE_LABEL } from '../../../src/adapters/docker/container-config.ts';
 import { COMMANDS } from './application.ts';
 import type { ShopChain } from './chain.ts';
 import {
@@ -10,6 +12,7 @@ import {
   type BoxName,
   isStateful,
   SERVICES,
+  type ShopFormat,
   type ShopName,
   type ShopService,
   SITES,
@@ -37,12 +40,14 @@ export type StopPermit = (process: ServiceProcess) => boolean;
 export class Monitor {
   readonly #chain: ShopChain;
   readonly #timeline: Timeline;
+  readonly #format: ShopFormat;
   #processes: readonly ServiceProcess[] = [];
   readonly #history: ServiceProcess[] = [];
   #permits: StopPermit[] = [];
   readonly #timer = setInterval(() => this.scan(), SCAN_INTERVAL_MS);
 
-  constructor(chain: ShopChain, timeline: Timeline) {
+  constructor(chain: ShopChain, timeline: Timeline, format: ShopFormat) {
+    this.#format = format;
     this.#chain = chain;
     this.#timeline = timeline;
   }
@@ -88,7 +93,7 @@ export class Monitor {
   }
 
   #scanBox(site: ShopName, box: BoxName): ServiceProcess[] {
-    const { root } = this.#chain.machine(box);
+    const { dockerDataRoot, root } = this.#chain.machine(box);
     if (root === null) return [];
     const known = this.find({ box });
     const pids = readdirSync(`${root}/proc`).map(Number).filter(Number.isInteger);
@@ -96,7 +101,7 @@ export class Monitor {
       const found = known.find((one) => one.pid === pid);
       // A zombie has no command line.
       if (found) return readProcess(root, pid, 'cmdline') === '' ? [] : [found];
-      const identity = identify(root, pid);
+      const identity = identify(root, pid, dockerDataRoot);
       return identity ? [{ site, box, pid, ...identity }] : [];
     });
   }
@@ -107,7 +112,7 @@ export class Monitor {
     this.#history.push(started);
     if (service === 'till' && settings.filter((one) => one.includes(`@${site}@`)).length !== 2)
       this.#timeline.reportViolation(`property 4: the till at ${site} has [${settings}]`);
-    if (!isStateful(service)) return;
+    if (!isStateful(service, this.#format)) return;
     const home = this.#history.find((one) => one.site === site && one.service === service)?.box;
     if (home !== box)
       this.#timeline.reportViolation(`property 1: ${service} left its data on ${home} for ${box}`);
@@ -122,7 +127,7 @@ export class Monitor {
     if (this.#permits.some((permits) => permits(stopped))) return;
     // A site with two boxes replaces the till of an offline box, and later stops one of the two.
     const isSurplus = BOXES[site].length > 1 && this.find({ site, service }).length > 0;
-    if (isSurplus && !isStateful(service)) return;
+    if (isSurplus && !isStateful(service, this.#format)) return;
     this.#timeline.reportViolation(
       `property 2: ${describeProcess(stopped)} stopped without an update or a request`,
     );
@@ -136,6 +141,7 @@ export function describeProcess({ box, instance, release, service }: ServiceProc
 function identify(
   root: string,
   pid: number,
+  dockerDataRoot: string,
 ): Pick<ServiceProcess, 'service' | 'release' | 'instance' | 'settings'> | null {
   const commandLine = readProcess(root, pid, 'cmdline');
   const service = SERVICES.find((name) => commandLine === `${COMMANDS[name].join('\0')}\0`);
@@ -144,10 +150,21 @@ function identify(
   if (service === 'db' && !/^NSpid:.*\t1$/m.test(readProcess(root, pid, 'status'))) return null;
   const variables = readProcess(root, pid, 'environ').split('\0');
   const env = new Map(variables.map((one) => [one.split('=')[0], one.split('=')[1]]));
-  const instance = env.get('TENDRIL_INSTANCE');
-  if (instance === undefined || env.has('BROKEN')) return null;
+  const instance = env.get('TENDRIL_INSTANCE') ?? readInstanceLabel(root, pid, dockerDataRoot);
+  if (instance === undefined || !env.has('RELEASE') || env.get('BROKEN')) return null;
   const settings = ['PAYMENT_KEY', 'VAT'].flatMap((name) => env.get(name) ?? []);
   return { service, release: Number(env.get('RELEASE')), instance, settings };
+}
+
+/** A container from a Compose file gets no variables from Tendril, so read Docker's own record. */
+function readInstanceLabel(root: string, pid: number, dockerDataRoot: string): string | undefined {
+  const [, id] = /\/containers\/([0-9a-f]{64})\//.exec(readProcess(root, pid, 'mountinfo')) ?? [];
+  try {
+    const path = `${root}${dockerDataRoot}/containers/${id}/config.v2.json`;
+    return JSON.parse(readFileSync(path, 'utf8')).Config.Labels[INSTANCE_LABEL];
+  } catch {
+    return undefined;
+  }
 }
 
 /** Returns an empty string if the process has exited. */

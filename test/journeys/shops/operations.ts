@@ -10,13 +10,18 @@ import type { Journey } from './journey.ts';
 import {
   BOXES,
   HQ,
+  isMember,
   isStateful,
   listSuitableBoxes,
+  MEMBERS,
+  nameOf,
+  referenceTo,
   SERVICES,
   type ShopName,
   type ShopService,
   SITES,
   servicesAt,
+  unitOf,
 } from './layout.ts';
 import { describeProcess } from './monitor.ts';
 import { waitForAlert, waitForConvergence } from './properties.ts';
@@ -28,44 +33,50 @@ const CORDON_LOCKS = ['first start', 'new version'];
 export const OPERATIONS = {
   ...SITE_OPERATIONS,
 
-  update(random, site) {
+  update(random, site, format) {
     const service = pick(random, ['db', 'db', 'mqtt', 'till', 'reports', 'reports'] as const);
     return {
       target: service,
       locks: [service],
-      ...interruptUpdate(random, site, service),
+      ...interruptUpdate(random, site, service, format),
       run: (journey) => update(journey, service),
     };
   },
 
-  'bad update'(random, site) {
+  'bad update'(random, site, format) {
     const service = pick(random, SERVICES);
     return {
       target: service,
-      locks: [service],
-      ...interruptUpdate(random, site, service),
+      // A failure would also roll back the other changes to the application.
+      locks: unitOf(service, format),
+      ...interruptUpdate(random, site, service, format),
       async run(journey) {
         // A till has no data, so it keeps running until its successor is ready.
-        if (isStateful(service)) permitReplacement(journey, service);
+        if (isStateful(service, format)) permitReplacement(journey, service);
         await journey.application.release(service, 'crashes');
       },
-      finish: (journey) => waitForAlert(journey, 'UpdateFailed', service),
+      finish: (journey) => waitForAlert(journey, 'UpdateFailed', nameOf(service, format)),
     };
   },
 
-  'update that fits nowhere'(random) {
+  'update that fits nowhere'(random, _, format) {
     const service = pick(random, SERVICES);
     return {
       target: service,
-      locks: [service],
+      locks: unitOf(service, format),
       run: ({ application }) => application.release(service, 'fits nowhere'),
       finish: ({ application }) => application.reapply(service),
     };
   },
 
-  rollback(random) {
+  rollback(random, _, format) {
     const service = pick(random, SERVICES);
-    return { target: service, locks: [service], run: (journey) => rollBack(journey, service) };
+    const run = isMember(service, format) ? rollBackProject : rollBack;
+    return {
+      target: service,
+      locks: unitOf(service, format),
+      run: (journey) => run(journey, service),
+    };
   },
 
   'restart service'(random) {
@@ -111,7 +122,7 @@ export const OPERATIONS = {
     };
   },
 
-  drain(random, site) {
+  drain(random, site, format) {
     const box = pick(random, BOXES[site]);
     // A site loses a service if no other box suits it. Otherwise, instances with data cannot leave.
     const lost = servicesAt(site).filter((service) =>
@@ -123,7 +134,8 @@ export const OPERATIONS = {
       locks: CORDON_LOCKS,
       async prepare({ chain, monitor }) {
         monitor.permit(
-          (one) => one.box === box && (lost.includes(one.service) || !isStateful(one.service)),
+          (one) =>
+            one.box === box && (lost.includes(one.service) || !isStateful(one.service, format)),
         );
         await chain.tendril(
           'node',
@@ -163,20 +175,26 @@ export const OPERATIONS = {
     };
   },
 
-  'delete and apply'(random) {
+  'delete and apply'(random, _, format) {
     const service = pick(random, ['db', 'db', 'mqtt', 'till'] as const);
+    const deleted = unitOf(service, format);
     const closes: ShopName[] = [];
     return {
       target: service,
-      locks: [service, 'first start'],
+      locks: [...deleted, 'first start'],
       closes,
       async run(journey) {
         const { application, chain, faults, monitor, timeline } = journey;
-        permitReplacement(journey, service);
-        const old = monitor.find({ service });
-        const output = await chain.tendril('delete', 'service', service, '--ignore-not-found');
+        for (const one of deleted) permitReplacement(journey, one);
+        const findDeleted = () => deleted.flatMap((one) => monitor.find({ service: one }));
+        const old = findDeleted();
+        const output = await chain.tendril(
+          'delete',
+          referenceTo(service, format),
+          '--ignore-not-found',
+        );
         monitor.scan();
-        for (const one of monitor.find({ service }))
+        for (const one of findDeleted())
           if (!output.includes(`will stop when ${one.site}`))
             timeline.reportViolation(`property 3: deleted, but ${describeProcess(one)} runs`);
         await application.reapply(service);
@@ -188,7 +206,9 @@ export const OPERATIONS = {
         );
         await timeline.waitFor('the service is back at the sites without an outage', () =>
           reached.filter((site) =>
-            monitor.find({ site, service }).every((one) => old.includes(one)),
+            deleted.some((member) =>
+              monitor.find({ site, service: member }).every((one) => old.includes(one)),
+            ),
           ),
         );
       },
@@ -238,8 +258,27 @@ async function rollBack(journey: Journey, service: ShopService): Promise<void> {
   await chain.tendril('rollback', service, '--to', String(target.generation));
 }
 
+/** Like `rollBack`, for the whole application. */
+async function rollBackProject(journey: Journey, service: ShopService): Promise<void> {
+  const { application, chain } = journey;
+  const { project, wanted } = application;
+  const worked = await project.listWorking();
+  const earlier = worked.findLast(({ releases }) =>
+    MEMBERS.some((one) => releases[one] !== wanted[one]),
+  );
+  const { releases, version } = must(earlier ?? worked.at(-1), 'a version that worked');
+  if (!earlier) await update(journey, service);
+  for (const one of MEMBERS.filter((member) => releases[member] !== wanted[member])) {
+    permitReplacement(journey, one);
+    wanted[one] = releases[one];
+  }
+  await chain.tendril('rollback', referenceTo(service, 'compose'), '--to', String(version));
+}
+
 /** `restart` is not idempotent, so it is repeated only if it had no effect. */
-async function restartOnce({ chain, timeline }: Journey, service: ShopService): Promise<void> {
+async function restartOnce(journey: Journey, restarted: ShopService): Promise<void> {
+  const { application, chain, timeline } = journey;
+  const service = nameOf(restarted, application.format);
   const readGeneration = async () => {
     const services = await chain.list<ServiceView>('services');
     return services.find(({ name }) => name === service)?.generation;

@@ -1,9 +1,9 @@
 /** Turns a seed into rounds of operator actions and faults. It does no I/O. */
 import { chance, integerBetween, Prng, pick, type Random } from '../../../src/core/base/prng.ts';
-import type { OperatorAction } from './action.ts';
+import type { Operation, OperatorAction } from './action.ts';
 import type { ShopSettings } from './application.ts';
 import { FAULTS, type FaultName, type ShopFault } from './faults.ts';
-import { HQ, type ShopName, SITES, STORAGE_KINDS } from './layout.ts';
+import { HQ, type ShopFormat, type ShopName, SITES, STORAGE_KINDS } from './layout.ts';
 import { OPERATIONS, type OperationName } from './operations.ts';
 
 const ACTIONS_PER_ROUND_MAX = 5;
@@ -35,7 +35,8 @@ export interface JourneyPlan {
 export function planJourney(seed: number): JourneyPlan {
   const random = new Prng(seed);
   const [db = 'volume', mqtt = 'volume'] = shuffle(random, STORAGE_KINDS);
-  const settings = { storage: { db, mqtt }, maxParallel: pick(random, [1, 3, 3]) };
+  const format: ShopFormat = seed % 2 === 1 ? 'compose' : 'manifests';
+  const settings = { format, storage: { db, mqtt }, maxParallel: pick(random, [1, 3, 3]) };
   const operations = shuffle(random, Object.keys(OPERATIONS) as OperationName[]);
   const faultQueue = shuffle(random, Object.keys(FAULTS) as FaultName[]);
   const rounds: JourneyRound[] = [];
@@ -43,7 +44,7 @@ export function planJourney(seed: number): JourneyPlan {
     rounds.some(({ faults }) => faults.some((fault) => fault.name === name));
   while (operations.length > 0 || !faultQueue.every(hasStruck)) {
     const site = pick(random, SITES);
-    const actions = takeActions(random, operations, site);
+    const actions = takeActions(random, operations, site, format);
     rounds.push({ actions, faults: takeFaults(random, faultQueue, site, actions) });
   }
   return { settings, rounds };
@@ -56,11 +57,17 @@ export function describeRound({ actions, faults }: JourneyRound): string {
 }
 
 /** Removes operations that can overlap from the queue. */
-function takeActions(random: Random, queue: OperationName[], site: ShopName): PlannedAction[] {
+function takeActions(
+  random: Random,
+  queue: OperationName[],
+  site: ShopName,
+  format: ShopFormat,
+): PlannedAction[] {
   const count = integerBetween(random, 3, ACTIONS_PER_ROUND_MAX);
   const actions: PlannedAction[] = [];
   for (const name of [...queue]) {
-    const action: PlannedAction = { name, ...OPERATIONS[name](random, site) };
+    const operation: Operation = OPERATIONS[name];
+    const action: PlannedAction = { name, ...operation(random, site, format) };
     const isBlocked =
       sharesLock(action, [...actions, ...actions.flatMap(({ needs }) => needs ?? [])]) ||
       (action.needs && sharesLock(action.needs, actions));

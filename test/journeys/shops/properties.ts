@@ -23,7 +23,16 @@ import type {
 import type { SiteView } from '../../../src/services/sites/core/schema.ts';
 import { SETTING_PATTERN } from './application.ts';
 import type { Journey } from './journey.ts';
-import { BOXES, HQ, SERVICES, type ShopName, SITES, servicesAt, sitesOf } from './layout.ts';
+import {
+  BOXES,
+  HQ,
+  nameOf,
+  SERVICES,
+  type ShopName,
+  SITES,
+  servicesAt,
+  sitesOf,
+} from './layout.ts';
 import { describeProcess } from './monitor.ts';
 
 const run = promisify(execFile);
@@ -115,7 +124,7 @@ export async function checkAlerts({
   timeline,
 }: Journey): Promise<void> {
   const hasCause = ({ name, sites, type }: ActiveAlert): boolean => {
-    const service = SERVICES.find((one) => one === name);
+    const service = SERVICES.find((one) => nameOf(one, application.format) === name);
     if (!service) return type === 'SiteOffline' || type === 'NodeOffline';
     if (application.rolledBack.has(service)) return true;
     const restarted: readonly string[] = SITES.filter(
@@ -160,6 +169,7 @@ function compareWithWanted({ application, monitor }: Journey): string[] {
 }
 
 async function compareWithRoot({ application, chain, monitor }: Journey): Promise<string[]> {
+  const { format } = application;
   const problems: string[] = [];
   const compare = (subject: string, shown: readonly string[], actual: readonly string[]) => {
     const [left, right] = [shown.toSorted().join(', '), actual.toSorted().join(', ')];
@@ -174,12 +184,14 @@ async function compareWithRoot({ application, chain, monitor }: Journey): Promis
     ),
     SERVICES.map(
       (name) =>
-        `${name} ${application.wanted[name]} RUNNING ${sitesOf(name).length}/${sitesOf(name).length}`,
+        `${nameOf(name, format)} ${application.wanted[name]} RUNNING ${sitesOf(name).length}/${sitesOf(name).length}`,
     ),
   );
   if (problems.length > 0) return problems;
   for (const service of SERVICES) {
-    const versions = await chain.tryList<VersionView>(`services/${service}/versions`);
+    const versions = await chain.tryList<VersionView>(
+      `services/${nameOf(service, format)}/versions`,
+    );
     const outcomes = versions.filter((one) => one.isPresent).map((one) => one.outcome);
     compare(`the current version of ${service} as`, outcomes, ['worked']);
   }
@@ -196,7 +208,9 @@ async function compareWithRoot({ application, chain, monitor }: Journey): Promis
     sites.flatMap((site) =>
       site.services.map(({ name, ready }) => `${site.name} ${name} ${ready}`),
     ),
-    SITES.flatMap((site) => servicesAt(site).map((service) => `${site} ${service} 1`)),
+    SITES.flatMap((site) =>
+      servicesAt(site).map((service) => `${site} ${nameOf(service, format)} 1`),
+    ),
   );
   for (const site of SITES) {
     const instances = await chain.tryList<InstanceView>(`clusters/${site}/api/instances`);

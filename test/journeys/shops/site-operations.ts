@@ -13,10 +13,14 @@ import {
   BOXES,
   HEAD_OFFICE,
   isStateful,
+  nameOf,
+  referenceTo,
+  type ShopFormat,
   type ShopName,
   type ShopService,
   SITES,
   servicesAt,
+  unitOf,
 } from './layout.ts';
 import { describeProcess } from './monitor.ts';
 import { readEvidence } from './properties.ts';
@@ -26,12 +30,12 @@ const MOMENT_LIMIT_MS = 10_000;
 
 export const SITE_OPERATIONS = {
   /** The rollback has to work without the uplink, and to hold until the root has a new release. */
-  'rollback at an offline site'(random, site) {
+  'rollback at an offline site'(random, site, format) {
     const service = pick(random, servicesAt(site));
     let earlier: number;
     return {
       target: `${service} at ${site}`,
-      locks: [service, 'new version', 'upgrade', ...BOXES[site]],
+      locks: [...unitOf(service, format), 'new version', 'upgrade', ...BOXES[site]],
       needs: { name: 'cut link', ...cutLink(site), delayMs: 0 },
       async prepare(journey) {
         earlier = journey.application.wanted[service];
@@ -39,7 +43,9 @@ export const SITE_OPERATIONS = {
         await waitForRelease(journey, site, service, journey.application.wanted[service]);
         // Until then, the rollback of one site would fail the version at all sites.
         await journey.timeline.waitFor('the version works', async () => {
-          const versions = await journey.chain.tryList<VersionView>(`services/${service}/versions`);
+          const versions = await journey.chain.tryList<VersionView>(
+            `services/${nameOf(service, format)}/versions`,
+          );
           return versions
             .filter((one) => one.isPresent && one.outcome !== 'worked')
             .map((one) => one.outcome);
@@ -49,7 +55,7 @@ export const SITE_OPERATIONS = {
         const [current] = journey.monitor.find({ site, service });
         journey.monitor.permit((one) => one === current);
         journey.application.rolledBack.add(service);
-        await journey.chain.tryTendrilAt(site, 'rollback', service);
+        await journey.chain.tryTendrilAt(site, 'rollback', referenceTo(service, format));
         await waitForRelease(journey, site, service, earlier);
       },
       async finish(journey) {
@@ -57,7 +63,8 @@ export const SITE_OPERATIONS = {
         const rejected = application.wanted[service];
         await timeline.waitFor('property 3: the root shows the rollback', async () => {
           const services = await chain.tryList<ServiceView>('services');
-          const reason = services.find(({ name }) => name === service)?.reason ?? '';
+          const reason =
+            services.find(({ name }) => name === nameOf(service, format))?.reason ?? '';
           return reason.includes(`${site} rolled back`) ? [] : [`its reason is "${reason}"`];
         });
         monitor.scan();
@@ -81,16 +88,17 @@ export const SITE_OPERATIONS = {
   }),
 
   /** The service has to stay stopped through the faults, and to keep running at the other sites. */
-  'stop and start at one site'(random, site) {
+  'stop and start at one site'(random, site, format) {
     const service = pick(random, servicesAt(site));
     let starts: number;
     return {
       target: `${service} at ${site}`,
-      locks: [service],
+      // A till that depends on a stopped service cannot start, so it must not be updated.
+      locks: unitOf(service, format),
       closes: [site],
       async prepare({ chain, monitor, timeline }) {
         monitor.permit((one) => one.site === site && one.service === service);
-        await chain.tendril('stop', service, '--site', site);
+        await chain.tendril('stop', nameOf(service, format), '--site', site);
         starts = monitor.countStarts(site, service);
         for (const one of monitor.find({ site, service }))
           timeline.reportViolation(`property 3: stopped, but ${describeProcess(one)} runs`);
@@ -98,12 +106,12 @@ export const SITE_OPERATIONS = {
       async finish({ chain, monitor, timeline }) {
         await timeline.waitFor('property 3: the root shows the stop', async () => {
           const view = (await chain.tryList<SiteView>('sites')).find(({ name }) => name === site);
-          const shown = view?.services.find(({ name }) => name === service)?.state;
+          const shown = view?.services.find(({ name }) => name === nameOf(service, format))?.state;
           return view?.state === 'online' && shown === 'STOPPED' ? [] : [`it is ${shown}`];
         });
         if (monitor.countStarts(site, service) > starts)
           timeline.reportViolation(`property 2: ${service} has run at ${site} despite the stop`);
-        await chain.tendril('start', service, '--site', site);
+        await chain.tendril('start', nameOf(service, format), '--site', site);
       },
     };
   },
@@ -141,10 +149,11 @@ export function interruptUpdate(
   random: Random,
   roundSite: ShopName,
   service: ShopService,
+  format: ShopFormat,
 ): Pick<OperatorAction, 'needs' | 'reachMoment'> {
   if (chance(random, 0.2)) return {};
   const site = service === 'reports' ? HEAD_OFFICE : roundSite;
-  const isInGap = isStateful(service) && chance(random, 0.6);
+  const isInGap = isStateful(service, format) && chance(random, 0.6);
   const delayMs = integerBetween(random, 0, isInGap ? 300 : 2000);
   return {
     needs: chance(random, 0.5)

@@ -56,7 +56,7 @@ def announce(sale):
         broker.sendall(b'\xe0\0')
 
 
-if 'BROKEN' in os.environ:
+if os.environ.get('BROKEN'):
     sys.exit('migration 42 failed')
 os.umask(0)  # Each instance has its own user id, and all append to the same files.
 listener = socket.create_server(('', int(os.environ['PORT'])))  # Makes the instance ready.

@@ -1,0 +1,96 @@
+/**
+ * Deploys the shops from project/compose.yaml, which never changes. A release sets variables in
+ * `.env`, and a second file has what only Tendril needs.
+ */
+import { cp, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { ApplicationView } from '../../../src/services/applications/core/schema.ts';
+import { MOSQUITTO_DATA } from '../../rig/mosquitto-image.ts';
+import { POSTGRES_DATA } from '../../rig/postgres-image.ts';
+import type { BadRelease, ShopSettings } from './application.ts';
+import { BROKER_LABEL, type ShopChain } from './chain.ts';
+import { MEMBERS, type ShopService } from './layout.ts';
+import { HOST_FOLDERS } from './machine.ts';
+
+export type Releases = Readonly<Record<ShopService, number>>;
+
+/** The variables that make each service crash. */
+const CRASHES: Readonly<Partial<Record<ShopService, object>>> = {
+  db: { DB_BROKEN: 'yes', DB_SETTING: 'shared_bufers' },
+  mqtt: { MQTT_BROKEN: 'yes', MQTT_CONFIG: '/missing.conf' },
+  till: { TILL_BROKEN: 'yes' },
+};
+
+export class ComposeProject {
+  readonly #chain: ShopChain;
+  readonly #init: ShopSettings & { readonly folder: string; readonly evidence: string };
+  /** The releases in each good version of the application. */
+  readonly #versions = new Map<number, Releases>();
+
+  constructor(
+    chain: ShopChain,
+    init: ShopSettings & { readonly folder: string; readonly evidence: string },
+  ) {
+    this.#chain = chain;
+    this.#init = init;
+  }
+
+  async apply(releases: Releases, bad?: { service: ShopService; defect: BadRelease }) {
+    const { evidence, folder, maxParallel } = this.#init;
+    const variables = {
+      ...Object.fromEntries(MEMBERS.map((one) => [`${one.toUpperCase()}_RELEASE`, releases[one]])),
+      DB_DATA: this.#mountOf('db', POSTGRES_DATA),
+      MQTT_DATA: this.#mountOf('mqtt', MOSQUITTO_DATA),
+      EVIDENCE: evidence,
+      ...(bad?.defect === 'crashes' && CRASHES[bad.service]),
+    };
+    const labelsOf = (service: ShopService) => ({
+      ...(service === 'mqtt' && { [BROKER_LABEL]: 'yes' }),
+      ...(bad?.defect === 'fits nowhere' && bad.service === service && { disk: 'sdd' }),
+    });
+    const defaults = {
+      update: { maxParallel, provenAfter: '1s' },
+      restart: { backoff: '100ms', maxBackoff: '1s' },
+    };
+    const services = MEMBERS.map((one) => [
+      one,
+      { 'x-tendril': { placement: { labels: labelsOf(one) } } },
+    ]);
+    const extension = {
+      'x-tendril': { secret: 'payment', defaults },
+      services: Object.fromEntries(services),
+    };
+    const lines = Object.entries(variables).map(([name, value]) => `${name}=${value}\n`);
+    await cp(join(import.meta.dirname, 'project'), folder, { recursive: true });
+    await writeFile(join(folder, '.env'), lines.join(''));
+    await writeFile(join(folder, 'tendril.yaml'), JSON.stringify(extension));
+    const files = ['compose.yaml', 'tendril.yaml'].flatMap((name) => ['-f', join(folder, name)]);
+    await this.#chain.tendril('apply', ...files, '--per-site');
+    if (!bad) this.#versions.set((await this.#read()).version, { ...releases });
+  }
+
+  /** The versions that have worked, oldest first. */
+  async listWorking(): Promise<{ readonly version: number; readonly releases: Releases }[]> {
+    return (await this.#read()).versions.flatMap(({ cause, outcome, version }) => {
+      const releases = cause === 'apply' && outcome === 'worked' && this.#versions.get(version);
+      return releases ? { version, releases } : [];
+    });
+  }
+
+  async #read(): Promise<ApplicationView> {
+    const [view] = await this.#chain.list<ApplicationView>('applications');
+    if (!view) throw new Error('the root has no application');
+    return view;
+  }
+
+  /**
+   * With the image's `VOLUME`, a folder of the project is at a path that the program does not use.
+   */
+  #mountOf(service: 'db' | 'mqtt', path: string): string {
+    return {
+      volume: `data:${path}`,
+      'host folder': `${HOST_FOLDERS}/${service}:${path}`,
+      'image volume': `./${service}-scratch:/scratch`,
+    }[this.#init.storage[service]];
+  }
+}

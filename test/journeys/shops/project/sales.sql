@@ -1,0 +1,1 @@
+create table sales (shop text, id text primary key);
