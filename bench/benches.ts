@@ -56,6 +56,11 @@ export const benches: readonly BenchEntry[] = [
     load: async () => (await import('./sites.ts')).siteList,
   },
   {
+    name: 'compose',
+    summary: 'time to start a project of seven services; Docker Compose for comparison',
+    load: async () => (await import('./compose.ts')).compose,
+  },
+  {
     name: 'scale',
     summary: 'load of each level of a tree with up to 100,000 nodes, on virtual time',
     load: async () => (await import('./scale.ts')).scale,

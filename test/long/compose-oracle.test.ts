@@ -1,13 +1,10 @@
-/**
- * Docker Compose still gives the results in test/compose/recorded. To record them again:
- * `npx vitest run test/long/compose-oracle.test.ts -u`.
- */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { stringify } from 'yaml';
 import { loadCases, recordPathOf } from '../compose/cases.ts';
+import { findCompose } from '../compose/compose-program.ts';
 import { LAST_LINE } from '../compose/container-view.ts';
 import { startProbeEngine } from '../compose/probe-engine.ts';
 import {
@@ -26,19 +23,6 @@ let directory: string;
 let network: Network;
 let engine: DockerRig;
 let results: ReadonlyMap<string, CaseResult>;
-
-async function findCompose(): Promise<readonly string[]> {
-  for (const program of [['docker-compose'], ['docker', 'compose']]) {
-    const command = [...program, 'version', '--short'];
-    const version = await runTool(command, { cwd: directory, env: {} }).catch(() => '');
-    const [major = 0, minor = 0] = version.match(/\d+/g)?.map(Number) ?? [];
-    // The build from conda-forge does not know its version.
-    if (version.trim() === 'dev' || major > 2 || (major === 2 && minor >= 24)) return program;
-  }
-  throw new Error(
-    "This test needs docker-compose 2.24 or newer on the PATH, or as a plugin of docker. Debian 12's version is too old: install it from conda-forge or from Docker's packages.",
-  );
-}
 
 function dockerCompose(program: readonly string[]): ComposeTool {
   // The classic builder needs no buildx plugin.
@@ -63,7 +47,7 @@ function dockerCompose(program: readonly string[]): ComposeTool {
 
 beforeAll(async () => {
   directory = await mkdtemp(join(tmpdir(), 'tendril-oracle-'));
-  const program = await findCompose();
+  const program = await findCompose(directory);
   network = await Network.open();
   engine = await startProbeEngine(await network.add('box'));
   const { socketPath } = engine;
