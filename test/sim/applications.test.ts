@@ -255,7 +255,8 @@ function nextVersions(random: Random, before: Versions, version: string): Versio
   return Object.fromEntries(next);
 }
 
-it.each(Array.from({ length: series(3, 150) }, (_, seed) => seed))(
+// With seed 122, a member is added while another one has just proved itself.
+it.each(Array.from({ length: series(3, 150) }, (_, at) => 122 + at))(
   'every site ends up with one whole version, whatever happens meanwhile: seed %i',
   async (seed) => {
     const random = new Prng(seed);

@@ -132,7 +132,15 @@ export type Decision =
   /** Records that the cluster has confirmed its share of instances, and runs no more than that. */
   | { readonly do: 'confirmShare'; readonly instance: string }
   /** Marks the version as successful, because all instances run it and are ready. */
-  | { readonly do: 'completeVersion'; readonly service: string; readonly generation: number }
+  | {
+      readonly do: 'completeVersion';
+      readonly service: string;
+      readonly generation: number;
+      /** The other members of its application whose versions have worked together with this one. */
+      readonly siblings?:
+        | readonly { readonly service: string; readonly generation: number }[]
+        | undefined;
+    }
   /** Deletes a service that was removed from its application, once no site runs it. */
   | { readonly do: 'deleteRemoved'; readonly service: string; readonly generation: number }
   /** Rolls the service back to the last version that worked. */

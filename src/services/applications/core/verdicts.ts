@@ -33,12 +33,24 @@ export function applyVersionDecision(
   } else if (application === undefined || currentVersion(service)?.outcome !== 'open')
     applyVerdict(state, decision, atMs, changes);
   else if (decision.do === 'failVersion') failTrial(state, service, decision, atMs, changes);
-  else {
-    applyVerdict(state, decision, atMs, changes);
-    if (hasOpenVersions(state, application)) return;
-    if (service.owner === 'parent') noteWorkingVersions(state, application, atMs, changes);
-    else completeApplication(state, application, atMs, changes);
-  }
+  else completeTrial(state, service, decision, atMs, changes);
+}
+
+function completeTrial(
+  state: OrchestratorState,
+  { application = '', owner }: ServiceRecord,
+  decision: Extract<Decision, { do: 'completeVersion' }>,
+  atMs: number,
+  changes: Changes,
+): void {
+  const versions = [decision, ...(decision.siblings ?? [])];
+  // Completing only some members would make a later rollback mix two versions of the application.
+  if (versions.some((one) => state.services.get(one.service)?.generation !== one.generation))
+    return;
+  for (const one of versions) applyVerdict(state, { ...one, do: 'completeVersion' }, atMs, changes);
+  if (hasOpenVersions(state, application)) return;
+  if (owner === 'parent') noteWorkingVersions(state, application, atMs, changes);
+  else completeApplication(state, application, atMs, changes);
 }
 
 function completeApplication(

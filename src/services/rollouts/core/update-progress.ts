@@ -61,8 +61,12 @@ function completeTrial(plan: ServicePlan): boolean {
   if (isAbsent(plan.spec) && others.some(({ spec }) => !isAbsent(spec))) return true;
   const proven = others.filter(hasProvedItself);
   if (others.some((one) => !proven.includes(one) && canStillProve(one))) return true;
-  for (const { generation, service } of [plan, ...proven])
-    plan.decisions.push({ do: 'completeVersion', service: service.key, generation });
+  const versionIn = ({ generation, service }: ServicePlan) => ({
+    service: service.key,
+    generation,
+  });
+  const siblings = proven.length > 0 ? proven.map(versionIn) : undefined;
+  plan.decisions.push({ do: 'completeVersion', ...versionIn(plan), siblings });
   return true;
 }
 
@@ -91,7 +95,8 @@ function hasProvedItself(plan: ServicePlan): boolean {
 function canStillProve(plan: ServicePlan): boolean {
   const { group, kept, service, spec } = plan;
   if (stopOf(service) || (group.replicas === 0 && !isForEachPlace(spec))) return false;
-  return kept.length === 0 ? !isForEachPlace(spec) : kept.some((one) => plan.isUpdatable(one));
+  if (kept.length > 0) return kept.some((one) => plan.isUpdatable(one));
+  return !isForEachPlace(spec) || [...plan.context.placesOf(spec).values()].includes('open');
 }
 
 /**
