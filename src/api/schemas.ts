@@ -288,6 +288,16 @@ export const applyResultSchema = z.strictObject({
    * SIGHUP.
    */
   signals: z.optional(z.array(z.string())),
+  /** For an application: the members that are added, changed or removed. */
+  members: z.optional(
+    z.array(
+      z.strictObject({
+        kind: z.string(),
+        name: z.string(),
+        effect: z.enum(['added', 'changed', 'removed']),
+      }),
+    ),
+  ),
   /** What the change means for users of the service. */
   warning: z.optional(z.string()),
 });

@@ -37,6 +37,28 @@ export function fileOption(text: string, before: readonly string[] | undefined):
   return [...(before ?? []), ...text.split(',').filter((path) => path !== '')];
 }
 
+/** Adds the options that become the `ProjectFlags` of a command with `-f`. */
+export function addProjectOptions(command: Command): Command {
+  return command
+    .option('-p, --project-name <name>', 'Compose: name of the application')
+    .option('--profile <name>', 'Compose: activate this profile; can be repeated', fileOption)
+    .option('--per-site', 'Compose: run the application once at every matching site')
+    .option(
+      '-l, --label <key=value>',
+      'Compose: run only on nodes or sites with this label; can be repeated',
+      labelOption,
+    );
+}
+
+function labelOption(text: string, before: Readonly<Record<string, string>> | undefined) {
+  const entries = text.split(',').map((pair) => {
+    const [, key, value] = /^([^=!<>\s]+)=([^=]*)$/.exec(pair) ?? [];
+    if (key === undefined) throw new InvalidArgumentError('Expected KEY=VALUE, such as tier=shop.');
+    return [key, value];
+  });
+  return { ...before, ...Object.fromEntries(entries) };
+}
+
 export const OUTPUT_FORMATS = ['table', 'wide', 'json', 'yaml', 'name'] as const;
 export type OutputFormat = (typeof OUTPUT_FORMATS)[number];
 

@@ -126,7 +126,9 @@ test('upload/no-escaping-links: refuses a .env file or a manifest of a folder th
 
 test('upload/no-credentials: a Compose file does not see TENDRIL_TOKEN, but may have its own', async () => {
   const file = compose('environment: [TENDRIL_TOKEN], command: ["a$TENDRIL_TOKEN"]');
-  expect(await read(file)).toMatchObject([{ resource: { spec: { env: {}, command: ['a'] } } }]);
+  expect(await read(file)).toMatchObject([
+    { members: [{ resource: { spec: { env: {}, command: ['a'] } } }] },
+  ]);
   expect(printed()).toContain('your TENDRIL_TOKEN is hidden');
   await write('repo/.env', `TENDRIL_TOKEN=${tokenOf('x')}`);
   expect(JSON.stringify(await read(file))).toContain(tokenOf('x'));

@@ -76,13 +76,14 @@ async function unknownUses(client: ApiClient, name: string): Promise<readonly st
 /**
  * Waits until the services are ready at all online sites. Throws `update_failed` after a rollback,
  * `rollout_halted`, `service_failed`, or `timed_out` with the reasons if the services are not ready
- * in time.
+ * in time. The services in `removed` are expected to disappear.
  */
 export async function waitForServices(
   client: ApiClient,
   shell: Shell,
   names: readonly string[],
   timeoutMs: number,
+  removed: readonly string[] = [],
 ): Promise<void> {
   const services = new Map<string, ServiceView>();
   const instances = new Map<string, InstanceView>();
@@ -97,6 +98,7 @@ export async function waitForServices(
    */
   const remainingMs = (name: string) => {
     const service = services.get(name);
+    if (!service && removed.includes(name)) return 0;
     return runs(service) ? proof.lacksMs(service, instances) : Number.POSITIVE_INFINITY;
   };
   const openNames = () => names.filter((name) => remainingMs(name) > 0);

@@ -15,6 +15,7 @@ import type { NamespaceSpec } from '../core/kinds/namespace/schema.ts';
 import { REFERENCE_FIELDS } from '../core/kinds/references.ts';
 import { kindNamed } from '../core/kinds/registry.ts';
 import { API_VERSION, type ServiceSpec } from '../core/model/spec/service.ts';
+import type { ApplicationView } from '../services/applications/core/schema.ts';
 
 export interface ManifestService {
   readonly labels: Readonly<Record<string, string>>;
@@ -51,7 +52,15 @@ function writtenName(kind: string, name: string): { name: string; namespace?: st
 export function writtenSpecOf(kind: string, spec: unknown): unknown {
   if (kind === 'Service') return writtenSpec(spec as ServiceSpec);
   if (kind === 'Namespace') return writtenNamespace(spec as NamespaceSpec);
+  if (kind === 'Application') return writtenApplication(spec as ApplicationView['spec']);
   return kindNamed(kind)?.writtenSpec?.(spec) ?? spec;
+}
+
+function writtenApplication({ resources, ...spec }: ApplicationView['spec']): object {
+  const written = resources.map(({ kind, metadata: { labels, name }, spec }) =>
+    writtenResource(kind, name, { labels, spec }),
+  );
+  return { ...spec, resources: written };
 }
 
 function writtenNamespace(spec: NamespaceSpec): object {

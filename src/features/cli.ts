@@ -3,6 +3,7 @@ import type { CliFeature } from '../cli/feature.ts';
 import type { UploadGuard } from '../cli/upload-guard.ts';
 import { must } from '../core/base/assert.ts';
 import type { BlobReference } from '../core/model/spec/artifact.ts';
+import { applicationCli } from '../services/applications/cli/feature.ts';
 import { siteCli } from '../services/sites/cli/feature.ts';
 import { alertCli } from './alerts/cli/feature.ts';
 import { artifactCli } from './artifacts/cli/feature.ts';
@@ -16,6 +17,7 @@ export const CLI_FEATURES: readonly CliFeature[] = [
   debugCli,
   microCloudCli,
   siteCli,
+  applicationCli,
   alertCli,
 ];
 

@@ -1,10 +1,11 @@
 /** Applies several resources, or none if one of them is not valid. */
 
 import * as z from 'zod/mini';
+import { scopeOfName } from '../../core/access/scopes.ts';
 import { must } from '../../core/base/assert.ts';
 import { isEqual } from '../../core/base/equal.ts';
 import { DEFAULT_NAMESPACE, namespaceOf } from '../../core/base/namespaces.ts';
-import type { Resource, ResourceKind } from '../../core/kinds/kind.ts';
+import type { Declaration, Resource, ResourceKind } from '../../core/kinds/kind.ts';
 import { withRelativeNames } from '../../core/kinds/references.ts';
 import { KINDS, kindNamed } from '../../core/kinds/registry.ts';
 import { resolveNames } from '../../core/kinds/resolve-names.ts';
@@ -135,11 +136,23 @@ async function apply(
   const result = { kind: kind.kind, name: metadata.name };
   const declaration = backend.seal(kind, { ...metadata, spec });
   const warning = backend.warningFor(kind, declaration) ?? undefined;
+  const members = compareMembers(backend, kind, declaration);
   const outcome = await backend.submit(kind.applyRequest(declaration), key);
   if (!outcome.ok)
     return { ...result, effect: 'refused', error: errorBody(refusalError(outcome.error)).error };
   const { effect } = outcome.value;
-  return { ...result, effect: effect === 'deleted' ? 'unchanged' : effect, warning };
+  return { ...result, effect: effect === 'deleted' ? 'unchanged' : effect, members, warning };
+}
+
+/** Returns undefined unless the resource has members, and the user may read it. */
+function compareMembers(backend: UserBackend, kind: ResourceKind, declaration: Declaration) {
+  const { name } = declaration;
+  if (!kind.compareMembers || !backend.may(kind.permissions.read, scopeOfName(name)))
+    return undefined;
+  return kind.compareMembers(
+    backend.resource(kind, name)?.spec,
+    backend.preview(kind, declaration),
+  );
 }
 
 async function applyTogether(
@@ -190,6 +203,7 @@ function difference(backend: UserBackend, resource: Resource): ApplyResult {
     effect,
     before,
     after,
+    members: kind.compareMembers?.(before?.spec, shown),
     replaces: [...replaced],
     rewrites: [...rewritten],
     signals: [...signalled],

@@ -12,6 +12,7 @@ import type { Manifest } from '../manifest/parse-manifests.ts';
 import {
   addExamples,
   addOutputOption,
+  addProjectOptions,
   addWaitOptions,
   FILES,
   fileOption,
@@ -37,12 +38,14 @@ export function register(program: Command, shell: Shell): void {
     )
     .requiredOption('-f, --filename <file>', FILES, fileOption)
     .option('--dry-run', 'show what would change, and change nothing');
+  addProjectOptions(command);
   addOutputOption(addWaitOptions(command, 'all services are running'), ['text', 'json', 'name']);
   addExamples(
     command,
     'tendril apply -f web.yaml',
     'tendril apply -f services/ --wait --timeout 2m',
     'tendril apply -f compose.yaml',
+    'tendril apply -f compose.yaml --per-site -l tier=shop',
     'sed s/TAG/1.4/ web.yaml | tendril apply -f -',
   ).action(async (flags: ApplyFlags, called: Command) => {
     const { manifestsOf } = await import('../manifest/command-manifests.ts');
@@ -70,8 +73,9 @@ export function register(program: Command, shell: Shell): void {
         if (flags.output === 'text') for (const line of lines) shell.stdout.write(`${line}\n`);
       }
       const { runningMessage, waitForServices, warningsAbout } = await import('../wait-running.ts');
-      const updated = before ? await findUpdated(client, before) : [];
+      const updated = before ? await findUpdated(client, before, namesOf('Application')) : [];
       const names = [...new Set([...namesOf('Service'), ...updated])];
+      if (names.length === 0) return;
       await waitForServices(client, shell, names, flags.timeout);
       for (const name of names) shell.stderr.write(await warningsAbout(client, name));
       if (flags.output === 'text')
@@ -86,17 +90,24 @@ async function readVersions(client: ApiClient): Promise<ReadonlyMap<string, numb
   return new Map(services.map(({ generation, name }) => [name, generation]));
 }
 
-async function findUpdated(client: ApiClient, before: ReadonlyMap<string, number>) {
-  const versions = [...(await readVersions(client))];
-  return versions.flatMap(([name, version]) =>
-    version > (before.get(name) ?? version) ? name : [],
-  );
+/** The services with a new version, except the members of these applications. */
+async function findUpdated(
+  client: ApiClient,
+  before: ReadonlyMap<string, number>,
+  applications: readonly string[],
+) {
+  const services = await unlessForbidden(client.services(), []);
+  return services
+    .filter(({ application = '' }) => !applications.includes(application))
+    .flatMap(({ generation, name }) => (generation > (before.get(name) ?? generation) ? name : []));
 }
 
 /** Groups the manifests by kind, and loads the hooks of each kind that occurs. */
 function withHooks(manifests: readonly Manifest[]) {
   const groups = KINDS.flatMap(({ kind, singular }) => {
-    const own = manifests.filter(({ resource }) => resource.kind === kind);
+    const own = manifests
+      .flatMap((manifest) => [manifest, ...(manifest.members ?? [])])
+      .filter(({ resource }) => resource.kind === kind);
     return own.length === 0 ? [] : loadHooks(singular).then((hooks) => ({ kind, own, hooks }));
   });
   return Promise.all(groups);
@@ -122,6 +133,8 @@ function report(
     shell.stdout.write(
       output === 'name' ? `${referenceTo(result)}\n` : `${referenceTo(result)} ${said}${trial}\n`,
     );
+    for (const member of output === 'name' ? [] : (result.members ?? []))
+      shell.stdout.write(`  ${referenceTo(member)} ${paint.good(member.effect)}\n`);
     if (result.warning)
       shell.stderr.write(`warning: ${referenceTo(result)}: ${printable(result.warning)}\n`);
   }

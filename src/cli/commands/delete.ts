@@ -21,7 +21,14 @@ import {
   resourceKind,
 } from '../kinds.ts';
 import { fullNameIn } from '../namespaces.ts';
-import { addExamples, FILES, fileOption, timeoutOption, type WaitFlags } from '../options.ts';
+import {
+  addExamples,
+  addProjectOptions,
+  FILES,
+  fileOption,
+  timeoutOption,
+  type WaitFlags,
+} from '../options.ts';
 import type { Shell } from '../shell.ts';
 
 interface DeleteFlags extends WaitFlags {
@@ -44,6 +51,7 @@ export function register(program: Command, shell: Shell): void {
     .argument('[names...]', 'names of the resources')
     .option('-f, --filename <file>', `delete the resources in these files: ${FILES}`, fileOption)
     .option('--ignore-not-found', 'do not fail if a resource does not exist');
+  addProjectOptions(command);
   for (const { kind, deleteOptions = {} } of RESOURCE_ENTRIES)
     for (const [name, help] of Object.entries(deleteOptions))
       command.option(`--${name}`, `${pluralOf(kind)}: ${help}`);
@@ -54,6 +62,7 @@ export function register(program: Command, shell: Shell): void {
     command,
     'tendril delete service web api',
     'tendril delete svc/web --no-wait',
+    'tendril delete app shop',
     'tendril delete -f services/ --ignore-not-found',
     ...RESOURCE_ENTRIES.flatMap(({ deleteExamples = [] }) => deleteExamples),
     'tendril delete volume db/data',
@@ -183,13 +192,13 @@ async function deleteOne(
     if (aroundDelete) remark = await aroundDelete(client, name, options, remove);
     else await remove();
     shell.stdout.write(`${kind}/${name} deleted${remark === null ? '' : `, ${remark}`}\n`);
-    if (kind === 'service') await nameVolumes(shell, client, name);
+    if (kind === 'service' || kind === 'application') await nameVolumes(shell, client, name);
   } catch (error) {
     if (!(ignoreNotFound && error instanceof CodedError && error.code === 'not_found')) throw error;
   }
 }
 
-/** A deleted service's volumes remain, so tell the user how to delete them. */
+/** The volumes of a deleted service or application remain, so tell the user how to delete them. */
 async function nameVolumes(shell: Shell, client: ApiClient, service: string): Promise<void> {
   const all = await client.volumes();
   const volumes = all.filter(

@@ -1,16 +1,20 @@
 /** `tendril diff -f FILE` */
 import type { Command } from 'commander';
 import { createTwoFilesPatch } from 'diff';
+import type { ApplyResult } from '../../api/schemas.ts';
 import { must } from '../../core/base/assert.ts';
+import type { MemberEffect } from '../../core/kinds/kind.ts';
+import type { ApplicationView } from '../../services/applications/core/schema.ts';
 import { withClient } from '../connect.ts';
 import { Exit } from '../exit-codes.ts';
 import { referenceTo } from '../kinds.ts';
 import { applyAll, refuse } from '../manifest/apply-all.ts';
 import { comparableManifest } from '../manifest/comparable-manifest.ts';
-import { addExamples, FILES, fileOption } from '../options.ts';
+import { addExamples, addProjectOptions, FILES, fileOption } from '../options.ts';
 import { type Painter, painter } from '../output/painter.ts';
 import { printable, type Shell, wantsColour } from '../shell.ts';
 import { consequenceOf } from '../texts/consequence.ts';
+import type { ManifestService } from '../written-service.ts';
 
 export function register(program: Command, shell: Shell): void {
   const command = program
@@ -20,6 +24,7 @@ export function register(program: Command, shell: Shell): void {
         'Exit codes: 0 no differences, 1 differences, 2 or more an error.',
     )
     .requiredOption('-f, --filename <file>', FILES, fileOption);
+  addProjectOptions(command);
   addExamples(
     command,
     'tendril diff -f web.yaml',
@@ -38,23 +43,46 @@ export function register(program: Command, shell: Shell): void {
     const paint = painter(wantsColour(shell));
     let differs = false;
     for (const result of results) {
-      const { name, before } = result;
+      const { before } = result;
       if (result.effect === 'unchanged') continue;
       const after = must(result.after, 'the resource after a dry run');
       differs = true;
-      const then = before ? comparableManifest(result.kind, name, before) : '';
-      const now = comparableManifest(result.kind, name, after);
-      shell.stdout.write(formatDiff(paint, referenceTo(result), then, now));
+      for (const part of partsToCompare(result, after)) {
+        const [then = '', now = ''] = [part.before, part.after].map(
+          (one) => (one && comparableManifest(part.kind, part.name, one)) ?? '',
+        );
+        if (then !== now) shell.stdout.write(formatDiff(paint, referenceTo(part), then, now));
+      }
       if (before) shell.stdout.write(`${referenceTo(result)}: ${consequenceOf(result)}\n`);
     }
     if (differs) throw new Exit('failed');
   });
 }
 
+/** An application is compared member by member, so that each difference appears under its name. */
+function partsToCompare({ before, kind, members, name }: ApplyResult, after: ManifestService) {
+  if (!members) return [{ kind, name, before, after }];
+  // The casts are safe, because only an application has members.
+  const find = (whole: ManifestService | null | undefined, member: MemberEffect) => {
+    const found = (whole?.spec as ApplicationView['spec'] | undefined)?.resources.find(
+      (one) => one.kind === member.kind && one.metadata.name === member.name,
+    );
+    return found && { labels: found.metadata.labels, spec: found.spec };
+  };
+  const alone = ({ labels, spec }: ManifestService) => ({
+    labels,
+    spec: { ...(spec as object), resources: [] },
+  });
+  return [
+    { kind, name, before: before && alone(before), after: alone(after) },
+    ...members.map((one) => ({ ...one, before: find(before, one), after: find(after, one) })),
+  ];
+}
+
 export function formatDiff(paint: Painter, name: string, before: string, after: string): string {
   const patch = createTwoFilesPatch(
     before === '' ? '/dev/null' : `${name} (now)`,
-    `${name} (declared)`,
+    after === '' ? '/dev/null' : `${name} (declared)`,
     before,
     after,
   );

@@ -1,9 +1,12 @@
 /** Sends the resources of manifests to the API, for the command line and the dashboard. */
 import type { ApplyResult } from '../../api/schemas.ts';
 import { limits } from '../../core/base/limits/limits.ts';
+import { shortName } from '../../core/base/namespaces.ts';
 import type { Resource } from '../../core/kinds/kind.ts';
 import { KINDS } from '../../core/kinds/registry.ts';
 import { CodedError } from '../../core/model/errors.ts';
+import { scopeName } from '../../services/applications/core/scoped-names.ts';
+import type { Manifest } from './parse-manifests.ts';
 
 interface ApplyClient {
   apply(
@@ -41,14 +44,7 @@ export async function applyAll(
 const ENVELOPE_BYTES = 64;
 
 /** Throws an error with the details of all refused resources and their files. */
-export function refuse(
-  results: readonly ApplyResult[],
-  manifests: readonly {
-    readonly resource: Resource;
-    readonly file: string;
-    readonly line: number;
-  }[],
-): void {
+export function refuse(results: readonly ApplyResult[], manifests: readonly Manifest[]): void {
   const refused = results.flatMap((result) =>
     result.effect === 'refused' && result.error
       ? [{ kind: result.kind, name: result.name, error: result.error }]
@@ -60,11 +56,10 @@ export function refuse(
     const manifest = manifests.find(
       ({ resource }) => resource.kind === kind && resource.metadata.name === name,
     );
-    const place = manifest ? { file: manifest.file, line: manifest.line } : {};
     const own = error.details.length > 0 ? error.details : [{ field: '', message: error.message }];
     return own.map((detail) => ({
       ...detail,
-      ...place,
+      ...(manifest && placeOf(manifest, `${detail.field} ${detail.message}`)),
       field: detail.field ? `${name}: ${detail.field}` : name,
     }));
   });
@@ -73,4 +68,15 @@ export function refuse(
     refused.map(({ kind, name }) => `${kind.toLowerCase()}/${name}`).join(', '),
     details,
   );
+}
+
+/** The position of the first member that the message names, or else of the manifest itself. */
+function placeOf(manifest: Manifest, message: string): Pick<Manifest, 'file' | 'line'> {
+  const application = shortName(manifest.resource.metadata.name);
+  const nameOf = ({ resource }: Manifest) =>
+    scopeName(application, shortName(resource.metadata.name));
+  const [{ file, line } = manifest] = message
+    .split(/[^\w-]+/)
+    .flatMap((word) => manifest.members?.findLast((member) => nameOf(member) === word) ?? []);
+  return { file, line };
 }

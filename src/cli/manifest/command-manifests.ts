@@ -19,7 +19,7 @@ export async function manifestsOf(
 ): Promise<Manifest[]> {
   const namespace = await chooseNamespace(shell, command);
   const { token } = command.optsWithGlobals<{ readonly token?: string }>();
-  const manifests = await readManifests(shell, paths, { namespace, token });
+  const manifests = await readManifests(shell, paths, { ...command.opts(), namespace, token });
   if (command.optsWithGlobals().namespace === undefined) return manifests;
   const problems = manifests.flatMap(({ file, line, resource: { kind, metadata } }) => {
     const own = namespaceOf(metadata.name);

@@ -17,7 +17,8 @@ function withSortedNames({ labels, spec }: ManifestService): ManifestService {
 }
 
 function sortedWithin(value: unknown): unknown {
-  if (typeof value !== 'object' || value === null || Array.isArray(value)) return value;
+  if (typeof value !== 'object' || value === null) return value;
+  if (Array.isArray(value)) return value.map(sortedWithin);
   const entries = Object.entries(value).map(([name, inner]) => [
     name,
     NAMED_BY_USER.includes(name) ? sorted(inner) : sortedWithin(inner),

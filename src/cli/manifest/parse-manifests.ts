@@ -19,10 +19,12 @@ import {
 import { API_VERSION } from '../../core/model/spec/service.ts';
 import { type Finding, validate } from '../../core/model/validation.ts';
 import { FEATURE_FORMATS, PROJECT_FORMAT } from '../../features/manifest-formats.ts';
+import { applicationKind } from '../../services/applications/core/kind.ts';
+import { gatherMembers, insertMembers } from './application-members.ts';
 import type { ForeignFormat } from './foreign-format.ts';
 import type { ManifestSource } from './manifest-source.ts';
 import { readModuleFile } from './module-file.ts';
-import type { PlacedResource } from './project-format.ts';
+import type { PlacedResource, ProjectFlags } from './project-format.ts';
 import { findUnsupportedFormat } from './unsupported-formats.ts';
 import { type DocumentPath, parseYamlDocuments, type YamlDocument } from './yaml-documents.ts';
 
@@ -32,6 +34,8 @@ export interface Manifest {
   readonly line: number;
   /** For an artifact, the local file or folder that `apply` uploads first. */
   readonly contentsPath?: string | undefined;
+  /** For an application, the sources of its `spec.resources`, with their names as written. */
+  readonly members?: readonly Manifest[] | undefined;
 }
 
 const NAMES = KINDS.map(({ kind }) => kind);
@@ -53,29 +57,32 @@ export async function parseManifests(
   sources: readonly ManifestSource[],
   onNote: (note: ErrorDetail) => void,
   namespace = DEFAULT_NAMESPACE,
+  flags: ProjectFlags = {},
 ): Promise<Manifest[]> {
   const manifests: Manifest[] = [];
-  const problems: ErrorDetail[] = [];
   const seen = new Map<string, Manifest>();
-  for (const outcome of await readSources(sources, onNote)) {
-    if (!outcome.ok) {
-      problems.push(...outcome.error);
+  const outcomes = await readSources(sources, onNote, flags);
+  const problems = outcomes.flatMap((outcome) => (outcome.ok ? [] : outcome.error));
+  const gathered = gatherMembers(outcomes.flatMap((outcome) => (outcome.ok ? outcome.value : [])));
+  // An application may have no members only because they are invalid.
+  if (!gathered.ok && problems.length === 0) problems.push(...gathered.error);
+  for (const placed of gathered.ok ? gathered.value : []) {
+    const whole = insertMembers(placed, namespace);
+    if (!whole.ok) {
+      problems.push(...whole.error);
       continue;
     }
-    for (const { place, ...read } of outcome.value) {
-      const resource = withFullName(read.resource, namespace);
-      const manifest = { ...read, resource, file: place.file ?? '' };
-      const { kind, metadata } = resource;
-      const { name } = metadata;
-      const first = seen.get(`${kind}/${name}`);
-      if (first)
-        problems.push({
-          ...place,
-          message: `${kind} ${name} is already defined in ${first.file}:${first.line}`,
-        });
-      else seen.set(`${kind}/${name}`, manifest);
-      manifests.push(manifest);
-    }
+    const resource = withFullName(whole.value.resource, namespace);
+    const manifest = manifestOf({ ...whole.value, resource });
+    const { kind, metadata } = resource;
+    const first = seen.get(`${kind}/${metadata.name}`);
+    if (first)
+      problems.push({
+        ...placed.place,
+        message: `${kind} ${metadata.name} is already defined in ${first.file}:${first.line}`,
+      });
+    else seen.set(`${kind}/${metadata.name}`, manifest);
+    manifests.push(manifest);
   }
   if (problems.length > 0) throw new CodedError('invalid_manifest', '', problems);
   if (manifests.length > limits.manifestDocuments)
@@ -92,6 +99,7 @@ type ReadResources = Result<readonly PlacedResource[], readonly ErrorDetail[]>;
 async function readSources(
   sources: readonly ManifestSource[],
   onNote: (note: ErrorDetail) => void,
+  flags: ProjectFlags,
 ): Promise<ReadResources[]> {
   const outcomes: ReadResources[] = [];
   const projects = new Map<string | undefined, ManifestSource[]>();
@@ -105,7 +113,16 @@ async function readSources(
     else
       for (const document of documents.value) outcomes.push(await readResources(source, document));
   }
-  for (const files of projects.values()) outcomes.push(await PROJECT_FORMAT.read(files, onNote));
+  const { label, perSite, profile, projectName } = flags;
+  if (projects.size === 0 && (label ?? perSite ?? profile ?? projectName) !== undefined)
+    throw new CodedError(
+      'invalid_request',
+      '--project-name, --profile, --per-site and --label are only for Compose files',
+    );
+  for (const files of projects.values()) {
+    const project = await PROJECT_FORMAT.read(files, onNote, flags);
+    outcomes.push(project.ok ? ok([project.value]) : project);
+  }
   return outcomes;
 }
 
@@ -116,6 +133,10 @@ function parseSource({
   const documents = parseYamlDocuments(name, text);
   const unsupported = findUnsupportedFormat(name, text, documents.ok ? documents.value : []);
   return unsupported ? refused([unsupported]) : documents;
+}
+
+function manifestOf({ locate: _, members, place, ...read }: PlacedResource): Manifest {
+  return { ...read, file: place.file ?? '', ...(members && { members: members.map(manifestOf) }) };
 }
 
 function withFullName(resource: Resource, namespace: string): Resource {
@@ -132,7 +153,22 @@ async function readResources(
   document: YamlDocument,
 ): Promise<ReadResources> {
   const { start, value } = document;
-  const where = { line: start.line, place: at(source, document, ['metadata', 'name'], '') };
+  const where = {
+    line: start.line,
+    place: at(source, document, ['metadata', 'name'], ''),
+    locate: (finding: Finding) => placed(source, document, finding),
+  };
+  if (isObject(value) && value.kind === applicationKind.kind && isObject(value.spec)) {
+    const { resources, ...spec } = value.spec;
+    if (Array.isArray(resources)) {
+      const read = await readDocument(source, { ...document, value: { ...value, spec } });
+      if (!read.ok) return read;
+      const members = await readMembers(source, document, resources);
+      return members.ok
+        ? ok([{ resource: read.value, members: members.value, ...where }])
+        : members;
+    }
+  }
   if (!isObject(value) || !isObject(value.spec) || !hasModuleFile(value.spec)) {
     const read = await readDocument(source, document);
     return read.ok ? ok([{ resource: read.value, ...where }]) : read;
@@ -154,6 +190,23 @@ async function readResources(
     },
     { resource: read.value, ...where },
   ]);
+}
+
+/** Reads each entry of `spec.resources` like a manifest, so that it can refer to local files. */
+async function readMembers(
+  source: ManifestSource,
+  application: YamlDocument,
+  values: readonly unknown[],
+): Promise<ReadResources> {
+  const outcomes: ReadResources[] = [];
+  for (const [index, value] of values.entries()) {
+    const placeOf: YamlDocument['placeOf'] = (path, ofKey) =>
+      application.placeOf(['spec', 'resources', index, ...path], ofKey);
+    outcomes.push(await readResources(source, { value, placeOf, start: placeOf([], false) }));
+  }
+  const problems = outcomes.flatMap((outcome) => (outcome.ok ? [] : outcome.error));
+  if (problems.length > 0) return refused(problems);
+  return ok(outcomes.flatMap((outcome) => (outcome.ok ? outcome.value : [])));
 }
 
 function hasModuleFile({ moduleFile, runtime }: Record<string, unknown>): boolean {

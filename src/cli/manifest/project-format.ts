@@ -2,6 +2,7 @@
 import type { Result } from '../../core/base/result.ts';
 import type { Resource } from '../../core/kinds/kind.ts';
 import type { ErrorDetail } from '../../core/model/errors.ts';
+import type { Finding } from '../../core/model/validation.ts';
 import type { ManifestSource } from './manifest-source.ts';
 
 export interface PlacedResource {
@@ -11,6 +12,21 @@ export interface PlacedResource {
   readonly contentsPath?: string;
   /** The position of the resource's name. */
   readonly place: Omit<ErrorDetail, 'message'>;
+  /** Gives an error in the resource its position. Without this, errors appear at `place`. */
+  readonly locate?: (finding: Finding) => ErrorDetail;
+  /**
+   * For an application, the members that become its `spec.resources`. An application without this
+   * list owns the manifests that are read with it.
+   */
+  readonly members?: readonly PlacedResource[];
+}
+
+/** The flags that only a project has. They take precedence over its files. */
+export interface ProjectFlags {
+  readonly projectName?: string | undefined;
+  readonly profile?: readonly string[] | undefined;
+  readonly perSite?: boolean | undefined;
+  readonly label?: Readonly<Record<string, string>> | undefined;
 }
 
 export interface ProjectFormat {
@@ -18,9 +34,10 @@ export interface ProjectFormat {
   matches(text: string, document: unknown): boolean;
   /** The files that make up the project in a directory with these entries, if it has one. */
   findDefaultFiles(names: readonly string[]): string[];
-  /** Converts the files of one project. Calls `onNote` for each field that needs attention. */
+  /** Converts a project to an application. Calls `onNote` for each field that needs attention. */
   read(
     sources: readonly ManifestSource[],
     onNote: (note: ErrorDetail) => void,
-  ): Promise<Result<readonly PlacedResource[], readonly ErrorDetail[]>>;
+    flags: ProjectFlags,
+  ): Promise<Result<PlacedResource, readonly ErrorDetail[]>>;
 }

@@ -144,7 +144,12 @@ secrets: { token: { file: ./token.txt } }
 `,
     );
     const shell = { ...shellWith(), env: { LEVEL: 'info' } };
-    const manifests = await readManifests(shell, ['compose.yaml']);
+    const [application] = await readManifests(shell, ['compose.yaml']);
+    expect(application?.resource).toMatchObject({
+      kind: 'Application',
+      metadata: { name: 'shop' },
+    });
+    const manifests = application?.members ?? [];
     expect(manifests.map(({ line, resource }) => [resource.kind, line])).toEqual([
       ['Artifact', 8],
       ['Secret', 10],
@@ -184,22 +189,94 @@ secrets: { token: { file: ./token.txt } }
     );
     await writeFile(join(directory, 'app/prometheus.yml'), 'scrape_configs: []');
     const shell = shellWith();
-    expect(await readManifests(shell, paths)).toMatchObject([{ resource: { spec: { user } } }]);
+    expect(await readManifests(shell, paths)).toMatchObject([
+      { resource: { spec: { resources: [{ spec: { user } }] } } },
+    ]);
     expect(String(shell.stderr.read() ?? '')).toMatch(note || /^$/);
   });
 
   it.each([
-    ['', {}, 'my_shop'],
-    ['name: blog', {}, 'blog'],
-    ['name: blog', { COMPOSE_PROJECT_NAME: 'wiki' }, 'wiki'],
-  ])('labels each resource with its Compose project (%j, %j)', async (line, env, project) => {
+    ['', {}, undefined, 'my-shop'],
+    ['name: blog', {}, undefined, 'blog'],
+    ['name: blog', { COMPOSE_PROJECT_NAME: 'wiki' }, undefined, 'wiki'],
+    ['name: blog', { COMPOSE_PROJECT_NAME: 'wiki' }, 'mail', 'mail'],
+  ])('names the application of a project (%j, %j, %j)', async (line, env, projectName, name) => {
     await mkdir(join(directory, 'My_Shop'), { recursive: true });
-    const services = 'services: { db: { image: a, secrets: [key] } }';
-    const text = `${line}\n${services}\nsecrets: { key: { file: compose.yaml } }`;
-    await writeFile(join(directory, 'My_Shop/compose.yaml'), text);
-    const manifests = await readManifests({ ...shellWith(), env }, ['My_Shop/compose.yaml']);
-    const labels = { 'com.docker.compose.project': project };
-    expect(manifests.map(({ resource }) => resource.metadata.labels)).toEqual([labels, labels]);
+    await writeFile(
+      join(directory, 'My_Shop/compose.yaml'),
+      `${line}\nservices: { db: { image: a } }`,
+    );
+    const shell = { ...shellWith(), env };
+    expect(await readManifests(shell, ['My_Shop/compose.yaml'], { projectName })).toMatchObject([
+      {
+        resource: { metadata: { name } },
+        members: [{ resource: { metadata: { name: `${name}-db` } } }],
+      },
+    ]);
+  });
+
+  it('passes the flags of a project to the converter, and refuses them without one', async () => {
+    const shell = () => shellWith('name: shop\nservices: { a: { image: a, profiles: [debug] } }');
+    const flags = { profile: ['debug'], perSite: true, label: { tier: 'shop' } };
+    const spec = { replicas: 'per-site', placement: { labels: { tier: 'shop' } } };
+    expect(await readManifests(shell(), ['-'], flags)).toMatchObject([
+      { members: [{ resource: { spec } }] },
+    ]);
+    await expect(readManifests(shellWith(good), ['-'], flags)).rejects.toThrow('only for Compose');
+  });
+
+  describe('an application', () => {
+    const manifest = (kind: string, name: string, spec = '') =>
+      `apiVersion: tendril/v1\nkind: ${kind}\nmetadata: { name: ${name} }\nspec: { ${spec} }\n`;
+    const service = (name: string, more = '') =>
+      manifest('Service', name, `runtime: container, image: a, ${more}`);
+    async function readFolders(files: Readonly<Record<string, string>>) {
+      for (const [path, text] of Object.entries(files)) {
+        await mkdir(join(directory, path, '..'), { recursive: true });
+        await writeFile(join(directory, path), text);
+      }
+      const folders = new Set(Object.keys(files).map((path) => join(path, '..')));
+      const manifests = await readManifests(shellWith(), [...folders]);
+      return manifests.map(({ members = [], resource }) =>
+        [resource.metadata.name, ...members.map(({ file }) => file)].join(' '),
+      );
+    }
+
+    it('owns the manifests of its folder that can be members', async () => {
+      const files = {
+        'a/app.yaml': manifest('Application', 'shop'),
+        'a/db.yaml': service('db'),
+        'a/team.yaml': manifest('Namespace', 'team'),
+        'b/app.yaml': manifest('Application', 'blog'),
+        'b/db.yaml': service('db'),
+      };
+      expect(await readFolders(files)).toEqual(['shop a/db.yaml', 'team', 'blog b/db.yaml']);
+    });
+
+    it('is refused without its members, because they would all be removed', async () => {
+      expect(await findings(read(manifest('Application', 'shop')))).toEqual([
+        expect.stringContaining('web.yaml:3:19: metadata.name: the application has no members'),
+      ]);
+    });
+
+    it('reports an error in a member at the file and line of the member', async () => {
+      const files = {
+        'a/app.yaml': manifest('Application', 'shop'),
+        'a/db.yaml': service('db', 'configs: [{ name: x.other, folder: /x }]'),
+      };
+      expect(await findings(readFolders(files))).toEqual([
+        expect.stringMatching(/^a\/db.yaml:4:\d+: spec.configs\[0\].name: refers to another/),
+      ]);
+    });
+
+    it('reads the local files of the members that it lists', async () => {
+      await writeFile(join(directory, 'key'), 's3cret');
+      const member =
+        '{ apiVersion: tendril/v1, kind: Secret, metadata: { name: a }, spec: { dataFiles: { key: key } } }';
+      expect(await read(manifest('Application', 'shop', `resources: [${member}]`))).toMatchObject([
+        { resource: { spec: { resources: [{ spec: { data: { key: 's3cret' } } }] } } },
+      ]);
+    });
   });
 
   it('reuses blocks by anchor and merge key', async () => {

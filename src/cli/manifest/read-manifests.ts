@@ -17,6 +17,7 @@ import { UploadGuard } from '../upload-guard.ts';
 import { DiskTree } from './disk-tree.ts';
 import type { LocalFiles, ManifestSource } from './manifest-source.ts';
 import { type Manifest, parseManifests } from './parse-manifests.ts';
+import type { ProjectFlags } from './project-format.ts';
 
 type ManifestShell = Pick<Shell, 'cwd' | 'env' | 'home' | 'stderr' | 'stdin'>;
 
@@ -30,13 +31,14 @@ const MANIFEST_FILE = /\.(ya?ml|json)$/i;
 export async function readManifests(
   shell: ManifestShell,
   paths: readonly string[],
-  options: { readonly namespace?: string; readonly token?: string | undefined } = {},
+  options: ProjectFlags & { readonly namespace?: string; readonly token?: string | undefined } = {},
 ): Promise<Manifest[]> {
   const guard = await UploadGuard.open(shell, options);
   const manifests = await parseManifests(
     await readSources(shell, guard, paths),
     (note) => shell.stderr.write(`note: ${printable(formatDetail(note))}\n`),
     options.namespace,
+    options,
   );
   // Checking the final resources covers every way a token could get in: variables, env files,
   // secrets and scripts.

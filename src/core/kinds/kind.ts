@@ -64,6 +64,13 @@ export function formatLabels(labels: Readonly<Record<string, string>>): string {
     .join(',');
 }
 
+export interface MemberEffect {
+  readonly kind: string;
+  /** The name without the namespace. */
+  readonly name: string;
+  readonly effect: 'added' | 'changed' | 'removed';
+}
+
 // The functions are declared as methods rather than fields, so that TypeScript lets one list hold
 // kinds with different spec and view types.
 /**
@@ -131,6 +138,8 @@ export interface ResourceKind<
   visibleView?(view: View, principal: Principal): View;
   /** Returns the spec as views would show it. Needed only if that differs from the stored spec. */
   preview?(declaration: Declaration<Stored>, context: ViewContext): unknown;
+  /** Compares the resources that two specs of views contain. Needed only if they contain any. */
+  compareMembers?(before: View['spec'] | undefined, after: View['spec']): MemberEffect[];
   /** The spec for YAML output, with units. Parsing the result must give the same spec. */
   writtenSpec?(spec: Spec): unknown;
   /** What applying this would do to running instances. */

@@ -11,7 +11,7 @@ import type { ComposeFinding } from '../core/field.ts';
 export const composeFormat: ProjectFormat = {
   matches: isComposeFile,
   findDefaultFiles,
-  async read(sources, onNote) {
+  async read(sources, onNote, flags) {
     const { convertCompose } = await import('../core/convert.ts');
     const folder = sources[0]?.files.folder;
     const { TENDRIL_TOKEN: token, ...shell } = sources[0]?.variables ?? {};
@@ -21,6 +21,9 @@ export const composeFormat: ProjectFormat = {
       files,
       variables: { shell },
       folderName: folder?.path.split('/').at(-1),
+      name: flags.projectName,
+      profiles: flags.profile,
+      target: { ...(flags.perSite && { isPerSite: true }), labels: flags.label ?? {} },
     });
     await folder?.checkReads();
     if (!outcome.ok) return refused(outcome.error.map(shown));
@@ -41,13 +44,18 @@ export const composeFormat: ProjectFormat = {
     for (const note of [...application.notes, ...describeSkippedWork(application)])
       onNote(shown(note));
     const artifacts = folder ? await describeUploads(application, folder) : [];
-    return ok(
-      [...artifacts, ...application.manifests].map(
-        (one): PlacedResource => ({ ...one, line: one.place.line, place: shown(one.place) }),
-      ),
+    const members = [...artifacts, ...application.manifests].map(
+      (one): PlacedResource => ({ ...one, line: one.place.line, place: shown(one.place) }),
     );
+    return ok({ resource: toResource(application), members, line: 1, place: shown(start) });
   },
 };
+
+/** The application without its members, which `insertMembers` adds. */
+function toResource({ isSpread, name }: ComposeApplication): Resource {
+  const metadata = { name, labels: {} };
+  return { apiVersion: API_VERSION, kind: 'Application', metadata, spec: { spread: isSpread } };
+}
 
 const NEEDS_IMAGE =
   'apply does not build images: add image: NAME and run `docker compose build`. Distribute the image ' +

@@ -150,7 +150,7 @@ function selectServices(application: ApplicationDraft, active: readonly string[]
     declared.stop(
       declared.isBlank
         ? 'the project has no services'
-        : 'no service is in an active profile: set COMPOSE_PROFILES',
+        : 'no service is in an active profile: use --profile, or set COMPOSE_PROFILES',
     );
   if (services.size > limits.manifestDocuments)
     declared.stop(`has ${services.size}; the maximum is ${limits.manifestDocuments}`);

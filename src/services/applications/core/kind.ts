@@ -25,7 +25,7 @@ import {
   memberKindOf,
 } from './schema.ts';
 import { resolveMembers } from './scoped-names.ts';
-import { applicationView, previewMembers } from './views.ts';
+import { applicationView, compareMembers, previewMembers } from './views.ts';
 
 export const applicationKind: ResourceKind<ApplicationSpec, ApplicationView> = {
   kind: APPLICATION_KIND,
@@ -73,13 +73,7 @@ export const applicationKind: ResourceKind<ApplicationSpec, ApplicationView> = {
     return { ...view, versions, spec: { ...view.spec, resources } };
   },
   preview: (declaration, context) => previewMembers(applyRequest(declaration), context),
-  writtenSpec: (spec) => ({
-    ...spec,
-    resources: spec.resources.map((member) => ({
-      ...member,
-      spec: memberKindOf(member).writtenSpec?.(member.spec) ?? member.spec,
-    })),
-  }),
+  compareMembers,
   impact(declaration, { state }) {
     const { members, name } = applyRequest(declaration);
     const contents = resourcesWith(state, members);

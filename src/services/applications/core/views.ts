@@ -1,7 +1,9 @@
 /** What the API shows of an application and its history. */
 
+import { isEqual } from '../../../core/base/equal.ts';
 import { namespaceOf, relativeName } from '../../../core/base/namespaces.ts';
 import { splitServiceKey } from '../../../core/base/parent-key.ts';
+import type { MemberEffect } from '../../../core/kinds/kind.ts';
 import { withRelativeNames } from '../../../core/kinds/references.ts';
 import type { SealedSecretSpec } from '../../../core/kinds/secret/schema.ts';
 import type { ApplyApplication, MemberRequest } from '../../../core/model/application-requests.ts';
@@ -100,6 +102,21 @@ export function previewMembers(
     return manifestOf(member, secret || shownSpecOf(member));
   });
   return { spread: isSpread, resources };
+}
+
+/** Implements `ResourceKind.compareMembers`. */
+export function compareMembers(
+  before: ApplicationView['spec'] | undefined,
+  after: ApplicationView['spec'],
+): MemberEffect[] {
+  const byId = (spec: typeof before) =>
+    new Map(spec?.resources.map((one) => [`${one.kind}/${one.metadata.name}`, one]));
+  const [old, next] = [byId(before), byId(after)];
+  return [...new Map([...next, ...old])].flatMap(([id, { kind, metadata }]) => {
+    if (isEqual(old.get(id), next.get(id))) return [];
+    const effect = !old.has(id) ? 'added' : next.has(id) ? 'changed' : 'removed';
+    return { kind, name: metadata.name, effect } as const;
+  });
 }
 
 function shownSpecOf(member: MemberRequest): unknown {
