@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
+import { containerName } from '../../src/adapters/docker/container-config.ts';
 import { FileStore } from '../../src/adapters/file-store/store.ts';
 import { FileVolumeFolders } from '../../src/adapters/native/volume-folders.ts';
 import { systemClock } from '../../src/adapters/system-clock/clock.ts';
@@ -58,27 +59,45 @@ async function sharesVolume(): Promise<void> {
   expect(await first('cat /bin2/note; ls /bin2/sleep')).toBe('hello /bin2/sleep');
 }
 
-async function mountsSubpaths(engine: string): Promise<void> {
+async function mountsSubpaths(): Promise<void> {
   const part = (service: string, subpath: string) => start(service, shared('/p', { subpath }));
-  if (engine === 'Podman') return await expect(part('a', 'a')).rejects.toThrow('needs Docker 26');
   const whole = await start('whole', shared('/all'));
   await (await part('a', 'new/deep'))('echo hello >/p/note');
   expect(await whole('cat /all/new/deep/note')).toBe('hello');
   await whole(`ln -s ${directory} /all/out; ln -s ../.. /all/up`);
   for (const [at, subpath] of ['out', 'out/made', 'up', 'up/made'].entries())
-    await expect(part(`bad${at}`, subpath), subpath).rejects.toThrow();
+    await expect(part(`bad${at}`, subpath), subpath).rejects.toThrow('is a link');
   for (const made of ['made', 'volumes/made'])
     expect(existsSync(join(directory, made))).toBe(false);
-  // A restart of an existing container must not follow a new link either.
-  await node.runtime.stop('a-1', 0);
+  // Neither the engine nor a restart of the container may follow a new link.
   await whole(`mv /all/new/deep /all/kept; ln -s ${directory} /all/new/deep`);
-  await expect(part('a', 'new/deep')).rejects.toThrow();
-  await part('b', 'kept');
+  const container = await rig.docker('ps', '-q', '--filter', 'name=-a-1$');
+  expect(await rig.docker('cp', `${container}:/p/note`, '-')).toContain('hello');
+  await node.runtime.stop('a-1', 0);
+  await expect(part('a', 'new/deep')).rejects.toThrow('is a link');
+  await whole('rm /all/new/deep');
+  expect(await (await part('a', 'new/deep'))('touch /p/fresh; ls /p')).toBe('fresh');
+  expect(await rig.docker('ps', '-q', '--filter', 'name=-a-1$')).toBe(container);
+  expect(await (await part('b', 'kept/note'))('cat /p')).toBe('hello');
+  const mounts = () => readFileSync('/proc/self/mountinfo', 'utf8');
+  expect(mounts()).toContain(containerName(node.uid, 'b-1'));
   await node.restart();
   await node.runtime.list();
   await node.runtime.remove('b-1');
-  expect(await rig.docker('volume', 'ls', '-q')).not.toContain('-b-1-');
+  expect(mounts()).not.toContain(containerName(node.uid, 'b-1'));
   expect(readFileSync(join(directory, 'volumes/shop/media/kept/note'), 'utf8')).toBe('hello\n');
+}
+
+async function takesAccessFromImage(): Promise<void> {
+  const volumes = [
+    { name: 'plain', path: '/etc' },
+    { name: 'filled', path: '/bin', accessFromImage: true },
+    { name: 'absent', path: '/new', accessFromImage: true },
+  ];
+  expect(await (await start('web', { volumes }))('stat -c %a /etc /bin /new')).toBe('777 755 755');
+  const exact = shared('/new', { accessFromImage: true });
+  await (await start('setup', exact))('chmod 770 /new');
+  expect(await (await start('app', exact))('stat -c %a /new')).toBe('770');
 }
 
 async function createsHostFolder(): Promise<void> {
@@ -136,7 +155,8 @@ function defineTests(engine: string, startRig: () => Promise<EngineRig>): void {
     });
 
     test('an image fills a shared volume that another service has mounted', sharesVolume);
-    test('docker/subpath-stays-inside', () => mountsSubpaths(engine));
+    test('docker/subpath-stays-inside', mountsSubpaths);
+    test('with accessFromImage, a volume is not writable for all users', takesAccessFromImage);
     test('a start creates a host folder, but staging does not', createsHostFolder);
     test('files, artifacts and seeds have exact modes and owners', keepsModes);
   });

@@ -5,10 +5,12 @@
  * stalled, refused and healed.
  */
 import { execFile } from 'node:child_process';
-import { chmod, mkdtemp, rm } from 'node:fs/promises';
+import { chmod, mkdtemp, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { containerName } from '../../src/adapters/docker/container-config.ts';
+import { SUBPATHS_FOLDER, unmountSubpaths } from '../../src/adapters/docker/container-subpaths.ts';
 import { signalProcess } from '../../src/adapters/native/linux/proc.ts';
 import { claimedIds, releaseId } from '../../src/adapters/native/linux/service-user.ts';
 import { Nftables } from '../../src/adapters/nftables/nftables.ts';
@@ -489,13 +491,15 @@ export class Deployment {
       10_000,
     );
     await Promise.all(this.#wires.map((wire) => wire.close()));
-    // A node that was killed leaves the files of its secrets, the rules of the firewall, and the
-    // users of its instances. Each node that starts reads all users.
+    // A node that was killed leaves the files of its secrets, the rules of the firewall, its
+    // mounts, and the users of its instances. Each node that starts reads all users.
     const { stdout: tables } = await promisify(execFile)('nft', ['list', 'tables']);
     for (const { uid } of processes) {
       if (uid === null) continue;
       if (tables.includes(uid)) await new Nftables(uid).replace([]);
       new TmpfsSecretFiles(uid).keepOnly(new Set());
+      for (const name of await readdir(SUBPATHS_FOLDER).catch(() => []))
+        if (name.startsWith(containerName(uid, ''))) await unmountSubpaths(name);
       for (const [owner, id] of claimedIds(uid)) releaseId(owner, id);
     }
     await rm(this.directory, { recursive: true, force: true });

@@ -29,6 +29,7 @@ import {
   requireValidOptions,
   sorted,
 } from './container-options.ts';
+import { subpathSourceOf } from './container-subpaths.ts';
 import type { EngineInfo } from './engine/engine-api.ts';
 
 export const NODE_LABEL = 'tendril.node';
@@ -39,8 +40,6 @@ const NOTE_LABEL = 'tendril.note';
 const ENDPOINTS_LABEL = 'tendril.endpoints';
 /** The label that names the host folder in which the data of the image's `VOLUME`s is stored. */
 export const IMAGE_VOLUMES_LABEL = 'tendril.image-volumes';
-/** Marks a container that mounts subpaths, and the engine's volumes for them, with its name. */
-export const SUBPATHS_LABEL = 'tendril.subpaths';
 /** A container whose fingerprint has changed is replaced instead of restarted. */
 const FINGERPRINT_LABEL = 'tendril.fingerprint';
 
@@ -79,10 +78,10 @@ interface BindMount {
   readonly Source: string;
   readonly Target: string;
   readonly ReadOnly: boolean;
-  readonly VolumeOptions?: object;
 }
 
-type ContainerVolume = PlacedVolume & Pick<DeclaredVolume, 'noCopy' | 'readOnly' | 'subpath'>;
+type ContainerVolume = PlacedVolume &
+  Pick<DeclaredVolume, 'accessFromImage' | 'noCopy' | 'readOnly' | 'subpath'>;
 
 interface VolumeRequest extends Pick<StartRequest, 'placeImageVolumes'> {
   readonly declared: readonly ContainerVolume[];
@@ -181,7 +180,6 @@ export function containerConfig(
     // Set these even if they are empty, or the container would inherit them from its image.
     [IMAGE_VOLUMES_LABEL]: '',
     [NOTE_LABEL]: request.note ?? '',
-    ...(hasSubpaths(spec) && { [SUBPATHS_LABEL]: containerName(node, assignment.id) }),
   };
   // Dropped capabilities are not in the fingerprint, so that introducing them does not restart
   // existing containers.
@@ -307,22 +305,10 @@ function bindMount(Source: string, target: string, ReadOnly: boolean): BindMount
   return { Type: 'bind', Source, Target: requirePath(target, 'mountPoint'), ReadOnly };
 }
 
-/**
- * The engine confines a subpath only to one of its own volumes, so the mount defines such a volume
- * on top of the folder (docker/subpath-stays-inside).
- */
 function volumeMount(volume: ContainerVolume, container: string): BindMount {
   const { path, readOnly = false, source, subpath } = volume;
-  const whole = bindMount(source, path, readOnly);
-  if (subpath === undefined) return whole;
-  const VolumeOptions = {
-    NoCopy: true,
-    Subpath: requirePath(subpath, 'entry'),
-    Labels: { [SUBPATHS_LABEL]: container },
-    DriverConfig: { Name: 'local', Options: { type: 'none', o: 'bind', device: source } },
-  };
-  const Source = `${container}-${createHash('sha256').update(source).digest('hex').slice(0, 16)}`;
-  return { ...whole, Type: 'volume', Source, VolumeOptions };
+  const from = subpath ? subpathSourceOf(container, { source, subpath }) : source;
+  return bindMount(from, path, readOnly);
 }
 
 /**

@@ -50,7 +50,6 @@ import {
   imageRequestOf,
   type NetworkAttachment,
   NODE_LABEL,
-  SUBPATHS_LABEL,
   withNetworks,
 } from './container-config.ts';
 import { ContainerCreator } from './container-creator.ts';
@@ -66,6 +65,7 @@ import {
   listeningProcessOf,
   mainNetworkOf,
 } from './container-ports.ts';
+import { unmountSubpaths } from './container-subpaths.ts';
 import { EngineApi, type EngineInfo } from './engine/engine-api.ts';
 import { EngineExecs } from './engine/engine-execs.ts';
 import { engineSocketPath } from './engine/engine-socket.ts';
@@ -114,8 +114,6 @@ export class ContainerRuntime implements Runtime {
   readonly #imageVolumes: ImageVolumes;
   readonly #networks: ContainerNetworks;
   readonly #shared: SharedNetworks;
-  /** The instances for which the engine has volumes that must be removed with the container. */
-  readonly #withSubpaths = new Set<string>();
   #info: Promise<EngineInfo> | null = null;
   #listener: RuntimeListener = { exited: () => undefined };
   #closed = false;
@@ -200,7 +198,6 @@ export class ContainerRuntime implements Runtime {
         const id = Labels?.[INSTANCE_LABEL] ?? '';
         this.#imageVolumes.adopt(id, Labels?.[IMAGE_VOLUMES_LABEL]);
         this.#shared.adopt(id, Labels);
-        if (Labels?.[SUBPATHS_LABEL]) this.#withSubpaths.add(id);
         const known = this.#instances.get(id);
         const isKnownToRun = known?.containerId === Id && known.phase === 'running';
         if (runs(State) && isKnownToRun)
@@ -243,7 +240,6 @@ export class ContainerRuntime implements Runtime {
       if (known?.phase === 'running') return known.endpoints;
       const folders = request.secrets?.writeFiles(null).folders;
       request.devices?.allow(DEVICE_GROUP);
-      if (hasSubpaths(spec)) this.#withSubpaths.add(id);
       const info = await this.#engineInfo();
       try {
         const attachment = await this.#attach(request, spec);
@@ -254,7 +250,9 @@ export class ContainerRuntime implements Runtime {
           await this.#shared.releaseOwner(name); // the creator may replace an existing container
           return await this.#creator.create(id, name, config, signal);
         };
-        const instance = known?.fingerprint === config.fingerprint ? known : await create();
+        // The creator opens subpaths again, and keeps a container that has not changed.
+        const isReady = known?.fingerprint === config.fingerprint && !hasSubpaths(spec);
+        const instance = isReady ? known : await create();
         const run = () => this.#run(instance, spec.files, attachment, create);
         return await startBehindFirewall(this, request, run, attachment.subnets);
       } finally {
@@ -354,14 +352,12 @@ export class ContainerRuntime implements Runtime {
       try {
         await this.#reachEngine();
         await this.#shared.releaseOwner(containerName(this.#node, id));
+        // First, because after a crash nothing would lead to the mounts of a removed container.
+        await unmountSubpaths(containerName(this.#node, id));
         await this.#engine.removeContainer(containerName(this.#node, id));
         this.#shared.forget(id);
         await this.#networks.prune();
         await this.#imageVolumes.release(id);
-        if (this.#withSubpaths.delete(id)) {
-          const { removeSubpathVolumes } = await import('./container-volumes.ts');
-          await removeSubpathVolumes(this.#engine, containerName(this.#node, id));
-        }
         this.#creator.forget(containerName(this.#node, id));
         if (instance) this.#files.forget(instance.containerId);
         this.#instances.delete(id);

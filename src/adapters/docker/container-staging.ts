@@ -11,9 +11,9 @@ import { requirePath, toAbsolutePath } from '../../core/model/spec/paths.ts';
 import type { ServiceSpec } from '../../core/model/spec/service.ts';
 import { syncFileSystem } from '../../io/sync-files.ts';
 import type { StageRequest } from '../../ports/runtime.ts';
-import { NODE_LABEL } from './container-config.ts';
+import { hasSubpaths, NODE_LABEL } from './container-config.ts';
 import { missingSource } from './container-exit.ts';
-import { requireSubpaths } from './container-volumes.ts';
+import { mountSubpaths, unmountSubpaths } from './container-subpaths.ts';
 import type { EngineApi } from './engine/engine-api.ts';
 import type { InspectedImage } from './engine/engine-schemas.ts';
 
@@ -41,7 +41,10 @@ export async function checkMounts(engine: EngineApi, check: MountCheck): Promise
   const { checkImageVolumes, container, image, spec } = check;
   const pathCheck = { container, image: image.Id };
   if (hasUncoveredVolume(image, spec)) await checkImageVolumes?.();
-  await requireSubpaths(engine, spec.volumes);
+  if (hasSubpaths(spec)) {
+    await mountSubpaths(container, []); // rejects if the node cannot mount
+    await unmountSubpaths(container);
+  }
   const required = spec.mounts.filter(({ create }) => !create);
   await requireHostPaths(engine, pathCheck, required);
   for (const { source } of spec.devices ?? [])
@@ -83,12 +86,21 @@ function hasUncoveredVolume(image: InspectedImage, spec: ContainerSpec): boolean
 
 /**
  * Whether a host path is missing. If this process cannot see the path, it asks the engine, which
- * may see it, for example when Tendril itself runs in a container. The path is tested as a mount
- * with Docker and as a device with Podman, because that is all each checks at creation; Podman
- * would create a missing mount source.
+ * may see it, for example when Tendril itself runs in a container.
  */
 async function isAbsent(engine: EngineApi, check: PathCheck, path: string): Promise<boolean> {
-  if (await isVisible(path)) return false;
+  return !(await isVisible(path)) && (await isAbsentForEngine(engine, check, path));
+}
+
+/**
+ * The path is tested as a mount with Docker and as a device with Podman, because that is all each
+ * checks at creation; Podman would create a missing mount source.
+ */
+export async function isAbsentForEngine(
+  engine: EngineApi,
+  check: PathCheck,
+  path: string,
+): Promise<boolean> {
   const { isPodman } = await engine.version();
   if (isPodman && path.includes(':')) return true; // Podman splits the path of a device at colons
   const hostConfig = isPodman

@@ -42,7 +42,7 @@ const sizeSchema = z.looseObject({
   SizeRw: z.nullish(z.number()),
   GraphDriver: z.nullish(z.looseObject({ Data: z.nullish(z.record(z.string(), z.string())) })),
   ResolvConfPath: z._default(z.string(), ''),
-  Mounts: z.nullish(z.array(z.looseObject({ Type: z.string(), Name: text, Source: text }))),
+  Mounts: z.nullish(z.array(z.looseObject({ Type: z.string(), Source: text }))),
 });
 
 /** The writable layer of the container, and the volumes that the engine has created for it. */
@@ -55,10 +55,7 @@ export async function writablePlacesOf(
   if (reply.status === 404) return [];
   const found = parseReply(sizeSchema, succeeded(reply).text);
   const layer = found.GraphDriver?.Data?.UpperDir ?? found.ResolvConfPath;
-  // The engine's volume for a subpath only shows the files of a declared volume again.
-  const volumes = (found.Mounts ?? []).filter(
-    ({ Name, Source, Type }) => Type === 'volume' && Source && !Name.startsWith(`${container}-`),
-  );
+  const volumes = (found.Mounts ?? []).filter(({ Source, Type }) => Type === 'volume' && Source);
   const imageVolumes = found.Config?.Labels?.[IMAGE_VOLUMES_LABEL];
   return [
     { path: layer, bytes: Math.max(0, found.SizeRw ?? 0) },

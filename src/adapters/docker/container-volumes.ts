@@ -1,29 +1,15 @@
-/**
- * Prepares the volumes of a container: what depends on its image, and mounts of a part of a volume.
- *
- *  - docker/subpath-stays-inside: No link in a volume can make the node create, or the engine
- *    mount, anything outside that volume.
- */
-import { constants } from 'node:fs';
-import { type FileHandle, mkdir, open } from 'node:fs/promises';
+/** Prepares the volumes of a container: what depends on its image, and the sources of subpaths. */
 import { dirname, join } from 'node:path';
-import * as z from 'zod/mini';
 import { limits } from '../../core/base/limits/limits.ts';
 import { CodedError } from '../../core/model/errors.ts';
-import {
-  findPathProblem,
-  partsOf,
-  requirePath,
-  toAbsolutePath,
-} from '../../core/model/spec/paths.ts';
+import { findPathProblem, toAbsolutePath } from '../../core/model/spec/paths.ts';
 import { IMAGE_VOLUMES } from '../../core/model/spec/volume.ts';
 import { hasFiles } from '../../io/has-files.ts';
-import { systemCode } from '../../io/system-code.ts';
-import { type ContainerConfig, SUBPATHS_LABEL, withImageVolumes } from './container-config.ts';
+import { type ContainerConfig, withImageVolumes } from './container-config.ts';
+import { isAbsentForEngine } from './container-staging.ts';
+import { cannotMount, mountSubpaths, subpathSourceOf } from './container-subpaths.ts';
 import type { EngineApi } from './engine/engine-api.ts';
-import { found, parseReply, succeeded } from './engine/engine-http.ts';
 import type { InspectedImage } from './engine/engine-schemas.ts';
-import { supportsSubpaths } from './engine/engine-version.ts';
 import { folderNameOf, type ImageVolumes } from './image-volumes.ts';
 import { fillVolume } from './volume-filler.ts';
 import { VolumeMover } from './volume-mover.ts';
@@ -54,7 +40,6 @@ export async function prepareVolumes(
     (path) => !mountPoints.includes(path),
   );
   try {
-    await requireSubpaths(components.engine, declared);
     if (placeImageVolumes) checkPaths(paths);
     const placed = paths.length > 0 ? await placeImageVolumes?.() : undefined;
     const anyVolume = placeImageVolumes && (placed ?? declared[0]?.source);
@@ -71,7 +56,7 @@ export async function prepareVolumes(
         image: image.Id,
         onWarning: config.image.onWarning,
       });
-    for (const { source, subpath } of declared) if (subpath) await createSubpath(source, subpath);
+    await prepareSubpaths(components.engine, config, { container, image: image.Id });
     return claimed ? withImageVolumes(config, claimed.folder, claimed.volumes) : config;
   } catch (error) {
     if (error instanceof CodedError || !(error instanceof Error && 'syscall' in error)) throw error;
@@ -159,61 +144,15 @@ function checkPaths(paths: readonly string[]): void {
   }
 }
 
-/**
- * Rejects with `node_unsuitable` unless the engine can mount the subpaths of these volumes. A check
- * by the node would not be enough, because another container could replace a folder with a link
- * before the engine mounts it (docker/subpath-stays-inside).
- */
-export async function requireSubpaths(
+async function prepareSubpaths(
   engine: EngineApi,
-  volumes: readonly { readonly subpath?: string | undefined }[],
+  { volumes: { declared } }: ContainerConfig,
+  check: { readonly container: string; readonly image: string },
 ): Promise<void> {
-  if (volumes.every(({ subpath }) => subpath === undefined)) return;
-  const version = await engine.version();
-  if (supportsSubpaths(version)) return;
-  throw new CodedError(
-    'node_unsuitable',
-    `volumes[].subpath needs Docker 26 or later, but the node has ${version.name}; mount the whole volume instead`,
-  );
-}
-
-/**
- * Creates the missing folders of a subpath, writable for all users like a new volume. Each folder
- * is opened through its parent's descriptor, and a link or a file is left to the engine
- * (docker/subpath-stays-inside).
- */
-async function createSubpath(volume: string, subpath: string): Promise<void> {
-  const names = partsOf(requirePath(subpath, 'entry'));
-  let folder: FileHandle = await open(volume, constants.O_DIRECTORY);
-  const tolerate = (error: unknown, ...codes: readonly string[]) => {
-    if (!codes.includes(systemCode(error) ?? '')) throw error;
-    return null;
-  };
-  try {
-    for (const name of names) {
-      const path = `/proc/self/fd/${folder.fd}/${name}`;
-      const made = await mkdir(path).catch((error: unknown) => tolerate(error, 'EEXIST', 'EACCES'));
-      const inner = await open(path, constants.O_DIRECTORY | constants.O_NOFOLLOW).catch(
-        (error: unknown) => tolerate(error, 'ELOOP', 'ENOTDIR', 'EACCES'),
-      );
-      if (inner === null) return;
-      await folder.close();
-      folder = inner;
-      if (made !== null) await folder.chmod(0o777);
-    }
-  } finally {
-    await folder.close();
-  }
-}
-
-const volumeListSchema = z.looseObject({
-  Volumes: z.nullish(z.array(z.looseObject({ Name: z.string() }))),
-});
-
-/** Removes the engine's volumes behind the subpaths of a removed container. The files stay. */
-export async function removeSubpathVolumes({ calls }: EngineApi, container: string): Promise<void> {
-  const query = { filters: JSON.stringify({ label: [`${SUBPATHS_LABEL}=${container}`] }) };
-  const reply = succeeded(await calls.call({ method: 'GET', path: '/volumes', query }));
-  for (const { Name } of parseReply(volumeListSchema, reply.text).Volumes ?? [])
-    found(await calls.call({ method: 'DELETE', path: `/volumes/${Name}` }));
+  const parts = declared.flatMap(({ source, subpath }) => (subpath ? { source, subpath } : []));
+  if (parts[0] === undefined) return;
+  await mountSubpaths(check.container, parts);
+  // Podman would create a missing source, and the container would write to that folder instead.
+  if (await isAbsentForEngine(engine, check, subpathSourceOf(check.container, parts[0])))
+    throw cannotMount('the engine does not see the mounts of Tendril');
 }

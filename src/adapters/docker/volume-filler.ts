@@ -9,6 +9,7 @@
 import { chmod, readdir, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { CodedError } from '../../core/model/errors.ts';
+import type { DeclaredVolume } from '../../core/model/spec/volume.ts';
 import { fillFolder } from '../../io/fill-folder.ts';
 import { hasFiles } from '../../io/has-files.ts';
 import type { PlacedVolume } from '../../ports/volume-folders.ts';
@@ -25,25 +26,30 @@ export interface FillRequest {
 
 export async function fillVolume(
   engine: EngineApi,
-  { path, serviceFolder, source }: PlacedVolume,
+  volume: PlacedVolume & Pick<DeclaredVolume, 'accessFromImage'>,
   { container, image, onWarning }: FillRequest,
 ): Promise<void> {
+  const { accessFromImage, path, serviceFolder, source } = volume;
   const helper = `${container}-fill`;
   const write = async (copy: string) => {
     // Remove any helper container and volume that a crash left behind.
     await removeHelper(engine, helper);
+    await chmod(copy, 0o755); // the mode of a new volume of the engine, whatever the umask
+    const draft = await stat(copy);
     try {
       await copyFromImage(engine, helper, image, { path, source: copy });
     } finally {
       await removeHelper(engine, helper);
     }
-    const [{ uid }, current] = await Promise.all([stat(copy), stat(source)]);
+    const [{ gid, mode, uid }, current] = await Promise.all([stat(copy), stat(source)]);
     const isOwnerNew = uid !== 0 && uid !== current.uid;
-    if (!isOwnerNew && !(await hasFiles(copy))) return false;
+    // A folder that the image lacks keeps the draft's access, which must not undo another service's.
+    const isAccessNew = accessFromImage && (gid !== draft.gid || mode !== draft.mode);
+    if (!isOwnerNew && !isAccessNew && !(await hasFiles(copy))) return false;
     await removeDevices(copy).catch(ignore('EACCES'));
     // A folder owned by root stays writable for all users, like any new volume
     // (runtime/mount-volumes).
-    if (uid === 0) await chmod(copy, 0o777).catch(ignore('EPERM'));
+    if (uid === 0 && !accessFromImage) await chmod(copy, 0o777).catch(ignore('EPERM'));
     return true;
   };
   if (!(await fillFolder(source, { mayBeMounted: serviceFolder !== undefined, write })))

@@ -26,6 +26,7 @@ import {
   writableFoldersOf,
 } from '../../core/model/spec/host-folders.ts';
 import {
+  type DeclaredVolume,
   fullVolumeName,
   HOST_FOLDERS,
   IMAGE_VOLUMES,
@@ -116,7 +117,7 @@ export class FileVolumeFolders implements VolumeFolders {
       const source = join(this.#directory, volume);
       await this.#run(volume, async () => {
         this.#kinds.checkStart(dirname(source), runtime);
-        if (await this.#isNew(declared, assignment)) await this.#create(volume);
+        if (await this.#isNew(declared, assignment)) await this.#create(volume, declared);
         this.#kinds.record(dirname(source), runtime);
         await chmod(this.#directory, 0o711);
         await chmod(dirname(source), 0o700);
@@ -303,10 +304,12 @@ export class FileVolumeFolders implements VolumeFolders {
     return { id, folder: isOther ? 'other' : 'present' };
   }
 
-  async #create(volume: string): Promise<void> {
+  async #create(volume: string, { accessFromImage }: DeclaredVolume): Promise<void> {
     const folder = join(this.#directory, volume);
     await this.#writeId(volume); // also creates the parents of the folder
-    if (await makeFolder(folder)) await chmod(folder, 0o777); // the user of a container is unknown
+    // The user of a container is unknown, and only root can create a folder as Docker does.
+    const mode = accessFromImage && process.getuid?.() === 0 ? 0o755 : 0o777;
+    if (await makeFolder(folder)) await chmod(folder, mode);
     const parent = await open(dirname(folder), 'r');
     await parent.sync().finally(() => parent.close());
   }

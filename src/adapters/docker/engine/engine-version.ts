@@ -40,11 +40,6 @@ export function chooseVersion(answer: z.output<typeof versionSchema>): EngineVer
   return { name, isPodman, api: (isOlder(newest, NEWEST_API) ? newest : NEWEST_API).join('.') };
 }
 
-/** Whether the engine can mount a part of a volume without following links out of it. */
-export function supportsSubpaths({ api, isPodman }: EngineVersion): boolean {
-  return !isPodman && !isOlder(parseApiVersion(api), [1, 45]);
-}
-
 function parseApiVersion(text: string): ApiVersion {
   const [major = 0, minor = 0] = text.split('.').map(Number);
   return [major, minor];

@@ -33,6 +33,11 @@ const volumeSchema = z.strictObject({
   subpath: z.optional(pathSchema('entry', 1024)),
   /** An empty volume does not get the files that the image has at `path`. */
   noCopy: z.optional(z.boolean()),
+  /**
+   * A new volume gets the image's mode even if root owns the folder, as under Docker, instead of
+   * being writable for all users.
+   */
+  accessFromImage: z.optional(z.boolean()),
   /** A folder artifact whose files a new volume starts with. */
   seed: z.optional(fullNameSchema),
 });
@@ -145,6 +150,7 @@ const CONTAINER_OPTIONS = [
   ['owner', 'can share a volume'],
   ['subpath', 'can mount a part of a volume'],
   ['noCopy', 'have an image to copy from'],
+  ['accessFromImage', 'have an image to copy from'],
 ] as const;
 
 interface SpecWithVolumes extends SpecWithState {

@@ -183,6 +183,7 @@ function mountVolume(
     path: target,
     readOnly: readOnly || undefined,
     subpath,
+    accessFromImage: true,
     noCopy: item.at('volume', 'nocopy').flag() || undefined,
   };
   draft.add('volumes', volume, item);
@@ -202,8 +203,6 @@ function mountFolderVolume(
   const subpath = found.path.slice(root.path.length).replace(/^\//, '') || undefined;
   if (found.facts === null && /[^/]\.\w{2,5}$/.test(found.path))
     item.note(`./${found.path} does not exist, so it is an empty folder, as in Docker Compose`);
-  if (subpath)
-    item.note(`is a part of the volume for ./${root.path}, which needs Docker 26 or later`);
   // A bind mount hides the files of the image, so the volume must not copy them.
   const volume = { name, owner: application.name, path: target, subpath, noCopy: true };
   draft.add('volumes', { ...volume, readOnly: readOnly || undefined }, item);
