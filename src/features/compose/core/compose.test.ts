@@ -168,7 +168,7 @@ describe('services that connect to each other', () => {
       { 'data/img/a.png': '' },
     );
     expect(specs['shop-a']?.volumes).toEqual([
-      { name: 'data', owner: 'shop', path: '/data' },
+      { name: 'data', owner: 'shop', path: '/data', accessFromImage: true },
       { name: 'folder-data', owner: 'shop', path: '/files', noCopy: true },
       { name: 'folder-new', owner: 'shop', path: '/new', noCopy: true },
     ]);
@@ -397,7 +397,7 @@ describe('bad input gives one error', () => {
   it.each([
     [
       services({ a: 'depends_on: [b]', b: 'links: [c]', c: 'volumes_from: [a]' }),
-      '4 services.c.volumes_from[0]: services depend on each other: a -> b -> c -> a',
+      '4 services.c.volumes_from[0]: services depend on each other in a cycle: a -> b -> c -> a',
     ],
     [
       services({ a: 'extends: b', b: 'extends: a' }),
@@ -405,7 +405,7 @@ describe('bad input gives one error', () => {
     ],
     [
       'include: [a.yaml]',
-      'b.yaml:1 include[0]: files include each other: a.yaml -> b.yaml -> a.yaml',
+      'b.yaml:1 include[0]: files include each other in a cycle: a.yaml -> b.yaml -> a.yaml',
     ],
     ['include: [web.yaml, other.yaml]', 'other.yaml:1 services.web: is also defined in web.yaml:1'],
     [

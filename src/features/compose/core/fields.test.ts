@@ -275,7 +275,7 @@ describe('what cannot be honoured', () => {
     ['secrets: [a]', '4 services.web.secrets[0]: a is not declared'],
     [
       'depends_on: { web: { condition: service_completed_successfully } }',
-      'depend on each other: web -> web',
+      'depend on each other in a cycle: web -> web',
     ],
     ['networks: [back]', '4 services.web.networks[0]: back is not declared'],
     ['depends_on: [nothing]', '4 services.web.depends_on[0]: there is no service nothing'],

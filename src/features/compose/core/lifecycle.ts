@@ -116,7 +116,7 @@ export function convertDependencies(application: ApplicationDraft): void {
     if (done.has(key)) return;
     for (const [name, field] of findDependencies(draft, application)) {
       if (chain.includes(name))
-        field.stop(`services depend on each other: ${describeCycle(chain, name)}`);
+        field.stop(`services depend on each other in a cycle: ${describeCycle(chain, name)}`);
       const other = application.findService(name, field);
       if (other === undefined) continue;
       visit(name, other, [...chain, name]);

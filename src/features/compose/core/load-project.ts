@@ -143,7 +143,8 @@ export class ProjectLoader {
       .map((path) => this.#read(path));
     const first = texts[0] ?? entry.stop('expected the path of a Compose file');
     const repeated = texts.find(({ path }) => chain.includes(path));
-    if (repeated) entry.stop(`files include each other: ${describeCycle(chain, repeated.path)}`);
+    if (repeated)
+      entry.stop(`files include each other in a cycle: ${describeCycle(chain, repeated.path)}`);
     const directory = entry.at('project_directory');
     const folder = directory.isSet
       ? (this.#files.find(directory)?.path ?? '')
@@ -169,7 +170,7 @@ export class ProjectLoader {
     checkFields(reference, 'services.*.extends');
     const own = `${name} in ${service.place.file}`;
     if (chain.includes(own))
-      reference.stop(`services extend each other: ${describeCycle(chain, own)}`);
+      reference.stop(`services extend each other in a cycle: ${describeCycle(chain, own)}`);
     if (chain.length >= composeLimits.composeDepth)
       reference.stop(`has more than ${composeLimits.composeDepth} levels`);
     const file = reference.at('file');
