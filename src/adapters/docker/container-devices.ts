@@ -41,7 +41,8 @@ export function devicesOf(
     Devices: all.map(({ readOnly, source, target = source }) => ({
       PathOnHost: source,
       PathInContainer: target,
-      CgroupPermissions: readOnly ? 'r' : 'rw',
+      // As in Docker. `m` grants nothing without the capability MKNOD.
+      CgroupPermissions: readOnly ? 'r' : 'rwm',
     })),
     ...membership,
     // Like `docker run --gpus`: NVIDIA's toolkit adds the libraries that match the node's driver.
