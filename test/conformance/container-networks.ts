@@ -111,7 +111,11 @@ function reachTests(suite: () => NetworkSuite): void {
     expect(await node.ask('api-2', '10.77.0.5')).toBe('db-3');
     expect(await node.ask('db-3', 'my_api')).toBe('api-2');
     expect(await node.ask('web-1', '10.77.0.5')).toBe('');
-    expect(await node.sh('db-3', 'ip route')).not.toContain('default');
+    // Docker 20.10 gives an internal network a default route, and drops the packets instead.
+    const outside = await node.sh('web-1', 'hostname -i');
+    expect(await node.ask('db-3', outside)).toBe('');
+    const format = ['--filter', 'name=-back-', '--format', '{{.Internal}}'];
+    expect(await suite().engine.docker('network', 'ls', ...format)).toBe('true');
     // busybox has no UDP server, but the kernel counts the datagrams for ports without a listener.
     const countUnheard = () => node.sh('db-3', `awk '/^Udp: [0-9]/ { print $3 }' /proc/net/snmp`);
     const before = Number(await countUnheard());
@@ -169,7 +173,7 @@ function changeTests(suite: () => NetworkSuite): void {
   });
 
   test('a changed definition gives a new network, and the old one goes with its users', async () => {
-    const { networks, node } = suite();
+    const { engine, networks, node } = suite();
     await node.run('db-1', on('back'));
     await node.run('api-2', on({ name: 'back', subnets }));
     expect(node.warnings).toEqual([expect.stringContaining('db had another definition')]);
@@ -181,8 +185,8 @@ function changeTests(suite: () => NetworkSuite): void {
     await expect(node.run('db-3', internal)).rejects.toThrow('which is in use by api');
     await node.runtime.stop('api-2', 0);
     await node.run('db-3', internal);
-    expect(await node.sh('db-3', 'ip route')).toMatch(/^10\.77\.0\.0\/24 [^\n]*$/);
-    expect(await networks()).toHaveLength(1);
+    expect(await node.sh('db-3', 'hostname -i')).toMatch(/^10\.77\.0\./);
+    expect(await engine.docker('network', 'inspect', '-f', '{{.Internal}}', ...(await networks()))).toBe('true');
   });
 }
 
