@@ -87,7 +87,10 @@ export async function observeContainer(
   };
 }
 
-function engineFieldsOf(found: Inspection, extraFields: readonly string[]): Fields {
+export function engineFieldsOf(
+  found: Omit<Inspection, 'State'>,
+  extraFields: readonly string[],
+): Fields {
   const { Config, HostConfig } = found;
   const [network = ''] = HostConfig.NetworkMode.split(':');
   const sharesNetwork = ['host', 'container'].includes(network);
@@ -119,7 +122,8 @@ function engineFieldsOf(found: Inspection, extraFields: readonly string[]): Fiel
   );
 }
 
-function portsOf({ HostConfig }: Inspection): string[] {
+/** Omits the loopback ports through which Tendril reaches a port that is only in `expose`. */
+function portsOf({ HostConfig }: Pick<Inspection, 'HostConfig'>): string[] {
   return Object.entries(HostConfig.PortBindings ?? {})
     .flatMap(([inside, bindings]) =>
       bindings.map(({ HostIp, HostPort }) => {
@@ -127,6 +131,7 @@ function portsOf({ HostConfig }: Inspection): string[] {
         return `${HostIp || '0.0.0.0'}:${port} to ${inside}`;
       }),
     )
+    .filter((port) => !port.startsWith('127.0.0.1:any '))
     .sort();
 }
 

@@ -29,16 +29,27 @@ const FLAGS = ['--default-address-pool', 'base=10.128.0.0/14,size=24'];
 /** The engine lives in the network namespace of `place`, where it may change the firewall. */
 export async function startProbeEngine(place: NetworkHost): Promise<DockerRig> {
   const engine = await startDockerRig({ place, flags: FLAGS });
-  const directory = await mkdtemp(join(tmpdir(), 'tendril-probe-'));
   try {
-    const tarPath = await writeProbeTar(directory);
-    for (const [name, instructions] of Object.entries(IMAGES))
-      await engine.docker('import', ...instructions.flatMap((one) => ['-c', one]), tarPath, name);
+    await importProbeImages(engine, Object.keys(IMAGES));
     await engine.docker('network', 'create', '--subnet', '10.99.200.0/24', 'outside');
     return engine;
   } catch (error) {
     await engine.stop();
     throw error;
+  }
+}
+
+export async function importProbeImages(
+  engine: DockerRig,
+  names: readonly string[],
+): Promise<void> {
+  const directory = await mkdtemp(join(tmpdir(), 'tendril-probe-'));
+  try {
+    const tarPath = await writeProbeTar(directory);
+    for (const name of names) {
+      const changes = IMAGES[name]?.flatMap((instruction) => ['-c', instruction]) ?? [];
+      await engine.docker('import', ...changes, tarPath, name);
+    }
   } finally {
     await rm(directory, { recursive: true });
   }

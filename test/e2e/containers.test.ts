@@ -8,6 +8,10 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { FileStore } from '../../src/adapters/file-store/store.ts';
 import type { InstanceView } from '../../src/core/model/views/views.ts';
 import { readProfile } from '../../src/server/up/profile.ts';
+import { loadCases } from '../compose/cases.ts';
+import { importProbeImages } from '../compose/probe-engine.ts';
+import { CaseRunner } from '../compose/run-cases.ts';
+import { expectedResultOf, tendrilTool } from '../compose/tendril-tool.ts';
 import { type Deployment, startDeployment } from '../rig/deployment.ts';
 import { type DockerRig, startDockerRig } from '../rig/docker.ts';
 
@@ -342,6 +346,15 @@ secrets: { token: { environment: WHO } }
   const format = '{{.HostConfig.NanoCpus}} {{.HostConfig.Memory}}';
   expect(await engine.docker('inspect', '--format', format, container)).toBe('0 0');
   expect((await site.cli('--context', 'root', 'delete', '-f', 'compose.yaml')).exitCode).toBe(0);
+});
+
+test('projects behave as they did under Docker Compose', async () => {
+  const names = ['depends-completed', 'net-own-name', 'path-nested-folders'];
+  const cases = loadCases().filter(({ name }) => names.includes(name));
+  await importProbeImages(engine, ['probe:1']);
+  const init = { socketPath: engine.socketPath, directory: join(site.directory, 'cases') };
+  const results = await new CaseRunner(tendrilTool(site, cases), init).run(cases);
+  expect(names.map((name) => results.get(name))).toEqual(cases.map(expectedResultOf));
 });
 
 test('the services of a Docker Compose file find each other at two sites', async () => {

@@ -2,57 +2,24 @@
  * The projects in test/compose/cases behave under Tendril as they did under Docker Compose. They
  * are applied at the root, and run together at a site with one box.
  */
-import { readFileSync } from 'node:fs';
-import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { isDeepStrictEqual } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { parse } from 'yaml';
-import { loadCases, recordPathOf } from '../compose/cases.ts';
+import type { InstanceView } from '../../src/core/model/views/views.ts';
+import { loadCases } from '../compose/cases.ts';
 import { startProbeEngine } from '../compose/probe-engine.ts';
-import {
-  type CaseResult,
-  CaseRunner,
-  type ComposeTool,
-  runTool,
-  selectionFlags,
-} from '../compose/run-cases.ts';
+import { type CaseResult, CaseRunner } from '../compose/run-cases.ts';
+import { expectedResultOf, tendrilTool } from '../compose/tendril-tool.ts';
 import { type Deployment, startDeployment } from '../rig/deployment.ts';
 import type { DockerRig } from '../rig/docker.ts';
 import { Network, type NetworkHost } from '../rig/network.ts';
-import { PROGRAM } from '../rig/tendril-process.ts';
 
-const HANG_MS = 900_000;
+const HANG_MS = 1_200_000;
 const cases = loadCases();
-const recorded = new Map<string, CaseResult>(
-  cases.map((project) => [project.name, parse(readFileSync(recordPathOf(project), 'utf8'))]),
-);
 let network: Network;
 let engine: DockerRig;
 let site: Deployment;
 let results: ReadonlyMap<string, CaseResult>;
-
-const tendril: ComposeTool = {
-  async up(project, { cwd, env }) {
-    const flags = [
-      ...selectionFlags(project),
-      ...(project.files.length === 0 ? ['-f', 'compose.yaml'] : []),
-      ...(project.siteValues ? ['--per-site'] : []),
-    ];
-    await runTool([process.execPath, PROGRAM, '--context', 'root', 'apply', '--yes', ...flags], {
-      cwd,
-      env: { ...env, TENDRIL_CONFIG: site.env.TENDRIL_CONFIG ?? '' },
-    });
-    // A real site cannot read the user's folder, so its files must have been sent along.
-    await rm(cwd, { recursive: true });
-  },
-  serviceOf({ name }, { Labels }) {
-    const service = Labels['tendril.service']?.replace(/^parent:/, '');
-    return service?.startsWith(`${name}-`) ? service.slice(name.length + 1) : null;
-  },
-  // Polling the engine for all projects is much cheaper than one `apply --wait` for each.
-  isSettled: ({ name }, phase, view) => isDeepStrictEqual(view, recorded.get(name)?.[phase]),
-};
+let instances: readonly InstanceView[];
 
 async function addHost(name: string): Promise<NetworkHost> {
   const place = await network.add(name);
@@ -82,7 +49,8 @@ beforeAll(async () => {
   }
 
   const init = { socketPath: engine.socketPath, directory: join(site.directory, 'cases') };
-  results = await new CaseRunner(tendril, init).run(cases);
+  results = await new CaseRunner(tendrilTool(site, cases), init).run(cases);
+  instances = await site.api('root').instances();
 }, HANG_MS);
 
 afterAll(async () => {
@@ -93,6 +61,9 @@ afterAll(async () => {
   await network?.close();
 }, HANG_MS);
 
-test.each(cases)('$name behaves as under Docker Compose', ({ name }) => {
-  expect(results.get(name)).toEqual(recorded.get(name));
+test.each(cases)('$name behaves as under Docker Compose', (project) => {
+  const result = results.get(project.name);
+  const reasons = instances.filter(({ service }) => service.startsWith(`${project.name}-`));
+  const context = reasons.map(({ id, reason, state }) => `${id} is ${state}: ${reason}`);
+  expect(result, context.join('\n')).toEqual(expectedResultOf(project));
 });

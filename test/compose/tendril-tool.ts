@@ -1,0 +1,51 @@
+/** Runs the cases with Tendril, and says what it should do with them. */
+import { readFileSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
+import { isDeepStrictEqual } from 'node:util';
+import { parse } from 'yaml';
+import type { Deployment } from '../rig/deployment.ts';
+import { PROGRAM } from '../rig/tendril-process.ts';
+import { type ComposeCase, recordPathOf } from './cases.ts';
+import { type CaseResult, type ComposeTool, runTool, selectionFlags } from './run-cases.ts';
+
+/** The bits of these capabilities in the masks of /proc/PID/status (capabilities(7)). */
+const NET_RAW = 1n << 13n;
+const MKNOD = 1n << 27n;
+
+/** Returns what Docker Compose did, apart from the two capabilities that Tendril drops. */
+export function expectedResultOf(project: ComposeCase): CaseResult {
+  const record = readFileSync(recordPathOf(project), 'utf8');
+  if (project.name !== 'field-default-capabilities') return parse(record);
+  const reduce = (mask: string) =>
+    (BigInt(`0x${mask}`) & ~(NET_RAW | MKNOD)).toString(16).padStart(mask.length, '0');
+  // The ping of busybox needs a raw socket.
+  const refusal = '"ping: permission denied (are you root?)"';
+  return parse(record.replace(/[\da-f]{16}/, reduce).replace('- can ping', `- ${refusal}`));
+}
+
+/** Applies the projects at the root of `site`. */
+export function tendrilTool(site: Deployment, cases: readonly ComposeCase[]): ComposeTool {
+  const expected = new Map(cases.map((project) => [project, expectedResultOf(project)]));
+  return {
+    async up(project, { cwd, env }) {
+      const flags = [
+        ...selectionFlags(project),
+        // Like `docker compose` without `-f`, this also reads the override file.
+        ...(project.files.length === 0 ? ['-f', '.'] : []),
+        ...(project.siteValues ? ['--per-site'] : []),
+      ];
+      await runTool([process.execPath, PROGRAM, '--context', 'root', 'apply', ...flags], {
+        cwd,
+        env: { ...env, TENDRIL_CONFIG: site.env.TENDRIL_CONFIG ?? '' },
+      });
+      // A real site cannot read the user's folder, so its files must have been sent along.
+      await rm(cwd, { recursive: true });
+    },
+    serviceOf({ name }, { Labels }) {
+      const service = Labels['tendril.service']?.replace(/^parent:/, '');
+      return service?.startsWith(`${name}-`) ? service.slice(name.length + 1) : null;
+    },
+    // Polling the engine for all projects is much cheaper than one `apply --wait` for each.
+    isSettled: (project, phase, view) => isDeepStrictEqual(view, expected.get(project)?.[phase]),
+  };
+}
