@@ -26,15 +26,19 @@ export function expectedResultOf(project: ComposeCase): CaseResult {
 /** Applies the projects at the root of `site`. */
 export function tendrilTool(site: Deployment, cases: readonly ComposeCase[]): ComposeTool {
   const expected = new Map(cases.map((project) => [project, expectedResultOf(project)]));
+  // A context would learn a second address, and give up on each after 2 s of a busy machine.
+  const target = site.target('root');
   return {
     async up(project, { cwd, env }) {
+      const { server, token } = await target;
       const flags = [
+        ...['--server', server, '--token', token],
         ...selectionFlags(project),
         // Like `docker compose` without `-f`, this also reads the override file.
         ...(project.files.length === 0 ? ['-f', '.'] : []),
         ...(project.siteValues ? ['--per-site'] : []),
       ];
-      await runTool([process.execPath, PROGRAM, '--context', 'root', 'apply', ...flags], {
+      await runTool([process.execPath, PROGRAM, 'apply', ...flags], {
         cwd,
         env: { ...env, TENDRIL_CONFIG: site.env.TENDRIL_CONFIG ?? '' },
       });
