@@ -54,7 +54,8 @@ function predictView(converted: unknown, { inspect }: ComposeCase) {
     Path,
     Args,
     Config: { Hostname: '', ...Config },
-    HostConfig: { NetworkMode, ...HostConfig },
+    // The engine adds this option for a container that shares the node's processes.
+    HostConfig: { NetworkMode, ...(spec.pid && { SecurityOpt: ['label=disable'] }), ...HostConfig },
   };
   return engineFieldsOf(container, inspect);
 }

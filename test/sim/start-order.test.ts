@@ -12,6 +12,9 @@ const LAYOUTS = [
 ];
 
 describe.each(LAYOUTS)('a migration and its application $where', ({ clusters, replicas }) => {
+  // The instances of a lost node are replaced, and a replacement runs the migration again.
+  const common = { replicas, restart: { policy: 'never' }, disconnect: { lostAfter: '1h' } };
+
   async function deploy() {
     const s = await Scenario.boot({ clusters }, 1);
     const node = must(s.world.nodes[0], 'a node');
@@ -23,15 +26,13 @@ describe.each(LAYOUTS)('a migration and its application $where', ({ clusters, re
     const runs = (name: string) =>
       s.world.until(() => s.ids(name).length > 0, 20 * SECOND, `${name} runs`);
     const applyJob = async (VERSION: string) => {
-      const spec = { replicas, env: { VERSION }, ports: [{}], restart: { policy: 'never' } };
-      await s.apply('job', spec);
+      await s.apply('job', { ...common, env: { VERSION }, ports: [{}] });
       await runs('job');
     };
     const applyApp = (VERSION: string, service = 'job') =>
       s.apply('app', {
-        replicas,
+        ...common,
         env: { VERSION },
-        restart: { policy: 'never' },
         update: { deadline: '10s', provenAfter: '1s' },
         dependsOn: [{ service, condition: 'completed' }],
       });
