@@ -15,7 +15,10 @@ const MKNOD = 1n << 27n;
 /** Returns what Docker Compose did, apart from the two capabilities that Tendril drops. */
 export function expectedResultOf(project: ComposeCase): CaseResult {
   // The engine takes both spellings of this option, and Tendril always sends the short one.
-  const record = readFileSync(recordPathOf(project), 'utf8').replace(/(no-new-privileges):true/, '$1');
+  const record = readFileSync(recordPathOf(project), 'utf8').replace(
+    /(no-new-privileges):true/,
+    '$1',
+  );
   if (project.name !== 'field-default-capabilities') return parse(record);
   const reduce = (mask: string) =>
     (BigInt(`0x${mask}`) & ~(NET_RAW | MKNOD)).toString(16).padStart(mask.length, '0');

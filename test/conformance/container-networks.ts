@@ -186,7 +186,9 @@ function changeTests(suite: () => NetworkSuite): void {
     await node.runtime.stop('api-2', 0);
     await node.run('db-3', internal);
     expect(await node.sh('db-3', 'hostname -i')).toMatch(/^10\.77\.0\./);
-    expect(await engine.docker('network', 'inspect', '-f', '{{.Internal}}', ...(await networks()))).toBe('true');
+    expect(
+      await engine.docker('network', 'inspect', '-f', '{{.Internal}}', ...(await networks())),
+    ).toBe('true');
   });
 }
 
