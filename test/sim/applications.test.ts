@@ -84,6 +84,11 @@ class Fleet {
     }
   }
 
+  exit(service: string, exitCode: number): void {
+    for (const { host, id, name } of this.#programs(''))
+      if (name === service) host.exit(id, exitCode);
+  }
+
   /** Cuts the site's uplink as soon as it has stored any part of a new version. */
   async cutOnReceipt(site = 'c1'): Promise<void> {
     const { world } = this.scenario;
@@ -183,6 +188,20 @@ describe.each(LAYOUTS)('with $clusters sites and replicas: $replicas', (layout) 
     await fleet.run(30 * SECOND);
     expect(fleet.versions()).toEqual({ db: '2', till: '1' });
     expect(fleet.view.halted).toContain('shop-web');
+  });
+
+  it('restores the old version even if its migration now fails', async () => {
+    const fleet = await Fleet.start(layout);
+    const more = {
+      job: { restart: { policy: 'never' } },
+      web: { dependsOn: [{ service: 'job', condition: 'completed' }] },
+    };
+    await fleet.apply({ job: '1', web: '2' }, more);
+    await fleet.run(25 * SECOND, () => fleet.exit('job', 0));
+    await fleet.apply({ job: '2', web: 'bad' }, more);
+    await fleet.cutOnReceipt();
+    await fleet.run(30 * SECOND, () => fleet.exit('job', fleet.versions().job === '1' ? 1 : 0));
+    expect(fleet.versions()).toEqual({ web: '2' });
   });
 
   it('rolls back if an added member fits nowhere, and stops nothing meanwhile', async () => {

@@ -15,7 +15,7 @@ import type { InstanceOnNode } from './instance-on-node.ts';
  *  - `all`: every instance of each dependency, so that a new version also waits for the new version
  *    of a migration. This applies to the first start, and to a start by an operator.
  *  - `resume`: one instance of each dependency, for a limited time and only while that can still
- *    succeed. The program was running until it was interrupted, so it has to come back.
+ *    succeed. The program ran until an interruption or a failed update, so it has to come back.
  *  - `none`: nothing, because the restart policy restarts the program, as under Docker.
  */
 export type DependencyRule = 'all' | 'resume' | 'none';

@@ -81,7 +81,7 @@ export class InstanceOnNode {
   attempts = 0;
   /** Set once the program has exited and its policy does not restart it. */
   finalExit: FinalExit | null = null;
-  dependencyRule: DependencyRule = 'all';
+  dependencyRule: DependencyRule;
   /** Whether another instance waits for this one to complete. It is not ready before that. */
   isAwaited = false;
   /** For each dependency with `restart`: the instances that the running program started with. */
@@ -89,6 +89,7 @@ export class InstanceOnNode {
   #report: InstanceReport;
 
   constructor(assignment: Assignment, nowMs: number) {
+    this.dependencyRule = assignment.isRollback ? 'resume' : 'all';
     this.#assignment = assignment;
     this.#report = {
       id: assignment.id,

@@ -64,7 +64,7 @@ const table = {
   },
   update_failed: {
     status: 409,
-    message: 'The update failed and the service was rolled back',
+    message: 'The update failed and was rolled back',
     hint: 'See the output of the failed version: tendril logs SERVICE --previous. Correct the manifest and apply it again.',
   },
   service_failed: {

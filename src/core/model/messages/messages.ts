@@ -227,6 +227,8 @@ export const assignmentSchema = z.strictObject({
   replaces: z.optional(instanceId),
   /** The node downloads the image and the artifacts, but does not start the instance yet. */
   isStaging: z.optional(z.literal(true)),
+  /** The program ran before a failed update, so a failed dependency must not keep it down. */
+  isRollback: z.optional(z.literal(true)),
   /**
    * How many instances the receiving cluster may run for this assignment: its share of the quota of
    * a `per-node` or `per-site` service, or of the `max` of a self-organising one.

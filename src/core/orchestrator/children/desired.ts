@@ -7,7 +7,7 @@
 import { placementHintsOf } from '../../../services/reconcile/core/assignments.ts';
 import { specOfAssignment } from '../../../services/reconcile/core/services.ts';
 import { stopOf } from '../../../services/rollouts/core/stops.ts';
-import { replacedInstances } from '../../../services/rollouts/core/versions.ts';
+import { replacedInstances, versionOf } from '../../../services/rollouts/core/versions.ts';
 import { specForChild } from '../../../services/values/core/child-specs.ts';
 import { knownVolumesOf } from '../../../services/volumes/core/volume-ids.ts';
 import { must } from '../../base/assert.ts';
@@ -53,11 +53,19 @@ export function assignmentFor(
       ? { replaces: old.id }
       : {}),
     ...(instance.isStaging && { isStaging: true as const }),
+    ...(!isCluster &&
+      spec.dependsOn &&
+      isRollback(service, instance) && { isRollback: true as const }),
     ...(knownVolumes && { knownVolumes }),
     ...(stop && { stop }),
     ...(instance.migration && { migration: instance.migration }),
     ...(isCluster && fieldsForCluster(state, service, instance)),
   };
+}
+
+function isRollback(service: ServiceRecord, { generation }: InstanceRecord): boolean {
+  const { cause, sameAs } = versionOf(service, generation) ?? {};
+  return sameAs !== undefined && cause !== 'restart';
 }
 
 /** What a cluster needs in order to place and update the instance by itself. */
