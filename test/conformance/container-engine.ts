@@ -366,15 +366,24 @@ export function engineConformance(name: string, rigOf: () => EngineRig, image: s
       expect((await node.lines('a-1', { timestamps: true }))[1]).toMatch(/^\S{23}Z bye/);
     });
 
-    it('engine options: shares the namespaces and devices of its node', async () => {
+    it('engine options: shares the namespaces of its node', async () => {
       const shared = { pid: 'host', ipc: 'host', uts: 'host', cgroupns: 'host' } as const;
       const links = ['pid', 'ipc', 'uts'].map((kind) => `/proc/self/ns/${kind}`);
       const script = links.map((link) => `readlink ${link}`).join(';');
       expect((await run(requestOf('a-1', shared), script)).split('\n')).toEqual(
         await Promise.all(links.map((link) => readlink(link))),
       );
+    });
+
+    it("engine options: is as privileged as with the engine's own command", async () => {
       const open = 'true < /dev/loop-control && echo opened';
-      expect(await run(requestOf('a-2', { privileged: true }), open)).toBe('opened');
+      // Docker 20.10 starts no privileged container on a machine whose root lacks a capability.
+      const causeOf = (error: unknown) => /unable to apply caps/.exec(String(error))?.[0] ?? error;
+      const plain = await rig
+        .docker('run', '--rm', '--privileged', image, 'sh', '-c', open)
+        .catch(causeOf);
+      expect(['opened', 'unable to apply caps']).toContain(plain);
+      expect(await run(requestOf('a-1', { privileged: true }), open).catch(causeOf)).toBe(plain);
     });
 
     it('listens in the network of its node, and finds used services by name', async () => {
