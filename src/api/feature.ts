@@ -4,6 +4,7 @@
  */
 import type { FastifyRequest } from 'fastify';
 import type { Principal } from '../core/access/principal.ts';
+import type { Resource } from '../core/kinds/kind.ts';
 import type { ClientRequest, RequestRefusal } from '../core/model/requests.ts';
 import type { UserBackend } from './access/user-backend.ts';
 import type { Api, RouteContext } from './context.ts';
@@ -16,6 +17,15 @@ export interface ApiFeature {
   addRoutes(routes: Api, context: RouteContext): void;
   /** The paths at which users may upgrade a connection. The routes then get these requests. */
   readonly upgradePath?: RegExp;
+  /**
+   * Called for each valid manifest with full names. Returns the manifest to apply instead, or null.
+   * `all` has the manifests of the same request. Rejects with a CodedError.
+   */
+  expandResource?(
+    user: UserBackend,
+    resource: Resource,
+    all: readonly Resource[],
+  ): Promise<Resource> | null;
   /** Called before any request is submitted, once its permissions have been checked. */
   refuseRequest?(user: UserBackend, request: ClientRequest): Promise<RequestRefusal | null>;
   /** Called when the orchestrator has accepted a request, before the user gets the response. */

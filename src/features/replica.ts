@@ -5,6 +5,7 @@
 import type { ReplicaFeature } from '../server/orchestrator/replica-feature.ts';
 import { alertsOnReplica } from './alerts/node/replica.ts';
 import { artifactsOnReplica } from './artifacts/node/replica.ts';
+import { composeOnReplica } from './compose/node/replica.ts';
 import { debugOnReplica } from './debug/node/replica.ts';
 import { microCloudsOnReplica } from './micro-clouds/node/replica.ts';
 import { tasksOnReplica } from './tasks/node/replica.ts';
@@ -13,6 +14,7 @@ import { upgradesOnReplica } from './upgrades/node/replica.ts';
 export const REPLICA_FEATURES: readonly ReplicaFeature[] = [
   alertsOnReplica,
   artifactsOnReplica,
+  composeOnReplica,
   debugOnReplica,
   microCloudsOnReplica,
   tasksOnReplica,

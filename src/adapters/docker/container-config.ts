@@ -357,7 +357,9 @@ function wordsOf(env: Readonly<Record<string, string>>): string[] {
  */
 function digestsOfVariables({ sealed }: ContainerSpec): string {
   const variables = sealed?.used.filter((use) => use.folder === undefined && isForProgram(use));
-  return (variables ?? []).map(({ digest }) => digest).join();
+  return (variables ?? [])
+    .map(({ digest, templates }) => (templates ? digest + JSON.stringify(templates) : digest))
+    .join();
 }
 
 function noteOf(labels: ContainerLabels): Pick<StartRequest, 'note'> {

@@ -16,7 +16,7 @@ import { scopeOfInstance, scopeOfName, scopeOfVolume } from '../../core/access/s
 import { limits } from '../../core/base/limits/limits.ts';
 import { namespaceOfId } from '../../core/base/namespaces.ts';
 import { refused } from '../../core/base/result.ts';
-import type { Declaration, ResourceKind } from '../../core/kinds/kind.ts';
+import type { Declaration, Resource, ResourceKind } from '../../core/kinds/kind.ts';
 import { serviceKind } from '../../core/kinds/service/kind.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type { ClientRequest } from '../../core/model/requests.ts';
@@ -144,6 +144,15 @@ export class UserBackend implements Omit<Backend, Internal> {
     if (kind === serviceKind) return this.service(name);
     const view = this.#reading(kind, name).resource(kind, name);
     return view && visibleResource(this.principal, kind, view);
+  }
+
+  /** Lets features complete a manifest. Call it before the manifest becomes a request. */
+  async expand(resource: Resource, all: readonly Resource[] = []): Promise<Resource> {
+    for (const feature of this.#features) {
+      const expanded = feature.expandResource?.(this, resource, all);
+      if (expanded) return expanded;
+    }
+    return resource;
   }
 
   seal(kind: ResourceKind, declaration: Declaration) {

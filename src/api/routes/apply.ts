@@ -42,8 +42,10 @@ export function applyRoutes(api: Api): void {
       config: { permission: 'any', errors: ['invalid_manifest', 'unknown_kind'] },
     },
     async (request) => {
-      const resources = readResources(request.body.resources);
+      const written = readResources(request.body.resources);
       const { backend } = request;
+      const resources: Resource[] = [];
+      for (const resource of written) resources.push(await backend.expand(resource, written));
       for (const resource of resources) {
         const { metadata, spec } = resource;
         backend.checkRequest(ofResource(resource).applyRequest({ ...metadata, spec }));

@@ -107,18 +107,19 @@ function writeRoutes(kind: ResourceKind, api: Api): void {
         errors: ['impossible', 'limit_reached', 'conflict', 'other_application'],
       },
     },
-    (request) => {
+    async (request) => {
       const resolved = resolveNames(request.body as Resource, namespaceOf(request.params.name));
       if (!resolved.ok) {
         const details = resolved.error.map(({ field, message }) => ({ field, message }));
         throw new CodedError('invalid_manifest', '', details);
       }
-      const { metadata, spec } = resolved.value;
+      const { metadata } = resolved.value;
       if (metadata.name !== request.params.name)
         throw invalid(
           'metadata.name',
           `is ${metadata.name}, but the path says ${request.params.name}`,
         );
+      const { spec } = await request.backend.expand(resolved.value);
       const declaration = request.backend.seal(kind, { ...metadata, spec });
       return submit(request, kind.applyRequest(declaration));
     },

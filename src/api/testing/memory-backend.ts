@@ -343,6 +343,7 @@ export class MemoryBackend implements Backend {
       case 'deleteApplication':
       case 'restartApplication':
       case 'stopApplication':
+      case 'storeSitePatches':
       case 'startApplication':
         return this.#applyToCore(request, 'Application');
       case 'deleteService':

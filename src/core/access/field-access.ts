@@ -227,6 +227,8 @@ const FIELD_ACCESS: FieldTable<PlainSpec> = {
   secrets: 'harmless',
   selfOrganising: 'harmless',
   sharedWith: 'harmless',
+  // `hostAccessOf` classifies the spec that each patch produces.
+  sitePatches: 'harmless',
   siteTable: 'harmless',
   stdinOpen: 'harmless',
   stopGrace: 'harmless',

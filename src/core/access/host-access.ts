@@ -9,6 +9,7 @@
 import { subnetContains } from '../base/subnets.ts';
 import type { HostAllowance } from '../model/host-allowance.ts';
 import type { ServiceSpec } from '../model/spec/service.ts';
+import { patchedSpecsOf } from '../model/spec/site-table-schema.ts';
 import { plainSpecsOf } from '../model/spec/variants.ts';
 import {
   accessOfFields,
@@ -55,10 +56,10 @@ export const NODE_ACTION: HostAccess = { kind: 'actions', target: '' };
 
 /**
  * Returns the host access that a spec needs. It covers all variants of the spec, because the node
- * may choose any of them.
+ * may choose any of them, and the patches of all sites.
  */
 export function hostAccessOf(spec: ServiceSpec): HostAccess[] {
-  const all = plainSpecsOf(spec).flatMap(accessOfFields);
+  const all = patchedSpecsOf(spec).flatMap(plainSpecsOf).flatMap(accessOfFields);
   return [...new Map(all.map((access) => [describeHostAccess(access), access])).values()];
 }
 

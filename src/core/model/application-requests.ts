@@ -1,6 +1,7 @@
 /** The requests about applications (ADR 0072). */
 import type { Labels } from './labels.ts';
 import type { ResourceRequest, ServiceRequest } from './requests.ts';
+import type { SitePatches } from './spec/site-table-schema.ts';
 
 /** Applies one member. It has its final name, its application's label, and no plain secret. */
 export type MemberRequest = ServiceRequest | ResourceRequest;
@@ -11,11 +12,39 @@ export interface ApplyApplication {
   readonly labels: Labels;
   readonly isSpread: boolean;
   readonly members: readonly MemberRequest[];
+  /** Set for a per-site project. Each service then has `sitePatches`. */
+  readonly project?: StoredProject | undefined;
+}
+
+/** The source of a per-site project, as a version of its application stores it. */
+export interface StoredProject {
+  /** The source and the keys of its secret as JSON, sealed with the key of the voters. */
+  readonly text: string;
+  /** A keyed digest of the same JSON. */
+  readonly digest: string;
+  readonly labels: Labels;
+  /** The host permissions that the author of the version had in the application's namespace. */
+  readonly hostPermissions: readonly string[];
+  /** For each converted site, by its path: the `SiteConditions.digestOf` at that time. */
+  readonly converted: Readonly<Record<string, string>>;
+}
+
+/** The leader's conversions of a per-site project for the sites whose values have changed. */
+export interface StoreSitePatches {
+  readonly type: 'storeSitePatches';
+  readonly name: string;
+  /** These two identify the version that was converted. */
+  readonly version: number;
+  readonly createdAtMs: number;
+  readonly converted: StoredProject['converted'];
+  /** By the name of the service. */
+  readonly patches: Readonly<Record<string, SitePatches>>;
 }
 
 export type ApplicationRequest =
   /** Applies all members or none, and removes the members that are no longer listed. */
   | ApplyApplication
+  | StoreSitePatches
   /** Returns to version `to`, or by default to the last version that worked. */
   | {
       readonly type: 'rollbackApplication';

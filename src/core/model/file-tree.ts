@@ -14,6 +14,8 @@ export type PathFacts =
  * themselves, so only the last segment of a path can be a link.
  */
 export interface FileTree {
+  /** For a partial copy of a folder: whether the copy knows what is at the path. */
+  covers?(path: string): boolean;
   /** Returns null if the path does not exist. */
   factsOf(path: string): PathFacts | null;
   /** Returns null if the file is not readable UTF-8 text. */

@@ -89,6 +89,7 @@ const FIELD_SINCE: Readonly<Record<KeysOf<ServiceSpec>, number | ((spec: Service
     selfOrganising: 1,
     sharedWith: 1,
     shmSize: 1,
+    sitePatches: 1,
     siteTable: 1,
     stdinOpen: 1,
     stopGrace: 1,

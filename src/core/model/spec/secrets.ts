@@ -5,6 +5,8 @@
  */
 
 import * as z from 'zod/mini';
+import { limits } from '../../base/limits/limits.ts';
+import { CodedError } from '../errors.ts';
 import { partsOf } from './paths.ts';
 import type { InstanceFile, ServiceSpec } from './service.ts';
 
@@ -15,6 +17,8 @@ export const secretUseSchema = z.strictObject({
    */
   folder: z.optional(z.string()),
   onChange: z._default(z.enum(['restart', 'signal', 'none']), 'restart'),
+  /** The values that the instance gets instead of the secret's own. See `fillTemplates`. */
+  templates: z.optional(z.record(z.string(), z.string())),
   /** Whether the secret holds the credentials for the image's registry. */
   isImageLogin: z._default(z.boolean(), false),
   /** The variant whose image the registry credentials are for. */
@@ -92,6 +96,33 @@ export function imageLoginOf(spec: {
   return spec.runtime === 'container' ? spec.imageLogin : undefined;
 }
 
+/** `$$`, or `${KEY}` with the key of one of the secret's values. */
+const KEY_REFERENCE = /\$\$|\$\{([\w.-]+)\}/g;
+
+/** The keys to which the templates refer, once for each reference. */
+export function keysInTemplates(templates: SecretUse['templates'] = {}): string[] {
+  return Object.values(templates).flatMap((text) =>
+    [...text.matchAll(KEY_REFERENCE)].flatMap(([, key]) => key ?? []),
+  );
+}
+
+/**
+ * Fills the templates in one pass, so that no value is read as a template. The orchestrator has
+ * checked the keys (values/skip-if-missing). Throws `conflict` if the result exceeds a config.
+ */
+function fillTemplates({ name, templates }: SecretUse, values: SecretValues): SecretValues {
+  if (!templates) return values;
+  const known = new Map(Object.entries(values));
+  const fill = (_: string, key?: string) => (key === undefined ? '$' : (known.get(key) ?? ''));
+  const filled = Object.entries(templates).map(
+    ([key, text]) => [key, text.replace(KEY_REFERENCE, fill)] as const,
+  );
+  if (filled.reduce((sum, [, text]) => sum + text.length, 0) <= limits.configBytes)
+    return Object.fromEntries(filled);
+  const problem = `the templates of secret ${name} produce more than ${limits.configBytes} characters`;
+  throw new CodedError('conflict', `${problem}; refer to fewer values`);
+}
+
 /** What an instance gets from its secrets. */
 export interface SecretContents {
   readonly env: Readonly<Record<string, string>>;
@@ -117,7 +148,7 @@ export function contentsOf(
     const { username = '', password = '', registry } = values[index] ?? {};
     if (use.isImageLogin && use.variant === variant) imageLogin = { username, password, registry };
     else if (isForProgram(use))
-      for (const [key, text] of Object.entries(values[index] ?? {})) {
+      for (const [key, text] of Object.entries(fillTemplates(use, values[index] ?? {}))) {
         if (folder !== undefined) {
           const path = `${folder.startsWith('/') ? '/' : ''}${[...partsOf(folder), key].join('/')}`;
           files.set(path, { path, text, onChange });

@@ -12,6 +12,7 @@ import { FULL_NAME_PATTERN } from '../../base/namespaces.ts';
 import { forManifests } from '../compatibility.ts';
 import { labelsSchema } from '../labels.ts';
 import { connectionScopeSchema, TARGET_CHOICES } from '../messages/connections.ts';
+import { valueNameSchema } from '../messages/node-contents.ts';
 import { fullNameSchema, metadataSchema, sharedWithSchema } from '../names.ts';
 import { objectUseSchema } from '../object.ts';
 import type { InstanceBlob } from './artifact.ts';
@@ -40,9 +41,9 @@ import { nearnessSchema } from './nearness.ts';
 import { pathSchema } from './paths.ts';
 import { publishSchema } from './publish.ts';
 import { DEFAULT_STOP_GRACE_MS } from './runtime-abilities.ts';
-import type { UsedSecrets } from './secrets.ts';
+import { keysInTemplates, type UsedSecrets } from './secrets.ts';
 import { checkUserPorts, selfOrganisingSchema } from './self-organising.ts';
-import type { SiteTable } from './site-table-schema.ts';
+import type { SitePatches, SiteTable } from './site-table-schema.ts';
 import { checkHasVariants, checkVariants, variantsSchema } from './variant-schema.ts';
 import { checkVm } from './vm.ts';
 import { checkVolumes, volumesSchema } from './volume.ts';
@@ -255,19 +256,41 @@ const env = z
  */
 const onChange = z._default(z.enum(['restart', 'signal', 'none']), 'restart');
 
-const contentsUseSchema = z
+const contentsUseFields = {
+  name: fullNameSchema,
+  /** Each value becomes a file in this folder or, without a folder, an environment variable. */
+  folder: z.optional(filePathSchema),
+  onChange,
+};
+const checkOnChange = z.refine<{ folder?: string | undefined; onChange: string }>(
+  (use) => use.folder !== undefined || use.onChange === 'restart',
+  {
+    path: ['onChange'],
+    error: 'environment variables only change on restart: set a folder, or remove onChange',
+  },
+);
+const configUseSchema = z.strictObject(contentsUseFields).check(checkOnChange);
+
+const declaredSecretUseSchema = z
   .strictObject({
-    name: fullNameSchema,
-    /** Each value becomes a file in this folder or, without a folder, an environment variable. */
-    folder: z.optional(filePathSchema),
-    onChange,
+    ...contentsUseFields,
+    /**
+     * The variables or files that the instance gets instead of the secret's own values. The node
+     * replaces `${KEY}` with a value of the secret, and `$$` with a dollar sign.
+     */
+    templates: z.optional(
+      z
+        .record(valueNameSchema, boundedString(limits.envValueBytes))
+        .check(
+          z.refine(
+            (all) =>
+              Math.max(Object.keys(all).length, keysInTemplates(all).length) <= limits.secretValues,
+            `expected at most ${limits.secretValues} templates, and as many references to values`,
+          ),
+        ),
+    ),
   })
-  .check(
-    z.refine((use) => use.folder !== undefined || use.onChange === 'restart', {
-      path: ['onChange'],
-      error: 'environment variables only change on restart: set a folder, or remove onChange',
-    }),
-  );
+  .check(checkOnChange);
 
 const fileSchema = z.strictObject({
   /**
@@ -307,8 +330,8 @@ const replicas = z.union(
 const common = {
   replicas: z._default(replicas, 1),
   env: z._default(env, {}),
-  configs: z._default(z.array(contentsUseSchema).check(maxItems(limits.instanceFiles)), []),
-  secrets: z._default(z.array(contentsUseSchema).check(maxItems(limits.serviceSecrets)), []),
+  configs: z._default(z.array(configUseSchema).check(maxItems(limits.instanceFiles)), []),
+  secrets: z._default(z.array(declaredSecretUseSchema).check(maxItems(limits.serviceSecrets)), []),
   files: z._default(z.array(fileSchema).check(maxItems(limits.instanceFiles)), []),
   artifacts: z._default(z.array(artifactUseSchema).check(maxItems(limits.serviceArtifacts)), []),
   /** Objects that the program reads and writes while it runs. */
@@ -478,6 +501,8 @@ interface SpecContents {
   readonly sealed?: UsedSecrets | undefined;
   /** Set if the spec uses values, labels or secrets that differ by site. */
   readonly siteTable?: SiteTable | undefined;
+  /** Only in the declaration of a member of a per-site project. It becomes a column of the table. */
+  readonly sitePatches?: SitePatches | undefined;
   readonly blobs?: readonly InstanceBlob[] | undefined;
 }
 /** The spec that a node runs. `variant` names the variant from which it was derived. */

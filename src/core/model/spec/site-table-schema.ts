@@ -3,7 +3,8 @@
  * Only the orchestrator writes this form.
  */
 import * as z from 'zod/mini';
-import { secretUseSchema } from './secrets.ts';
+import { type SecretUse, secretUseSchema } from './secrets.ts';
+import type { InstanceFile, ServiceSpec } from './service.ts';
 
 const secretItemSchema = z.strictObject({
   /** A keyed digest of the contents, which changes only when they do. */
@@ -17,7 +18,7 @@ const secretItemSchema = z.strictObject({
 });
 export type SecretItem = z.output<typeof secretItemSchema>;
 
-/** A value, a label or a sealed secret. */
+/** A value, a label, a sealed secret, or a `SitePatch` as JSON. */
 export type SiteItem = string | SecretItem;
 
 /** One item for each input of a table, or null where the site has none. */
@@ -25,7 +26,7 @@ export type SiteRow = readonly (SiteItem | null)[];
 
 /** The arrays are flat, because a root keeps a table for each version of each service. */
 export const siteTableSchema = z.strictObject({
-  /** The columns, such as `values.VAT`, `labels.country` and `secrets.payment`. */
+  /** The columns, such as `values.VAT`, `labels.country`, `secrets.payment` and `patch`. */
   inputs: z.array(z.string()),
   /** How the spec uses its secrets. A spec with a table has no `sealed`. */
   uses: z.array(secretUseSchema),
@@ -46,4 +47,62 @@ export type SiteTable = z.output<typeof siteTableSchema>;
 export function comparableTable(table: SiteTable | undefined): unknown {
   const items = table?.items.map((item) => (typeof item === 'string' ? item : [item.digest]));
   return table && { ...table, items };
+}
+
+/** The column of a per-site project. An empty cell means that the site awaits its conversion. */
+export const PATCH_INPUT = 'patch';
+
+/** How a site's conversion of a project differs from the service's own spec (ADR 0072). */
+export interface SitePatch {
+  /** Why the site cannot run the project, such as `cannot run compose.yaml:4: …`. */
+  readonly problem?: string;
+  /** The site lacks the labels that the project selects. */
+  readonly isExcluded?: true;
+  /** Replaces whole fields. Here and in `env` and `files`, null removes an entry. */
+  readonly fields?: Readonly<Record<string, unknown>>;
+  readonly env?: Readonly<Record<string, string | null>>;
+  /** By path. */
+  readonly files?: Readonly<Record<string, InstanceFile | null>>;
+  /** By the index of the secret's use. */
+  readonly templates?: Readonly<Record<number, SecretUse['templates']>>;
+}
+
+/** Each distinct patch as JSON, with the paths of its sites. */
+export const sitePatchesSchema = z.array(
+  z.strictObject({ patch: z.string(), paths: z.array(z.string()) }),
+);
+export type SitePatches = z.output<typeof sitePatchesSchema>;
+
+/** The cast is safe, because only an orchestrator writes patches. */
+export function readPatch(text: string): SitePatch {
+  return JSON.parse(text) as SitePatch;
+}
+
+/** Applies a patch, except for its `templates`, which belong to the uses of a table. */
+export function withPatch<Spec extends ServiceSpec>(spec: Spec, patch: SitePatch): Spec {
+  const files = Object.fromEntries(spec.files.map((file) => [file.path, file]));
+  return {
+    ...mergeEntries(spec, patch.fields),
+    env: mergeEntries(spec.env, patch.env),
+    files: patch.files ? Object.values(mergeEntries(files, patch.files)) : spec.files,
+  };
+}
+
+/** The cast is safe, because a patch is the difference between two valid specs. */
+function mergeEntries<Entries extends object>(base: Entries, changes: object | undefined): Entries {
+  if (!changes) return base;
+  const entries = Object.entries({ ...base, ...changes });
+  return Object.fromEntries(entries.filter(([, value]) => value !== null)) as Entries;
+}
+
+/** The spec itself, and every other spec that its patches give to some site. */
+export function patchedSpecsOf(spec: ServiceSpec): ServiceSpec[] {
+  const texts = new Set(spec.sitePatches?.map(({ patch }) => patch));
+  const { cells = [], inputs = [], items = [] } = spec.siteTable ?? {};
+  const column = inputs.indexOf(PATCH_INPUT);
+  for (let at = column; column >= 0 && at < cells.length; at += inputs.length) {
+    const item = items[cells[at] ?? -1];
+    if (typeof item === 'string') texts.add(item);
+  }
+  return [spec, ...[...texts].map((text) => withPatch(spec, readPatch(text)))];
 }

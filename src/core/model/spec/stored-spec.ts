@@ -16,7 +16,7 @@ import {
   serviceSpecSchema,
   variantsSpecSchema,
 } from './service.ts';
-import { siteTableSchema } from './site-table-schema.ts';
+import { sitePatchesSchema, siteTableSchema } from './site-table-schema.ts';
 import { checkVariants, variantNameSchema } from './variant-schema.ts';
 
 const [processSpec, scriptSpec, containerSpec, vmSpec, wasmSpec] = serviceSpecSchema.def.options;
@@ -25,6 +25,7 @@ const contents = {
   application: z.optional(membershipSchema),
   sealed: z.optional(sealedSecretsSchema),
   siteTable: z.optional(siteTableSchema),
+  sitePatches: z.optional(sitePatchesSchema),
   blobs: z.optional(z.readonly(z.array(instanceBlobSchema))),
   variant: z.optional(variantNameSchema),
 };

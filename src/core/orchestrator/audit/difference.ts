@@ -8,7 +8,7 @@ import { type AuditRecord, type FieldChange, HIDDEN_VALUE } from '../../model/vi
 
 /** The values in these fields are hidden, at any depth. */
 const HIDDEN_FIELD =
-  /^(?:env|containerLabels|parameters|data|text|script|args|command|commandLine|entrypoint|webhook)$|hash|digest/i;
+  /^(?:env|containerLabels|parameters|data|templates|text|script|args|command|commandLine|entrypoint|webhook)$|hash|digest/i;
 /** These fields are treated as a single value, although they have parts. */
 const WHOLE_FIELD = /^(?:args|command|entrypoint|webhook)$/;
 

@@ -283,9 +283,9 @@ services:
     const { application, problems, specs } = convert([BASE, extension]);
     expect(problems).toEqual([]);
     expect(application).toMatchObject({ isPerSite: true, labels: { tier: 'shop' } });
+    expect(specs['shop-web']).toHaveProperty('placement.labels', {}); // they select Sites
     expect(specs['shop-web']).toMatchObject({
       replicas: 'per-site',
-      placement: { labels: { tier: 'shop' } },
       objects: [{ keys: 'prices' }],
       env: { A: '1', NODE: `\${node.name}`, N: '1' },
       update: { order: 'stop-first', deadline: 600_000, maxFailures: 9 },
@@ -342,22 +342,21 @@ describe('variables', () => {
     ]);
   });
 
-  const variables = { secrets: { KEY: 'hunter2' } };
+  const variables = { secret: { name: 'pay', keys: ['KEY'] }, shell: { KEY: 'hunter2' } };
   const files = { '.env': 'DERIVED=x$KEY', 'a.env': 'FROM_FILE=$KEY' };
 
-  it('compose/secrets-stay-sealed: secret values reach a container only through Secrets', () => {
+  it('compose/secrets-stay-sealed: secret values reach a container only through templates', () => {
     const text = services(
       { a: 'environment: [KEY, "URL=db://$DERIVED", PLAIN=1], env_file: a.env, secrets: [key]' },
       'secrets: { key: { environment: KEY } }',
     );
     const { specs } = convert(text, files, { variables });
-    expect(specs).toMatchObject({
-      'Secret/shop-a-environment': {
-        data: { KEY: 'hunter2', URL: 'db://xhunter2', FROM_FILE: 'hunter2' },
-      },
-      'Secret/shop-key': { data: { key: 'hunter2' } },
-      'shop-a': { secrets: [{ name: 'shop-a-environment' }, { name: 'shop-key' }] },
-    });
+    const KEY = `\${KEY}`;
+    expect(specs['shop-a']?.secrets).toMatchObject([
+      { name: 'pay', templates: { KEY, URL: `db://x${KEY}`, FROM_FILE: KEY } },
+      { name: 'pay', folder: '/run/secrets', templates: { key: KEY } },
+    ]);
+    expect(JSON.stringify(specs)).not.toContain('hunter2');
     expect(specs['shop-a']?.env).toEqual({ PLAIN: '1' });
   });
 

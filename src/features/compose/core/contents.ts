@@ -9,7 +9,7 @@ import type { ComposeField } from './field.ts';
 import { cleanPath, folderOf } from './project-files.ts';
 import { sendAlong } from './storage.ts';
 import { formatMode } from './units.ts';
-import { describeSecretMisuse, type VariableValue } from './variables.ts';
+import { describeSecretMisuse, toTemplate, type VariableValue } from './variables.ts';
 
 /** The folder of a file without an absolute `target`. */
 const FOLDERS = { secrets: '/run/secrets', configs: '' };
@@ -75,6 +75,13 @@ function readVariable(field: ComposeField): VariableValue | undefined {
 function convertSecret(grant: ContentsGrant, application: ApplicationDraft): void {
   const { declared, draft, item, key, target } = grant;
   const file = fileNameOf(target);
+  const folder = folderOf(target) || '/';
+  const variable = declared.at('file').isSet ? undefined : readVariable(declared.at('environment'));
+  if (variable?.isSecret) {
+    const templates = { [file]: toTemplate(variable.text) };
+    draft.add('secrets', { name: application.variableSecret, folder, templates }, item);
+    return;
+  }
   const identity = file === key ? key : `${key} as ${file}`;
   const name = application.claimMember(
     'secret',
@@ -82,10 +89,10 @@ function convertSecret(grant: ContentsGrant, application: ApplicationDraft): voi
     item,
     identity,
   );
-  draft.add('secrets', { name, folder: folderOf(target) || '/' }, item);
+  draft.add('secrets', { name, folder }, item);
   if (application.secrets.has(name)) return;
   const source = declared.at('file').or(declared.at('environment'));
-  const value = declared.at('file').isSet ? application.files.read(source) : readVariable(source);
+  const value = declared.at('file').isSet ? application.files.read(source) : variable;
   const secret = new ManifestDraft('Secret', name, declared);
   secret.set(['data', file], value?.text ?? '', source);
   application.secrets.set(name, secret);

@@ -49,16 +49,25 @@ export interface ComposeInput {
   readonly folderName?: string | undefined;
   /** Takes precedence over `x-tendril`. */
   readonly target?: Partial<ApplicationTarget>;
+  /**
+   * Makes the conversion a survey of what the project reads. Variables without a value get this
+   * one, and only the errors that stop the conversion are reported.
+   */
+  readonly standIn?: string | undefined;
 }
 
 export interface ComposeManifest {
   /** A valid Service or Secret, in parsed form. */
   readonly resource: Resource;
   readonly place: ComposeField['place'];
+  /** The position of the field that caused the value at a path in the spec. */
+  readonly placeOf: (path: readonly (string | number)[]) => ComposeField['place'];
 }
 
 export interface ComposeApplication extends ApplicationTarget {
   readonly name: string;
+  /** The name as Docker Compose has it, which may contain `_`. */
+  readonly project: string;
   /** Whether the services may run on different nodes. */
   readonly isSpread: boolean;
   readonly manifests: readonly ComposeManifest[];
@@ -66,21 +75,27 @@ export interface ComposeApplication extends ApplicationTarget {
   readonly builds: readonly ImageBuild[];
   readonly seeds: readonly VolumeSeed[];
   readonly notes: readonly ComposeFinding[];
+  /** The variables that were read as empty, each with the position of its note. */
+  readonly unset: ComposeFindings['unset'];
   /** The variables that were looked up, sorted. No other variable can change the result. */
   readonly variables: readonly string[];
 }
 
-/** Returns the application, or at most `limits.errorDetails` errors in the order of their lines. */
+/**
+ * Returns the application, or at most `limits.errorDetails` errors in the order of their lines.
+ * `used` receives the variables that were looked up, even if the conversion fails.
+ */
 export function convertCompose(
   input: ComposeInput,
+  used = new Set<string>(),
 ): Result<ComposeApplication, readonly ComposeFinding[]> {
-  const findings = new ComposeFindings();
-  const used = new Set<string>();
+  const findings = new ComposeFindings(input.standIn);
   try {
     const application = convertProject(input, findings, used);
     const variables = [...used].sort();
-    if (findings.problems.size === 0)
-      return ok({ ...application, notes: inOrder(findings.notes), variables });
+    const { notes, problems, unset } = findings;
+    if (problems.size === 0 || input.standIn !== undefined)
+      return ok({ ...application, notes: inOrder(notes), unset, variables });
   } catch (error) {
     if (!(error instanceof ConversionStopped)) throw error;
   }
@@ -117,7 +132,12 @@ function convertProject(input: ComposeInput, findings: ComposeFindings, used: Se
   const root = loader.load(input.files, { ...context, variables: scope });
   stopAtProblems(root);
 
-  const application = new ApplicationDraft(toName(project), root, files);
+  const application = new ApplicationDraft(
+    toName(project),
+    root,
+    files,
+    input.variables.secret?.name,
+  );
   const target = readTarget(root, input.target ?? {});
   selectServices(application, profiles);
   const builds = convertServices(application, target);
@@ -125,6 +145,7 @@ function convertProject(input: ComposeInput, findings: ComposeFindings, used: Se
   return {
     ...target,
     name: application.name,
+    project,
     isSpread: application.isSpread,
     manifests: drafts.flatMap(toManifest),
     uploads: [...application.uploads.values()],
@@ -194,7 +215,8 @@ function toManifest(draft: ManifestDraft): ComposeManifest[] {
   const { field, kind, name, spec } = draft;
   const value = { apiVersion: API_VERSION, kind, metadata: { name }, spec };
   const outcome = validate(kind === 'Service' ? serviceSchema : secretSchema, value);
-  if (outcome.ok) return [{ resource: outcome.value, place: field.place }];
+  const placeOf: ComposeManifest['placeOf'] = (path) => draft.originOf(path).place;
+  if (outcome.ok) return [{ resource: outcome.value, place: field.place, placeOf }];
   for (const { message, path } of outcome.error) {
     const origin = draft.originOf(path.slice(1));
     const isExact = origin !== field && typeof path.at(-2) !== 'number';

@@ -108,9 +108,12 @@ export class ApplicationDraft {
   readonly seeds = new Map<string, VolumeSeed>();
   /** Whether services may run on different nodes. */
   readonly isSpread: boolean;
+  /** The name of the Secret whose keys are variables, if there is one. */
+  readonly variableSecret: string | undefined;
   readonly #claims = new Map<string, string>();
 
-  constructor(name: string, root: ComposeField, files: ProjectFiles) {
+  constructor(name: string, root: ComposeField, files: ProjectFiles, variableSecret?: string) {
+    this.variableSecret = variableSecret;
     this.name = name;
     this.root = root;
     this.files = files;

@@ -52,7 +52,7 @@ export function readEnvFile(
       matchAt(isRaw ? RAW_ENTRY : ENTRY, text, at) ??
       stop(at, 'expected NAME=value, with matching quotes');
     try {
-      const value = skipped ? undefined : valueOfEntry(entry, known);
+      const value = skipped ? undefined : valueOfEntry(entry, known, document.findings.standIn);
       if (value) {
         user.count(value.text);
         variables.set(entry[1] ?? '', value);
@@ -70,7 +70,11 @@ function matchAt(pattern: RegExp, text: string, at: number): RegExpExecArray | n
   return pattern.exec(text);
 }
 
-function valueOfEntry(entry: RegExpExecArray, lookUp: VariableLookUp): VariableValue | undefined {
+function valueOfEntry(
+  entry: RegExpExecArray,
+  lookUp: VariableLookUp,
+  standIn: string | undefined,
+): VariableValue | undefined {
   const [, name = '', literal, double, plain] = entry;
   const isRaw = entry.length === 3;
   if (literal !== undefined)
@@ -79,6 +83,6 @@ function valueOfEntry(entry: RegExpExecArray, lookUp: VariableLookUp): VariableV
     double?.replace(/\\(.)/gs, (all, escaped: string) => ESCAPES[escaped] ?? all) ??
     plain?.split(' #', 1)[0]?.trim();
   if (written === undefined) return lookUp(name);
-  const { secret, text } = interpolate(written, lookUp);
+  const { secret, text } = interpolate(written, lookUp, standIn);
   return { text, isSecret: secret !== undefined };
 }

@@ -1,13 +1,13 @@
 /** The variables and the labels of a container. */
 import { VARIABLE_PATTERN } from '../../../core/model/spec/secrets.ts';
 import { escapeTemplates } from '../../../core/model/spec/templates.ts';
-import { type ApplicationDraft, ManifestDraft } from './draft.ts';
+import type { ApplicationDraft, ManifestDraft } from './draft.ts';
 import { readEnvFile } from './env-file.ts';
 import type { ComposeField } from './field.ts';
-import { describeSecretMisuse, type VariableValue } from './variables.ts';
+import { describeSecretMisuse, toTemplate, type VariableValue } from './variables.ts';
 
 /**
- * Sets `env`. A value that contains a secret variable goes to a Secret of the service instead
+ * Sets `env`. A value that contains a secret variable becomes a template of the secret instead
  * (compose/secrets-stay-sealed).
  */
 export function convertEnvironment(draft: ManifestDraft, application: ApplicationDraft): void {
@@ -25,8 +25,7 @@ export function convertEnvironment(draft: ManifestDraft, application: Applicatio
     if (value === undefined) values.delete(name);
     else values.set(name, value);
   }
-  const from = environment.or(files);
-  let secret: ManifestDraft | undefined;
+  const templates = new Map<string, string>();
   for (const [name, { isSecret, text }] of values) {
     const field = environment.has(name) ? environment.at(name) : files;
     field.count(text);
@@ -35,20 +34,11 @@ export function convertEnvironment(draft: ManifestDraft, application: Applicatio
       field.refuse(
         `${name} has a secret value, so its name may contain only letters, digits and "_"`,
       );
-    else {
-      secret ??= declareSecret(draft, application, from);
-      secret.set(['data', name], text, field);
-    }
+    else templates.set(name, toTemplate(text));
   }
-}
-
-function declareSecret(draft: ManifestDraft, application: ApplicationDraft, from: ComposeField) {
-  const identity = `the environment of ${draft.name}`;
-  const name = application.claim('secret', `${draft.name}-environment`, identity, from);
-  const secret = new ManifestDraft('Secret', name, from);
-  application.secrets.set(name, secret);
-  draft.add('secrets', { name }, from);
-  return secret;
+  if (templates.size === 0) return;
+  const use = { name: application.variableSecret, templates: Object.fromEntries(templates) };
+  draft.add('secrets', use, environment.or(files));
 }
 
 /**

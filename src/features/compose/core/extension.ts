@@ -10,11 +10,13 @@ import type { ComposeField } from './field.ts';
 export interface ApplicationTarget {
   /** The application runs once at every matching site. */
   readonly isPerSite: boolean;
-  /** The labels that a site or node must have. */
+  /** The labels that a node must have, or for a per-site application, a declared Site. */
   readonly labels: Readonly<Record<string, string>>;
+  /** For a per-site application: the Secret whose keys are variables. */
+  readonly secret: string | undefined;
 }
 
-const TOP_FIELDS = ['perSite', 'labels', 'spread', 'defaults'];
+const TOP_FIELDS = ['perSite', 'labels', 'secret', 'spread', 'defaults'];
 
 /** Reads the top-level extension. `flags` come from the command line, and take precedence. */
 export function readTarget(
@@ -29,10 +31,11 @@ export function readTarget(
       `unknown field; ${similar ? `did you mean ${similar}?` : `valid fields: ${TOP_FIELDS.join(', ')}`}`,
     );
   }
-  return {
-    isPerSite: flags.isPerSite ?? extension.at('perSite').flag() ?? false,
-    labels: { ...extension.at('labels').texts(), ...flags.labels },
-  };
+  const isPerSite = flags.isPerSite ?? extension.at('perSite').flag() ?? false;
+  const secret = extension.at('secret').word();
+  if (secret !== undefined && !isPerSite)
+    extension.at('secret').refuse('needs --per-site; without it, use secrets with external: true');
+  return { isPerSite, labels: { ...extension.at('labels').texts(), ...flags.labels }, secret };
 }
 
 export function applyExtension(
@@ -41,7 +44,8 @@ export function applyExtension(
   { isPerSite, labels }: ApplicationTarget,
 ): void {
   const extension = root.at('x-tendril');
-  for (const [name, value] of Object.entries(labels))
+  // Nodes claim their own labels, so these must not decide which sites get an application.
+  for (const [name, value] of Object.entries(isPerSite ? {} : labels))
     draft.set(['placement', 'labels', name], value, extension.at('labels'));
   const replicas = draft.get('replicas');
   if (isPerSite && replicas === 1) draft.set('replicas', 'per-site', extension.at('perSite'));
@@ -66,7 +70,16 @@ function merge(draft: ManifestDraft, path: readonly string[], field: ComposeFiel
 }
 
 /** Fields whose values are strings, even if they look like numbers. */
-const STRING_FIELDS = ['env', 'labels', 'containerLabels', 'command', 'entrypoint', 'test', 'user'];
+const STRING_FIELDS = [
+  'env',
+  'labels',
+  'containerLabels',
+  'command',
+  'entrypoint',
+  'templates',
+  'test',
+  'user',
+];
 
 function toData(field: ComposeField, path: readonly string[]): unknown {
   const { marks, value } = field;

@@ -23,8 +23,16 @@ export class ComposeFindings {
   readonly problems = new Map<string, ComposeFinding>();
   readonly notes = new Map<string, ComposeFinding>();
   readonly refusedPositions = new Set<string>();
+  /** The variables that had neither a value nor a default, each with the field that read it. */
+  readonly unset = new Map<string, Omit<ComposeFinding, 'message'>>();
+  /** See `ComposeInput.standIn`. */
+  readonly standIn: string | undefined;
   #values = 0;
   #characters = 0;
+
+  constructor(standIn?: string) {
+    this.standIn = standIn;
+  }
 
   /** Counts a value against the limits. Throws `ConversionStopped` above them. */
   count(field: ComposeField, characters: number): void {

@@ -22,8 +22,11 @@ export interface Interpolation {
   readonly unset: readonly string[];
 }
 
-/** Replaces the variables in a string. Throws an `InterpolationError`, which quotes no value. */
-export function interpolate(text: string, lookUp: VariableLookUp): Interpolation {
+/**
+ * Replaces the variables in a string. `standIn` is the value of those that have neither a value nor
+ * a default. Throws an `InterpolationError`, which quotes no value.
+ */
+export function interpolate(text: string, lookUp: VariableLookUp, standIn?: string): Interpolation {
   const unset: string[] = [];
   let secret: string | undefined;
   const read = (name: string) => {
@@ -31,12 +34,13 @@ export function interpolate(text: string, lookUp: VariableLookUp): Interpolation
     if (value?.isSecret) secret ??= name;
     return value?.text;
   };
-  const expanded = expand(text, { read, unset }, 0);
+  const expanded = expand(text, { read, standIn, unset }, 0);
   return { text: expanded, secret, unset };
 }
 
 interface Expansion {
   readonly read: (name: string) => string | undefined;
+  readonly standIn: string | undefined;
   readonly unset: string[];
 }
 
@@ -60,6 +64,9 @@ function expand(text: string, expansion: Expansion, depth: number): string {
         );
       const value = operator === undefined ? readVariable(braced, expansion) : null;
       const chosen = value ?? applyOperator(braced, operator ?? '', rest, expansion);
+      // A site's value may select the other branch, so its variables have to be looked up too.
+      if (chosen !== null && expansion.standIn !== undefined && !operator?.endsWith('?'))
+        expand(rest, expansion, depth + 1);
       result += chosen ?? expand(rest, expansion, depth + 1);
       end = close + 1;
     }
@@ -87,18 +94,19 @@ function applyOperator(
   name: string,
   operator: string,
   rest: string,
-  { read }: Expansion,
+  { read, standIn }: Expansion,
 ): string | null {
   const value = read(name);
   const isSet = value !== undefined && !(operator.startsWith(':') && value === '');
   if (operator.endsWith('+')) return isSet ? null : '';
   if (isSet) return value;
   if (operator.endsWith('-')) return null;
+  if (standIn !== undefined) return standIn;
   throw new InterpolationError(`needs the variable ${name}: ${rest || 'it is not set'}`);
 }
 
-function readVariable(name: string, { read, unset }: Expansion): string {
-  const value = read(name);
+function readVariable(name: string, { read, standIn, unset }: Expansion): string {
+  const value = read(name) ?? standIn;
   if (value === undefined) unset.push(name);
   return value ?? '';
 }

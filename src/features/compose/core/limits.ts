@@ -17,4 +17,6 @@ export const composeLimits = {
    * becomes an artifact.
    */
   composeInlineBytes: 32 * 1024,
+  /** Characters of the error that is stored for one site. Protects the size of a log entry. */
+  composeProblemLength: 300,
 } as const;

@@ -63,7 +63,10 @@ export class ProjectFiles {
         continue;
       }
       if (parts.length >= composeLimits.composeDepth) return field.refuse('is nested too deeply');
-      const facts = this.#tree.factsOf([...parts, part].join('/'));
+      const next = [...parts, part].join('/');
+      if (this.#tree.covers?.(next) === false)
+        return field.refuse(`${written} was not sent: paths in the project cannot differ by site`);
+      const facts = this.#tree.factsOf(next);
       if (facts?.type !== 'link') parts.push(part);
       else if (facts.target.startsWith('/')) return outside('leads through a link');
       else if (++links > composeLimits.composeLinks)

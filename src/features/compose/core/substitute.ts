@@ -1,8 +1,9 @@
 /**
  * Substitutes the variables in one document.
  *
- *  - compose/secrets-stay-sealed: The value of a secret variable appears only in the data of a
- *    Secret, never in another manifest, a build, a note or an error.
+ *  - compose/secrets-stay-sealed: The converter never sees the value of a secret variable. Its
+ *    placeholder appears only in the templates of a service's secrets.
+ *  - compose/values-are-literal: The value of a variable never becomes a Tendril template.
  */
 import type { ComposeField, FieldOrigin } from './field.ts';
 import { InterpolationError, interpolate } from './interpolate.ts';
@@ -29,11 +30,21 @@ function expand(field: ComposeField, written: string, noted: Set<string>): Compo
   const lookUp: VariableLookUp = isPathField(path)
     ? document.variables.withValue('PWD', '.').get
     : document.variables.get;
+  const [section, , name] = path;
+  const isDefault = section === 'x-tendril' && path[1] === 'defaults';
+  const extended = isDefault ? name : section === 'services' && name === 'x-tendril' && path[3];
+  // The name and the target of the project are decided on the user's machine.
+  const isLocal = section === 'name' || (section === 'x-tendril' && !isDefault);
   try {
-    const { secret, text, unset } = interpolate(written, lookUp);
+    const { secret, text, unset } = interpolate(
+      written,
+      TEMPLATE_FIELDS.includes(extended) ? refusingDollars(lookUp) : lookUp,
+      isLocal ? undefined : document.findings.standIn,
+    );
     for (const name of unset) {
       if (!noted.has(name)) field.note(`the variable ${name} is not set, so its value is empty`);
       noted.add(name);
+      if (!document.findings.unset.has(name)) document.findings.unset.set(name, field.place);
     }
     if (secret !== undefined && !isEnvironmentValue(path, written))
       return field.with(field.refuse(describeSecretMisuse(secret)) ?? null);
@@ -44,6 +55,20 @@ function expand(field: ComposeField, written: string, noted: Set<string>): Compo
     if (!(error instanceof InterpolationError)) throw error;
     return field.with(field.refuse(error.message) ?? null);
   }
+}
+
+/** The fields of `x-tendril` in which the file itself may write templates. */
+const TEMPLATE_FIELDS: readonly unknown[] = ['env', 'files', 'secrets'];
+
+/** Enforces compose/values-are-literal where values are not escaped. */
+function refusingDollars(lookUp: VariableLookUp): VariableLookUp {
+  return (name) => {
+    const value = lookUp(name);
+    if (!value?.text.includes('$')) return value;
+    throw new InterpolationError(
+      `the variable ${name} contains a dollar sign, which x-tendril would read as a template; use the variable outside x-tendril`,
+    );
+  };
 }
 
 function isPathField([section, , name]: FieldOrigin['path']): boolean {

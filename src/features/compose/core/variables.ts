@@ -6,8 +6,8 @@ type VariableValues = Readonly<Record<string, string | undefined>>;
  * An earlier layer takes precedence over a later one, and all of them over the project's `.env`.
  */
 export interface VariableLayers {
-  /** Values that may end up only in Secrets (compose/secrets-stay-sealed). */
-  readonly secrets?: VariableValues;
+  /** A Secret whose keys are variables. Only the node sees their values. */
+  readonly secret?: { readonly name: string; readonly keys: readonly string[] } | undefined;
   /** The values of the site for which the project is converted. */
   readonly site?: VariableValues;
   readonly shell?: VariableValues;
@@ -15,6 +15,7 @@ export interface VariableLayers {
 
 export interface VariableValue {
   readonly text: string;
+  /** The text contains placeholders for secret values, and is usable only with `toTemplate`. */
   readonly isSecret: boolean;
 }
 
@@ -42,13 +43,21 @@ export class VariableScope {
 export function createScope(layers: VariableLayers, used: Set<string>): VariableScope {
   return new VariableScope((name) => {
     used.add(name);
-    for (const layer of ['secrets', 'site', 'shell'] as const) {
+    // A site's value cannot contain a NUL, so it cannot forge a placeholder.
+    if (layers.secret?.keys.includes(name)) return { text: `\0${name}\0`, isSecret: true };
+    for (const layer of ['site', 'shell'] as const) {
       const values = layers[layer] ?? {};
       const text = Object.hasOwn(values, name) ? values[name] : undefined;
-      if (text !== undefined) return { text, isSecret: layer === 'secrets' };
+      if (text !== undefined) return { text, isSecret: false };
     }
     return undefined;
   });
+}
+
+/** Converts a value with placeholders to an entry of `secrets[].templates`. */
+export function toTemplate(text: string): string {
+  const parts = text.split('\0');
+  return parts.map((part, at) => (at % 2 ? `\${${part}}` : part.split('$').join('$$'))).join('');
 }
 
 export function describeSecretMisuse(name: string): string {

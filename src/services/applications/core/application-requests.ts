@@ -25,6 +25,7 @@ import {
   storeHistory,
   writeMember,
 } from './records.ts';
+import { withoutStalePatches } from './site-conversions.ts';
 import { isOfParent, rollBackAtSite } from './site-history.ts';
 import { ApplicationUpdate } from './store-members.ts';
 
@@ -63,28 +64,31 @@ export const rollbackApplication: RequestHandler<'rollbackApplication'> = (
 };
 
 function requestOf(name: string, labels: Labels, version: ApplicationVersion): ApplyApplication {
-  const { isSpread } = version;
-  return { type: 'applyApplication', name, labels, isSpread, members: readMembers(version) };
+  const { isSpread, project } = version;
+  const members = readMembers(version);
+  return { type: 'applyApplication', name, labels, isSpread, members, project };
 }
 
 function storeVersion(
   state: OrchestratorState,
-  request: ApplyApplication,
+  wanted: ApplyApplication,
   { atMs, ...origin }: Pick<ApplicationVersion, 'cause' | 'sameAs'> & { readonly atMs: number },
   changes: Changes,
 ): RequestResult {
-  const { isSpread, labels, name: key } = request;
+  const request = withoutStalePatches(state, wanted);
+  const { isSpread, labels, name: key, project } = request;
   const history = historyOf(state, key);
   const current = history.at(-1);
   const update = new ApplicationUpdate(state, request, atMs, changes);
   update.storeContents();
   update.storePrograms();
   const members = request.members.map(writeMember);
-  if (current && update.changed.size === 0 && hasSameMembers(current, { isSpread, members })) {
+  const contents = { isSpread, members, project };
+  if (current && update.changed.size === 0 && hasSameMembers(current, contents)) {
     const hasSameLabels = isEqual(state.resource(APPLICATION_KIND, key)?.labels, labels);
     // Applying the version that a failure has restored is the user's own choice now.
-    const versions = history.with(-1, { ...current, reason: undefined });
-    if (!hasSameLabels || current.cause === 'failure')
+    const versions = history.with(-1, { ...current, ...(project && contents), reason: undefined });
+    if (!hasSameLabels || current.cause === 'failure' || project)
       storeHistory(state, { key, labels, versions, atMs }, changes);
     return ok({ effect: hasSameLabels ? 'unchanged' : 'changed', name: key });
   }
@@ -94,8 +98,7 @@ function storeVersion(
     createdAtMs: atMs,
     author: changes.actor,
     outcome: hasOpenVersions(state, key) ? 'open' : 'worked',
-    isSpread,
-    members,
+    ...contents,
   };
   storeHistory(state, { key, labels, versions: [...history, version], atMs }, changes);
   const change = origin.sameAs ? `rolling back to version ${origin.sameAs}` : 'changed';

@@ -134,7 +134,7 @@ function checkRemovals(
   });
 }
 
-function checkHostPorts(services: readonly ServiceRequest[]): RequestRefusal | null {
+export function checkHostPorts(services: readonly ServiceRequest[]): RequestRefusal | null {
   const users = new Map<string, string>();
   for (const { name, spec } of services.filter((one) => isColocated(one.spec) && one.spec.replicas))
     for (const { hostPort, protocol } of spec.ports) {

@@ -1,6 +1,6 @@
 import { isAllowed } from '../../../core/access/principal.ts';
 import { scopeOfName } from '../../../core/access/scopes.ts';
-import { must } from '../../../core/base/assert.ts';
+import { assert, must } from '../../../core/base/assert.ts';
 import { namespaceOf, shortName } from '../../../core/base/namespaces.ts';
 import { impactOnService } from '../../../core/kinds/impact.ts';
 import {
@@ -15,7 +15,10 @@ import { APPLICATION_LABEL } from '../../../core/model/spec/membership.ts';
 import { withContents } from '../../reconcile/core/contents.ts';
 import { findOwnService } from '../../reconcile/core/services.ts';
 import { resourcesWith } from '../../values/core/resolver.ts';
+
+import { warnOfLackingSites } from '../../values/core/skipped-sites.ts';
 import { isServiceMember } from './member-requests.ts';
+
 import { APPLICATION_KIND } from './records.ts';
 import {
   type ApplicationSpec,
@@ -83,6 +86,15 @@ export const applicationKind: ResourceKind<ApplicationSpec, ApplicationView> = {
       return service ? impactOnService(service, next) : [];
     });
   },
+  warning(declaration, { state }) {
+    const { members, name } = applyRequest(declaration);
+    const contents = resourcesWith(state, members);
+    const skipped = members
+      .filter(isServiceMember)
+      .map(({ spec }) => warnOfLackingSites(state, withContents(contents, spec, namespaceOf(name))));
+    const warnings = new Set([...skipped, declaration.spec.warning]);
+    return [...warnings].filter(Boolean).join('; ') || null;
+  },
 };
 
 function declarationOf({ metadata: { labels, name }, spec }: Resource): Declaration {
@@ -90,6 +102,7 @@ function declarationOf({ metadata: { labels, name }, spec }: Resource): Declarat
 }
 
 function applyRequest({ labels, name, spec }: Declaration<ApplicationSpec>): ApplyApplication {
+  assert(spec.source === undefined, 'the API has converted the source');
   const application = { name: shortName(name), ...(spec.spread && { isSpread: true as const }) };
   const members = spec.resources.map((member): MemberRequest => {
     const own = { ...member.metadata.labels, [APPLICATION_LABEL]: application.name };
@@ -98,7 +111,8 @@ function applyRequest({ labels, name, spec }: Declaration<ApplicationSpec>): App
       return { ...request, spec: { ...request.spec, application } };
     return must(request.type === 'applyResource' ? request : null, 'the request of a member');
   });
-  return { type: 'applyApplication', name, labels, isSpread: spec.spread, members };
+  const { project, spread: isSpread } = spec;
+  return { type: 'applyApplication', name, labels, isSpread, members, project };
 }
 
 /** How many of the application's services have all of their instances, such as `6/7`. */

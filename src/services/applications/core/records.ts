@@ -2,12 +2,13 @@
 
 import { isEqual } from '../../../core/base/equal.ts';
 import type { SealedSecretSpec } from '../../../core/kinds/secret/schema.ts';
-import type { MemberRequest } from '../../../core/model/application-requests.ts';
+import type { MemberRequest, StoredProject } from '../../../core/model/application-requests.ts';
 import type { Labels } from '../../../core/model/labels.ts';
 import { readSpec, writeSpec } from '../../../core/model/spec/stored-spec.ts';
 import type { Changes } from '../../../core/orchestrator/state/changes.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { applicationLimits } from './limits.ts';
+
 import { kindOfMember } from './member-requests.ts';
 
 export const APPLICATION_KIND = 'Application';
@@ -34,6 +35,8 @@ export interface ApplicationVersion {
   readonly isSpread: boolean;
   /** Empty at a site, which receives only the services. */
   readonly members: readonly StoredMember[];
+  /** Set for a per-site project. The patches of the current version follow the sites' values. */
+  readonly project?: StoredProject | undefined;
   /** At a site: the generation of each service, by its key. */
   readonly generations?: Readonly<Record<string, number>> | undefined;
 }
@@ -63,7 +66,7 @@ export function storeHistory(
   const { applicationVersions, applicationVersionsBytes } = applicationLimits;
   let bytes = 0;
   const kept = versions.toReversed().filter((version, at) => {
-    bytes += JSON.stringify(version.members).length;
+    bytes += JSON.stringify([version.members, version.project]).length;
     const fits = at < applicationVersions && bytes <= applicationVersionsBytes;
     return fits || at === 0 || version === working;
   });
@@ -123,13 +126,17 @@ export function isSameResource(one: ComparedResource, other: ComparedResource | 
   return other !== undefined && isEqual(contentsOf(one), contentsOf(other));
 }
 
-type VersionContents = Pick<ApplicationVersion, 'isSpread' | 'members'>;
+type VersionContents = Pick<ApplicationVersion, 'isSpread' | 'members' | 'project'>;
 
 export function hasSameMembers(one: VersionContents, other: VersionContents): boolean {
+  // The services of a per-site project follow from its source and the current values.
+  const isSame = (member: StoredMember, at: number) =>
+    (one.project && member.kind === 'Service') || isSameResource(member, other.members[at]);
   return (
     one.isSpread === other.isSpread &&
+    one.project?.digest === other.project?.digest &&
     one.members.length === other.members.length &&
-    one.members.every((member, at) => isSameResource(member, other.members[at]))
+    one.members.every(isSame)
   );
 }
 

@@ -12,6 +12,8 @@ import type { ClientRequest, RequestRefusal } from '../../../core/model/requests
 import {
   type AuditedAction,
   auditAs,
+  needsSystemWrite,
+  notAudited,
   type RequestDefinitions,
   type RequiredPermission,
 } from '../../../core/orchestrator/requests/definition.ts';
@@ -30,6 +32,7 @@ import { checkMembers, findUnlisted } from './check-members.ts';
 import { idOfMember, isServiceMember } from './member-requests.ts';
 import { isRemoved } from './members.ts';
 import { APPLICATION_KIND, findRollbackVersion, historyOf, readMembers } from './records.ts';
+import { storeSitePatches } from './site-conversions.ts';
 import { findSiteRollback, isOfParent } from './site-history.ts';
 
 const { applyService } = SERVICE_REQUESTS;
@@ -73,6 +76,13 @@ export const APPLICATION_REQUESTS = {
     refuseSender: (state, sender, { name }) => refuseLacking(sender, findUnlisted(state, name, [])),
     audit: auditAs('application', 'delete'),
     apply: deleteApplication,
+  },
+  // The audit trail has the change of the Site or ValueSet that caused it.
+  storeSitePatches: {
+    ...common,
+    needs: needsSystemWrite,
+    audit: notAudited,
+    apply: storeSitePatches,
   },
   restartApplication: { ...common, audit: auditAs('application', 'restart'), apply: applyToAll },
   stopApplication: { ...common, audit: auditAs('application', 'stop'), apply: applyToAll },
@@ -152,7 +162,7 @@ function applyToAll(
 /** The requests for single resources whose host access the sender of `request` needs (ADR 0044). */
 export function findEquivalentRequests(
   state: OrchestratorState,
-  request: Exclude<ApplicationRequest, { type: 'deleteApplication' }>,
+  request: Exclude<ApplicationRequest, { type: 'deleteApplication' | 'storeSitePatches' }>,
 ): readonly ClientRequest[] {
   if (request.type === 'applyApplication') return request.members;
   if (request.type !== 'rollbackApplication') return findServiceRequests(state, request);

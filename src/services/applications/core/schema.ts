@@ -13,6 +13,8 @@ import { API_VERSION } from '../../../core/model/spec/service.ts';
 import { serviceViewSchema } from '../../../core/model/views/views.ts';
 import { FEATURE_KINDS } from '../../../features/kinds.ts';
 import { applicationLimits } from './limits.ts';
+import type { StoredProject } from '../../../core/model/application-requests.ts';
+import { projectSourceSchema } from './project-source.ts';
 
 /** The kinds that an application can own. A kind comes before the kinds that use it. */
 export const MEMBER_KINDS: readonly ResourceKind[] = [
@@ -44,8 +46,15 @@ const applicationSpecSchema = z.strictObject({
     z.array(memberSchema).check(maxItems(applicationLimits.applicationMembers)),
     [],
   ),
+  /** A Compose project that the orchestrator converts for each site. `tendril apply` writes it. */
+  source: z.optional(projectSourceSchema),
 });
-export type ApplicationSpec = z.output<typeof applicationSpecSchema>;
+export type ApplicationSpec = z.output<typeof applicationSpecSchema> & {
+  /** The API replaces `source` with this field, and adds the converted members. */
+  readonly project?: StoredProject | undefined;
+  /** What the user should know about that conversion. */
+  readonly warning?: string | undefined;
+};
 
 export const applicationSchema = z.strictObject({
   apiVersion: z.literal(API_VERSION),
@@ -103,10 +112,14 @@ export const applicationViewSchema = z.strictObject({
   createdAtMs: z.number(),
   updatedAtMs: z.number(),
   services: z.array(z.strictObject({ name: z.string(), phase, reason, running, wanted, skipped })),
+  /** For a per-site project: the declared labels that select its sites. */
+  siteLabels: z.optional(labelsSchema),
   /** The latest versions, oldest first. */
   versions: z.array(applicationVersionViewSchema),
   spec: z.strictObject({
     spread: z.boolean(),
+    /** Null for a per-site project, whose source is never shown. A preview marks a changed one. */
+    source: z.optional(z.nullable(z.string())),
     /** The manifests of the members, with their specs as the views of their kinds show them. */
     resources: z.array(
       z.strictObject({

@@ -55,6 +55,8 @@ export function resolveMembers(
       refuse(['metadata', 'name'], `the name ${shortName(name)} is too long; shorten either part`);
     else if (members.has(`${written.kind}/${name}`))
       refuse(['metadata', 'name'], `another ${written.kind} is already called ${name}`);
+    else if (spec.source && written.kind !== 'Artifact')
+      refuse(['kind'], 'an application with a source lists only artifacts');
     else if (field)
       refuse(['spec', field], 'concerns the whole fleet; declare it outside the application');
     else if (member.ok) members.set(`${written.kind}/${name}`, member.value);

@@ -99,10 +99,10 @@ function failTrial(
     update.storeContents();
     returnAll();
     update.storePrograms([service, ...siblings]);
-    const { isSpread, outcome, version: sameAs } = target;
+    const { isSpread, outcome, project, version: sameAs } = target;
     const origin = { cause: 'failure', sameAs, reason, createdAtMs: atMs } as const;
     const version = nextVersionOf(history);
-    versions.push({ ...origin, version, outcome, isSpread, members: target.members });
+    versions.push({ ...origin, version, outcome, isSpread, members: target.members, project });
   } else returnAll();
   storeHistory(state, { key, versions, atMs }, changes);
   changes.event(`application/${key}`, `version ${current.version} failed: ${reason}`, 'warning');

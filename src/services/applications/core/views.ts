@@ -29,6 +29,7 @@ import {
   type MemberChange,
   memberKindOf,
 } from './schema.ts';
+import { explainUnfollowedValues } from './site-conversions.ts';
 
 /** An application has the first of these phases that one of its services has. */
 const PHASE_ORDER: readonly ServiceView['phase'][] = [
@@ -55,13 +56,15 @@ export function applicationView(record: ResourceRecord, context: ViewContext): A
     .filter((one) => !isRemoved(one) || context.state.countOf(one.key) > 0)
     .map((one) => serviceView(one, context));
   const resources = readMembers(current).map((one) => manifestOf(one, shownSpecOf(one)));
+  const { phase, reason } = summarise(services);
   return {
     name,
     labels,
     owner: level === 0 ? 'user' : 'parent',
     level: level || undefined,
     version: current?.version ?? 0,
-    ...summarise(services),
+    phase,
+    reason: reason || explainUnfollowedValues(context.state, name),
     failedUpdate: findFailedUpdate(history),
     halted: services.find((one) => one.halted)?.halted,
     createdAtMs,
@@ -69,8 +72,13 @@ export function applicationView(record: ResourceRecord, context: ViewContext): A
     services: services.map(({ name, phase, reason, running, skipped, wanted }) => {
       return { name, phase, reason, running, wanted, skipped };
     }),
+    siteLabels: current?.project?.labels,
     versions: versionViews(history),
-    spec: { spread: current?.isSpread ?? false, resources },
+    spec: {
+      spread: current?.isSpread ?? false,
+      ...(current?.project && { source: null }),
+      resources,
+    },
   };
 }
 
@@ -93,7 +101,7 @@ function findFailedUpdate(history: readonly ApplicationVersion[]): ApplicationVi
 
 /** The spec that the view would have after the request, with changed secret values marked. */
 export function previewMembers(
-  { isSpread, members }: ApplyApplication,
+  { isSpread, members, name, project }: ApplyApplication,
   context: ViewContext,
 ): ApplicationView['spec'] {
   const resources = members.map((member) => {
@@ -101,7 +109,9 @@ export function previewMembers(
     const secret = isSecret && memberKindOf({ kind: 'Secret' }).preview?.(member, context);
     return manifestOf(member, secret || shownSpecOf(member));
   });
-  return { spread: isSpread, resources };
+  const isSame = historyOf(context.state, name).at(-1)?.project?.digest === project?.digest;
+  const source = isSame ? null : 'a new source';
+  return { spread: isSpread, ...(project && { source }), resources };
 }
 
 /** Implements `ResourceKind.compareMembers`. */
@@ -123,7 +133,7 @@ function shownSpecOf(member: MemberRequest): unknown {
   const kind = kindOfMember(member);
   const namespace = namespaceOf(member.name);
   if (member.type === 'applyService') {
-    const { application: _, ...spec } = member.spec;
+    const { application: _, sitePatches: __, ...spec } = member.spec;
     return withRelativeNames(kind, spec, namespace);
   }
   if (kind !== 'Secret') return withRelativeNames(kind, member.spec, namespace);
@@ -170,7 +180,7 @@ function findChanges(before: readonly StoredMember[], after: readonly StoredMemb
   const fieldsOf = ({ kind, labels, spec }: StoredMember) =>
     kind === 'Secret'
       ? { labels, secret: (spec as SealedSecretSpec).digests }
-      : { labels, ...(spec as object) };
+      : { labels, ...(spec as object), sitePatches: undefined };
   const changed = after.flatMap((member): MemberChange[] => {
     const { kind, name } = member;
     const old = find(before, member);

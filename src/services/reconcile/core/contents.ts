@@ -25,7 +25,7 @@ import type {
   SpecWithVariants,
 } from '../../../core/model/spec/service.ts';
 import { mayUse, type Shared } from '../../../core/model/spec/sharing.ts';
-import type { SiteTable } from '../../../core/model/spec/site-table-schema.ts';
+import { PATCH_INPUT, type SiteTable } from '../../../core/model/spec/site-table-schema.ts';
 import { siteInputsOf } from '../../../core/model/spec/templates.ts';
 import type { Variant } from '../../../core/model/spec/variant-schema.ts';
 import { plainSpecsOf } from '../../../core/model/spec/variants.ts';
@@ -33,6 +33,7 @@ import { bootArtifactsOf, WITHOUT_BOOT_FILES } from '../../../core/model/spec/vm
 import type { ResourceRecord } from '../../../core/orchestrator/state/records.ts';
 import { valueLimits } from '../../values/core/limits.ts';
 import { type ResourceLister, SiteResolver } from '../../values/core/resolver.ts';
+import { patchesByPath, withoutPatches } from '../../values/core/site-patches.ts';
 import { createTable } from '../../values/core/site-table.ts';
 
 /** The configs, secrets and artifacts of an orchestrator, by kind and name. */
@@ -136,9 +137,11 @@ export function withContents(all: Contents, declared: PlainSpec, namespace: stri
 export function withContents(all: Contents, declared: ServiceSpec, namespace: string): ServiceSpec;
 export function withContents(all: Contents, declared: ServiceSpec, namespace: string): ServiceSpec {
   const isMarked = namespace === (declared.namespace ?? DEFAULT_NAMESPACE);
-  const spec = isMarked ? declared : { ...declared, namespace };
+  const { sitePatches } = declared;
+  const spec = withoutPatches(isMarked ? declared : { ...declared, namespace });
   // A spec from the parent has its table already.
-  if (spec.siteTable || resourcesUsedBy(spec).length + siteInputsOf(spec).length === 0) return spec;
+  if (spec.siteTable) return spec;
+  if (!sitePatches && resourcesUsedBy(spec).length + siteInputsOf(spec).length === 0) return spec;
   const state = contentsFor(all, namespace);
   const env: Record<string, string> = {};
   const files = new Map<string, InstanceFile>();
@@ -151,7 +154,7 @@ export function withContents(all: Contents, declared: ServiceSpec, namespace: st
     }
   }
   for (const file of spec.files) files.set(file.path, file);
-  const siteTable = siteTableOf(state, spec, env, [...files.values()]);
+  const siteTable = siteTableOf(state, declared, env, [...files.values()]);
   for (const { name, folder } of siteTable ? [] : spec.secrets)
     if (folder === undefined)
       for (const key of Object.keys(secretNamed(state, name)?.digests ?? {})) delete env[key];
@@ -235,14 +238,21 @@ function siteTableOf(
   const secrets = [...new Set(uses.map(({ name }) => name))];
   const differsBySite = (name: string) =>
     providersOf(state, name).some(({ spec: { site, sites } }) => (site ?? sites) !== undefined);
-  if (values.length === 0 && !secrets.some(differsBySite)) return undefined;
+  const patches = spec.sitePatches && patchesByPath(spec.sitePatches);
+  // The table has the keys of each secret, against which templates are checked.
+  const needsTable = patches || values.length > 0 || uses.some(({ templates }) => templates);
+  if (!needsTable && !secrets.some(differsBySite)) return undefined;
   // One input above the limit is enough to make every site skip the spec.
   const kept = values.slice(0, valueLimits.inputs + 1);
   const inputs = [...kept, ...secrets.map((name) => `secrets.${name}`)];
   const configVariables = Object.keys(fromConfigs).filter((key) => !Object.hasOwn(spec.env, key));
   const resolver = new SiteResolver(state);
-  const rows = new Map(resolver.paths.map((path) => [path, resolver.rowOf(path, inputs)]));
-  return createTable({ inputs, uses, configVariables }, rows);
+  const rowOf = (path: string) => [
+    ...resolver.rowOf(path, inputs),
+    ...(patches ? [patches.get(path) ?? null] : []),
+  ];
+  const head = { inputs: patches ? [...inputs, PATCH_INPUT] : inputs, uses, configVariables };
+  return createTable(head, new Map(resolver.paths.map((path) => [path, rowOf(path)])));
 }
 
 function secretUsesOf(spec: ServiceSpec): SecretUse[] {

@@ -28,6 +28,7 @@ import {
 import { awaitsRelease } from '../../applications/core/site-releases.ts';
 import { isRecreating } from '../../rollouts/core/update-progress.ts';
 import type { PlacementDemand } from '../../scheduling/core/demands.ts';
+import { isChildExcluded } from '../../values/core/child-specs.ts';
 import type { ServicePlan } from './service-plan.ts';
 
 /**
@@ -52,7 +53,7 @@ export class PlaceFinder {
   readonly #states = new WeakMap<Summary, Map<string, PlaceState | null>>();
 
   placesOf(
-    { replicas }: ServiceSpec,
+    spec: ServiceSpec,
     demanded: PlacementDemand,
     children: Iterable<ChildState>,
     candidateOf: (child: string) => Candidate | undefined,
@@ -61,11 +62,13 @@ export class PlaceFinder {
     for (const child of children) {
       const { cordoned, record } = child;
       if (!mayHaveWork(child)) continue;
+      if (isChildExcluded(spec, record.kind === 'cluster' ? record.name : '')) continue;
       const candidate = candidateOf(record.name);
       const found = candidate ? this.#stateOf(candidate, demanded) : 'unknown';
       if (found === null) continue;
       const state = found === 'open' && cordoned ? 'closed' : found;
-      const place = replicas === 'per-site' && record.kind === 'node' ? OWN_NODES : record.name;
+      const place =
+        spec.replicas === 'per-site' && record.kind === 'node' ? OWN_NODES : record.name;
       const other = places.get(place) ?? state;
       places.set(place, PLACE_STATES.indexOf(other) < PLACE_STATES.indexOf(state) ? other : state);
     }

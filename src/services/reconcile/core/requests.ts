@@ -32,6 +32,7 @@ import {
 } from '../../rollouts/core/release-requests.ts';
 import { startService, stopService } from '../../rollouts/core/stop-requests.ts';
 import { rollbackTarget, specOf } from '../../rollouts/core/versions.ts';
+import { withoutPatches } from '../../values/core/site-patches.ts';
 import { withContents } from './contents.ts';
 import {
   applyService,
@@ -145,7 +146,8 @@ function ofService({ name }: { readonly name: string }): AuditedAction {
     const spec = service?.declared ?? service?.specs.get(service.generation);
     if (!service || !spec) return undefined;
     const replicas = typeof spec.replicas === 'string' ? spec.replicas : service.replicas;
-    return { labels: service.labels, spec: { ...(writeSpec(spec) as object), replicas } };
+    const stored = writeSpec(withoutPatches(spec)) as object;
+    return { labels: service.labels, spec: { ...stored, replicas } };
   };
   return { subject: `service/${name}`, read };
 }

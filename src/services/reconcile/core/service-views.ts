@@ -77,7 +77,7 @@ export function serviceView(service: ServiceRecord, context: ViewContext): Servi
  */
 function shownSpec(
   { service }: ServiceRecord,
-  { application, namespace, sealed, siteTable, ...spec }: ServiceSpec,
+  { application, namespace, sealed, sitePatches, siteTable, ...spec }: ServiceSpec,
 ): ServiceSpec {
   const named =
     spec.runtime === 'vm' && spec.blobs ? { ...spec, ...bootNamesOf(spec.blobs) } : spec;

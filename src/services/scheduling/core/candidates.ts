@@ -19,6 +19,7 @@ import type { ChildState, InstanceRecord } from '../../../core/orchestrator/stat
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import type { Candidate } from '../../../core/placement/requirement.ts';
 import { reserveDemand } from '../../../core/placement/scoring.ts';
+import { pathOfChild, specForPlacement } from '../../values/core/child-specs.ts';
 import type { DemandCache, PlacementDemand } from './demands.ts';
 
 /**
@@ -235,7 +236,7 @@ export class Candidates {
     };
     let left = (added && before?.candidate.summary) ?? summary;
     for (const instance of added ?? all) {
-      const spec = this.#state.specOf(instance);
+      const spec = specForPlacement(this.#state.specOf(instance), pathOfChild(this.#state, name));
       for (const port of spec.ports)
         if (kind === 'node' && port.hostPort !== undefined)
           usedHostPorts.add(`${port.protocol}/${port.hostPort}`);

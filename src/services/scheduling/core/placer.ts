@@ -40,7 +40,11 @@ import { NearPlaces, type NearRequest } from '../../connections/core/near-places
 import type { DistantChildren } from '../../connections/core/near-uses.ts';
 import { placementHintsOf } from '../../reconcile/core/assignments.ts';
 import { PlaceFinder, type Places } from '../../reconcile/core/places.ts';
-import { excludeLackingChildren } from '../../values/core/child-specs.ts';
+import {
+  excludeLackingChildren,
+  pathOfChild,
+  specForPlacement,
+} from '../../values/core/child-specs.ts';
 import { VolumePlacer } from '../../volumes/core/volume-placer.ts';
 import { findVolumeConflict } from '../../volumes/core/volumes.ts';
 import { Candidates } from './candidates.ts';
@@ -204,7 +208,8 @@ export class Placer {
     const allowed = this.#homes.restrict(request, lacking, this.#candidates.all());
     if (!allowed.ok) return allowed;
     const exclude = allowed.value;
-    const demanded = this.#demands.of(spec, request);
+    const own = specForPlacement(spec, pathOfChild(this.#state, place));
+    const demanded = this.#demands.of(own, request);
     if (this.#volumes.handles(spec, request)) {
       const asked = { ...request, exclude, nearPlace: place, demand: demanded.demand };
       const found = this.#volumes.find(spec, asked, this.#candidates.all(), (...among) =>
@@ -316,7 +321,7 @@ export class Placer {
     if (conflict) exclude.set(name, conflict);
     const vacated = this.#vacate(candidate, successor, old);
     const demanded = this.#demands.of(
-      this.#state.specOf(successor),
+      specForPlacement(this.#state.specOf(successor), pathOfChild(this.#state, name)),
       placementHintsOf(this.#state, successor),
     );
     const elsewhere = this.#volumes.findDataElsewhere(successor, old, demanded.demand);
@@ -342,7 +347,7 @@ export class Placer {
     const usedHostPorts = new Set(candidate.usedHostPorts);
     let { summary } = candidate;
     for (const instance of [...own, ...siblings]) {
-      const spec = state.specOf(instance);
+      const spec = specForPlacement(state.specOf(instance), pathOfChild(state, candidate.name));
       for (const port of this.#demands.of(spec).demand.hostPorts) usedHostPorts.delete(port);
       const isFreed =
         own.includes(instance) ||

@@ -9,19 +9,28 @@
 
 import { limits } from '../../../core/base/limits/limits.ts';
 import { listNames } from '../../../core/base/list-names.ts';
-import { isForProgram } from '../../../core/model/spec/secrets.ts';
+import { isForProgram, keysInTemplates, type SecretUse } from '../../../core/model/spec/secrets.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
-import type { SecretItem, SiteRow, SiteTable } from '../../../core/model/spec/site-table-schema.ts';
+import {
+  PATCH_INPUT,
+  readPatch,
+  type SecretItem,
+  type SiteRow,
+  type SiteTable,
+  withPatch,
+} from '../../../core/model/spec/site-table-schema.ts';
 import { changeOf, type SpecChange } from '../../../core/model/spec/spec-change.ts';
 import { withSiteValues } from '../../../core/model/spec/templates.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { valueLimits } from './limits.ts';
+import { EXCLUDED_PATCH, patchIn } from './site-patches.ts';
 import {
   createTable,
   describeInput,
   indexOfSite,
   isSameRow,
   rowAt,
+  rowOfSite,
   rowsBelow,
 } from './site-table.ts';
 
@@ -55,12 +64,13 @@ export function specForChild<Spec extends ServiceSpec>(spec: Spec, path: string)
 function withRow<Spec extends ServiceSpec>(spec: Spec, table: SiteTable, row: SiteRow): Spec {
   const { siteTable: _, ...rest } = withValuesOf(spec, table, row);
   const env = { ...rest.env };
-  const secrets = table.uses.map((use) => {
+  const secrets = usesIn(table, row).map((use) => {
     // The cast is safe: the row is complete, and this column holds secrets.
     const { digest, keys, texts } = row[table.inputs.indexOf(`secrets.${use.name}`)] as SecretItem;
     const used = { ...use, digest };
     if (use.folder === undefined && isForProgram(used))
-      for (const key of keys) if (table.configVariables.includes(key)) delete env[key];
+      for (const key of use.templates ? Object.keys(use.templates) : keys)
+        if (table.configVariables.includes(key)) delete env[key];
     return { used, texts };
   });
   // The node matches values to secrets by position, so one that could not be resealed voids all.
@@ -72,8 +82,35 @@ function withRow<Spec extends ServiceSpec>(spec: Spec, table: SiteTable, row: Si
   return { ...rest, env, ...(secrets.length > 0 && { sealed }) } as Spec;
 }
 
+function usesIn(table: SiteTable, row: SiteRow): readonly SecretUse[] {
+  const { templates } = readPatch(patchIn(table, row) ?? '{}');
+  return table.uses.map((use, at) =>
+    templates?.[at] ? { ...use, templates: templates[at] } : use,
+  );
+}
+
+const patchedSpecs = new WeakMap<ServiceSpec, Map<string, ServiceSpec>>();
+
+/** The spec with the ports, devices and resources that placement has to find at the child. */
+export function specForPlacement(spec: ServiceSpec, path: string): ServiceSpec {
+  const table = spec.siteTable;
+  const text = table?.inputs.includes(PATCH_INPUT) && patchIn(table, rowOfSite(table, path));
+  if (!text) return spec;
+  const known = patchedSpecs.get(spec) ?? new Map<string, ServiceSpec>();
+  const patched = known.get(text) ?? { ...withPatch(spec, readPatch(text)), env: {}, files: [] };
+  patchedSpecs.set(spec, known.set(text, patched));
+  return patched;
+}
+
+/** Whether the spec belongs to a per-site project that selects none of the child's sites. */
+export function isChildExcluded({ siteTable: table }: ServiceSpec, path: string): boolean {
+  if (!table?.inputs.includes(PATCH_INPUT)) return false;
+  return [...rowsFor(table, path).values()].every((row) => patchIn(table, row) === EXCLUDED_PATCH);
+}
+
 function withValuesOf<Spec extends ServiceSpec>(spec: Spec, table: SiteTable, row: SiteRow): Spec {
-  return withSiteValues(spec, (input) => {
+  const patch = patchIn(table, row);
+  return withSiteValues(patch ? withPatch(spec, readPatch(patch)) : spec, (input) => {
     const item = row[table.inputs.indexOf(input)];
     return typeof item === 'string' ? item : undefined;
   });
@@ -90,7 +127,7 @@ const TOO_MANY_INPUTS = `would need more than ${valueLimits.inputs} values, labe
 
 const knownProblems = new WeakMap<ServiceSpec, ReadonlyMap<string, string>>();
 
-/** The rows of the spec's table that cannot be used, by path, each with the reason. */
+/** The rows of selected sites that cannot be used, by path, each with the reason. */
 export function problemsOfSites(spec: ServiceSpec): ReadonlyMap<string, string> {
   const known = knownProblems.get(spec);
   if (known) return known;
@@ -100,16 +137,34 @@ export function problemsOfSites(spec: ServiceSpec): ReadonlyMap<string, string> 
   const hasTooMany = table.inputs.length > valueLimits.inputs;
   if (hasTooMany) for (const path of table.paths) problems.set(path, TOO_MANY_INPUTS);
   const mayOverflow = isNearSizeLimit(spec, table);
-  if (!hasTooMany && (mayOverflow || table.cells.includes(-1)))
+  const mayDiffer = table.inputs.includes(PATCH_INPUT) || table.uses.some((use) => use.templates);
+  if (!hasTooMany && (mayOverflow || mayDiffer || table.cells.includes(-1)))
     for (const [index, path] of table.paths.entries()) {
       const row = rowAt(table, index);
-      const missing = table.inputs.filter((_, column) => row[column] === null);
+      if (patchIn(table, row) === EXCLUDED_PATCH) continue;
       const tooLong = mayOverflow ? findTooLong(withValuesOf(spec, table, row)) : undefined;
-      if (missing.length > 0) problems.set(path, `lacks ${listNames(missing.map(describeInput))}`);
-      else if (tooLong) problems.set(path, `has values that make ${tooLong} too long`);
+      const problem =
+        findProblemInRow(table, row) ?? (tooLong && `has values that make ${tooLong} too long`);
+      if (problem) problems.set(path, problem);
     }
   knownProblems.set(spec, problems);
   return problems;
+}
+
+function findProblemInRow(table: SiteTable, row: SiteRow): string | undefined {
+  const missing = table.inputs.filter((_, column) => row[column] === null);
+  if (missing.includes(PATCH_INPUT)) return 'is waiting for the project to be converted for it';
+  const { problem } = readPatch(patchIn(table, row) ?? '{}');
+  if (problem !== undefined) return problem;
+  if (missing.length > 0) return `lacks ${listNames(missing.map(describeInput))}`;
+  for (const { name, templates } of usesIn(table, row)) {
+    // The cast is safe, as in `withRow`. `keys` is empty if a region has rebuilt the table.
+    const { keys } = row[table.inputs.indexOf(`secrets.${name}`)] as SecretItem;
+    const lacking = new Set(keysInTemplates(templates).filter((key) => !keys.includes(key)));
+    if (keys.length > 0 && lacking.size > 0)
+      return `lacks ${listNames([...lacking])} in the secret ${name}`;
+  }
+  return undefined;
 }
 
 function isNearSizeLimit(spec: ServiceSpec, { items }: SiteTable): boolean {
@@ -131,6 +186,9 @@ function findTooLong({ env, files }: ServiceSpec): string | undefined {
 export function problemAtSite(spec: ServiceSpec, path: string): string | null {
   const table = spec.siteTable;
   if (!table) return null;
+  const isExcluded =
+    table.inputs.includes(PATCH_INPUT) && patchIn(table, rowOfSite(table, path)) === EXCLUDED_PATCH;
+  if (isExcluded) return 'is not a declared Site with the labels that the application selects';
   return problemsOfSites(spec).get(table.paths[indexOfSite(table, path)] ?? '') ?? null;
 }
 
@@ -142,7 +200,9 @@ export function problemAtChild(spec: ServiceSpec, path: string): string | null {
     return `has sites whose values and secrets exceed ${valueLimits.regionLength} characters`;
   for (const below of rows.keys())
     if (below !== '' && problemAtSite(spec, `${path}/${below}`) === null) return null;
-  return problemAtSite(spec, path);
+  const own = problemAtSite(spec, path);
+  if (patchIn(spec.siteTable, rows.get('') ?? []) !== EXCLUDED_PATCH) return own;
+  return isChildExcluded(spec, path) ? own : 'has no selected site that can run the project';
 }
 
 /** Adds the children that cannot run the spec to `excluded`. With `place`, checks only that one. */
@@ -213,6 +273,7 @@ export function changeAtChild(before: ServiceSpec, after: ServiceSpec, path: str
 }
 
 function restartsOnEveryChange({ files, siteTable }: ServiceSpec): boolean {
+  if (siteTable?.inputs.includes(PATCH_INPUT)) return false; // a patch may change only settings
   return [...files, ...(siteTable?.uses ?? [])].every(({ onChange }) => onChange === 'restart');
 }
 

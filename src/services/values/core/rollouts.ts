@@ -21,6 +21,7 @@ import {
   problemsOfSites,
 } from './child-specs.ts';
 import { SiteResolver } from './resolver.ts';
+import { patchIn, withPatchIn } from './site-patches.ts';
 import { createTable, isSameItem, isSameRow, rowOfSite, rowsOf } from './site-table.ts';
 
 function pathOf(state: OrchestratorState, { child, place }: InstanceRecord): string {
@@ -120,11 +121,13 @@ export function withRowsForRollback(
     // Only the region knows which of its sites had the version, so the Secret must still be theirs.
     return item.source === declared.resource ? item : declared.item;
   };
-  for (const [path, row] of rows)
-    rows.set(
-      path,
-      row.map((item, column) => allowedItem(path, item, table.inputs[column])),
-    );
+  // A patch fits only the spec of its own version.
+  const known = new Set([...table.paths, ...childrenThatRanIt]);
+  for (const [path, row] of rows) {
+    const allowed = row.map((item, column) => allowedItem(path, item, table.inputs[column]));
+    const patch = known.has(path) ? patchIn(table, rowOfSite(table, path)) : undefined;
+    rows.set(path, withPatchIn(table, allowed, patch));
+  }
   return { ...spec, siteTable: createTable(table, rows) };
 }
 

@@ -29,6 +29,7 @@ import {
   type SourceKind,
   sourcesOf,
 } from './resolver.ts';
+import { withPatchIn } from './site-patches.ts';
 import { createTable, isSameItem, isSameRow, rowOfSite, rowsOf } from './site-table.ts';
 import { warnOfNewProblems } from './skipped-sites.ts';
 
@@ -151,7 +152,9 @@ function withChangedCells(table: SiteTable, scope: ChangeScope, retried: string 
       isSameItem(item, was[at]) && !isRetried(at) ? (kept[at] ?? null) : item,
     );
     if (isSameSite && isSameRow(was, now) && isSameRow(row, kept)) continue;
-    changed.set(path, after.hasRow(path) ? row : null);
+    // A new site must not run the defaults of a per-site project (applications/converted-first).
+    const own = isSameSite ? row : withPatchIn(table, row, undefined);
+    changed.set(path, after.hasRow(path) ? own : null);
   }
   if (changed.size === 0) return table;
   const rows = rowsOf(table);
@@ -165,7 +168,7 @@ function withChangedCells(table: SiteTable, scope: ChangeScope, retried: string 
  * Adds a version only if it has to. A file with the secrets of twenty shops then makes one version
  * and one rollout, and does not push all earlier versions out of the history.
  */
-function changeSiteTable(
+export function changeSiteTable(
   state: OrchestratorState,
   service: ServiceRecord,
   spec: ServiceSpec,

@@ -1,0 +1,159 @@
+/**
+ * Checks the conversion of a project for one site, and reduces it to patches on the base members.
+ *
+ *  - compose/checked-for-each-site: No site gets host access beyond the namespace's allowance and
+ *    the author's permissions, more resources than a quota counts, or other resources by name.
+ */
+import {
+  beyondAllowance,
+  describeHostAccess,
+  HOST_PERMISSIONS,
+  hostAccessOf,
+} from '../../../core/access/host-access.ts';
+import { isEqual } from '../../../core/base/equal.ts';
+import { ok, type Result, refused } from '../../../core/base/result.ts';
+import { chargeOf } from '../../../core/capacity/vectors.ts';
+import type { MemberRequest } from '../../../core/model/application-requests.ts';
+import type { ErrorDetail } from '../../../core/model/errors.ts';
+import type { ServiceSpec } from '../../../core/model/spec/service.ts';
+import type { SitePatch } from '../../../core/model/spec/site-table-schema.ts';
+import { siteInputsOf } from '../../../core/model/spec/templates.ts';
+import { hasState } from '../../../core/model/spec/volume.ts';
+import { checkHostPorts } from '../../../services/applications/core/check-members.ts';
+import {
+  describeMember,
+  idOfMember,
+  isServiceMember,
+} from '../../../services/applications/core/member-requests.ts';
+import { isSameResource, writeMember } from '../../../services/applications/core/records.ts';
+import type { SiteConditions } from '../../../services/applications/core/site-conversions.ts';
+import type { ComposeManifest } from './convert.ts';
+
+/** The Services and Secrets of one conversion. */
+export interface ConvertedMembers {
+  readonly members: readonly MemberRequest[];
+  /** The position in the Compose files of a path in the spec of a member. */
+  placeOf(member: MemberRequest, path: FieldPath): Omit<ErrorDetail, 'message'>;
+}
+
+type FieldPath = Parameters<ComposeManifest['placeOf']>[0];
+
+/** Fields that the root itself acts on, or that name other resources. */
+const FIXED_FIELDS = [
+  'application',
+  'artifacts',
+  'configs',
+  'dependsOn',
+  'disconnect',
+  'imageArchive',
+  'imageLogin',
+  'networkOf',
+  'objects',
+  'placement',
+  'publish',
+  'replicas',
+  'secrets',
+  'selfOrganising',
+  'sharedWith',
+  'update',
+  'uses',
+  'volumes',
+] as const;
+
+/** The problems that a conversion has whatever the other sites get. */
+export function checkConversion(site: ConvertedMembers, conditions: SiteConditions): ErrorDetail[] {
+  const services = site.members.filter(isServiceMember);
+  const problems = services.flatMap((member) =>
+    beyondAllowance(hostAccessOf(member.spec), conditions.allowance)
+      .filter(({ kind }) => !conditions.hostPermissions.includes(HOST_PERMISSIONS[kind]))
+      .map((access) => ({
+        ...site.placeOf(member, []),
+        message: `${describeHostAccess(access)} needs ${HOST_PERMISSIONS[access.kind]}, or allow.${access.kind} in the namespace`,
+      })),
+  );
+  const conflict = checkHostPorts(services);
+  return conflict ? [...problems, { field: '', message: conflict.what }] : problems;
+}
+
+/** Returns the patch of each service as JSON, by its name. */
+export function findPatches(
+  base: readonly MemberRequest[],
+  site: ConvertedMembers,
+  { hasQuota }: SiteConditions,
+): Result<ReadonlyMap<string, string>, readonly ErrorDetail[]> {
+  const others = new Map(base.map((member) => [idOfMember(member), member]));
+  const own = new Set(site.members.map(idOfMember));
+  const missing = base.find((member) => !own.has(idOfMember(member)));
+  if (missing)
+    return refused([{ field: '', message: describeOtherMembers(missing, 'is missing') }]);
+  const patches = new Map<string, string>();
+  for (const member of site.members) {
+    const refuse = (path: FieldPath, message: string) =>
+      refused([{ ...site.placeOf(member, path), message }]);
+    const other = others.get(idOfMember(member));
+    if (!other) return refuse([], describeOtherMembers(member, 'is added'));
+    if (isServiceMember(member) && isServiceMember(other)) {
+      const fixed = findFixedDifference(other.spec, member.spec);
+      if (fixed)
+        return refuse(fixed, `changes spec.${fixed[0]}, which must be the same at all sites`);
+      if (hasQuota && exceedsResources(member.spec, other.spec))
+        return refuse(['resources'], MORE_RESOURCES);
+      patches.set(member.name, JSON.stringify(createPatch(other.spec, member.spec)));
+    } else if (!isSameResource(writeMember(member), writeMember(other)))
+      return refuse([], 'differs by site: take the variable from x-tendril.secret instead');
+  }
+  return ok(patches);
+}
+
+const MORE_RESOURCES =
+  "needs more resources than the namespace's quota counts for a site; make the largest amount the default";
+
+function describeOtherMembers(member: MemberRequest, change: string): string {
+  return `${describeMember(member)} ${change}, but all sites must have the same services: set COMPOSE_PROFILES with --profile, not as a value of a site`;
+}
+
+function findFixedDifference(base: ServiceSpec, site: ServiceSpec): FieldPath | undefined {
+  const read = (spec: ServiceSpec, field: string): unknown =>
+    field === 'secrets'
+      ? spec.secrets.map((use) => ({ ...use, templates: use.templates !== undefined }))
+      : Reflect.get(spec, field);
+  for (const field of FIXED_FIELDS) {
+    const [before, after] = [read(base, field), read(site, field)];
+    if (isEqual(before, after)) continue;
+    if (!Array.isArray(before) || !Array.isArray(after)) return [field];
+    return [field, after.findIndex((item, at) => !isEqual(item, before[at]))];
+  }
+  if (hasState(base) !== hasState(site)) return ['mounts'];
+  // The table has columns only for the templates of the base spec.
+  return isEqual(siteInputsOf(base), siteInputsOf(site)) ? undefined : ['env'];
+}
+
+function exceedsResources(site: ServiceSpec, base: ServiceSpec): boolean {
+  const [own, most] = [chargeOf(site), chargeOf(base)];
+  const amounts = ['cpuMilli', 'memoryBytes', 'diskBytes'] as const;
+  return amounts.some((one) => own[one] > most[one]) || !isEqual(own.devices, most.devices);
+}
+
+function createPatch(base: ServiceSpec, site: ServiceSpec): SitePatch {
+  const fieldsOf = ({ env, files, secrets, sitePatches, ...fields }: ServiceSpec) => fields;
+  const filesOf = ({ files }: ServiceSpec) =>
+    Object.fromEntries(files.map((one) => [one.path, one]));
+  const templatesOf = ({ secrets }: ServiceSpec) =>
+    Object.fromEntries(secrets.map(({ templates }, at) => [at, templates]));
+  const parts = {
+    fields: findChanges(fieldsOf(base), fieldsOf(site)),
+    env: findChanges(base.env, site.env),
+    files: findChanges(filesOf(base), filesOf(site)),
+    templates: findChanges(templatesOf(base), templatesOf(site)),
+  };
+  return Object.fromEntries(Object.entries(parts).filter(([, changes]) => changes !== undefined));
+}
+
+/** The entries of `after` that differ, with null for a removed one. Undefined if there are none. */
+function findChanges(before: object, after: object): object | undefined {
+  const [old, now] = [new Map(Object.entries(before)), new Map(Object.entries(after))];
+  const keys = [...new Set([...old.keys(), ...now.keys()])].sort();
+  const changed = keys.filter((key) => !isEqual(old.get(key), now.get(key)));
+  if (changed.length === 0) return undefined;
+  return Object.fromEntries(changed.map((key) => [key, now.get(key) ?? null]));
+}

@@ -1,0 +1,344 @@
+/**
+ * Converts a per-site project for its sites, when it is applied and when values change (ADR 0072).
+ * The generators yield after each conversion, so that the caller can let other work run. They read
+ * the state only before their first yield.
+ */
+import type { Permission } from '../../../core/access/permissions.ts';
+import { must } from '../../../core/base/assert.ts';
+import { isEqual } from '../../../core/base/equal.ts';
+import { limits } from '../../../core/base/limits/limits.ts';
+import { listNames } from '../../../core/base/list-names.ts';
+import { fullName, namespaceOf, shortName } from '../../../core/base/namespaces.ts';
+import { ok, type Result, refused } from '../../../core/base/result.ts';
+import { formatLabels, type Resource } from '../../../core/kinds/kind.ts';
+import { resolveNames } from '../../../core/kinds/resolve-names.ts';
+import type { MemberRequest, StoreSitePatches } from '../../../core/model/application-requests.ts';
+import type { ErrorDetail } from '../../../core/model/errors.ts';
+import type { SecretCipher } from '../../../core/model/spec/secrets.ts';
+import { API_VERSION } from '../../../core/model/spec/service.ts';
+import type { SitePatch } from '../../../core/model/spec/site-table-schema.ts';
+import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { applicationKind } from '../../../services/applications/core/kind.ts';
+import { applicationLimits } from '../../../services/applications/core/limits.ts';
+import {
+  isServiceMember,
+  kindOfMember,
+  partsOf,
+} from '../../../services/applications/core/member-requests.ts';
+import type { ProjectSource } from '../../../services/applications/core/project-source.ts';
+import { historyOf, readMembers } from '../../../services/applications/core/records.ts';
+import type { ApplicationSpec } from '../../../services/applications/core/schema.ts';
+import {
+  findStaleSites,
+  SiteConditions,
+} from '../../../services/applications/core/site-conversions.ts';
+import { providersOf } from '../../../services/reconcile/core/contents.ts';
+import type { ResourceLister } from '../../../services/values/core/resolver.ts';
+import { EXCLUDED_PATCH, listPatches } from '../../../services/values/core/site-patches.ts';
+import { type ConvertedMembers, checkConversion, findPatches } from './compare-sites.ts';
+import { type ComposeApplication, convertCompose } from './convert.ts';
+import { composeLimits } from './limits.ts';
+import { unpackTree } from './pack-project.ts';
+
+type Checked<Value> = Result<Value, readonly ErrorDetail[]>;
+type Values = Readonly<Record<string, string>>;
+
+/** What `StoredProject.text` contains. */
+interface SealedProject {
+  readonly source: ProjectSource;
+  /** The keys that the providers of `source.secret` had when the project was applied. */
+  readonly secretKeys: readonly string[];
+}
+
+interface SiteConversion extends ConvertedMembers {
+  readonly spec: ApplicationSpec;
+  readonly unset: ComposeApplication['unset'];
+}
+
+interface SiteResult {
+  readonly patches: ReadonlyMap<string, string>;
+  readonly unset: ComposeApplication['unset'];
+}
+
+/** Converts one version of a project. Without base members, the first valid result becomes them. */
+class SiteConverter {
+  base: readonly MemberRequest[] | undefined;
+  baseSpec: ApplicationSpec | undefined;
+  /** By path. Null for a site that the project does not select. */
+  readonly results = new Map<string, Checked<SiteResult> | null>();
+  readonly #name: string;
+  readonly #project: SealedProject;
+  readonly #conditions: SiteConditions;
+  readonly #cipher: SecretCipher;
+  /** For each list of variables that a conversion has read: the results by their values. */
+  readonly #known = new Map<
+    string,
+    { names: string[]; results: Map<string, Checked<SiteResult>> }
+  >();
+  /** The distinct patches that the application will store, each after the name of its service. */
+  readonly #stored = new Set<string>();
+  #storedLength = 0;
+
+  constructor(
+    name: string,
+    project: SealedProject,
+    conditions: SiteConditions,
+    cipher: SecretCipher,
+  ) {
+    this.#name = name;
+    this.#project = project;
+    this.#conditions = conditions;
+    this.#cipher = cipher;
+  }
+
+  /** Compares with `base` from now on. The sites other than `replaced` keep their patches. */
+  continueFrom(base: readonly MemberRequest[], replaced: ReadonlySet<string>): void {
+    this.base = base;
+    for (const { name, spec } of base.filter(isServiceMember))
+      for (const { patch, paths } of spec.sitePatches ?? [])
+        if (paths.some((path) => !replaced.has(path))) this.#reserve(new Map([[name, patch]]));
+  }
+
+  *convertSites(paths: readonly string[]): Generator<void, void> {
+    for (const path of paths) {
+      const values = this.#conditions.valuesAt(path);
+      const known = values && this.#findKnown(values);
+      this.results.set(path, values && (known ?? this.convert(values)));
+      if (values && !known) yield;
+    }
+  }
+
+  #findKnown(values: Values): Checked<SiteResult> | undefined {
+    for (const { names, results } of this.#known.values()) {
+      const result = results.get(keyOf(names, values));
+      if (result) return result;
+    }
+    return undefined;
+  }
+
+  convert(values: Values): Checked<SiteResult> {
+    const used = new Set<string>();
+    const converted = this.#convertMembers(values, used);
+    const result = converted.ok ? this.#compare(converted.value) : converted;
+    const names = [...used].sort();
+    const group = this.#known.get(names.join()) ?? { names, results: new Map() };
+    group.results.set(keyOf(names, values), result);
+    this.#known.set(names.join(), group);
+    return result;
+  }
+
+  #convertMembers(site: Values, used: Set<string>): Checked<SiteConversion> {
+    const { secretKeys: keys, source } = this.#project;
+    const [name, namespace] = [this.#name, namespaceOf(this.#name)];
+    // With its namespace, the name cannot mean a member of the application.
+    const secret = source.secret ? { name: `${source.secret}.${namespace}`, keys } : undefined;
+    const input = {
+      tree: unpackTree(source),
+      files: source.files,
+      variables: { secret, site, shell: source.shell ?? {} },
+      profiles: source.profiles,
+      name: source.project,
+      target: { isPerSite: true },
+    };
+    const outcome = convertCompose(input, used);
+    if (!outcome.ok) return outcome;
+    const { isSpread, manifests, unset } = outcome.value;
+    if (outcome.value.name !== shortName(name))
+      return refuseWith(`the project ${outcome.value.name} is not the application ${name}`);
+    if (manifests.length > applicationLimits.applicationMembers)
+      return refuseWith(
+        `the project has more than ${applicationLimits.applicationMembers} members`,
+      );
+    const written = { spread: isSpread, resources: manifests.map(({ resource }) => resource) };
+    const header = { apiVersion: API_VERSION, kind: applicationKind.kind };
+    const resolved = resolveNames(
+      { ...header, metadata: { name, labels: {} }, spec: written },
+      namespace,
+    );
+    if (!resolved.ok)
+      return refused(
+        resolved.error.map(({ field, message, path: [, , index, , ...path] }) => {
+          const place = manifests[Number(index)]?.placeOf(path) ?? { field };
+          return { ...place, message };
+        }),
+      );
+    // The casts are safe: resolving keeps the kind, whose request consists of its members.
+    const declaration = { name, labels: {}, spec: resolved.value.spec as ApplicationSpec };
+    const sealed = must(applicationKind.seal?.(declaration, this.#cipher), 'a sealed application');
+    const members = partsOf(applicationKind.applyRequest(sealed)) as MemberRequest[];
+    const placeOf: SiteConversion['placeOf'] = (member, path) => {
+      const isOwn = ({ kind, metadata }: Resource) =>
+        kind === kindOfMember(member) && metadata.name === shortName(member.name);
+      return manifests.find(({ resource }) => isOwn(resource))?.placeOf(path) ?? { field: '' };
+    };
+    return ok({ members, placeOf, spec: declaration.spec, unset });
+  }
+
+  #compare(site: SiteConversion): Checked<SiteResult> {
+    const problems = checkConversion(site, this.#conditions);
+    if (problems.length > 0) return refused(problems);
+    if (!this.base) [this.base, this.baseSpec] = [site.members, site.spec];
+    const patches = findPatches(this.base, site, this.#conditions);
+    if (!patches.ok) return patches;
+    if (this.#reserve(patches.value)) return ok({ patches: patches.value, unset: site.unset });
+    return refuseWith(
+      `the sites differ in more than ${applicationLimits.projectPatchesLength} characters; use fewer variables in large files`,
+    );
+  }
+
+  /** Counts the patches against their limit, unless they would exceed it. */
+  #reserve(patches: ReadonlyMap<string, string>): boolean {
+    const added = [...patches].map((one) => one.join(' ')).filter((one) => !this.#stored.has(one));
+    const length = added.reduce((sum, one) => sum + one.length, this.#storedLength);
+    if (length > applicationLimits.projectPatchesLength) return false;
+    for (const one of added) this.#stored.add(one);
+    this.#storedLength = length;
+    return true;
+  }
+
+  /** The results in the form in which they are stored. */
+  get stored(): Pick<StoreSitePatches, 'converted' | 'patches'> {
+    const results = [...this.results];
+    const patches = must(this.base, 'base members')
+      .filter(isServiceMember)
+      .map(({ name }) => {
+        const own = results.map(([path, result]) => [path, patchOf(name, result)] as const);
+        return [name, listPatches(new Map(own))];
+      });
+    const converted = results.map(([path]) => [path, this.#conditions.digestOf(path)]);
+    return { converted: Object.fromEntries(converted), patches: Object.fromEntries(patches) };
+  }
+}
+
+function keyOf(names: readonly string[], values: Values): string {
+  return JSON.stringify(names.map((name) => (Object.hasOwn(values, name) ? values[name] : null)));
+}
+
+function refuseWith(message: string, field = ''): Checked<never> {
+  return refused([{ field, message }]);
+}
+
+function patchOf(service: string, result: Checked<SiteResult> | null): string {
+  if (result === null) return EXCLUDED_PATCH;
+  if (result.ok) return must(result.value.patches.get(service), `the patch of ${service}`);
+  const problem = `cannot run the project: ${formatProblem(must(result.error[0], 'an error'))}`;
+  return JSON.stringify({
+    problem: problem.slice(0, composeLimits.composeProblemLength),
+  } satisfies SitePatch);
+}
+
+function formatProblem({ field, file, line, message }: ErrorDetail): string {
+  return [file && `${file}:${line}`, field, message].filter(Boolean).join(': ');
+}
+
+export interface ExpansionContext {
+  readonly state: OrchestratorState;
+  /** The resources as they will be once the manifests of the same request have been applied. */
+  readonly resources: ResourceLister;
+  readonly cipher: SecretCipher;
+  /** The host permissions of the user in the application's namespace. */
+  readonly hostPermissions: readonly Permission[];
+}
+
+/**
+ * Replaces the source in an application's spec with its members and their patches. Fails only if no
+ * selected site can run the project; the other problems are stored for their sites.
+ */
+export function* expandProject(
+  { metadata: { name }, spec }: Resource<ApplicationSpec>,
+  { cipher, hostPermissions, resources, state }: ExpansionContext,
+): Generator<void, Checked<ApplicationSpec>> {
+  const source = must(spec.source, 'a source');
+  const { labels, secret } = source;
+  const providers = secret ? providersOf(resources, fullName(secret, namespaceOf(name))) : [];
+  if (secret && providers.length === 0)
+    return refuseWith(`the secret ${secret} does not exist; apply it first`, 'x-tendril.secret');
+  const secretKeys = [...new Set(providers.flatMap((one) => Object.keys(one.spec.digests)))].sort();
+  const conditions = new SiteConditions(state, name, { hostPermissions, labels }, resources);
+  const { paths } = conditions;
+  const isSelecting = paths.some((path) => conditions.valuesAt(path) !== null);
+  const noSites = `no declared Site has the labels ${formatLabels(labels)}`;
+  const current = historyOf(state, name).at(-1);
+  if (!isSelecting && current && !isEqual(current.project?.labels, labels))
+    return refuseWith(
+      `${noSites}, so the application would stop everywhere; check them with tendril get sites`,
+    );
+
+  const converter = new SiteConverter(name, { source, secretKeys }, conditions, cipher);
+  yield* converter.convertSites(paths);
+  if (!isSelecting) {
+    const defaults = new SiteConditions(state, name, { hostPermissions, labels: {} }, resources);
+    const result = converter.convert(defaults.valuesAt('') ?? {});
+    if (!result.ok) return refused([...result.error, { field: '', message: noSites }]);
+  }
+  const { baseSpec, results } = converter;
+  if (!baseSpec) return refused(listErrors(results));
+  const { converted, patches } = converter.stored;
+  const members = baseSpec.resources.map((one) => {
+    const sitePatches = one.kind === 'Service' && patches[one.metadata.name];
+    return sitePatches ? { ...one, spec: { ...Object(one.spec), sitePatches } } : one;
+  });
+  const text = JSON.stringify({ source, secretKeys } satisfies SealedProject);
+  const digest = cipher.digest(JSON.stringify([name, text]));
+  return ok({
+    spread: baseSpec.spread,
+    resources: [...spec.resources, ...members],
+    project: { text: cipher.seal(text), digest, labels, hostPermissions, converted },
+    warning: isSelecting ? warnOfUnset(results) : noSites,
+  });
+}
+
+/** Groups equal findings, and names their sites. The defaults count only if nothing is declared. */
+function groupBySite(
+  results: SiteConverter['results'],
+  findingsOf: (result: Checked<SiteResult>) => readonly ErrorDetail[],
+): ErrorDetail[] {
+  const groups = new Map<string, { readonly finding: ErrorDetail; readonly sites: string[] }>();
+  for (const [path, result] of results)
+    for (const finding of result && (path !== '' || results.size === 1) ? findingsOf(result) : []) {
+      const key = formatProblem(finding);
+      if (!groups.get(key)?.sites.push(path)) groups.set(key, { finding, sites: [path] });
+    }
+  return [...groups.values()].slice(0, limits.errorDetails).map(({ finding, sites }) => {
+    const where = sites.includes('') ? '' : ` (at ${listNames(sites)})`;
+    return { ...finding, message: `${finding.message}${where}` };
+  });
+}
+
+function listErrors(results: SiteConverter['results']): ErrorDetail[] {
+  return groupBySite(results, (result) => (result.ok ? [] : result.error));
+}
+
+function warnOfUnset(results: SiteConverter['results']): string | undefined {
+  const notes = groupBySite(results, (result) =>
+    [...(result.ok ? result.value.unset : [])].map(([name, place]) => ({
+      ...place,
+      message: `the variable ${name} is not set, so its value is empty`,
+    })),
+  );
+  return notes.map(formatProblem).join('; ') || undefined;
+}
+
+/** Converts the current version of an application for its stale sites. Null if there are none. */
+export function* convertStaleSites(
+  state: OrchestratorState,
+  name: string,
+  cipher: SecretCipher,
+): Generator<void, StoreSitePatches | null> {
+  const current = historyOf(state, name).at(-1);
+  const stale = findStaleSites(state, name);
+  if (!current?.project || stale.length === 0) return null;
+  const { createdAtMs, project, version } = current;
+  // The cast is safe, because `expandProject` has sealed the text.
+  const sealed = JSON.parse(cipher.open(project.text)) as SealedProject;
+  const converter = new SiteConverter(
+    name,
+    sealed,
+    new SiteConditions(state, name, project),
+    cipher,
+  );
+  const base = readMembers(current).filter((member) => kindOfMember(member) !== 'Artifact');
+  converter.continueFrom(base, new Set(stale));
+  yield* converter.convertSites(stale);
+  return { type: 'storeSitePatches', name, version, createdAtMs, ...converter.stored };
+}

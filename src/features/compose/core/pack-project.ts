@@ -1,0 +1,79 @@
+/** Packs what a per-site project reads on the user's machine, so that an orchestrator can convert it. */
+import { ok, type Result } from '../../../core/base/result.ts';
+import type { FileTree } from '../../../core/model/file-tree.ts';
+import type { ProjectSource } from '../../../services/applications/core/project-source.ts';
+import { type ComposeApplication, type ComposeInput, convertCompose } from './convert.ts';
+import type { ComposeFinding } from './field.ts';
+
+type TreeEntry = NonNullable<ProjectSource['tree']>[number];
+
+export interface PackedProject extends ComposeApplication {
+  /** Set for a per-site project, whose `manifests` must then not be applied. */
+  readonly source?: ProjectSource;
+}
+
+/** A value that is valid in most fields, including ports, tags and amounts. */
+const STAND_IN = '1';
+
+/**
+ * Like `convertCompose`. A per-site project is only surveyed, because its variables may exist only
+ * at the sites, and the orchestrator reports its errors.
+ */
+export function packProject(input: ComposeInput): Result<PackedProject, readonly ComposeFinding[]> {
+  const entries = new Map<string, TreeEntry>();
+  const recorded = { ...input, tree: input.tree && recordTree(input.tree, entries) };
+  const used = new Set<string>();
+  const plain = convertCompose(recorded, used);
+  if (plain.ok && !plain.value.isPerSite) return plain;
+  const survey = convertCompose({ ...recorded, standIn: STAND_IN }, used);
+  const outcome = plain.ok ? plain : survey;
+  if (!outcome.ok) return input.target?.isPerSite ? survey : plain;
+  if (!outcome.value.isPerSite) return plain;
+  const { labels, project, secret } = outcome.value;
+  const { shell = {} } = input.variables;
+  const values = [...used].sort().flatMap((name) => {
+    const value = Object.hasOwn(shell, name) ? shell[name] : undefined;
+    return value === undefined ? [] : [[name, value] as const];
+  });
+  const source = {
+    project,
+    files: input.files.map(({ path, text }) => ({ path, text })),
+    tree: input.tree ? [...entries.values()] : undefined,
+    shell: Object.fromEntries(values),
+    profiles: input.profiles && [...input.profiles],
+    labels,
+    secret,
+  };
+  // Only the orchestrator knows which variables are not set.
+  const notes = outcome.value.notes.filter(({ message }) => !UNSET_NOTE.test(message));
+  return ok({ ...outcome.value, notes, source });
+}
+
+const UNSET_NOTE = /^the variable \w+ is not set/;
+
+function recordTree(tree: FileTree, entries: Map<string, TreeEntry>): FileTree {
+  const entryOf = (path: string) => {
+    const entry = entries.get(path) ?? { path, facts: tree.factsOf(path) };
+    entries.set(path, entry);
+    return entry;
+  };
+  return {
+    factsOf: (path) => entryOf(path).facts,
+    readText(path) {
+      const text = tree.readText(path);
+      if (text !== null && !text.includes('\0')) entryOf(path).text = text;
+      return text;
+    },
+  };
+}
+
+/** The part of the project's folder that `packProject` has recorded. */
+export function unpackTree({ tree }: ProjectSource): FileTree | null {
+  if (!tree) return null;
+  const entries = new Map(tree.map((entry) => [entry.path, entry]));
+  return {
+    covers: (path) => entries.has(path),
+    factsOf: (path) => entries.get(path)?.facts ?? null,
+    readText: (path) => entries.get(path)?.text ?? null,
+  };
+}

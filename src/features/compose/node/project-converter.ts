@@ -1,0 +1,141 @@
+/**
+ * Runs the conversions of per-site projects outside the state machine (ADR 0072). The replicated
+ * state says which sites are stale, so a new leader continues where the previous one stopped.
+ */
+import type { Permission } from '../../../core/access/permissions.ts';
+import type { Resource } from '../../../core/kinds/kind.ts';
+import { CodedError } from '../../../core/model/errors.ts';
+import type { ClientRequest } from '../../../core/model/requests.ts';
+import type { SecretCipher } from '../../../core/model/spec/secrets.ts';
+import type { OrchestratorDriver } from '../../../drivers/orchestrator/orchestrator-driver.ts';
+import type { Clock } from '../../../ports/clock.ts';
+import type { Logger } from '../../../ports/logger.ts';
+import { currentSpecOf } from '../../../services/applications/core/members.ts';
+import { APPLICATION_KIND, historyOf } from '../../../services/applications/core/records.ts';
+import type { ApplicationSpec } from '../../../services/applications/core/schema.ts';
+import { findStaleSites } from '../../../services/applications/core/site-conversions.ts';
+import { resourcesWith } from '../../../services/values/core/resolver.ts';
+
+export interface ProjectConverterComponents {
+  readonly clock: Clock;
+  readonly driver: Pick<OrchestratorDriver, 'core' | 'submit'>;
+  readonly logger: Pick<Logger, 'warn'>;
+  /** Returns null while this replica does not hold the voters' key. */
+  readonly cipher: () => SecretCipher | null;
+}
+
+/** Changes within this time, such as a file with many Sites, are converted together. */
+const CHECK_DELAY_MS = 200;
+const RETRY_DELAY_MS = 5_000;
+
+export class ProjectConverter {
+  readonly #components: ProjectConverterComponents;
+  /** For each application: the records from which it was last found to have no stale sites. */
+  #checked = new Map<string, readonly unknown[]>();
+  #cancelCheck: (() => void) | null = null;
+  #isChecking = false;
+  #isDirty = false;
+  #isStopped = false;
+
+  constructor(components: ProjectConverterComponents) {
+    this.#components = components;
+  }
+
+  async expand(
+    application: Resource<ApplicationSpec>,
+    hostPermissions: readonly Permission[],
+    pending: readonly ClientRequest[],
+  ): Promise<ApplicationSpec> {
+    const { expandProject } = await import('../core/convert-sites.ts');
+    const { state } = this.#components.driver.core;
+    const resources = resourcesWith(state, pending);
+    const context = { cipher: this.#cipher(), hostPermissions, resources, state };
+    const result = await this.#run(expandProject(application, context));
+    if (!result.ok) throw new CodedError('invalid_manifest', '', result.error);
+    return result.value;
+  }
+
+  /** Call this whenever the state or the leader may have changed. */
+  checkSoon(delayMs = CHECK_DELAY_MS): void {
+    const { clock, driver } = this.#components;
+    if (this.#isStopped || driver.core.state.countResources(APPLICATION_KIND) === 0) return;
+    this.#isDirty = true;
+    if (!this.#isChecking)
+      this.#cancelCheck ??= clock.startTimer(delayMs, () => void this.#check());
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#cancelCheck?.();
+  }
+
+  async #check(): Promise<void> {
+    const { driver, logger } = this.#components;
+    this.#cancelCheck = null;
+    this.#isDirty = false;
+    this.#isChecking = true;
+    let hasFailed = false;
+    for (const application of driver.core.leads ? this.#findChanged() : [])
+      try {
+        await this.#convert(application);
+      } catch (error) {
+        if (!this.#isStopped)
+          logger.warn({ application, err: error }, 'could not convert a project');
+        this.#checked.delete(application);
+        hasFailed = true;
+      }
+    this.#isChecking = false;
+    if (hasFailed) this.checkSoon(RETRY_DELAY_MS);
+    else if (this.#isDirty) this.checkSoon();
+  }
+
+  /** Records are replaced when they change, so most log entries cost only these comparisons. */
+  #findChanged(): string[] {
+    const { state } = this.#components.driver.core;
+    const projects = state
+      .resourcesOf(APPLICATION_KIND)
+      .filter(({ name }) => historyOf(state, name).at(-1)?.project);
+    const kinds = projects.length > 0 ? ['Site', 'ValueSet', 'Namespace'] : [];
+    const shared = kinds.flatMap((kind) => state.resourcesOf(kind));
+    const before = this.#checked;
+    this.#checked = new Map();
+    return projects.flatMap((record) => {
+      const specs = state.servicesOfApplication(record.name).map(currentSpecOf);
+      const [now, old] = [[record, ...specs, ...shared], before.get(record.name)];
+      this.#checked.set(record.name, now);
+      return old?.length === now.length && now.every((one, at) => one === old[at])
+        ? []
+        : record.name;
+    });
+  }
+
+  async #convert(application: string): Promise<void> {
+    const { driver } = this.#components;
+    if (findStaleSites(driver.core.state, application).length === 0) return;
+    const { convertStaleSites } = await import('../core/convert-sites.ts');
+    const request = await this.#run(
+      convertStaleSites(driver.core.state, application, this.#cipher()),
+    );
+    const outcome = request && (await driver.submit(request));
+    // After a conflict, the entry that has changed the application causes another check.
+    if (outcome && !outcome.ok && outcome.error.code !== 'conflict')
+      throw new CodedError(outcome.error.code, outcome.error.what);
+  }
+
+  /** Lets the event loop run between the steps, so that heartbeats are not delayed. */
+  async #run<Value>(steps: Generator<void, Value>): Promise<Value> {
+    for (;;) {
+      const step = steps.next();
+      if (step.done) return step.value;
+      await new Promise<void>((resolve) => this.#components.clock.startTimer(0, resolve));
+      if (this.#isStopped) throw new CodedError('unavailable', 'the orchestrator is shutting down');
+    }
+  }
+
+  #cipher(): SecretCipher {
+    const cipher = this.#components.cipher();
+    if (cipher === null)
+      throw new CodedError('unavailable', 'this replica cannot seal secrets yet');
+    return cipher;
+  }
+}

@@ -1,0 +1,54 @@
+/** What an orchestrator needs to convert a Compose project for each site (ADR 0072). */
+import * as z from 'zod/mini';
+import { NAME_HINT, NAME_PATTERN } from '../../../core/base/ids.ts';
+import { labelsSchema } from '../../../core/model/labels.ts';
+import { applicationLimits } from './limits.ts';
+
+const pathFactsSchema = z.discriminatedUnion('type', [
+  z.strictObject({
+    type: z.literal('file'),
+    mode: z.int().check(z.minimum(0)),
+    bytes: z.int().check(z.minimum(0)),
+  }),
+  z.strictObject({ type: z.literal('folder'), isEmpty: z.boolean() }),
+  z.strictObject({ type: z.literal('link'), target: z.string() }),
+  z.strictObject({ type: z.literal('other') }),
+]);
+
+const HIDDEN_SOURCE =
+  'is never shown, because it may contain passwords; apply the Compose files instead';
+
+export const projectSourceSchema = z
+  .strictObject(
+    {
+      /** The name of the project, before it is converted to the name of the application. */
+      project: z.string(),
+      /** The Compose files, in order. */
+      files: z.array(z.strictObject({ path: z.string(), text: z.string() })).check(z.minLength(1)),
+      /** The paths of the project that the files refer to. `facts` is null for a missing one. */
+      tree: z.optional(
+        z.array(
+          z.strictObject({
+            path: z.string(),
+            facts: z.nullable(pathFactsSchema),
+            text: z.optional(z.string()),
+          }),
+        ),
+      ),
+      /** The variables of the user's shell that the files refer to. */
+      shell: z.optional(z.record(z.string(), z.string())),
+      profiles: z.optional(z.array(z.string())),
+      /** Only declared Sites with these labels run the project. Without labels, all sites do. */
+      labels: z._default(labelsSchema, {}),
+      /** A Secret in the application's namespace, whose keys are variables too. */
+      secret: z.optional(z.string().check(z.regex(NAME_PATTERN, `expected ${NAME_HINT}`))),
+    },
+    { error: ({ input }) => (input === null ? HIDDEN_SOURCE : undefined) },
+  )
+  .check(
+    z.refine(
+      (source) => JSON.stringify(source).length <= applicationLimits.projectSourceLength,
+      `a per-site project has at most ${applicationLimits.projectSourceLength} characters in its Compose files, env files and small mounted files; mount their folder with :ro instead`,
+    ),
+  );
+export type ProjectSource = z.output<typeof projectSourceSchema>;
