@@ -20,7 +20,7 @@ export interface Conversion {
   readonly notes: readonly string[];
 }
 
-function createTree(entries: ProjectEntries): FileTree {
+export function createTree(entries: ProjectEntries): FileTree {
   const readText = (path: string) => {
     const entry = entries[path];
     return typeof entry === 'string' ? entry : entry && 'text' in entry ? entry.text : null;

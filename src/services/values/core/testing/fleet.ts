@@ -15,7 +15,7 @@ import type { SiteView } from '../../../sites/core/schema.ts';
 import { siteView } from '../../../sites/core/site-views.ts';
 
 /** Leaves the values readable, so that a test can search messages for them. */
-const cipher: SecretCipher = {
+export const cipher: SecretCipher = {
   seal: (text) => text,
   open: (text) => text,
   digest: (text) => `#${[...text].reduce((sum, one) => (sum * 31 + one.charCodeAt(0)) % 1e9, 7)}`,
@@ -34,6 +34,7 @@ export class Fleet {
   readonly #programs = new Map<string, string>();
 
   constructor(...children: string[]) {
+    this.root.runtimes = ['process', 'container'];
     for (const child of children) this.join(child);
   }
 

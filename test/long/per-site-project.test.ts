@@ -1,0 +1,94 @@
+/** One Compose file at several sites, with real orchestrators and a real Docker (ADR 0072). */
+// biome-ignore-all lint/suspicious/noTemplateCurlyInString: these are variables of a Compose file
+import { mkdir, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { type Deployment, startDeployment } from '../rig/deployment.ts';
+import { type DockerRig, startDockerRig } from '../rig/docker.ts';
+
+const IMAGE = 'tendril-per-site:1';
+const BOUND_MS = 120_000;
+const PROJECT = {
+  services: {
+    till: {
+      image: IMAGE,
+      hostname: 'till-${SHOP:?}',
+      command: 'sleep 100000',
+      stop_signal: 'SIGKILL',
+      restart: 'always',
+      network_mode: 'none',
+      environment: { URL: 'db://${SHOP}:${KEY:?}@${HOST}' },
+      secrets: ['key'],
+    },
+  },
+  secrets: { key: { environment: 'KEY' } },
+  'x-tendril': { secret: 'payment' },
+};
+
+let engine: DockerRig;
+let fleet: Deployment;
+
+beforeAll(async () => {
+  engine = await startDockerRig({ own: true });
+  await engine.makeBusyboxImage(IMAGE);
+  fleet = await startDeployment({ env: { DOCKER_HOST: engine.dockerHost } });
+  for (const name of ['graz', 'ulm']) await fleet.addOrchestrator(name, 'root', true);
+}, 300_000);
+
+afterAll(async () => {
+  await fleet?.abandon();
+  await engine?.stop();
+});
+
+async function declare(kind: string, name: string, spec: object, labels = {}): Promise<void> {
+  const manifest = { apiVersion: 'tendril/v1', kind, metadata: { name, labels }, spec };
+  const words = ['--context', 'root', 'apply', '-f', '-'];
+  expect(await fleet.cliWithInput(JSON.stringify(manifest), ...words)).toMatchObject({ exitCode: 0 });
+}
+
+const declareShop = (name: string, SHOP: string, tier = 'shop') =>
+  declare('Site', name, { values: { SHOP } }, { tier });
+const declareKey = (site: string, KEY: string) =>
+  declare('Secret', `payment-${site}`, { provides: 'payment', site, data: { KEY } });
+
+/** Waits until the tills see exactly these host names, variables and secret files. */
+async function expectTills(...expected: string[]): Promise<void> {
+  const script = 'read key < /run/secrets/key; echo $HOSTNAME $URL $key';
+  const check = async () => {
+    const ids = await engine.docker('ps', '-q', '--filter', 'label=tendril.service=shop-till');
+    const seen = ids.split('\n').filter(Boolean).map((id) => engine.docker('exec', id, 'sh', '-c', script));
+    expect((await Promise.all(seen)).sort()).toEqual(expected);
+    return true;
+  };
+  await fleet.until('the tills have their values', check, BOUND_MS);
+}
+
+test('each selected site runs the project with its own values and secret', async () => {
+  await declareShop('ulm', 'u');
+  await declareShop('graz', 'g', 'depot');
+  await declareKey('ulm', 'key-u');
+  await declareKey('graz', 'key-g');
+  await mkdir(join(fleet.directory, 'shop'));
+  await writeFile(join(fleet.directory, 'shop/compose.yaml'), JSON.stringify(PROJECT));
+  await writeFile(join(fleet.directory, 'shop/.env'), 'HOST=db\nUNUSED=hunter2');
+  const tendril = (...words: string[]) => fleet.cli('--context', 'root', ...words);
+  const flags = ['-f', 'shop/compose.yaml', '--per-site', '-l', 'tier=shop'];
+  expect(await tendril('apply', ...flags)).toMatchObject({ exitCode: 0 });
+  await expectTills('till-u db://u:key-u@db key-u');
+  expect(await tendril('diff', ...flags)).toMatchObject({ exitCode: 0 });
+
+  // The leader converts by itself, here from the source that it has read from its disk.
+  await fleet.root.kill();
+  await fleet.root.start();
+  await declareShop('graz', 'g');
+  await declareShop('ulm', 'u2');
+  await expectTills('till-g db://g:key-g@db key-g', 'till-u2 db://u2:key-u@db key-u');
+  await declareKey('graz', 'key-new');
+  await expectTills('till-g db://g:key-new@db key-new', 'till-u2 db://u2:key-u@db key-u');
+
+  for (const words of [['get', 'app', 'shop', '-o', 'json'], ['audit', '-o', 'json']]) {
+    const { stdout } = await tendril(...words);
+    expect(stdout).toContain('shop');
+    expect(stdout).not.toMatch(/hunter2|key-u|sitePatches/);
+  }
+}, 600_000);
