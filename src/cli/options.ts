@@ -45,7 +45,7 @@ export function addProjectOptions(command: Command): Command {
     .option('--per-site', 'Compose: run the application once at every matching site')
     .option(
       '-l, --label <key=value>',
-      'Compose: run only on nodes or sites with this label; can be repeated',
+      'Compose: run only on nodes with this label, or with --per-site at Sites that declare it; can be repeated',
       labelOption,
     );
 }

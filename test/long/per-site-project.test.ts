@@ -43,7 +43,9 @@ afterAll(async () => {
 async function declare(kind: string, name: string, spec: object, labels = {}): Promise<void> {
   const manifest = { apiVersion: 'tendril/v1', kind, metadata: { name, labels }, spec };
   const words = ['--context', 'root', 'apply', '-f', '-'];
-  expect(await fleet.cliWithInput(JSON.stringify(manifest), ...words)).toMatchObject({ exitCode: 0 });
+  expect(await fleet.cliWithInput(JSON.stringify(manifest), ...words)).toMatchObject({
+    exitCode: 0,
+  });
 }
 
 const declareShop = (name: string, SHOP: string, tier = 'shop') =>
@@ -56,7 +58,10 @@ async function expectTills(...expected: string[]): Promise<void> {
   const script = 'read key < /run/secrets/key; echo $HOSTNAME $URL $key';
   const check = async () => {
     const ids = await engine.docker('ps', '-q', '--filter', 'label=tendril.service=shop-till');
-    const seen = ids.split('\n').filter(Boolean).map((id) => engine.docker('exec', id, 'sh', '-c', script));
+    const seen = ids
+      .split('\n')
+      .filter(Boolean)
+      .map((id) => engine.docker('exec', id, 'sh', '-c', script));
     expect((await Promise.all(seen)).sort()).toEqual(expected);
     return true;
   };
@@ -86,7 +91,10 @@ test('each selected site runs the project with its own values and secret', async
   await declareKey('graz', 'key-new');
   await expectTills('till-g db://g:key-new@db key-new', 'till-u2 db://u2:key-u@db key-u');
 
-  for (const words of [['get', 'app', 'shop', '-o', 'json'], ['audit', '-o', 'json']]) {
+  for (const words of [
+    ['get', 'app', 'shop', '-o', 'json'],
+    ['audit', '-o', 'json'],
+  ]) {
     const { stdout } = await tendril(...words);
     expect(stdout).toContain('shop');
     expect(stdout).not.toMatch(/hunter2|key-u|sitePatches/);

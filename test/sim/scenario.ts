@@ -1,5 +1,9 @@
 /** A small simulated deployment for scenarios: its services, and where their instances run. */
-import { type RuntimeName, type ServiceSpec, serviceSpecSchema } from '../../src/core/model/spec/service.ts';
+import {
+  type RuntimeName,
+  type ServiceSpec,
+  serviceSpecSchema,
+} from '../../src/core/model/spec/service.ts';
 import { instanceView } from '../../src/core/orchestrator/views/views.ts';
 import {
   CALM_DEPLOYMENT,
@@ -18,7 +22,11 @@ export class Scenario {
   }
 
   /** Starts two clusters, each with `nodes` equal nodes of two cores. */
-  static async boot(knobs: Partial<DeploymentKnobs> = {}, nodes = 3, runtime: RuntimeName = 'process'): Promise<Scenario> {
+  static async boot(
+    knobs: Partial<DeploymentKnobs> = {},
+    nodes = 3,
+    runtime: RuntimeName = 'process',
+  ): Promise<Scenario> {
     const world = new DeploymentWorld({
       ...CALM_DEPLOYMENT,
       seed: 7,

@@ -218,9 +218,12 @@ secrets: { token: { file: ./token.txt } }
   it('passes the flags of a project to the converter, and refuses them without one', async () => {
     const shell = () => shellWith('name: shop\nservices: { a: { image: a, profiles: [debug] } }');
     const flags = { profile: ['debug'], perSite: true, label: { tier: 'shop' } };
-    const spec = { replicas: 'per-site', placement: { labels: { tier: 'shop' } } };
+    const source = { project: 'shop', profiles: ['debug'], labels: { tier: 'shop' } };
     expect(await readManifests(shell(), ['-'], flags)).toMatchObject([
-      { members: [{ resource: { spec } }] },
+      { resource: { spec: { source, resources: [] } } },
+    ]);
+    expect(await readManifests(shell(), ['-'], { ...flags, perSite: false })).toMatchObject([
+      { members: [{ resource: { spec: { placement: { labels: { tier: 'shop' } } } } }] },
     ]);
     await expect(readManifests(shellWith(good), ['-'], flags)).rejects.toThrow('only for Compose');
   });

@@ -7,16 +7,17 @@ import { API_VERSION } from '../../../core/model/spec/service.ts';
 import { findDefaultFiles, isComposeFile, overridesOf } from '../core/compose-files.ts';
 import type { ComposeApplication } from '../core/convert.ts';
 import type { ComposeFinding } from '../core/field.ts';
+import type { PackedProject } from '../core/pack-project.ts';
 
 export const composeFormat: ProjectFormat = {
   matches: isComposeFile,
   findDefaultFiles,
   async read(sources, onNote, flags) {
-    const { convertCompose } = await import('../core/convert.ts');
+    const { packProject } = await import('../core/pack-project.ts');
     const folder = sources[0]?.files.folder;
     const { TENDRIL_TOKEN: token, ...shell } = sources[0]?.variables ?? {};
     const { files, shown } = nameFiles(sources);
-    const outcome = convertCompose({
+    const outcome = packProject({
       tree: folder?.tree ?? null,
       files,
       variables: { shell },
@@ -44,7 +45,8 @@ export const composeFormat: ProjectFormat = {
     for (const note of [...application.notes, ...describeSkippedWork(application)])
       onNote(shown(note));
     const artifacts = folder ? await describeUploads(application, folder) : [];
-    const members = [...artifacts, ...application.manifests].map(
+    // The orchestrator converts the services of a per-site project itself.
+    const members = [...artifacts, ...(application.source ? [] : application.manifests)].map(
       (one): PlacedResource => ({ ...one, line: one.place.line, place: shown(one.place) }),
     );
     return ok({ resource: toResource(application), members, line: 1, place: shown(start) });
@@ -52,9 +54,10 @@ export const composeFormat: ProjectFormat = {
 };
 
 /** The application without its members, which `insertMembers` adds. */
-function toResource({ isSpread, name }: ComposeApplication): Resource {
+function toResource({ isSpread, name, source }: PackedProject): Resource {
   const metadata = { name, labels: {} };
-  return { apiVersion: API_VERSION, kind: 'Application', metadata, spec: { spread: isSpread } };
+  const spec = { spread: isSpread, ...(source && { source }) };
+  return { apiVersion: API_VERSION, kind: 'Application', metadata, spec };
 }
 
 const NEEDS_IMAGE =

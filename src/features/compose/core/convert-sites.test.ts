@@ -14,7 +14,13 @@ import { applicationSchema } from '../../../services/applications/core/schema.ts
 import { specForChild } from '../../../services/values/core/child-specs.ts';
 import { cipher, Fleet } from '../../../services/values/core/testing/fleet.ts';
 import { expandProject } from './convert-sites.ts';
-import { expandShop, finish, type ProjectOptions, packShop, reconvertShop } from './testing/per-site.ts';
+import {
+  expandShop,
+  finish,
+  type ProjectOptions,
+  packShop,
+  reconvertShop,
+} from './testing/per-site.ts';
 
 const SHOP = { tier: 'shop' };
 
@@ -45,7 +51,10 @@ class Shops extends Fleet {
     const expanded = expandShop(this.state, text, options);
     if (!expanded.ok) return expanded.error.map((one) => `${one.line}: ${one.message}`).join('\n');
     this.warning = applicationKind.warning?.(expanded.value, this.context) ?? null;
-    const result = must(this.root.request(applicationKind.applyRequest(expanded.value)), 'a result');
+    const result = must(
+      this.root.request(applicationKind.applyRequest(expanded.value)),
+      'a result',
+    );
     this.run();
     return result.ok ? result.value.effect : result.error.what;
   }
@@ -80,7 +89,8 @@ const web = (fields: string, more = '') => `services:
     ${fields.replaceAll('\n', '\n    ')}
 ${more}`;
 const WITH_ID = web('environment: { ID: "${ID:?}" }');
-const twoShops = (...undeclared: string[]) => new Shops({ graz: { ID: 'g' }, ulm: { ID: 'u' } }, ...undeclared);
+const twoShops = (...undeclared: string[]) =>
+  new Shops({ graz: { ID: 'g' }, ulm: { ID: 'u' } }, ...undeclared);
 
 test('each site gets its values in any field, ahead of the shell and .env', () => {
   const shops = new Shops({ graz: { PORT: '8001', A: 'site' }, ulm: { PORT: '8002', TAG: '2' } });
@@ -133,7 +143,10 @@ describe('changed values', () => {
     shops.deploy(WITH_ID);
     const { sent } = shops;
     shops.declare('ulm', { ID: 'u2' });
-    const restored = OrchestratorState.fromJSON(JSON.parse(JSON.stringify(shops.state)), shops.state.hash);
+    const restored = OrchestratorState.fromJSON(
+      JSON.parse(JSON.stringify(shops.state)),
+      shops.state.hash,
+    );
     expect(reconvertShop(restored)).toEqual(reconvertShop(shops.state));
     shops.follow();
     expect(shops.ids).toEqual({ graz: 'g', ulm: 'u2' });
@@ -284,8 +297,17 @@ describe('compose/checked-for-each-site', () => {
   });
 
   test('a manifest with a source cannot bring its own services', () => {
-    const service = { runtime: 'container', image: 'a', sitePatches: [{ patch: '{}', paths: [''] }] };
-    const member = { apiVersion: 'tendril/v1', kind: 'Service', metadata: { name: 'a' }, spec: service };
+    const service = {
+      runtime: 'container',
+      image: 'a',
+      sitePatches: [{ patch: '{}', paths: [''] }],
+    };
+    const member = {
+      apiVersion: 'tendril/v1',
+      kind: 'Service',
+      metadata: { name: 'a' },
+      spec: service,
+    };
     const { spec, ...header } = packShop(WITH_ID);
     for (const forged of [{ resources: [member] }, { ...spec, project: { hostPermissions: [] } }])
       expect(validate(applicationSchema, { ...header, spec: forged }).ok).toBe(false);
@@ -299,7 +321,10 @@ describe('compose/secrets-stay-sealed', () => {
   );
   const unsealed = (shops: Shops, site: string) => {
     const { texts = [], used = [] } = shops.specAt(site)?.sealed ?? {};
-    const { env, files } = contentsOf(used, texts.flatMap((one) => JSON.parse(one)));
+    const { env, files } = contentsOf(
+      used,
+      texts.flatMap((one) => JSON.parse(one)),
+    );
     return [env, files.map((file) => `${file.path}=${file.text}`)];
   };
 
@@ -309,7 +334,10 @@ describe('compose/secrets-stay-sealed', () => {
     shops.key('ulm', 'pa$$${KEY}');
     shops.key('graz', 'hunter2');
     shops.deploy(text);
-    expect(unsealed(shops, 'ulm')).toEqual([{ URL: 'db://u:pa$$${KEY}@db' }, ['/run/secrets/key=pa$$${KEY}']]);
+    expect(unsealed(shops, 'ulm')).toEqual([
+      { URL: 'db://u:pa$$${KEY}@db' },
+      ['/run/secrets/key=pa$$${KEY}'],
+    ]);
     expect(JSON.stringify(shops.state.resource('Application', 'shop'))).not.toContain('hunter2');
     expect(shops.specAt('ulm', 'db')?.sealed).toBeUndefined();
     shops.key('graz', 'new');

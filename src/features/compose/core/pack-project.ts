@@ -52,7 +52,7 @@ export function packProject(input: ComposeInput): Result<PackedProject, readonly
 const UNSET_NOTE = /^the variable \w+ is not set/;
 
 function recordTree(tree: FileTree, entries: Map<string, TreeEntry>): FileTree {
-  const entryOf = (path: string) => {
+  const entryOf = (path: string): TreeEntry => {
     const entry = entries.get(path) ?? { path, facts: tree.factsOf(path) };
     entries.set(path, entry);
     return entry;

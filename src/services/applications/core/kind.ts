@@ -91,7 +91,9 @@ export const applicationKind: ResourceKind<ApplicationSpec, ApplicationView> = {
     const contents = resourcesWith(state, members);
     const skipped = members
       .filter(isServiceMember)
-      .map(({ spec }) => warnOfLackingSites(state, withContents(contents, spec, namespaceOf(name))));
+      .map(({ spec }) =>
+        warnOfLackingSites(state, withContents(contents, spec, namespaceOf(name))),
+      );
     const warnings = new Set([...skipped, declaration.spec.warning]);
     return [...warnings].filter(Boolean).join('; ') || null;
   },

@@ -7,13 +7,13 @@ import { configKind } from '../../../core/kinds/config/kind.ts';
 import type { Resource, ResourceKind } from '../../../core/kinds/kind.ts';
 import { secretKind } from '../../../core/kinds/secret/kind.ts';
 import { serviceKind } from '../../../core/kinds/service/kind.ts';
+import type { StoredProject } from '../../../core/model/application-requests.ts';
 import { labelsSchema } from '../../../core/model/labels.ts';
 import { metadataSchema } from '../../../core/model/names.ts';
 import { API_VERSION } from '../../../core/model/spec/service.ts';
 import { serviceViewSchema } from '../../../core/model/views/views.ts';
 import { FEATURE_KINDS } from '../../../features/kinds.ts';
 import { applicationLimits } from './limits.ts';
-import type { StoredProject } from '../../../core/model/application-requests.ts';
 import { projectSourceSchema } from './project-source.ts';
 
 /** The kinds that an application can own. A kind comes before the kinds that use it. */

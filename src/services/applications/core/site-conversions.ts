@@ -14,6 +14,11 @@ import { listNames } from '../../../core/base/list-names.ts';
 import { namespaceOf } from '../../../core/base/namespaces.ts';
 import { ok } from '../../../core/base/result.ts';
 import { textHash } from '../../../core/base/text-hash.ts';
+import type {
+  ApplyApplication,
+  MemberRequest,
+  StoredProject,
+} from '../../../core/model/application-requests.ts';
 import type { HostAllowance } from '../../../core/model/host-allowance.ts';
 import type { ServiceRequest } from '../../../core/model/requests.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
@@ -40,7 +45,6 @@ import {
 import { createTable, rowsOf } from '../../values/core/site-table.ts';
 import { warnOfNewProblems } from '../../values/core/skipped-sites.ts';
 import { changeSiteTable } from '../../values/core/value-changes.ts';
-import type { ApplyApplication, MemberRequest, StoredProject } from '../../../core/model/application-requests.ts';
 import { isServiceMember } from './member-requests.ts';
 import { currentSpecOf } from './members.ts';
 import { historyOf, readMembers, storeHistory, writeMember } from './records.ts';

@@ -51,7 +51,12 @@ export function expandShop(
   text: string,
   options: ProjectOptions = {},
 ): Result<Declaration<ApplicationSpec>, readonly ErrorDetail[]> {
-  const context = { cipher, hostPermissions: options.hostPermissions ?? [], resources: state, state };
+  const context = {
+    cipher,
+    hostPermissions: options.hostPermissions ?? [],
+    resources: state,
+    state,
+  };
   const { value } = finish(expandProject(packShop(text, options), context));
   if (!value.ok) return value;
   const declaration = { name: 'shop', labels: {}, spec: value.value };
