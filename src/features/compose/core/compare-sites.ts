@@ -16,7 +16,6 @@ import { chargeOf } from '../../../core/capacity/vectors.ts';
 import type { MemberRequest } from '../../../core/model/application-requests.ts';
 import type { ErrorDetail } from '../../../core/model/errors.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
-import type { SitePatch } from '../../../core/model/spec/site-table-schema.ts';
 import { siteInputsOf } from '../../../core/model/spec/templates.ts';
 import { hasState } from '../../../core/model/spec/volume.ts';
 import { checkHostPorts } from '../../../services/applications/core/check-members.ts';
@@ -27,6 +26,7 @@ import {
 } from '../../../services/applications/core/member-requests.ts';
 import { isSameResource, writeMember } from '../../../services/applications/core/records.ts';
 import type { SiteConditions } from '../../../services/applications/core/site-conversions.ts';
+import { createPatch } from '../../../services/values/core/site-patches.ts';
 import type { ComposeManifest } from './convert.ts';
 
 /** The Services and Secrets of one conversion. */
@@ -98,7 +98,7 @@ export function findPatches(
         return refuse(fixed, `changes spec.${fixed[0]}, which must be the same at all sites`);
       if (hasQuota && exceedsResources(member.spec, other.spec))
         return refuse(['resources'], MORE_RESOURCES);
-      patches.set(member.name, JSON.stringify(createPatch(other.spec, member.spec)));
+      patches.set(member.name, createPatch(other.spec, member.spec));
     } else if (!isSameResource(writeMember(member), writeMember(other)))
       return refuse([], 'differs by site: take the variable from x-tendril.secret instead');
   }
@@ -132,28 +132,4 @@ function exceedsResources(site: ServiceSpec, base: ServiceSpec): boolean {
   const [own, most] = [chargeOf(site), chargeOf(base)];
   const amounts = ['cpuMilli', 'memoryBytes', 'diskBytes'] as const;
   return amounts.some((one) => own[one] > most[one]) || !isEqual(own.devices, most.devices);
-}
-
-function createPatch(base: ServiceSpec, site: ServiceSpec): SitePatch {
-  const fieldsOf = ({ env, files, secrets, sitePatches, ...fields }: ServiceSpec) => fields;
-  const filesOf = ({ files }: ServiceSpec) =>
-    Object.fromEntries(files.map((one) => [one.path, one]));
-  const templatesOf = ({ secrets }: ServiceSpec) =>
-    Object.fromEntries(secrets.map(({ templates }, at) => [at, templates]));
-  const parts = {
-    fields: findChanges(fieldsOf(base), fieldsOf(site)),
-    env: findChanges(base.env, site.env),
-    files: findChanges(filesOf(base), filesOf(site)),
-    templates: findChanges(templatesOf(base), templatesOf(site)),
-  };
-  return Object.fromEntries(Object.entries(parts).filter(([, changes]) => changes !== undefined));
-}
-
-/** The entries of `after` that differ, with null for a removed one. Undefined if there are none. */
-function findChanges(before: object, after: object): object | undefined {
-  const [old, now] = [new Map(Object.entries(before)), new Map(Object.entries(after))];
-  const keys = [...new Set([...old.keys(), ...now.keys()])].sort();
-  const changed = keys.filter((key) => !isEqual(old.get(key), now.get(key)));
-  if (changed.length === 0) return undefined;
-  return Object.fromEntries(changed.map((key) => [key, now.get(key) ?? null]));
 }

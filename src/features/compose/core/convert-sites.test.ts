@@ -246,10 +246,12 @@ describe('values/declared-sites-only', () => {
   test('a region gets the patches of its own sites', () => {
     const shops = twoShops('south');
     shops.declare('south/linz', { ID: 'l' });
+    shops.declare('south/steyr', { ID: 's' });
     shops.declare('south/wels', { ID: 'w' }, {});
     shops.deploy(WITH_ID, { labels: SHOP });
     const spec = must(shops.specAt('south'), 'an assignment');
     expect(specForChild(spec, 'linz')).toMatchObject({ env: { ID: 'l' } });
+    expect(specForChild(spec, 'steyr')).toMatchObject({ env: { ID: 's' } });
     expect(specForChild(spec, 'wels').siteTable).toBeDefined(); // which nodes refuse
     expect(JSON.stringify(spec)).not.toMatch(/"ID\\?":\\?"[guw]/);
   });
@@ -257,7 +259,7 @@ describe('values/declared-sites-only', () => {
 
 describe('compose/checked-for-each-site', () => {
   test.each([
-    ['privileged: ${X:-false}', 'true', ':4: services.web: privileged mode needs host.privileged'],
+    ['privileged: ${X:-false}', 'true', ':3: services.web: privileged mode needs host.privileged'],
     ['ports: ["${X:-8080}:80"]', '80', 'the port 80 needs host.network'],
     ['shm_size: ${X:-1m}', 'much', ':5: services.web.shm_size: "much" is not an amount'],
     ['volumes: ["${X:-/a}"]', '/b', ':5: services.web.volumes[0]: changes spec.volumes'],

@@ -23,7 +23,7 @@ import { changeOf, type SpecChange } from '../../../core/model/spec/spec-change.
 import { withSiteValues } from '../../../core/model/spec/templates.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { valueLimits } from './limits.ts';
-import { EXCLUDED_PATCH, patchIn } from './site-patches.ts';
+import { createPatch, EXCLUDED_PATCH, patchIn, withPatchIn } from './site-patches.ts';
 import {
   createTable,
   describeInput,
@@ -58,7 +58,32 @@ export function specForChild<Spec extends ServiceSpec>(spec: Spec, path: string)
   if (isUniform && problemAtSite(spec, path) === null) return withRow(spec, siteTable, own);
   const isTooLarge = lengthOf(rows) > valueLimits.regionLength;
   const sent = isTooLarge ? new Map([['', own.map(() => null)]]) : rows;
-  return { ...spec, siteTable: createTable(siteTable, sent) };
+  return withOwnBase(spec, siteTable, sent);
+}
+
+/**
+ * Gives the spec a table with these rows. The base spec of a per-site project may have the values
+ * of a site elsewhere, so the result of one of these rows replaces it (values/own-rows-only).
+ */
+function withOwnBase<Spec extends ServiceSpec>(
+  spec: Spec,
+  table: SiteTable,
+  rows: ReadonlyMap<string, SiteRow>,
+): Spec {
+  const resultOf = (row: SiteRow) => {
+    const text = patchIn(table, row);
+    const patch = text === undefined ? undefined : readPatch(text);
+    if (!patch || patch.isExcluded || patch.problem !== undefined) return undefined;
+    return { ...withPatch(spec, patch), siteTable: { ...table, uses: [...usesIn(table, row)] } };
+  };
+  const results = [...rows].map(([path, row]) => ({ path, row, result: resultOf(row) }));
+  const base = results.find(({ result }) => result)?.result;
+  if (!base) return { ...spec, siteTable: createTable(table, rows) };
+  const rebased = results.map(({ path, result, row }): [string, SiteRow] => [
+    path,
+    result ? withPatchIn(table, row, createPatch(base, result)) : row,
+  ]);
+  return { ...base, siteTable: createTable(base.siteTable, new Map(rebased)) };
 }
 
 function withRow<Spec extends ServiceSpec>(spec: Spec, table: SiteTable, row: SiteRow): Spec {

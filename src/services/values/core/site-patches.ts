@@ -1,4 +1,5 @@
 /** The column of a site table that holds the conversions of a per-site project (ADR 0072). */
+import { isEqual } from '../../../core/base/equal.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import {
   PATCH_INPUT,
@@ -38,4 +39,29 @@ export function withoutPatches<Spec extends ServiceSpec>(spec: Spec): Spec {
   if (!spec.sitePatches) return spec;
   const { sitePatches: _, ...rest } = spec;
   return rest as Spec; // the field is optional
+}
+
+/** The patch that turns `base` into `site`, as JSON. Both must use the same secrets. */
+export function createPatch(base: ServiceSpec, site: ServiceSpec): string {
+  const fieldsOf = ({ env, files, secrets, sitePatches, siteTable, ...fields }: ServiceSpec) =>
+    fields;
+  const filesOf = ({ files }: ServiceSpec) =>
+    Object.fromEntries(files.map((one) => [one.path, one]));
+  const templatesOf = ({ secrets, siteTable }: ServiceSpec) =>
+    Object.fromEntries((siteTable?.uses ?? secrets).map(({ templates }, at) => [at, templates]));
+  return JSON.stringify({
+    fields: findChanges(fieldsOf(base), fieldsOf(site)),
+    env: findChanges(base.env, site.env),
+    files: findChanges(filesOf(base), filesOf(site)),
+    templates: findChanges(templatesOf(base), templatesOf(site)),
+  });
+}
+
+/** The entries of `after` that differ, with null for a removed one. Undefined if there are none. */
+function findChanges(before: object, after: object): object | undefined {
+  const [old, now] = [new Map(Object.entries(before)), new Map(Object.entries(after))];
+  const keys = [...new Set([...old.keys(), ...now.keys()])].sort();
+  const changed = keys.filter((key) => !isEqual(old.get(key), now.get(key)));
+  if (changed.length === 0) return undefined;
+  return Object.fromEntries(changed.map((key) => [key, now.get(key) ?? null]));
 }
