@@ -41,7 +41,7 @@ const OTHER_TEXTS = `
   networks.*.subnets.*.gateway networks.*.subnets.*.range hostname domainname dns.* dnsSearch.*
   dnsOptions.* extraHosts.*.name extraHosts.*.address securityOptions.* sysctls.* groupAdd.*
   stopSignal engineRuntime deviceCgroupRules.* containerLabels.* macAddress tmpfs.*.options.*
-  ports.*.hostAddress resources.limits.cpuset
+  ports.*.hostAddress resources.limits.cpuset secrets.*.templates.*
   configs.*.folder secrets.*.folder files.*.path files.*.text artifacts.*.path inputs.*.path
   outputs.*.path volumes.*.name volumes.*.path mounts.*.source mounts.*.target tmpfs.*.path
   devices.*.source devices.*.target capabilities.add.* capabilities.drop.* ports.*.name
