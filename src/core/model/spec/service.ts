@@ -501,7 +501,7 @@ interface SpecContents {
   readonly sealed?: UsedSecrets | undefined;
   /** Set if the spec uses values, labels or secrets that differ by site. */
   readonly siteTable?: SiteTable | undefined;
-  /** Only in the declaration of a member of a per-site project. It becomes a column of the table. */
+  /** Only in the declared spec of a per-site project. It becomes a column of the table. */
   readonly sitePatches?: SitePatches | undefined;
   readonly blobs?: readonly InstanceBlob[] | undefined;
 }

@@ -1,4 +1,4 @@
-/** Packs what a per-site project reads on the user's machine, so that an orchestrator can convert it. */
+/** Packs what a per-site project reads on the user's machine, for the orchestrator to convert. */
 import { ok, type Result } from '../../../core/base/result.ts';
 import type { FileTree } from '../../../core/model/file-tree.ts';
 import type { ProjectSource } from '../../../services/applications/core/project-source.ts';

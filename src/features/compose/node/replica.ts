@@ -1,4 +1,4 @@
-/** Compose on a replica: converts per-site projects when they are applied, and when values change. */
+/** Compose on a replica: converts per-site projects on apply, and when values change. */
 import type { ReplicaFeature } from '../../../server/orchestrator/replica-feature.ts';
 import { createComposeApi } from '../api/index.ts';
 import { ProjectConverter } from './project-converter.ts';

@@ -8,7 +8,7 @@ export const applicationLimits = {
   applicationVersions: 10,
   /** Total size of the versions of one application. Protects the size of snapshots. */
   applicationVersionsBytes: 4 * 1024 * 1024,
-  /** The source of a per-site project as JSON. Protects the size of a log entry and of snapshots. */
+  /** The source of a per-site project as JSON. Protects the size of log entries and snapshots. */
   projectSourceLength: 768 * 1024,
   /** Characters in the distinct patches of a per-site project. Protects the size of a log entry. */
   projectPatchesLength: 1024 * 1024,
