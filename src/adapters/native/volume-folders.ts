@@ -6,6 +6,7 @@
  *  - volumes/seed-once: No instance starts with a part of a seed. A volume that has been seeded, or
  *    that had files when it met its seed, is never seeded again.
  */
+
 import { randomBytes } from 'node:crypto';
 import { chmod, mkdir, open, readdir, rmdir, stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
@@ -33,6 +34,7 @@ import {
   isHostFolders,
   isShared,
   SHARED_MARK,
+  sharesSockets,
   VOLUME_PATTERN,
   type VolumeReference,
   volumeOwner,
@@ -90,7 +92,7 @@ export class FileVolumeFolders implements VolumeFolders {
     const volumes = spec.volumes.map((one) => fullVolumeName(volumeOwner(id, service), one));
     for (const owner of new Set(volumes.map((volume) => dirname(volume))))
       await this.#run(owner, async () =>
-        this.#kinds.checkUpdate(join(this.#directory, owner), spec.runtime),
+        this.#kinds.checkUpdate(join(this.#directory, owner), spec.runtime, sharesSockets(spec)),
       );
   }
 
@@ -110,6 +112,8 @@ export class FileVolumeFolders implements VolumeFolders {
     // Check all volumes first, so that nothing is created where a disk has yet to be mounted.
     await this.#requireData(assignment);
     const { runtime } = assignment.spec;
+    if (sharesSockets(assignment.spec))
+      await this.#run(service, async () => this.#kinds.recordSharing(this.#directory));
     const placed: PlacedVolume[] = [];
     for (const declared of assignment.spec.volumes) {
       const { name, path } = declared;

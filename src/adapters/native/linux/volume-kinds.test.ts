@@ -79,3 +79,18 @@ test("a process cannot enter the image volumes of its service's containers", asy
   const [{ source } = expect.fail()] = await createNode().start().place(withImageVolumes);
   expect(statSync(source).mode & 0o077).toBe(0);
 });
+
+test.each([{ volumes: [{ name: 'run', path: '/run', owner: 'shop' }] }, { networkOf: 'db' }])(
+  'a process gets no volume whose descriptor a container with %j may hold',
+  async (sharing) => {
+    const { reboot, running, start } = createNode();
+    running.clear();
+    await start().place(asContainer);
+    const spec = readPlainSpec({ runtime: 'container', image: 'spy', ...sharing });
+    await start().place({ id: 'spy-2', service: 'spy', spec });
+    await expect(start().check(asProcess)).rejects.toMatchObject(CONFLICT);
+    await expect(start().place(asProcess)).rejects.toMatchObject(CONFLICT);
+    reboot();
+    await expect(start().place(asProcess)).resolves.toHaveLength(1);
+  },
+);

@@ -4,10 +4,11 @@
  * reach a container's Unix socket through it. Descriptors cannot be revoked or reliably found.
  *
  *  - volumes/no-process-beside-container: A container gets the volumes of a process only while no
- *    process instance runs on the machine, or after a reboot.
+ *    process instance runs on the machine, or after a reboot. Once containers have shared a
+ *    volume or a network stack, a process gets the volumes of a container only after a reboot.
  */
 import { existsSync, mkdirSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
-import { basename, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { RuntimeName } from '../../../core/model/spec/service.ts';
 import { ioErrorCode } from '../io-errors.ts';
@@ -40,15 +41,18 @@ export class VolumeKinds {
    * Throws `conflict` if an update to `runtime` must not stop the service's current instance. This
    * includes an update from a container to a process, because it could not be rolled back.
    */
-  checkUpdate(folder: string, runtime: RuntimeName): void {
+  checkUpdate(folder: string, runtime: RuntimeName, isSharing: boolean): void {
     const former = runtime === 'container' ? 'process' : 'container';
     if (!this.#wasUsedBy(folder, former)) return;
+    if (isSharing || this.#hasSharing(folder)) throw refusalUntilReboot(folder);
     const ownId = statSync(folder).gid; // see provideVolumes
     if (this.#init.runningIds().some((id) => id !== ownId)) throw refusal(folder, former);
   }
 
   /** Throws `conflict` if an instance of `runtime` must not start with the volumes now. */
   checkStart(folder: string, runtime: RuntimeName): void {
+    if (runtime !== 'container' && this.#wasUsedBy(folder, 'container') && this.#hasSharing(folder))
+      throw refusalUntilReboot(folder);
     if (runtime !== 'container' || !this.#wasUsedBy(folder, 'process')) return;
     if (this.#init.runningIds().length > 0) throw refusal(folder, 'process');
   }
@@ -62,10 +66,23 @@ export class VolumeKinds {
       mkdirSync(this.#init.directory, { recursive: true });
       if (!existsSync(path)) writeFileSync(path, '');
     } catch (error) {
-      // Without write access to /run, tendril cannot generate user ids either.
-      const isDenied = ['EACCES', 'EROFS'].includes(ioErrorCode(error) ?? '');
-      if (!isContainer && !isDenied) throw error;
+      if (!isContainer && !isDenied(error)) throw error;
     }
+  }
+
+  /** Call this with the node's directory of volumes, before a container shares sockets. */
+  recordSharing(directory: string): void {
+    try {
+      for (const one of [directory, this.#init.directory]) mkdirSync(one, { recursive: true });
+      const path = this.#pathOf(directory, 'sharing');
+      if (!existsSync(path)) writeFileSync(path, '');
+    } catch (error) {
+      if (!isDenied(error)) throw error;
+    }
+  }
+
+  #hasSharing(folder: string): boolean {
+    return existsSync(this.#pathOf(dirname(folder), 'sharing'));
   }
 
   /** A record no longer counts once all volumes of the service have been deleted. */
@@ -75,7 +92,7 @@ export class VolumeKinds {
   }
 
   /** Identifies the folder by its inode, because an operator may rename it. */
-  #pathOf(folder: string, kind: VolumeKind): string {
+  #pathOf(folder: string, kind: VolumeKind | 'sharing'): string {
     const { birthtimeNs, dev, ino } = statSync(folder, { bigint: true });
     return join(this.#init.directory, `${dev}-${ino}-${birthtimeNs}.${kind}`);
   }
@@ -87,4 +104,16 @@ function refusal(folder: string, former: VolumeKind): CodedError {
     'conflict',
     `the volumes of ${basename(folder)} cannot pass from a ${former} to a ${next} while other processes run on the node; stop those services for the update, or see "Changing the runtime" in docs/how-to/volumes.md`,
   );
+}
+
+function refusalUntilReboot(folder: string): CodedError {
+  return new CodedError(
+    'conflict',
+    `the volumes of ${basename(folder)} cannot pass between a process and a container on a node whose containers share volumes; delete the service, which keeps its data, then reboot the node and apply it again`,
+  );
+}
+
+/** Without write access to /run, tendril cannot generate user ids either. */
+function isDenied(error: unknown): boolean {
+  return ['EACCES', 'EROFS'].includes(ioErrorCode(error) ?? '');
 }

@@ -219,3 +219,11 @@ export function ownerInCluster(owner: string): string {
   const { level, name } = splitLevel(owner);
   return `${name}.${level + 1}`;
 }
+
+/** Whether the container can pass descriptors to another one, through a Unix socket. */
+export function sharesSockets(spec: {
+  readonly volumes: readonly VolumeReference[];
+  readonly networkOf?: string | undefined;
+}): boolean {
+  return spec.volumes.some(isShared) || spec.networkOf !== undefined;
+}

@@ -1,8 +1,14 @@
 /** Gives an instance its volumes. They outlive the instance, so the hook releases nothing. */
+
 import { must } from '../../../core/base/assert.ts';
 import type { Assignment } from '../../../core/model/messages/messages.ts';
 import { creatableFoldersOf } from '../../../core/model/spec/host-folders.ts';
-import { hasState, IMAGE_VOLUMES, keepsImageVolumes } from '../../../core/model/spec/volume.ts';
+import {
+  hasState,
+  IMAGE_VOLUMES,
+  keepsImageVolumes,
+  sharesSockets,
+} from '../../../core/model/spec/volume.ts';
 import type { InstanceHook } from '../../../drivers/agent/instance-hooks.ts';
 import type { NodeVolumes } from './node-volumes.ts';
 
@@ -42,7 +48,7 @@ export function createVolumeHook(volumes: NodeVolumes): InstanceHook {
 
 /** Even a reader must not create a folder in the place of another service's missing data. */
 function needsCheck({ spec }: Assignment): boolean {
-  return hasState(spec) || creatableFoldersOf(spec).length > 0;
+  return hasState(spec) || creatableFoldersOf(spec).length > 0 || sharesSockets(spec);
 }
 
 function addImageVolumes(assignment: Assignment): Assignment {
