@@ -67,3 +67,11 @@ test.each(cases)('$name behaves as under Docker Compose', (project) => {
   const context = reasons.map(({ id, reason, state }) => `${id} is ${state}: ${reason}`);
   expect(result, context.join('\n')).toEqual(expectedResultOf(project));
 });
+
+test('every service becomes ready, even if nothing listens on its ports', async () => {
+  // The health check of this service fails on purpose.
+  const isReady = ({ service, state }: InstanceView) =>
+    ['RUNNING', 'COMPLETED'].includes(state) || service === 'depends-started-db';
+  const areAllReady = async () => (await site.api('root').instances()).every(isReady);
+  await site.until('all instances are ready', areAllReady, 60_000);
+});

@@ -61,6 +61,9 @@ async function sharesVolume(): Promise<void> {
 
 async function mountsSubpaths(): Promise<void> {
   const part = (service: string, subpath: string) => start(service, shared('/p', { subpath }));
+  const fields = { runtime: 'container', image: IMAGE, ...shared('/p', { subpath: 'a' }) };
+  const assignment = { id: 'a-1', service: 'a', spec: serviceSpecSchema.parse(fields) };
+  await node.runtime.stage?.({ assignment });
   const whole = await start('whole', shared('/all'));
   await (await part('a', 'new/deep'))('echo hello >/p/note');
   expect(await whole('cat /all/new/deep/note')).toBe('hello');

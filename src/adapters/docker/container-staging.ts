@@ -42,8 +42,8 @@ export async function checkMounts(engine: EngineApi, check: MountCheck): Promise
   const pathCheck = { container, image: image.Id };
   if (hasUncoveredVolume(image, spec)) await checkImageVolumes?.();
   if (hasSubpaths(spec)) {
-    await mountSubpaths(container, []); // rejects if the node cannot mount
-    await unmountSubpaths(container);
+    await mountSubpaths(`${container}-check`, []); // rejects if the node cannot mount
+    await unmountSubpaths(`${container}-check`);
   }
   const required = spec.mounts.filter(({ create }) => !create);
   await requireHostPaths(engine, pathCheck, required);
