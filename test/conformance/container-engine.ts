@@ -311,7 +311,8 @@ export function engineConformance(name: string, rigOf: () => EngineRig, image: s
         extraHosts: [{ name: 'printer', address: '192.0.2.9' }],
         securityOptions: ['no-new-privileges:true'],
         sysctls: { 'net.core.somaxconn': 77 },
-        ulimits: { nofile: { soft: 100, hard: 200 } },
+        // With any ulimit, Podman raises nproc by default, which not every machine allows.
+        ulimits: { nofile: { soft: 100, hard: 200 }, nproc: { soft: 4096, hard: 4096 } },
         groupAdd: [4242],
         oomScoreAdjust: 700,
         macAddress: '02:00:00:00:00:42',
