@@ -160,7 +160,7 @@ class PrivateDocker extends RunningDocker implements DockerRig {
     const [program = '', ...words] = [
       ...[...enter, 'setpriv', '--pdeathsig', 'TERM', 'dockerd', '--host', this.dockerHost],
       ...['--pidfile', path('pid'), '--data-root', path('data'), '--exec-root', path('exec')],
-      ...(bridge === null ? [] : ['--bridge', bridge, ...NO_FIREWALL]),
+      ...(bridge === null ? [] : ['--bridge', bridge, addressPoolOf(bridge), ...NO_FIREWALL]),
       ...['--shutdown-timeout', '2', ...flags],
     ];
     const daemon = spawn(program, words, { stdio: ['ignore', log, log] });
@@ -212,8 +212,11 @@ class PrivateDocker extends RunningDocker implements DockerRig {
     const containers = this.#daemon ? await this.docker('ps', '-aq').catch(() => '') : '';
     if (containers !== '')
       await this.docker('rm', '--force', ...containers.split('\n')).catch(() => undefined);
-    await this.halt();
     const { bridge } = this.#init;
+    // The bridges of its networks would outlast the engine on the machine's own network.
+    if (this.#daemon && bridge !== null)
+      await this.docker('network', 'prune', '--force').catch(() => undefined);
+    await this.halt();
     if (bridge !== null) await run('ip', ['link', 'delete', bridge]).catch(() => undefined);
     // A killed dockerd leaves the mounts that it made behind.
     const mounts = (await readFile('/proc/mounts', 'utf8'))
@@ -257,6 +260,11 @@ async function addBridge(): Promise<string> {
   throw new Error(
     `all ${BRIDGES} bridges for private Docker engines are taken: ip link delete tdl0 ...`,
   );
+}
+
+/** Engines that share the machine's network must not give the same subnet to two networks. */
+function addressPoolOf(bridge: string): string {
+  return `--default-address-pool=base=10.214.${4 * Number(bridge.slice('tdl'.length))}.0/22,size=27`;
 }
 
 async function isAbandoned(bridge: string): Promise<boolean> {
