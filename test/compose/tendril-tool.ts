@@ -27,8 +27,12 @@ export function expectedResultOf(project: ComposeCase): CaseResult {
   return parse(record.replace(/[\da-f]{16}/, reduce).replace('- can ping', `- ${refusal}`));
 }
 
-/** Applies the projects at the root of `site`. */
-export function tendrilTool(site: Deployment, cases: readonly ComposeCase[]): ComposeTool {
+/** Applies the projects at the root of `site`. The engine at `dockerHost` builds their images. */
+export function tendrilTool(
+  site: Deployment,
+  dockerHost: string,
+  cases: readonly ComposeCase[],
+): ComposeTool {
   const expected = new Map(cases.map((project) => [project, expectedResultOf(project)]));
   // A context would learn a second address, and give up on each after 2 s of a busy machine.
   const target = site.target('root');
@@ -44,7 +48,7 @@ export function tendrilTool(site: Deployment, cases: readonly ComposeCase[]): Co
       ];
       await runTool([process.execPath, PROGRAM, 'apply', ...flags], {
         cwd,
-        env: { ...env, TENDRIL_CONFIG: site.env.TENDRIL_CONFIG ?? '' },
+        env: { ...env, DOCKER_HOST: dockerHost, TENDRIL_CONFIG: site.env.TENDRIL_CONFIG ?? '' },
       });
       // A real site cannot read the user's folder, so its files must have been sent along.
       await rm(cwd, { recursive: true });

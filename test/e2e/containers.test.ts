@@ -353,7 +353,8 @@ test('projects behave as they did under Docker Compose', async () => {
   const cases = loadCases().filter(({ name }) => names.includes(name));
   await importProbeImages(engine, ['probe:1']);
   const init = { socketPath: engine.socketPath, directory: join(site.directory, 'cases') };
-  const results = await new CaseRunner(tendrilTool(site, cases), init).run(cases);
+  const tool = tendrilTool(site, engine.dockerHost, cases);
+  const results = await new CaseRunner(tool, init).run(cases);
   expect(names.map((name) => results.get(name))).toEqual(cases.map(expectedResultOf));
 });
 

@@ -49,7 +49,8 @@ beforeAll(async () => {
   }
 
   const init = { socketPath: engine.socketPath, directory: join(site.directory, 'cases') };
-  results = await new CaseRunner(tendrilTool(site, cases), init).run(cases);
+  const tool = tendrilTool(site, engine.dockerHost, cases);
+  results = await new CaseRunner(tool, init).run(cases);
   instances = await site.api('root').instances();
 }, HANG_MS);
 
