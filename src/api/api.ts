@@ -31,6 +31,7 @@ import { prometheusRoutes } from '../services/connections/api/prometheus.ts';
 import { decisionRoutes } from '../services/scheduling/api/decisions.ts';
 import { rebalanceRoute } from '../services/scheduling/api/rebalance.ts';
 import { directoryRoutes, resolveRoute } from '../services/self-organising/api/directories.ts';
+import { applicationRoutes } from '../services/applications/api/routes.ts';
 import { volumeRoutes } from '../services/volumes/api/routes.ts';
 import {
   assertAccessIsNamed,
@@ -187,6 +188,7 @@ function addRoutes(routes: Api, context: RouteContext): void {
   if (context.oidc) loginRoute(routes, context.oidc);
   resourceRoutes(routes, context);
   serviceRoutes(routes);
+  applicationRoutes(routes);
   resolveRoute(routes);
   applyRoutes(routes);
   instanceRoutes(routes, context);

@@ -60,6 +60,8 @@ export interface Backend {
   service(name: string): ServiceView | null;
   /** The keys of the services with this full name, whether they were declared here or above. */
   serviceKeys(name: string): readonly string[];
+  /** The same for applications. */
+  applicationKeys(name: string): readonly string[];
   /** The versions of a service, or null if there is no such service. */
   versions(service: string): readonly VersionView[] | null;
   /**

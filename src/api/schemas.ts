@@ -125,7 +125,7 @@ export const scaleBodySchema = z.strictObject({
   replicas: z.int().check(z.minimum(0), z.maximum(limits.replicas)),
 });
 export const rollbackBodySchema = z.strictObject({
-  /** A version of the service. Without it, the service returns to the last version that worked. */
+  /** The version to restore. The default is the last version that worked. */
   to: z.optional(z.int().check(z.minimum(1))),
 });
 export const resolveQuerySchema = z.strictObject({

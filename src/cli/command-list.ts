@@ -106,7 +106,7 @@ export const COMMANDS: readonly CommandEntry[] = [
   {
     name: 'history',
     group: 'Inspect:',
-    summary: 'list recent versions of a service',
+    summary: 'list recent versions of a service or application',
     load: () => import('../services/rollouts/cli/history.ts'),
   },
   {
@@ -118,7 +118,7 @@ export const COMMANDS: readonly CommandEntry[] = [
   {
     name: 'rollback',
     group: 'Deploy:',
-    summary: 'roll a service back to an earlier version',
+    summary: 'roll a service or application back',
     load: () => import('../services/rollouts/cli/rollback.ts'),
   },
   {

@@ -4,6 +4,7 @@
 
 import { InvalidArgumentError } from 'commander';
 import { must } from '../core/base/assert.ts';
+import { toName } from '../core/base/ids.ts';
 import { nearest } from '../core/base/nearest.ts';
 import type { ResourceKind } from '../core/kinds/kind.ts';
 import { kindNamed, KINDS as RESOURCE_KINDS } from '../core/kinds/registry.ts';
@@ -135,6 +136,22 @@ export function parseReferences(words: readonly string[], kinds: readonly KindNa
 export function checkPrefix(text: string, kinds: readonly KindName[]): void {
   const slash = text.indexOf('/');
   if (slash >= 0) parseKind(text.slice(0, slash), kinds);
+}
+
+/**
+ * Converts `shop/db` to `service/shop-db`. Any other text is returned unchanged, including a path
+ * whose first part is a kind.
+ */
+export function expandMember(text: string): string {
+  const [, application = '', namespace = '', member] =
+    /^([a-z0-9-]+)(\.[a-z0-9-]+)?\/([\w.-]+)$/.exec(text) ?? [];
+  if (member === undefined || isKindWord(application)) return text;
+  return `service/${application}-${toName(member)}${namespace}`;
+}
+
+/** Whether the word names a kind, here or in a similar tool. */
+export function isKindWord(word: string): boolean {
+  return findKind(word, KINDS) !== undefined || Boolean(translateKind(word));
 }
 
 /** Strips the optional kind prefix, so that both `web` and `service/web` yield `web`. */

@@ -1,11 +1,12 @@
 /** Reads the name of the service that a command wants to change. */
 import { splitServiceKey } from '../core/base/parent-key.ts';
 import type { ApiClient } from './api/api-client.ts';
-import { checkPrefix } from './kinds.ts';
+import { checkPrefix, expandMember } from './kinds.ts';
 import { fullNameIn } from './namespaces.ts';
 
 /** Resolves with the full name of the service. */
-export async function ownService(client: ApiClient, text: string): Promise<string> {
+export async function ownService(client: ApiClient, written: string): Promise<string> {
+  const text = expandMember(written);
   checkPrefix(text, ['service']);
   return shownServiceName(client, fullNameIn(client, 'service', text));
 }

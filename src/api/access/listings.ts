@@ -8,7 +8,7 @@ import { serviceKind } from '../../core/kinds/service/kind.ts';
 import type { ChildKind } from '../../core/model/messages/membership.ts';
 import type { ChildView, InstanceView, ResourceView } from '../../core/model/views/views.ts';
 import type { Backend } from '../backend.ts';
-import { ServiceNames } from './service-names.ts';
+import { isListed, ServiceNames } from './service-names.ts';
 import {
   seesChild,
   seesInstance,
@@ -74,14 +74,16 @@ export class Listings {
       (name) => seesResource(this.#principal, kind, name),
       (name) => {
         const view = byName ? byName.get(name) : this.#service(name);
-        return view ? visibleResource(this.#principal, kind, view) : null;
+        if (!view) return null;
+        const visible = visibleResource(this.#principal, kind, view);
+        return this.#serviceNames.showResource(kind.singular, visible);
       },
     );
   }
 
   #service(key: string): ResourceView | null {
     const view = this.#backend.service(key);
-    return view && this.#serviceNames.showService(view);
+    return view && isListed(view) ? this.#serviceNames.showService(view) : null;
   }
 }
 

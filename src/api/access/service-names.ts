@@ -7,62 +7,119 @@
 import type { Principal } from '../../core/access/principal.ts';
 import { scopeOfName } from '../../core/access/scopes.ts';
 import { PARENT_KEY_SOURCE, splitServiceKey } from '../../core/base/parent-key.ts';
+import type { ResourceKind } from '../../core/kinds/kind.ts';
+import { serviceKind } from '../../core/kinds/service/kind.ts';
+import { applicationKind } from '../../services/applications/core/kind.ts';
+import type { ApplicationView } from '../../services/applications/core/schema.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type {
   EventView,
   InstanceView,
+  ResourceView,
   ServiceView,
   ViewChange,
 } from '../../core/model/views/views.ts';
 import type { Backend } from '../backend.ts';
 import { seesService } from './visibility.ts';
 
-type NamedServices = Pick<Backend, 'instance' | 'names' | 'service' | 'serviceKeys'>;
+type NamedServices = Pick<
+  Backend,
+  'applicationKeys' | 'instance' | 'names' | 'service' | 'serviceKeys'
+>;
 
-const PARENT_KEYS = new RegExp(PARENT_KEY_SOURCE, 'g');
+const PARENT_KEYS = new RegExp(`(application[ /])?(${PARENT_KEY_SOURCE})`, 'g');
 
-export class ServiceNames {
-  readonly #backend: NamedServices;
+/** Converts between the names and the keys of one kind. */
+class LevelNames {
+  readonly #noun: string;
   readonly #principal: Principal;
+  readonly #allKeysOf: (name: string) => readonly string[];
 
-  constructor(backend: NamedServices, principal: Principal) {
-    this.#backend = backend;
+  constructor(noun: string, principal: Principal, allKeysOf: (name: string) => readonly string[]) {
+    this.#noun = noun;
     this.#principal = principal;
+    this.#allKeysOf = allKeysOf;
   }
 
   /**
-   * Returns the key of the service that a user means by `name`: the one that was declared nearest
-   * to this orchestrator. A key is returned unchanged, and so is a name for which the user can see
-   * no service (access/no-existence-leak).
+   * Returns the key that a user means by `name`: the one that was declared nearest to this
+   * orchestrator. A key is returned unchanged, and so is a name for which the user can see nothing
+   * (access/no-existence-leak).
    */
   keyOf(name: string): string {
-    return this.#keysOf(name)[0] ?? name;
+    return this.keysOf(name)[0] ?? name;
   }
 
-  /** Like `keyOf`, but throws `conflict` unless the service was declared at this orchestrator. */
+  /** Like `keyOf`, but throws `conflict` unless the name was declared at this orchestrator. */
   ownKeyOf(name: string): string {
     const key = this.keyOf(name);
     if (scopeOfName(key).level === 0) return key;
-    throw new CodedError('conflict', `the parent owns service ${name}; change it there`);
+    throw new CodedError('conflict', `the parent owns ${this.#noun} ${name}; change it there`);
   }
 
-  /** The inverse of `keyOf`. It also works for a service that no longer exists. */
+  /** The inverse of `keyOf`. It also works for a key that no longer exists. */
   nameOf(key: string): string {
     const { level, name } = splitServiceKey(key);
     if (level === 0) return key;
-    const [nearest = key] = this.#keysOf(name);
+    const [nearest = key] = this.keysOf(name);
     return nearest === key ? name : key;
+  }
+
+  /** Returns the visible keys with this name, nearest first. */
+  protected keysOf(name: string): string[] {
+    return this.#allKeysOf(name)
+      .filter((key) => seesService(this.#principal, key))
+      .toSorted((a, b) => scopeOfName(a).level - scopeOfName(b).level);
+  }
+}
+
+export class ServiceNames extends LevelNames {
+  /** Applications reach sites with their services, so their names follow the same rules. */
+  readonly applications: LevelNames;
+  readonly #backend: NamedServices;
+
+  constructor(backend: NamedServices, principal: Principal) {
+    super('service', principal, (name) => backend.serviceKeys(name));
+    this.#backend = backend;
+    this.applications = new LevelNames('application', principal, (name) =>
+      backend.applicationKeys(name),
+    );
+  }
+
+  /** The names of a kind, or null if sites do not receive resources of this kind. */
+  ofKind(kind: ResourceKind): LevelNames | null {
+    if (kind === serviceKind) return this;
+    return kind === applicationKind ? this.applications : null;
   }
 
   /** Replaces the keys in a message with names. */
   showText(text: string): string {
-    return text.replace(PARENT_KEYS, (key) => this.nameOf(key));
+    return text.replace(PARENT_KEYS, (_, noun: string | undefined, key: string) =>
+      noun ? noun + this.applications.nameOf(key) : this.nameOf(key),
+    );
+  }
+
+  showResource(singular: string, view: ResourceView): ResourceView {
+    if (singular !== applicationKind.singular || splitServiceKey(view.name).level === 0) return view;
+    const { name, reason, services } = view as ApplicationView; // the kind has this view
+    const names = {
+      name: this.applications.nameOf(name),
+      reason: this.showText(reason),
+      services: services.map((one) => ({
+        ...one,
+        name: this.nameOf(one.name),
+        reason: this.showText(one.reason),
+      })),
+    };
+    return { ...view, ...names };
   }
 
   showService(view: ServiceView): ServiceView {
     const { level } = splitServiceKey(view.name);
     if (level === 0) return view;
-    return { ...view, name: this.nameOf(view.name), level, reason: this.showText(view.reason) };
+    const application = view.application && this.applications.nameOf(view.application);
+    const name = this.nameOf(view.name);
+    return { ...view, name, application, level, reason: this.showText(view.reason) };
   }
 
   showInstance(view: InstanceView): InstanceView {
@@ -84,17 +141,21 @@ export class ServiceNames {
     const known = new Map<string, readonly string[]>();
     for (const key of this.#backend.names({ of: 'services' })) {
       const { level, name } = splitServiceKey(key);
-      if (level > 0) known.set(name, this.#keysOf(name));
+      if (level > 0) known.set(name, this.keysOf(name));
     }
     return (change) => {
       if (change.kind === 'event') return [{ ...change, view: this.showEvent(change.view) }];
       if (change.kind === 'instance' && change.view)
         return [{ ...change, view: this.showInstance(change.view) }];
+      if (change.kind === 'resource' && change.resource === applicationKind.singular) {
+        const view = change.view && this.showResource(change.resource, change.view);
+        return [{ ...change, name: this.applications.nameOf(change.name), view }];
+      }
       if (change.kind !== 'service') return [change];
       const { level, name } = splitServiceKey(change.name);
       const before = known.get(name);
       if (before === undefined && level === 0) return [change];
-      const now = this.#keysOf(name);
+      const now = this.keysOf(name);
       if (now.some((key) => key !== name)) known.set(name, now);
       else known.delete(name);
       if (before?.join() !== now.join()) return this.#rename(name, before ?? [], now);
@@ -124,12 +185,12 @@ export class ServiceNames {
     const view = this.showService(service);
     return [{ kind: 'service', name: view.name, view }, ...instances];
   }
+}
 
-  /** Returns the keys of the visible services with this name, nearest first. */
-  #keysOf(name: string): string[] {
-    return this.#backend
-      .serviceKeys(name)
-      .filter((key) => seesService(this.#principal, key))
-      .toSorted((a, b) => scopeOfName(a).level - scopeOfName(b).level);
-  }
+/**
+ * A service that its application has removed stays in the state for a rollback. Lists and watches
+ * omit it once it has stopped, but it can still be read by name.
+ */
+export function isListed({ phase }: ServiceView): boolean {
+  return phase !== 'TERMINATED';
 }

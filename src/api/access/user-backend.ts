@@ -34,7 +34,7 @@ import type { ApiFeature } from '../feature.ts';
 import { forwardingHeaders } from './forwarding.ts';
 import { Listings, viewsOf } from './listings.ts';
 import { checkPermission, scopeOfResource } from './needs.ts';
-import { ServiceNames } from './service-names.ts';
+import { isListed, ServiceNames } from './service-names.ts';
 import {
   seesChild,
   seesEvent,
@@ -55,6 +55,7 @@ type Internal =
   | 'rateLimitOf'
   | 'names'
   | 'serviceKeys'
+  | 'applicationKeys'
   | 'dialChild';
 
 export interface UserBackendComponents {
@@ -143,7 +144,8 @@ export class UserBackend implements Omit<Backend, Internal> {
   resource(kind: ResourceKind, name: string) {
     if (kind === serviceKind) return this.service(name);
     const view = this.#reading(kind, name).resource(kind, name);
-    return view && visibleResource(this.principal, kind, view);
+    if (!view) return null;
+    return this.serviceNames.showResource(kind.singular, visibleResource(this.principal, kind, view));
   }
 
   /** Lets features complete a manifest. Call it before the manifest becomes a request. */
@@ -181,7 +183,7 @@ export class UserBackend implements Omit<Backend, Internal> {
   services() {
     return this.#backend
       .services()
-      .filter(({ name }) => seesService(this.principal, name))
+      .filter((view) => isListed(view) && seesService(this.principal, view.name))
       .map((view) => this.serviceNames.showService(view));
   }
 
@@ -303,7 +305,10 @@ export class UserBackend implements Omit<Backend, Internal> {
     const show = this.serviceNames.watchChanges();
     return this.#backend.subscribe((change) => {
       const visible = visibleChange(this.principal, change);
-      if (visible) for (const shown of show(visible)) listener(shown);
+      for (const shown of visible ? show(visible) : []) {
+        const isHidden = shown.kind === 'service' && shown.view && !isListed(shown.view);
+        listener(isHidden ? { ...shown, view: null } : shown);
+      }
     });
   }
 

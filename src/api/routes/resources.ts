@@ -8,6 +8,7 @@ import { resolveNames } from '../../core/kinds/resolve-names.ts';
 import { serviceKind } from '../../core/kinds/service/kind.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { namespaceNameSchema } from '../../core/model/names.ts';
+import { applicationKind } from '../../services/applications/core/kind.ts';
 import { narrow, viewsOf } from '../access/listings.ts';
 import { scopeOfResource } from '../access/needs.ts';
 import { type Api, type RouteContext, submit } from '../context.ts';
@@ -78,7 +79,7 @@ function readRoutes(kind: ResourceKind, api: Api, context: RouteContext): void {
       config: { permission: kind.permissions.read, errors: ['not_found'] },
     },
     ({ backend, params: { name } }) => {
-      const key = kind === serviceKind ? backend.serviceNames.keyOf(name) : name;
+      const key = backend.serviceNames.ofKind(kind)?.keyOf(name) ?? name;
       const view = backend.resource(kind, key);
       if (view === null) throw new CodedError('not_found', `${singular} ${name}`);
       return view;
@@ -89,6 +90,7 @@ function readRoutes(kind: ResourceKind, api: Api, context: RouteContext): void {
 function writeRoutes(kind: ResourceKind, api: Api): void {
   const { singular, plural } = kind;
   const tags = [plural];
+  const isAssigned = kind === serviceKind || kind === applicationKind;
 
   api.put(
     `/v1/${plural}/:name`,
@@ -132,7 +134,7 @@ function writeRoutes(kind: ResourceKind, api: Api): void {
         operationId: `delete${kind.kind}`,
         summary: `Deletes a ${singular}`,
         tags,
-        params: paramsOf(kind, kind === serviceKind ? readParamsSchema : nameParamsSchema),
+        params: paramsOf(kind, isAssigned ? readParamsSchema : nameParamsSchema),
         response: { 200: outcomeSchema },
       },
       config: {
@@ -142,7 +144,7 @@ function writeRoutes(kind: ResourceKind, api: Api): void {
     },
     (request) => {
       const { name } = request.params;
-      const key = kind === serviceKind ? request.backend.serviceNames.ownKeyOf(name) : name;
+      const key = request.backend.serviceNames.ofKind(kind)?.ownKeyOf(name) ?? name;
       return submit(request, kind.deleteRequest(key));
     },
   );

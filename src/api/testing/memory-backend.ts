@@ -46,6 +46,7 @@ import type { RunSelection } from '../../features/tasks/core/run-view.ts';
 import { runViews } from '../../features/tasks/core/run-views.ts';
 import { TaskQueue } from '../../features/tasks/core/task-queue.ts';
 import type { LogQuery } from '../../ports/runtime.ts';
+import { findApplicationKeys } from '../../services/applications/core/records.ts';
 import type { SiteView } from '../../services/sites/core/schema.ts';
 import type { Backend, InstanceImpact } from '../backend.ts';
 
@@ -155,6 +156,7 @@ export class MemoryBackend implements Backend {
   service = (name: string) => this.#services.get(name) ?? null;
   serviceKeys = (name: string) =>
     this.services().flatMap((view) => (splitServiceKey(view.name).name === name ? view.name : []));
+  applicationKeys = (name: string) => findApplicationKeys(this.#core.state, name);
   names: Backend['names'] = (list) => {
     if (list.of === 'services') return this.services().map(({ name }) => name);
     if (list.of === 'children')

@@ -77,6 +77,10 @@ const KIND_CASES: Readonly<Record<string, KindCase>> = {
     env: { WORD: subject.name },
     volumes: [{ name: 'data', path: 'data' }],
   })),
+  Application: ofTeam(({ name }) => {
+    const member = { kind: 'Config', metadata: { name: 'member' }, spec: { data: { word: name } } };
+    return { resources: [{ ...member, apiVersion: 'tendril/v1' }] };
+  }),
   Task: ofTeam((subject) => programOf(subject, 'exit 1')),
   Queue: ofTeam(() => ({ order: 'fifo' })),
   Config: ofTeam(({ name }) => ({ data: { word: name } })),
@@ -164,6 +168,10 @@ const WORK_ROWS = [
   row('POST /v1/services/:name/stop', WRITERS, service),
   row('POST /v1/services/:name/start', WRITERS, service),
   row('POST /v1/services/:name/promote', WRITERS, service),
+  row('POST /v1/applications/:name/rollback', WRITERS, { ...service, body: {} }),
+  ...['restart', 'stop', 'start'].map((word) =>
+    row(`POST /v1/applications/:name/${word}`, WRITERS, service),
+  ),
   row('POST /v1/apply', WRITERS, { body: (one) => ({ resources: [manifestOf('Config', one)] }) }),
   row('POST /v1/rebalance', WRITERS, { body: (one) => ({ service: fullNameOf(one) }) }),
   row('POST /v1/rebalance', ADMIN, { query: 'dryRun=true', body: {} }),

@@ -4,6 +4,7 @@ import type { Command } from 'commander';
 import { KINDS as RESOURCE_KINDS } from '../../core/kinds/registry.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { HOST_FOLDERS } from '../../core/model/spec/volume.ts';
+import { withApplicationKind } from '../../services/applications/cli/find-target.ts';
 import type { ApiClient } from '../api/api-client.ts';
 import { chooseNamespace, withClient } from '../connect.ts';
 import type { DeleteOptions, HookContext } from '../feature.ts';
@@ -107,7 +108,8 @@ async function referencesOf(
 ): Promise<readonly DeletedResource[]> {
   if (files === undefined) {
     checkDeletable(kind?.split('/')[0]);
-    const references = kind === undefined ? [] : parseReferences([kind, ...names], DELETABLE);
+    const words = kind && (await withApplicationKind(shell, called, [kind, ...names]));
+    const references = words ? parseReferences(words, DELETABLE) : [];
     if (references.length === 0)
       throw new CodedError(
         'invalid_request',

@@ -2,6 +2,7 @@
 
 import type { Command } from 'commander';
 import { CodedError } from '../../core/model/errors.ts';
+import { withApplicationKind } from '../../services/applications/cli/find-target.ts';
 import type { ApiClient } from '../api/api-client.ts';
 import { announceSite, withClient } from '../connect.ts';
 import { describeChild, describeInstance, describeResource, describeService } from '../describe.ts';
@@ -31,7 +32,7 @@ export function register(program: Command, shell: Shell): void {
     .argument('[names...]', 'names; a node at a site is SITE/NODE');
   addExamples(command, 'tendril describe service web', 'tendril describe node garching/n2').action(
     async (kind: string, names: string[], _flags: unknown, called: Command) => {
-      const references = parseReferences([kind, ...names], DESCRIBABLE);
+      const references = parseReferences(await withApplicationKind(shell, called, [kind, ...names]), DESCRIBABLE);
       if (references.length === 0)
         throw new CodedError('invalid_request', `a name is missing: tendril describe ${kind} NAME`);
       await withClient(shell, called, async (client) => {

@@ -1,10 +1,13 @@
 /** `tendril get KIND [NAME...]` */
 import type { Command } from 'commander';
 import { DEFAULT_NAMESPACE } from '../../core/base/namespaces.ts';
+import { splitServiceKey } from '../../core/base/parent-key.ts';
+import { readApplication } from '../../services/applications/cli/application-client.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { INSTANCE_STATES } from '../../core/model/instance-state.ts';
 import type { Labels } from '../../core/model/labels.ts';
 import { matches as matchesLabels, type Selector } from '../../core/model/selector.ts';
+import { withApplicationKind } from '../../services/applications/cli/find-target.ts';
 import type { ApiClient } from '../api/api-client.ts';
 import { follow } from '../api/follow.ts';
 import { withClient } from '../connect.ts';
@@ -69,7 +72,7 @@ export function register(program: Command, shell: Shell): void {
     "tendril get instances -o json | jq -r '.items[].node'",
   ).action(async (kind: string, names: string[], _flags: unknown, called: Command) => {
     const flags = called.optsWithGlobals<GetFlags>();
-    const references = parseReferences([kind, ...names], KINDS);
+    const references = parseReferences(await withApplicationKind(shell, called, [kind, ...names]), KINDS);
     const kinds = new Set(references.map((reference) => reference.kind));
     const chosen = references[0]?.kind ?? parseKind(kind);
     if (kinds.size > 1) throw new CodedError('invalid_request', 'use one kind at a time');
@@ -164,6 +167,8 @@ export async function show(
 
 async function listedName(client: ApiClient, kind: KindName, written: string): Promise<string> {
   const name = fullNameIn(client, kind, written);
+  if (kind === 'application' && splitServiceKey(name).level > 0)
+    return (await readApplication(client, name)).name;
   return kind === 'service' ? shownServiceName(client, name) : name;
 }
 

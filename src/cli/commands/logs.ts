@@ -6,12 +6,13 @@ import { ID_PATTERN } from '../../core/base/ids.ts';
 import { FULL_NAME_PATTERN } from '../../core/base/namespaces.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { type LogOptions, nodeLogsPath } from '../../core/model/views/log-options.ts';
+import { findTarget } from '../../services/applications/cli/find-target.ts';
 import type { ApiClient } from '../api/api-client.ts';
 import { followLogs } from '../api/follow-logs.ts';
 import { inCluster } from '../api/in-cluster.ts';
 import type { StreamOptions } from '../api/transport.ts';
 import { withClient } from '../connect.ts';
-import { checkPrefix, nameOf } from '../kinds.ts';
+import { checkPrefix, expandMember, nameOf } from '../kinds.ts';
 import {
   followOutput,
   type LogSelection,
@@ -40,12 +41,13 @@ export function register(program: Command, shell: Shell): void {
   const command = program
     .command('logs')
     .description(
-      'Shows the output of an instance, or of all instances of a service. ' +
+      'Shows the output of an instance, or of all instances of a service or an application. ' +
         'A node keeps the last output of a stopped instance for a day. ' +
         'For a service, each line begins with the site and the instance, and -f includes new instances. ' +
         "With --node, shows Tendril's own log on that node instead.",
     )
-    .argument('[name]', 'instance or service; if both exist: instance/NAME or service/NAME')
+    .usage('[options] [name]')
+    .argument('[name...]', 'instance, service, application or APPLICATION/SERVICE; if several exist: KIND/NAME')
     .addOption(
       new Option(
         '--node <node>',
@@ -68,11 +70,13 @@ export function register(program: Command, shell: Shell): void {
     command,
     'tendril logs web-3 --tail 100',
     'tendril logs web -f',
+    'tendril logs shop/db',
     'tendril logs pos --site ulm',
     'tendril logs web --since 10m --timestamps',
     'tendril logs web --previous -n 20',
     'tendril logs --node ulm/ulm --since 1h',
-  ).action((name: string | undefined, flags: LogsFlags, called: Command) => {
+  ).action((words: string[], flags: LogsFlags, called: Command) => {
+    const name = words.length > 0 ? expandMember(words.join('/')) : undefined;
     const { follow = false, node, previous, since, tail, timestamps } = flags;
     const selection = { previous, sinceMs: since, tail, timestamps };
     if (node !== undefined && name === undefined)
@@ -81,7 +85,7 @@ export function register(program: Command, shell: Shell): void {
       );
     if (name === undefined || node !== undefined)
       throw new InvalidArgumentError('expected either an instance or a service, or --node');
-    checkPrefix(name, ['instance', 'service']);
+    checkPrefix(name, ['instance', 'service', 'application']);
     return withClient(shell, called, async (client) => {
       const id = await findInstance(client, name);
       if (id !== null) await (follow ? followInstance : showInstance)(client, shell, id, selection);
@@ -89,7 +93,7 @@ export function register(program: Command, shell: Shell): void {
         await (follow ? followService : showService)(
           client,
           shell,
-          fullNameIn(client, 'service', name),
+          await findTarget(client, [name]),
           selection,
         );
     });

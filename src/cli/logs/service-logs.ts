@@ -6,6 +6,8 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { CodedError } from '../../core/model/errors.ts';
 import type { InstanceState } from '../../core/model/instance-state.ts';
 import type { InstanceView } from '../../core/model/views/views.ts';
+import { listServices } from '../../services/applications/cli/application-client.ts';
+import type { Reference } from '../kinds.ts';
 import type { ApiClient } from '../api/api-client.ts';
 import { follow } from '../api/follow.ts';
 import { Exit } from '../exit-codes.ts';
@@ -43,10 +45,12 @@ const LEAVING: ReadonlySet<InstanceState> = new Set(['STOPPING', 'TERMINATED']);
 export async function showService(
   client: ApiClient,
   shell: Shell,
-  service: string,
+  { kind, name }: Reference,
   selection: LogSelection,
 ): Promise<void> {
-  const instances = await (selection.previous ? findPrevious : findPlaced)(client, service);
+  const find = (service: string) =>
+    (selection.previous ? findPrevious : findPlaced)(client, service);
+  const instances = await (kind === 'service' ? find(name) : findOfMembers(client, name, find));
   const labels = instances.map((instance) => labelOf(client, instance));
   const printer = new LogPrinter(shell, labels);
   let hasRead = false;
@@ -55,6 +59,25 @@ export async function showService(
     hasRead ||= entry.type === 'end';
   }
   if (!hasRead) throw new Exit('failed');
+}
+
+/** Skips the services without such instances, unless none of them has any. */
+async function findOfMembers(
+  client: ApiClient,
+  application: string,
+  find: (service: string) => Promise<LoggedInstance[]>,
+): Promise<LoggedInstance[]> {
+  const found: LoggedInstance[] = [];
+  let missing: CodedError | undefined;
+  for (const service of await listServices(client, application))
+    try {
+      found.push(...(await find(service)));
+    } catch (error) {
+      if (!(error instanceof CodedError) || error.code !== 'not_found') throw error;
+      missing ??= error;
+    }
+  if (found.length > 0) return found;
+  throw missing ?? new CodedError('not_found', `application ${application} has no services`);
 }
 
 async function findPrevious(client: ApiClient, service: string): Promise<LoggedInstance[]> {
@@ -135,26 +158,31 @@ async function* readInstance(
   }
 }
 
-/** Follows all current and future instances. Resolves when the service is deleted. */
+/** Follows all current and future instances. Resolves when the last service is deleted. */
 export async function followService(
   client: ApiClient,
   shell: Shell,
-  service: string,
+  { kind, name }: Reference,
   selection: LogSelection,
 ): Promise<void> {
-  const { name: key } = await client.service(service);
+  const services = new Set(
+    kind === 'service' ? [(await client.service(name)).name] : await listServices(client, name),
+  );
   const followers = new Followers(client, new LogPrinter(shell), selection);
   const patience = { lost: () => {}, isPatient: () => true };
   for await (const message of follow(client, ['service', 'instance'], patience)) {
     if (message.kind === 'synced' && followers.synced() === 0)
-      shell.stderr.write(`No instance of ${service} has started yet.\n`);
-    if (message.kind === 'service' && message.name === key && message.view === null) break;
+      shell.stderr.write(`No instance of ${name} has started yet.\n`);
+    if (message.kind === 'service') {
+      if (kind === 'application' && message.view?.application === name) services.add(message.name);
+      if (message.view === null && services.delete(message.name) && services.size === 0) break;
+    }
     if (message.kind !== 'instance') continue;
     if (message.view === null) followers.removed(message.name);
-    else if (message.view.service === key) followers.changed(message.view);
+    else if (services.has(message.view.service)) followers.changed(message.view);
   }
   await followers.finish();
-  shell.stderr.write(`${service} was deleted.\n`);
+  shell.stderr.write(`${name} was deleted.\n`);
 }
 
 /** Follows the output of the instances that one orchestrator's watch reports. */

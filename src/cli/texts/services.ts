@@ -56,7 +56,7 @@ export function locateInstance({ child, node }: Pick<InstanceView, 'child' | 'no
   return { site: node.slice(0, Math.max(slash, 0)), node: node.slice(slash + 1) };
 }
 
-export function versionState({ isPresent, outcome }: VersionView): {
+export function versionState({ isPresent, outcome }: Pick<VersionView, 'isPresent' | 'outcome'>): {
   readonly text: string;
   readonly tone: 'good' | 'warn' | 'bad' | null;
 } {

@@ -1,5 +1,7 @@
 /** Answers the reads and writes of the API from a running orchestrator. */
 
+import { isRemoved } from '../../services/applications/core/members.ts';
+import { findApplicationKeys } from '../../services/applications/core/records.ts';
 import type { Duplex, Readable } from 'node:stream';
 import type { Identity, Principal } from '../../core/access/principal.ts';
 import { must } from '../../core/base/assert.ts';
@@ -159,6 +161,10 @@ export class OrchestratorBackend {
   serviceKeys(name: string): readonly string[] {
     const own = this.#state.services.get(name)?.service === name ? [name] : [];
     return [...own, ...this.#state.servicesOfParent(name).map(({ key }) => key)];
+  }
+
+  applicationKeys(name: string): readonly string[] {
+    return findApplicationKeys(this.#state, name);
   }
 
   versions(name: string): readonly VersionView[] | null {
@@ -401,7 +407,7 @@ function statusView(
           },
     nodes: ofKind('node'),
     clusters: ofKind('cluster'),
-    services: services.length,
+    services: services.filter((one) => !isRemoved(one)).length,
     instances: {
       wanted,
       running,

@@ -14,6 +14,7 @@ import {
   describeProblems,
   type InstanceProblem,
 } from '../../../services/reconcile/core/service-health.ts';
+import { isRemoved } from '../../../services/applications/core/members.ts';
 import { storedHaltOf } from '../../../services/rollouts/core/halts.ts';
 import { currentVersion, isRollbackManual } from '../../../services/rollouts/core/versions.ts';
 import { SiteIndex } from '../../../services/sites/core/site-index.ts';
@@ -100,7 +101,7 @@ export class SymptomFinder {
   #findAtService(service: ServiceRecord, views: ViewContext): Symptom[] {
     const crashes = this.#crashes.get(service.key) ?? new CrashCounter();
     this.#crashes.set(service.key, crashes);
-    const down = findDown(service, crashes, views);
+    const down = isRemoved(service) ? null : findDown(service, crashes, views);
     const { level } = scopeOfName(service.key);
     const id = idOf({ type: 'ServiceDown', name: service.service, level });
     const update = findFailedUpdate(service, views.state.part(AlertTable).problems.has(id), views);

@@ -125,9 +125,10 @@ export class DebugClient {
 }
 
 /** Expands an abbreviated kind for the API, for example `svc/web` to `service/web`. */
-async function withFullKind(target: string): Promise<string> {
-  if (!target.includes('/')) return target;
-  const { checkPrefix, nameOf } = await import('../../../cli/kinds.ts'); // it loads all schemas
+async function withFullKind(written: string): Promise<string> {
+  if (!written.includes('/')) return written;
+  const { checkPrefix, expandMember, nameOf } = await import('../../../cli/kinds.ts'); // it loads all schemas
+  const target = expandMember(written);
   checkPrefix(target, ['instance', 'service']);
   const kind = (['instance', 'service'] as const).find((one) => nameOf(one, target) !== target);
   return kind ? `${kind}/${nameOf(kind, target)}` : target;

@@ -34,6 +34,7 @@ export function register(program: Command, shell: Shell): void {
     command,
     'tendril exec web-3 -- ls -l',
     'tendril exec web -it -- sh',
+    'tendril exec shop/db -- pg_isready',
     'tendril exec pos --site ulm -- df -h',
     'tendril exec db -i -- psql < dump.sql',
   ).action(async (name: string, words: string[], flags: ExecFlags, called: Command) => {

@@ -1,9 +1,25 @@
 /** What `apply`, `delete` and `describe` do for an application. */
 import type { ResourceHooks } from '../../../cli/feature.ts';
 import { waitUntilDeleted } from '../../../cli/wait-stopped.ts';
+import { splitServiceKey } from '../../../core/base/parent-key.ts';
+import { readApplication } from './application-client.ts';
+import { formatApplication } from './format-application.ts';
 import { waitForApplication } from './wait-for-application.ts';
 
 export const hooks: ResourceHooks = {
+  async describe(client, name, context) {
+    const [view, volumes, events] = await Promise.all([
+      readApplication(client, name),
+      client.volumes(),
+      client.events(),
+    ]);
+    // A site lists the volumes of its parent's applications with their level, as in `shop.1/data`.
+    const owners = [view, ...view.services].map(
+      (one) => `${splitServiceKey(one.name).name}${view.level ? `.${view.level}` : ''}/`,
+    );
+    const own = volumes.filter((volume) => owners.some((owner) => volume.name.startsWith(owner)));
+    return formatApplication(view, own, events, context);
+  },
   async waitUntilApplied({ client, shell }, names, timeoutMs) {
     const lines: string[] = [];
     for (const name of names) lines.push(await waitForApplication(client, shell, name, timeoutMs));

@@ -26,7 +26,7 @@ export async function waitForApplication(
   };
   const { services } = await read();
   const names = services.map((service) => service.name);
-  const removed = services.flatMap((service) => (service.wanted === 0 ? service.name : []));
+  const removed = services.flatMap((service) => (service.isRemoved ? service.name : []));
   try {
     await waitForServices(client, shell, names, timeoutMs, removed);
   } catch (error) {
@@ -35,11 +35,11 @@ export async function waitForApplication(
     throw error;
   }
   const view = await read();
-  const members = view.services.filter(({ wanted }) => wanted > 0);
+  const members = view.services.filter(({ isRemoved }) => !isRemoved);
   for (const member of members) shell.stderr.write(await warningsAbout(client, member.name));
   const details: string[] = [];
-  for (const { name, phase, skipped } of members)
-    if (skipped || (phase !== 'RUNNING' && phase !== view.phase))
+  for (const { name, phase, skipped, wanted } of members)
+    if (skipped || wanted === 0 || (phase !== 'RUNNING' && phase !== view.phase))
       details.push(`\n${await runningMessage(client, name)}`.replaceAll('\n', '\n  '));
   return `application/${name} ${describeOutcome(view)}${details.join('')}`;
 }
@@ -47,6 +47,7 @@ export async function waitForApplication(
 function describeOutcome({ phase, services }: ApplicationView): string {
   if (phase === 'STOPPED') return 'stays stopped';
   if (phase === 'COMPLETED') return 'has completed';
+  if (services.every(({ wanted }) => wanted === 0)) return 'has no instances';
   return services.some(({ skipped }) => skipped)
     ? 'is not up to date everywhere yet'
     : 'is running';

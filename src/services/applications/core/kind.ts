@@ -119,6 +119,7 @@ function applyRequest({ labels, name, spec }: Declaration<ApplicationSpec>): App
 
 /** How many of the application's services have all of their instances, such as `6/7`. */
 function describeReady({ services }: ApplicationView): string {
-  const ready = services.filter(({ running, wanted }) => running >= wanted && running > 0);
-  return `${ready.length}/${services.length}`;
+  const listed = services.filter(({ isRemoved }) => !isRemoved);
+  const ready = listed.filter(({ running, wanted }) => running >= wanted && running > 0);
+  return `${ready.length}/${listed.length}`;
 }

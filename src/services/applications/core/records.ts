@@ -1,6 +1,7 @@
 /** The stored history of an application. */
 
 import { isEqual } from '../../../core/base/equal.ts';
+import { splitServiceKey } from '../../../core/base/parent-key.ts';
 import type { SealedSecretSpec } from '../../../core/kinds/secret/schema.ts';
 import type { MemberRequest, StoredProject } from '../../../core/model/application-requests.ts';
 import type { Labels } from '../../../core/model/labels.ts';
@@ -155,4 +156,11 @@ export function findRollbackVersion(
     (one) => one.outcome !== 'failed' && !hasSameMembers(one, current),
   );
   return others.findLast(({ outcome }) => outcome === 'worked') ?? others.at(-1);
+}
+
+/** The keys of the applications with this full name, from this level and those above it. */
+export function findApplicationKeys(state: OrchestratorState, name: string): string[] {
+  return state
+    .resourcesOf(APPLICATION_KIND)
+    .flatMap((record) => (splitServiceKey(record.name).name === name ? record.name : []));
 }

@@ -111,7 +111,18 @@ export const applicationViewSchema = z.strictObject({
   halted,
   createdAtMs: z.number(),
   updatedAtMs: z.number(),
-  services: z.array(z.strictObject({ name: z.string(), phase, reason, running, wanted, skipped })),
+  services: z.array(
+    z.strictObject({
+      name: z.string(),
+      phase,
+      reason,
+      running,
+      wanted,
+      skipped,
+      /** The current version does not have the service, but it has not stopped everywhere yet. */
+      isRemoved: z.optional(z.literal(true)),
+    }),
+  ),
   /** For a per-site project: the declared labels that select its sites. */
   siteLabels: z.optional(labelsSchema),
   /** The latest versions, oldest first. */

@@ -1,5 +1,6 @@
 /** What the API shows of an application and its history. */
 
+import { must } from '../../../core/base/assert.ts';
 import { isEqual } from '../../../core/base/equal.ts';
 import { namespaceOf, relativeName } from '../../../core/base/namespaces.ts';
 import { splitServiceKey } from '../../../core/base/parent-key.ts';
@@ -54,7 +55,8 @@ export function applicationView(record: ResourceRecord, context: ViewContext): A
   const services = context.state
     .servicesOfApplication(name)
     .filter((one) => !isRemoved(one) || context.state.countOf(one.key) > 0)
-    .map((one) => serviceView(one, context));
+    .map((one) => serviceView(one, context))
+    .filter(({ phase }) => phase !== 'TERMINATED');
   const resources = readMembers(current).map((one) => manifestOf(one, shownSpecOf(one)));
   const { phase, reason } = summarise(services);
   return {
@@ -70,7 +72,8 @@ export function applicationView(record: ResourceRecord, context: ViewContext): A
     createdAtMs,
     updatedAtMs,
     services: services.map(({ name, phase, reason, running, skipped, wanted }) => {
-      return { name, phase, reason, running, wanted, skipped };
+      const isGone = isRemoved(must(context.state.services.get(name), name));
+      return { name, phase, reason, running, wanted, skipped, isRemoved: isGone || undefined };
     }),
     siteLabels: current?.project?.labels,
     versions: versionViews(history),

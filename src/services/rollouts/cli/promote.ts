@@ -2,6 +2,7 @@
 import type { Command } from 'commander';
 import { addExamples, addWaitOptions, type WaitFlags } from '../../../cli/options.ts';
 import type { Shell } from '../../../cli/shell.ts';
+import { checkPrefix, expandMember, nameOf } from '../../../cli/kinds.ts';
 import { updateService } from './update-service.ts';
 
 export function register(program: Command, shell: Shell): void {
@@ -15,8 +16,14 @@ export function register(program: Command, shell: Shell): void {
   addWaitOptions(command, 'all instances have the new version');
   addExamples(command, 'tendril promote web --wait').action(
     (service: string, flags: WaitFlags, called: Command) =>
-      updateService({ shell, command: called }, service, flags, 'is updated', (client, name) =>
+      updateService({ shell, command: called }, [asService(service)], flags, 'is updated', (client, { name }) =>
         client.promote(name),
       ),
   );
+}
+
+function asService(written: string): string {
+  const text = expandMember(written);
+  checkPrefix(text, ['service']);
+  return `service/${nameOf('service', text)}`;
 }

@@ -95,7 +95,9 @@ export class OwnOverview {
     let hasChanged = false;
     for (const key of this.#touchedServices) {
       const service = context.state.services.get(key);
-      const fresh = service && overviewOfService(service, context);
+      const overview = service && overviewOfService(service, context);
+      // The site keeps a removed member of an application only for a rollback.
+      const fresh = overview?.state === 'TERMINATED' ? undefined : overview;
       if (isEqual(fresh, this.#services.get(key))) continue;
       hasChanged = true;
       if (fresh) this.#services.set(key, fresh);
