@@ -109,7 +109,9 @@ async function ofArgument(
       return names(shell, command, 'service');
     case 'target':
       return [
-...(await names(shell, command, 'service')), ...(await names(shell, command, 'application'))];
+        ...(await names(shell, command, 'service')),
+        ...(await names(shell, command, 'application')),
+      ];
     case 'instance':
       return names(shell, command, 'instance');
     case 'name':

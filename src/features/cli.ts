@@ -1,5 +1,7 @@
 /** What features add to the command line. Their code loads only when a command needs it. */
 import type { CliFeature } from '../cli/feature.ts';
+import type { Manifest } from '../cli/manifest/parse-manifests.ts';
+import type { Preparation } from '../cli/manifest/prepare-applications.ts';
 import type { UploadGuard } from '../cli/upload-guard.ts';
 import { must } from '../core/base/assert.ts';
 import type { BlobReference } from '../core/model/spec/artifact.ts';
@@ -29,4 +31,13 @@ export async function hashContents(
 ): Promise<BlobReference> {
   const { originsOf } = await import('./artifacts/cli/sources.ts');
   return must((await originsOf(guard, path, isFolder)).at(-1), 'a path has a blob').blob;
+}
+
+/** Builds the images and seeds the volumes of a manifest that has `localWork`. */
+export async function completeProject(
+  preparation: Preparation,
+  manifest: Manifest,
+): Promise<Manifest> {
+  const { completeCompose } = await import('./compose/cli/complete-project.ts');
+  return completeCompose(preparation, manifest);
 }

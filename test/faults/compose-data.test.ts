@@ -32,7 +32,7 @@ async function compose(verb: string, project: string, name: string, more = {}): 
   await writeFile(join(site.directory, project, '.env'), `DATA=${data}`);
   const file = join(project, 'compose.yaml');
   await writeFile(join(site.directory, file), JSON.stringify({ services, volumes: { data: {} } }));
-  return await site.cli('--context', 'root', verb, '-f', file);
+  return await site.cli('--context', 'root', verb, '-f', file, '-p', project);
 }
 
 async function containersOf(service: string): Promise<string[]> {
@@ -112,15 +112,17 @@ test('the VOLUME of an image survives a power cut, and the restart after it', as
 test('the file of another project neither replaces nor deletes a service', async () => {
   // Both services are called shop-main-db.
   expect(await compose('apply', 'shop', 'main-db')).toMatchObject({ exitCode: 0 });
-  for (const verb of ['apply', 'delete']) {
+  const refusals = {
+    apply: 'service shop-main-db belongs to application shop, not to application shop-main',
+    delete: 'application shop-main',
+  };
+  for (const [verb, refusal] of Object.entries(refusals)) {
     const { exitCode, stderr } = await compose(verb, 'shop-main', 'db', { command: 'sleep 1000' });
-    expect(stderr).toContain(
-      'service shop-main-db belongs to project shop, not to project shop-main',
-    );
+    expect(stderr).toContain(refusal);
     expect(exitCode).not.toBe(0);
   }
   expect(await query('shop-main-db', 'select 1')).toBe('1');
   expect(await compose('delete', 'shop', 'main-db')).toMatchObject({ exitCode: 0 });
   const { stderr } = await compose('apply', 'shop-main', 'db');
-  expect(stderr).toContain('volume shop-main-db/image-volumes has data of project shop');
+  expect(stderr).toContain('volume shop-main-db/image-volumes has data of application shop');
 });

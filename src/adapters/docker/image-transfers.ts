@@ -9,7 +9,7 @@
  */
 import { createHash } from 'node:crypto';
 import { open } from 'node:fs/promises';
-import { pipeline, type Readable } from 'node:stream';
+import { pipeline, Readable } from 'node:stream';
 import { createGunzip } from 'node:zlib';
 import { SerialQueue } from '../../async/serial-queue.ts';
 import { formatDuration } from '../../core/base/duration.ts';
@@ -17,12 +17,14 @@ import { limits } from '../../core/base/limits/limits.ts';
 import { type Result, refused } from '../../core/base/result.ts';
 import { canonicalArchitecture } from '../../core/capacity/architecture.ts';
 import { CodedError } from '../../core/model/errors.ts';
+import { isBuiltImage } from '../../core/model/spec/container.ts';
 import type { ImageLogin } from '../../core/model/spec/secrets.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { ImageArchive } from './container-config.ts';
 import { DurableImages } from './durable-images.ts';
 import type { EngineApi } from './engine/engine-api.ts';
 import type { ImageTransfer } from './engine/engine-images.ts';
+import { renameArchive } from './engine/rename-archive.ts';
 import { parseImageReference } from './image-reference.ts';
 import type { PulledImages } from './pulled-images.ts';
 
@@ -117,7 +119,9 @@ export class ImageTransfers {
     const { engine } = this.#components;
     await this.#durable.recover(tag);
     if ((await engine.images.inspect(tag)) === null)
-      await this.#durable.receive(tag, () => this.#loadInTurn(image, archive, tag));
+      await this.#durable.receive(tag, () =>
+        this.#loadInTurn(isBuiltImage(image) ? tag : image, archive, tag),
+      );
     const loaded = await engine.images.inspect(tag);
     if (loaded === null) return; // the start reports that it is missing
     const needed = canonicalArchitecture(loaded.Architecture);
@@ -137,6 +141,7 @@ export class ImageTransfers {
     });
   }
 
+  /** If `image` equals `tag`, the archive's only image is loaded under that name. */
   async #load(image: string, archive: ImageArchive, tag: string): Promise<void> {
     // An interrupted load leaves the image under its own name, which keeps its layers in use.
     if ((await this.#components.images.unsynced.find(tag))?.isInterrupted)
@@ -144,7 +149,7 @@ export class ImageTransfers {
     const before = await this.#components.engine.images.listNames();
     let names: readonly string[] | undefined;
     try {
-      names = await this.#send(archive);
+      names = await this.#send(archive, image === tag ? tag : null);
       await this.#tagWanted(image, archive, tag, names);
     } finally {
       await this.#restoreNames(before, archive, tag, names);
@@ -197,9 +202,11 @@ export class ImageTransfers {
     await engine.images.tag(wanted.Id, tag);
   }
 
-  async #send({ name, source }: ImageArchive): Promise<readonly string[]> {
+  async #send({ name, source }: ImageArchive, tag: string | null): Promise<readonly string[]> {
     const { engine } = this.#components;
-    const file = await openArchive(source);
+    const saved = await openArchive(source);
+    const file =
+      tag === null ? saved : Readable.from(renameArchive(saved, tag), { objectMode: false });
     const outcome = await this.#watch(async (transfer) => {
       const loaded = engine.images.load(file.pause().on('data', transfer.onProgress), transfer);
       return await loaded
@@ -207,7 +214,10 @@ export class ImageTransfers {
           if (file.errored === null) throw error;
           return refused(file.errored.message);
         })
-        .finally(() => file.destroy());
+        .finally(() => {
+          file.destroy();
+          saved.destroy();
+        });
     });
     if (outcome.ok) return outcome.value;
     const problem = outcome.error.replace(/:?\n.*/s, ''); // Podman adds a line for each format

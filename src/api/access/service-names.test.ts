@@ -97,3 +97,17 @@ test.each([
   }
   expect(seen).toEqual(expected);
 });
+
+test("a site operates its parent's application by name, but cannot delete it", async () => {
+  site.backend.applicationKeys = (name) => (name === 'shop' ? ['parent:shop'] : []);
+  await call(site, '/v1/applications/shop/rollback', { body: {} });
+  await call(site, '/v1/applications/shop/rollback', { body: {}, token: 'local' });
+  expect(site.backend.submitted).toMatchObject([{ name: 'parent:shop' }, { name: 'shop' }]);
+  const byKey = await call(site, '/v1/applications/parent:shop/rollback', {
+    body: {},
+    token: 'local',
+  });
+  expect(byKey.status).toBe(403);
+  const { json } = await call(site, '/v1/applications/shop', { method: 'DELETE' });
+  expect(json.error.message).toContain('the parent owns application shop');
+});

@@ -9,8 +9,6 @@ import { scopeOfName } from '../../core/access/scopes.ts';
 import { PARENT_KEY_SOURCE, splitServiceKey } from '../../core/base/parent-key.ts';
 import type { ResourceKind } from '../../core/kinds/kind.ts';
 import { serviceKind } from '../../core/kinds/service/kind.ts';
-import { applicationKind } from '../../services/applications/core/kind.ts';
-import type { ApplicationView } from '../../services/applications/core/schema.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type {
   EventView,
@@ -19,6 +17,8 @@ import type {
   ServiceView,
   ViewChange,
 } from '../../core/model/views/views.ts';
+import { applicationKind } from '../../services/applications/core/kind.ts';
+import type { ApplicationView } from '../../services/applications/core/schema.ts';
 import type { Backend } from '../backend.ts';
 import { seesService } from './visibility.ts';
 
@@ -100,7 +100,8 @@ export class ServiceNames extends LevelNames {
   }
 
   showResource(singular: string, view: ResourceView): ResourceView {
-    if (singular !== applicationKind.singular || splitServiceKey(view.name).level === 0) return view;
+    if (singular !== applicationKind.singular || splitServiceKey(view.name).level === 0)
+      return view;
     const { name, reason, services } = view as ApplicationView; // the kind has this view
     const names = {
       name: this.applications.nameOf(name),

@@ -145,7 +145,10 @@ export class UserBackend implements Omit<Backend, Internal> {
     if (kind === serviceKind) return this.service(name);
     const view = this.#reading(kind, name).resource(kind, name);
     if (!view) return null;
-    return this.serviceNames.showResource(kind.singular, visibleResource(this.principal, kind, view));
+    return this.serviceNames.showResource(
+      kind.singular,
+      visibleResource(this.principal, kind, view),
+    );
   }
 
   /** Lets features complete a manifest. Call it before the manifest becomes a request. */

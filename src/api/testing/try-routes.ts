@@ -67,7 +67,10 @@ async function readUntilSynced(incoming: IncomingMessage): Promise<RouteResponse
 export async function declareTeam(send: SendRequest, subject: Subject): Promise<void> {
   const namespace = { ...manifestOf('Namespace', subject), metadata: { name: subject.namespace } };
   const kinds = ['Config', 'Secret', 'Artifact', 'Queue', 'Task', 'Service', 'Topology'];
-  const resources = [namespace, ...[...kinds, 'Application'].map((kind) => manifestOf(kind, subject))];
+  const resources = [
+    namespace,
+    ...[...kinds, 'Application'].map((kind) => manifestOf(kind, subject)),
+  ];
   const objects = [{ key: keyOf(subject), ...blobOfSubject(subject) }];
   const runs = [{ id: runOf(subject), name: fullNameOf(subject) }];
   for (const request of [

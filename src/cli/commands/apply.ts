@@ -6,9 +6,11 @@ import { KINDS } from '../../core/kinds/registry.ts';
 import type { ApiClient } from '../api/api-client.ts';
 import { unlessForbidden } from '../api/unless-forbidden.ts';
 import { withClient } from '../connect.ts';
+import type { HookContext } from '../feature.ts';
 import { loadHooks, referenceTo } from '../kinds.ts';
 import { applyAll, refuse } from '../manifest/apply-all.ts';
 import type { Manifest } from '../manifest/parse-manifests.ts';
+import { type PreparationFlags, withPrepared } from '../manifest/prepare-applications.ts';
 import {
   addExamples,
   addOutputOption,
@@ -22,9 +24,8 @@ import { painter } from '../output/painter.ts';
 import { printable, type Shell, wantsColour } from '../shell.ts';
 import { consequenceOf } from '../texts/consequence.ts';
 
-interface ApplyFlags extends WaitFlags {
+interface ApplyFlags extends WaitFlags, PreparationFlags {
   readonly filename: readonly string[];
-  readonly dryRun?: boolean;
   readonly output: 'text' | 'json' | 'name';
 }
 
@@ -38,7 +39,10 @@ export function register(program: Command, shell: Shell): void {
     )
     .requiredOption('-f, --filename <file>', FILES, fileOption)
     .option('--dry-run', 'show what would change, and change nothing');
-  addProjectOptions(command);
+  addProjectOptions(command)
+    .option('--no-build', 'Compose: pull named images, and keep the others as they are')
+    .option('--no-seed', "Compose: start new volumes without the files of the project's folders")
+    .option('-y, --yes', 'answer yes to all questions about volumes');
   addOutputOption(addWaitOptions(command, 'all services are running'), ['text', 'json', 'name']);
   addExamples(
     command,
@@ -50,38 +54,49 @@ export function register(program: Command, shell: Shell): void {
   ).action(async (flags: ApplyFlags, called: Command) => {
     const { manifestsOf } = await import('../manifest/command-manifests.ts');
     const manifests = await manifestsOf(shell, called, flags.filename);
-    await withClient(shell, called, async (client) => {
+    await withClient(shell, called, (client) => {
       const context = { client, shell, command: called };
-      const resources = manifests.map((manifest) => manifest.resource);
-      const hooked = flags.dryRun ? [] : await withHooks(manifests);
-      let apply = () => applyAll(client, resources, flags.dryRun === true);
-      for (const { hooks, own } of hooked) {
-        const inner = apply;
-        apply = () => hooks.aroundApply?.(context, own, inner) ?? inner();
-      }
-      // A changed config, secret or value also updates the services that use it.
-      const hasInputs = resources.some(({ kind }) => kind !== 'Service');
-      const before = flags.wait && !flags.dryRun && hasInputs ? await readVersions(client) : null;
-      const results = await apply();
-      report(shell, results, flags);
-      refuse(results, manifests);
-      if (!flags.wait || flags.dryRun) return;
-      const namesOf = (wanted: string) =>
-        results.filter(({ kind }) => kind === wanted).map(({ name }) => name);
-      for (const { hooks, kind } of hooked) {
-        const lines = (await hooks.waitUntilApplied?.(context, namesOf(kind), flags.timeout)) ?? [];
-        if (flags.output === 'text') for (const line of lines) shell.stdout.write(`${line}\n`);
-      }
-      const { runningMessage, waitForServices, warningsAbout } = await import('../wait-running.ts');
-      const updated = before ? await findUpdated(client, before, namesOf('Application')) : [];
-      const names = [...new Set([...namesOf('Service'), ...updated])];
-      if (names.length === 0) return;
-      await waitForServices(client, shell, names, flags.timeout);
-      for (const name of names) shell.stderr.write(await warningsAbout(client, name));
-      if (flags.output === 'text')
-        for (const name of names) shell.stdout.write(`${await runningMessage(client, name)}\n`);
+      return withPrepared(context, manifests, flags, (prepared) =>
+        applyAndWait(context, prepared, flags),
+      );
     });
   });
+}
+
+async function applyAndWait(
+  context: HookContext,
+  manifests: readonly Manifest[],
+  flags: ApplyFlags,
+): Promise<void> {
+  const { client, shell } = context;
+  const resources = manifests.map((manifest) => manifest.resource);
+  const hooked = flags.dryRun ? [] : await withHooks(manifests);
+  let apply = () => applyAll(client, resources, flags.dryRun === true);
+  for (const { hooks, own } of hooked) {
+    const inner = apply;
+    apply = () => hooks.aroundApply?.(context, own, inner) ?? inner();
+  }
+  // A changed config, secret or value also updates the services that use it.
+  const hasInputs = resources.some(({ kind }) => kind !== 'Service');
+  const before = flags.wait && !flags.dryRun && hasInputs ? await readVersions(client) : null;
+  const results = await apply();
+  report(shell, results, flags);
+  refuse(results, manifests);
+  if (!flags.wait || flags.dryRun) return;
+  const namesOf = (wanted: string) =>
+    results.filter(({ kind }) => kind === wanted).map(({ name }) => name);
+  for (const { hooks, kind } of hooked) {
+    const lines = (await hooks.waitUntilApplied?.(context, namesOf(kind), flags.timeout)) ?? [];
+    if (flags.output === 'text') for (const line of lines) shell.stdout.write(`${line}\n`);
+  }
+  const { runningMessage, waitForServices, warningsAbout } = await import('../wait-running.ts');
+  const updated = before ? await findUpdated(client, before, namesOf('Application')) : [];
+  const names = [...new Set([...namesOf('Service'), ...updated])];
+  if (names.length === 0) return;
+  await waitForServices(client, shell, names, flags.timeout);
+  for (const name of names) shell.stderr.write(await warningsAbout(client, name));
+  if (flags.output === 'text')
+    for (const name of names) shell.stdout.write(`${await runningMessage(client, name)}\n`);
 }
 
 /** The current version of each service that the user may read. */

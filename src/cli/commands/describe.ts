@@ -32,7 +32,10 @@ export function register(program: Command, shell: Shell): void {
     .argument('[names...]', 'names; a node at a site is SITE/NODE');
   addExamples(command, 'tendril describe service web', 'tendril describe node garching/n2').action(
     async (kind: string, names: string[], _flags: unknown, called: Command) => {
-      const references = parseReferences(await withApplicationKind(shell, called, [kind, ...names]), DESCRIBABLE);
+      const references = parseReferences(
+        await withApplicationKind(shell, called, [kind, ...names]),
+        DESCRIBABLE,
+      );
       if (references.length === 0)
         throw new CodedError('invalid_request', `a name is missing: tendril describe ${kind} NAME`);
       await withClient(shell, called, async (client) => {

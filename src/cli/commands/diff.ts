@@ -10,6 +10,7 @@ import { Exit } from '../exit-codes.ts';
 import { referenceTo } from '../kinds.ts';
 import { applyAll, refuse } from '../manifest/apply-all.ts';
 import { comparableManifest } from '../manifest/comparable-manifest.ts';
+import { withPrepared } from '../manifest/prepare-applications.ts';
 import { addExamples, addProjectOptions, FILES, fileOption } from '../options.ts';
 import { type Painter, painter } from '../output/painter.ts';
 import { printable, type Shell, wantsColour } from '../shell.ts';
@@ -33,10 +34,16 @@ export function register(program: Command, shell: Shell): void {
     const { manifestsOf } = await import('../manifest/command-manifests.ts');
     const manifests = await manifestsOf(shell, called, flags.filename);
     const results = await withClient(shell, called, (client) =>
-      applyAll(
-        client,
-        manifests.map((manifest) => manifest.resource),
-        true,
+      withPrepared(
+        { client, shell, command: called },
+        manifests,
+        { ...flags, dryRun: true },
+        (prepared) =>
+          applyAll(
+            client,
+            prepared.map((manifest) => manifest.resource),
+            true,
+          ),
       ),
     );
     refuse(results, manifests);

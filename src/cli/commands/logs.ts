@@ -47,7 +47,10 @@ export function register(program: Command, shell: Shell): void {
         "With --node, shows Tendril's own log on that node instead.",
     )
     .usage('[options] [name]')
-    .argument('[name...]', 'instance, service, application or APPLICATION/SERVICE; if several exist: KIND/NAME')
+    .argument(
+      '[name...]',
+      'instance, service, application or APPLICATION/SERVICE; if several exist: KIND/NAME',
+    )
     .addOption(
       new Option(
         '--node <node>',

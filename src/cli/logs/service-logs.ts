@@ -7,11 +7,11 @@ import { CodedError } from '../../core/model/errors.ts';
 import type { InstanceState } from '../../core/model/instance-state.ts';
 import type { InstanceView } from '../../core/model/views/views.ts';
 import { listServices } from '../../services/applications/cli/application-client.ts';
-import type { Reference } from '../kinds.ts';
 import type { ApiClient } from '../api/api-client.ts';
 import { follow } from '../api/follow.ts';
 import { Exit } from '../exit-codes.ts';
 import { HintedError } from '../hinted-error.ts';
+import type { Reference } from '../kinds.ts';
 import type { Shell } from '../shell.ts';
 import {
   entriesOf,

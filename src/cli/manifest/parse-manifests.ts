@@ -36,6 +36,8 @@ export interface Manifest {
   readonly contentsPath?: string | undefined;
   /** For an application, the sources of its `spec.resources`, with their names as written. */
   readonly members?: readonly Manifest[] | undefined;
+  /** See `PlacedResource`. */
+  readonly localWork?: unknown;
 }
 
 const NAMES = KINDS.map(({ kind }) => kind);

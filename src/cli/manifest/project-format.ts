@@ -19,6 +19,8 @@ export interface PlacedResource {
    * list owns the manifests that are read with it.
    */
   readonly members?: readonly PlacedResource[];
+  /** For a project, the work that `apply` does on this machine. Only its format reads this. */
+  readonly localWork?: unknown;
 }
 
 /** The flags that only a project has. They take precedence over its files. */

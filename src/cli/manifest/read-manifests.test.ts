@@ -256,6 +256,13 @@ secrets: { token: { file: ./token.txt } }
       expect(await readFolders(files)).toEqual(['shop a/db.yaml', 'team', 'blog b/db.yaml']);
     });
 
+    it('is what examples/guestbook shows', async () => {
+      const folder = join(import.meta.dirname, '../../../examples/guestbook');
+      expect(await readManifests(shellWith(), [folder])).toMatchObject([
+        { members: { length: 2 } },
+      ]);
+    });
+
     it('is refused without its members, because they would all be removed', async () => {
       expect(await findings(read(manifest('Application', 'shop')))).toEqual([
         expect.stringContaining('web.yaml:3:19: metadata.name: the application has no members'),

@@ -114,8 +114,9 @@ export class CliRig {
       });
       return Object.assign(stream, { isTTY: options.terminal ?? false, columns: 100 });
     };
+    const stdin = Readable.from([Buffer.from(options.stdin ?? '')]);
     const shell: Shell = {
-      stdin: Readable.from([Buffer.from(options.stdin ?? '')]),
+      stdin: options.terminal ? Object.assign(stdin, { setRawMode: () => stdin }) : stdin,
       stdout: output('stdout'),
       stderr: output('stderr'),
       env: { ...options.env },

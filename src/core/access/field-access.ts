@@ -7,6 +7,7 @@
 
 import { limits } from '../base/limits/limits.ts';
 import type { HostAllowance } from '../model/host-allowance.ts';
+import { isBuiltImage } from '../model/spec/container.ts';
 import type { NetworkSpec } from '../model/spec/container-networks.ts';
 import {
   normaliseSecurityOption,
@@ -152,7 +153,7 @@ const FIELD_ACCESS: FieldTable<PlainSpec> = {
   user: (user, { runtime }) => accessIf(runtime !== 'container', 'users', user),
   isolation: () => accessTo('unisolated', ['']),
   // An archive chooses its own image names, and could replace other teams' images on the node.
-  imageArchive: () => accessTo('actions', ['']),
+  imageArchive: (_, spec) => accessIf(!('image' in spec && isBuiltImage(spec.image)), 'actions'),
   resources: {
     devices: (counts) => accessTo('devices', Object.keys(counts)),
     limits: {

@@ -76,6 +76,11 @@ test.for([
   expect(beyond(spec, allow)).toEqual([]);
 });
 
+test('the archive of a built image needs no allowance (docker/built-image-unnamed)', () => {
+  const image = 'localhost/tendril-build/web:1';
+  expect(beyond({ ...CONTAINER, image, imageArchive: 'web' })).toEqual([]);
+});
+
 test.for<[string, object, object]>([
   ['privileged mode', { privileged: true }, { privileged: true }],
   [

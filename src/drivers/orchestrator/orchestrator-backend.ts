@@ -1,7 +1,5 @@
 /** Answers the reads and writes of the API from a running orchestrator. */
 
-import { isRemoved } from '../../services/applications/core/members.ts';
-import { findApplicationKeys } from '../../services/applications/core/records.ts';
 import type { Duplex, Readable } from 'node:stream';
 import type { Identity, Principal } from '../../core/access/principal.ts';
 import { must } from '../../core/base/assert.ts';
@@ -38,6 +36,8 @@ import { listedNames } from '../../core/orchestrator/views/listed-names.ts';
 import { childView, instanceView } from '../../core/orchestrator/views/views.ts';
 import type { PolicyModule } from '../../ports/policy-module.ts';
 import { locateUser, type UserPositions } from '../../ports/user-positions.ts';
+
+import { findApplicationKeys } from '../../services/applications/core/records.ts';
 import { serviceView, versionViews } from '../../services/reconcile/core/service-views.ts';
 import { chooseDestination } from '../../services/self-organising/core/choose-destination.ts';
 import { volumeViews } from '../../services/volumes/core/volume-requests.ts';
@@ -407,7 +407,7 @@ function statusView(
           },
     nodes: ofKind('node'),
     clusters: ofKind('cluster'),
-    services: services.filter((one) => !isRemoved(one)).length,
+    services: services.filter(({ phase }) => phase !== 'TERMINATED').length,
     instances: {
       wanted,
       running,

@@ -17,6 +17,7 @@ import { refuseDataLoss } from '../../core/orchestrator/children/consent.ts';
 import { definitionOf, findRefusal } from '../../core/orchestrator/requests/requests.ts';
 import { stateOf } from '../../core/orchestrator/views/views.ts';
 import type { Clock } from '../../ports/clock.ts';
+import { refuseHeldPorts } from '../../services/applications/core/held-ports.ts';
 import { partsOf } from '../../services/applications/core/member-requests.ts';
 import { certificateProblems } from '../../services/connections/node/certificate-check.ts';
 import { type ResourceLister, resourcesWith } from '../../services/values/core/resolver.ts';
@@ -93,7 +94,10 @@ export class RequestChecker {
         this.#checkCertificates(part.spec, resourcesWith(state, parts)) ?? this.#checkSize(part);
       if (result) return result;
     }
-    return null;
+    const taken =
+      request.type === 'applyApplication' &&
+      refuseHeldPorts(state, request, this.#components.children);
+    return taken ? refused(taken) : null;
   }
 
   #checkSize(request: ServiceRequest): Result<RequestOutcome, RequestRefusal> | null {

@@ -85,6 +85,14 @@ export function imageArchiveOf(spec: ContainerFields): string | undefined {
   return spec.imageArchive;
 }
 
+/** The images that `tendril apply` builds have names with this prefix. */
+export const BUILT_IMAGE_PREFIX = 'localhost/tendril-build/';
+
+/** Whether a node ignores the names in the archive of this image (docker/built-image-unnamed). */
+export function isBuiltImage(image: string): boolean {
+  return image.startsWith(BUILT_IMAGE_PREFIX);
+}
+
 /** Whether the spec's instances have their own addresses instead of sharing the node's network. */
 export function hasOwnNetwork({ hostNetwork, runtime }: ContainerFields): boolean {
   return runtime === 'container' && !hostNetwork;

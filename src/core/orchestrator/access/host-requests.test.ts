@@ -4,6 +4,7 @@
  */
 import { expect, test } from 'vitest';
 import { declaredTaskSchema, taskSpecSchema, workOf } from '../../../features/tasks/core/task.ts';
+import { applicationRequest } from '../../../services/applications/core/testing/manifests.ts';
 import { BUILT_IN_ROLES, type Permission } from '../../access/permissions.ts';
 import type { Principal } from '../../access/principal.ts';
 import type { HostAllowance } from '../../model/host-allowance.ts';
@@ -54,6 +55,9 @@ function startShop(): TestOrchestrator {
     service('gpio.shop', { ...AS_PI, configs: [{ name: 'gpio.shop' }] }),
     service('was.shop', AS_PI),
     service('was.shop', PLAIN),
+    applicationRequest('pins.shop', { web: AS_PI }),
+    applicationRequest('old.shop', { web: AS_PI }),
+    applicationRequest('old.shop', { web: PLAIN }),
     task('build.shop', PLAIN),
     task('test.shop', { ...PLAIN, after: ['build.shop'] }),
     task('flash.shop', { ...AS_PI, after: ['test.shop'], configs: [{ name: 'flash.shop' }] }),
@@ -70,6 +74,12 @@ const WITH_ACCESS: Record<string, ClientRequest> = {
   'a promotion': { type: 'promoteService', name: 'gpio.shop' },
   'a rollback': { type: 'rollbackService', name: 'was.shop', to: 1 },
   'a rollback by one': { type: 'rollbackService', name: 'was.shop' },
+  'a member of an application': applicationRequest('new.shop', { web: PLAIN, io: AS_PI }),
+  'a task of an application': applicationRequest('new.shop', { 'Task/io': AS_PI }),
+  'a rollback of an application': { type: 'rollbackApplication', name: 'old.shop', to: 1 },
+  'a rollback of an application by one': { type: 'rollbackApplication', name: 'old.shop' },
+  'a restart of an application': { type: 'restartApplication', name: 'pins.shop' },
+  'a start of an application': { type: 'startApplication', name: 'pins.shop' },
   'a migration': { type: 'migrateInstance', instance: 'shop_gpio-1' },
   'a config of a service': resource('Config', 'gpio.shop', { data: { LD_PRELOAD: 'x' } }),
   'a config of a task': resource('Config', 'flash.shop', { data: { LD_PRELOAD: 'x' } }),
@@ -105,6 +115,8 @@ test('host-access/stopping-is-allowed: a developer can stop, replace and delete 
     { type: 'scaleService', name: 'gpio.shop', replicas: 0 },
     { type: 'stopService', name: 'gpio.shop' },
     { type: 'deleteService', name: 'gpio.shop' },
+    { type: 'stopApplication', name: 'pins.shop' },
+    { type: 'deleteApplication', name: 'pins.shop' },
     { type: 'deleteResource', kind: 'Task', name: 'flash.shop' },
     service('gpio.shop', PLAIN),
     resource('Config', 'unused.shop', { data: {} }),

@@ -9,12 +9,12 @@ import { ALERT_TYPES, type AlertType } from '../../../core/model/views/active-al
 import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
 import type { ChildState, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
+import { isRemoved } from '../../../services/applications/core/members.ts';
 import {
   assessHealth,
   describeProblems,
   type InstanceProblem,
 } from '../../../services/reconcile/core/service-health.ts';
-import { isRemoved } from '../../../services/applications/core/members.ts';
 import { storedHaltOf } from '../../../services/rollouts/core/halts.ts';
 import { currentVersion, isRollbackManual } from '../../../services/rollouts/core/versions.ts';
 import { SiteIndex } from '../../../services/sites/core/site-index.ts';

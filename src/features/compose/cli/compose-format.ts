@@ -4,10 +4,12 @@ import type { PlacedResource, ProjectFormat } from '../../../cli/manifest/projec
 import { ok, refused } from '../../../core/base/result.ts';
 import type { Resource } from '../../../core/kinds/kind.ts';
 import { API_VERSION } from '../../../core/model/spec/service.ts';
+import type { ImageBuild } from '../core/builds.ts';
 import { findDefaultFiles, isComposeFile, overridesOf } from '../core/compose-files.ts';
 import type { ComposeApplication } from '../core/convert.ts';
 import type { ComposeFinding } from '../core/field.ts';
 import type { PackedProject } from '../core/pack-project.ts';
+import type { ComposeWork } from './project-members.ts';
 
 export const composeFormat: ProjectFormat = {
   matches: isComposeFile,
@@ -30,7 +32,7 @@ export const composeFormat: ProjectFormat = {
     if (!outcome.ok) return refused(outcome.error.map(shown));
     const application = outcome.value;
     const problems = application.builds.flatMap(({ isNamed, place }) =>
-      isNamed ? [] : { ...place, message: NEEDS_IMAGE },
+      isNamed || folder ? [] : { ...place, message: NEEDS_IMAGE },
     );
     if (problems.length > 0) return refused(problems.map(shown));
 
@@ -42,14 +44,32 @@ export const composeFormat: ProjectFormat = {
       );
     if (token && application.variables.includes('TENDRIL_TOKEN'))
       onNote(shown({ ...start, message: HIDDEN_TOKEN }));
-    for (const note of [...application.notes, ...describeSkippedWork(application)])
+    for (const note of [
+      ...application.notes,
+      ...(folder ? [] : describeSkippedBuilds(application)),
+    ])
       onNote(shown(note));
     const artifacts = folder ? await describeUploads(application, folder) : [];
     // The orchestrator converts the services of a per-site project itself.
     const members = [...artifacts, ...(application.source ? [] : application.manifests)].map(
       (one): PlacedResource => ({ ...one, line: one.place.line, place: shown(one.place) }),
     );
-    return ok({ resource: toResource(application), members, line: 1, place: shown(start) });
+    const withShownPlace = <T extends Pick<ImageBuild, 'place'>>(one: T): T => ({
+      ...one,
+      place: shown(one.place),
+    });
+    const localWork: ComposeWork | undefined = folder && {
+      folder,
+      builds: application.builds.map(withShownPlace),
+      seeds: application.seeds.map(withShownPlace),
+    };
+    return ok({
+      resource: toResource(application),
+      members,
+      localWork,
+      line: 1,
+      place: shown(start),
+    });
   },
 };
 
@@ -60,9 +80,7 @@ function toResource({ isSpread, name, source }: PackedProject): Resource {
   return { apiVersion: API_VERSION, kind: 'Application', metadata, spec };
 }
 
-const NEEDS_IMAGE =
-  'apply does not build images: add image: NAME and run `docker compose build`. Distribute the image ' +
-  'with `docker compose push`, or with `docker save` and `docker load`';
+const NEEDS_IMAGE = 'only the command line builds images: use tendril apply -f, or add image: NAME';
 const HIDDEN_TOKEN =
   'your TENDRIL_TOKEN is hidden from Compose files; give the service its own token';
 
@@ -82,17 +100,11 @@ function nameFiles(sources: readonly ManifestSource[]) {
   return { files, shown };
 }
 
-function describeSkippedWork({ builds, seeds }: ComposeApplication): ComposeFinding[] {
-  return [
-    ...builds.map(({ image, place }) => ({
-      ...place,
-      message: `has no effect: run \`docker compose build --push\`, so that nodes can pull ${image}`,
-    })),
-    ...seeds.map(({ path, place, volume }) => ({
-      ...place,
-      message: `is the volume ${volume}, which starts without the files in ./${path}; to send them, mount the folder only with :ro`,
-    })),
-  ];
+function describeSkippedBuilds({ builds }: ComposeApplication): ComposeFinding[] {
+  return builds.map(({ image, place }) => ({
+    ...place,
+    message: `only the command line builds images, so nodes pull ${image}`,
+  }));
 }
 
 async function describeUploads({ uploads }: ComposeApplication, folder: LocalFolder) {

@@ -2,8 +2,8 @@
 import type { FastifyRequest } from 'fastify';
 import { type Api, submit } from '../../../api/context.ts';
 import { outcomeSchema, readParamsSchema, rollbackBodySchema } from '../../../api/schemas.ts';
-import type { RequestOutcome } from '../../../core/model/requests.ts';
 import type { ApplicationRequest } from '../../../core/model/application-requests.ts';
+import type { RequestOutcome } from '../../../core/model/requests.ts';
 
 const CHANGES = [
   ['restart', 'restartApplication', 'Restarts all services of an application'],

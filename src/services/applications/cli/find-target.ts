@@ -32,7 +32,9 @@ export function addTargetArgument(command: Command): Command {
 export async function findTarget(client: ApiClient, words: readonly string[]): Promise<Reference> {
   const [first = '', ...rest] = words.length === 1 ? words.map(expandMember) : words;
   const isBare = rest.length === 0 && !first.includes('/');
-  const [written, extra] = isBare ? [] : parseReferences([first, ...rest], ['service', 'application']);
+  const [written, extra] = isBare
+    ? []
+    : parseReferences([first, ...rest], ['service', 'application']);
   if (extra) throw new InvalidArgumentError('Expected one service or one application.');
   const name = fullNameIn(client, written?.kind ?? 'service', written?.name ?? first);
   const kind = written?.kind ?? ((await isApplication(client, name)) ? 'application' : 'service');

@@ -58,7 +58,10 @@ function fieldsOf(view: ApplicationView, { nowMs, paint }: CellContext): Field[]
     ['Labels', formatLabels(view.labels)],
     ['From', view.owner === 'parent' ? origin : ''],
     ['Version', version > 0 ? printable(`${version}, ${change}`) : 'none has worked here yet'],
-    ['Last update', failed ? printable(`version ${failed.generation} failed: ${failed.reason}`) : ''],
+    [
+      'Last update',
+      failed ? printable(`version ${failed.generation} failed: ${failed.reason}`) : '',
+    ],
     ['Created', `${formatTime(createdAtMs)}, ${formatAge(nowMs - createdAtMs)} ago`],
   ];
 }

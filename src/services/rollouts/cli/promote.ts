@@ -1,8 +1,8 @@
 /** `tendril promote SERVICE` */
 import type { Command } from 'commander';
+import { checkPrefix, expandMember, nameOf } from '../../../cli/kinds.ts';
 import { addExamples, addWaitOptions, type WaitFlags } from '../../../cli/options.ts';
 import type { Shell } from '../../../cli/shell.ts';
-import { checkPrefix, expandMember, nameOf } from '../../../cli/kinds.ts';
 import { updateService } from './update-service.ts';
 
 export function register(program: Command, shell: Shell): void {
@@ -16,8 +16,12 @@ export function register(program: Command, shell: Shell): void {
   addWaitOptions(command, 'all instances have the new version');
   addExamples(command, 'tendril promote web --wait').action(
     (service: string, flags: WaitFlags, called: Command) =>
-      updateService({ shell, command: called }, [asService(service)], flags, 'is updated', (client, { name }) =>
-        client.promote(name),
+      updateService(
+        { shell, command: called },
+        [asService(service)],
+        flags,
+        'is updated',
+        (client, { name }) => client.promote(name),
       ),
   );
 }

@@ -1,11 +1,11 @@
 /** `tendril rollback SERVICE | APPLICATION [--to VERSION]` */
 import type { Command } from 'commander';
 import type { ApiClient } from '../../../cli/api/api-client.ts';
+import type { Reference } from '../../../cli/kinds.ts';
 import { addExamples, addWaitOptions, type WaitFlags, wholeNumber } from '../../../cli/options.ts';
 import type { Shell } from '../../../cli/shell.ts';
-import { addTargetArgument } from '../../applications/cli/find-target.ts';
 import { changeApplication, readApplication } from '../../applications/cli/application-client.ts';
-import type { Reference } from '../../../cli/kinds.ts';
+import { addTargetArgument } from '../../applications/cli/find-target.ts';
 import { updateService } from './update-service.ts';
 
 interface RollbackFlags extends WaitFlags {
@@ -37,11 +37,16 @@ export function register(program: Command, shell: Shell): void {
       wholeNumber,
     );
   addWaitOptions(command, 'all instances have that version');
-  addExamples(command, 'tendril rollback web', 'tendril rollback web --to 3 --wait', 'tendril rollback app/shop --site ulm').action(
-    (words: string[], flags: RollbackFlags, called: Command) => {
-      const send = (client: ApiClient, { kind, name }: Reference) =>
- kind === 'service' ? client.rollback(name, flags.to) : changeApplication(client, name, 'rollback', flags.to);
-      return updateService({ shell, command: called }, words, flags, returnMessage, send);
-    },
-  );
+  addExamples(
+    command,
+    'tendril rollback web',
+    'tendril rollback web --to 3 --wait',
+    'tendril rollback app/shop --site ulm',
+  ).action((words: string[], flags: RollbackFlags, called: Command) => {
+    const send = (client: ApiClient, { kind, name }: Reference) =>
+      kind === 'service'
+        ? client.rollback(name, flags.to)
+        : changeApplication(client, name, 'rollback', flags.to);
+    return updateService({ shell, command: called }, words, flags, returnMessage, send);
+  });
 }

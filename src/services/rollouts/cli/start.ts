@@ -2,17 +2,16 @@
 import type { Command } from 'commander';
 import { addExamples, addWaitOptions, type WaitFlags } from '../../../cli/options.ts';
 import { printable, type Shell } from '../../../cli/shell.ts';
-import { addTargetArgument } from '../../applications/cli/find-target.ts';
 import { changeApplication, listServices } from '../../applications/cli/application-client.ts';
+import { addTargetArgument } from '../../applications/cli/find-target.ts';
 import { updateService } from './update-service.ts';
 
 export function register(program: Command, shell: Shell): void {
-  const command = addTargetArgument(program.command('start'))
-    .description(
-      'Starts a stopped service or application. With --site, only that site starts. ' +
-        'A site that was stopped with --site stays stopped until you start it with --site. ' +
-        'To deploy a service, use `tendril apply`; to start a node, `tendril up`.',
-    );
+  const command = addTargetArgument(program.command('start')).description(
+    'Starts a stopped service or application. With --site, only that site starts. ' +
+      'A site that was stopped with --site stays stopped until you start it with --site. ' +
+      'To deploy a service, use `tendril apply`; to start a node, `tendril up`.',
+  );
   addWaitOptions(command, 'the instances are ready');
   addExamples(command, 'tendril start web', 'tendril start db --site ulm --wait').action(
     (words: string[], flags: WaitFlags, called: Command) =>
@@ -23,7 +22,9 @@ export function register(program: Command, shell: Shell): void {
         'starting',
         async (client, { kind, name }) => {
           const isService = kind === 'service';
-          const outcome = await (isService ? client.start(name) : changeApplication(client, name, 'start'));
+          const outcome = await (isService
+            ? client.start(name)
+            : changeApplication(client, name, 'start'));
           const names = isService ? [name] : await listServices(client, name);
           const views = await Promise.all(names.map((one) => client.service(one)));
           for (const site of new Set(views.flatMap(({ stoppedSites = [] }) => stoppedSites))) {

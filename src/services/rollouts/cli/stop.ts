@@ -5,11 +5,11 @@ import { followFor } from '../../../cli/api/follow.ts';
 import { announceSite, withClient } from '../../../cli/connect.ts';
 import { HintedError } from '../../../cli/hinted-error.ts';
 import { addExamples, timeoutOption } from '../../../cli/options.ts';
-import { changeApplication, listServices } from '../../applications/cli/application-client.ts';
-import { addTargetArgument, findTarget } from '../../applications/cli/find-target.ts';
 import { printable, type Shell } from '../../../cli/shell.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { ServiceView } from '../../../core/model/views/views.ts';
+import { changeApplication, listServices } from '../../applications/cli/application-client.ts';
+import { addTargetArgument, findTarget } from '../../applications/cli/find-target.ts';
 
 export function register(program: Command, shell: Shell): void {
   const command = addTargetArgument(program.command('stop'))

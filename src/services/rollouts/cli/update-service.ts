@@ -36,7 +36,9 @@ export async function updateService(
     if (before) {
       const { waitForApplication } = await import('../../applications/cli/wait-for-application.ts');
       const known = before.failedUpdate?.generation;
-      shell.stdout.write(`${await waitForApplication(client, shell, name, flags.timeout, known)}\n`);
+      shell.stdout.write(
+        `${await waitForApplication(client, shell, name, flags.timeout, known)}\n`,
+      );
       return;
     }
     const { runningMessage, waitForServices } = await import('../../../cli/wait-running.ts');

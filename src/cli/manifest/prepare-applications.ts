@@ -1,0 +1,71 @@
+/** Completes applications with what depends on their deployed version, before they are sent. */
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { CodedError } from '../../core/model/errors.ts';
+import { completeProject } from '../../features/cli.ts';
+import { readApplication } from '../../services/applications/cli/application-client.ts';
+import { confirmRenames } from '../../services/applications/cli/renamed-volumes.ts';
+import type { ApplicationView } from '../../services/applications/core/schema.ts';
+import type { HookContext } from '../feature.ts';
+import type { Manifest } from './parse-manifests.ts';
+
+export interface PreparationFlags {
+  /** Nothing is built, and a question becomes a note. */
+  readonly dryRun?: boolean;
+  readonly yes?: boolean;
+  readonly projectName?: string;
+  /** False with `--no-build`. */
+  readonly build?: boolean;
+  /** False with `--no-seed`. */
+  readonly seed?: boolean;
+}
+
+export interface Preparation extends HookContext {
+  readonly flags: PreparationFlags;
+  /** The deployed application, or null if there is none. */
+  readonly current: ApplicationView | null;
+  /** Returns a folder for files to upload, which is removed when the command ends. */
+  scratchFolder(): Promise<string>;
+}
+
+/** Calls `send` with the completed manifests. */
+export async function withPrepared<T>(
+  context: HookContext,
+  manifests: readonly Manifest[],
+  flags: PreparationFlags,
+  send: (prepared: readonly Manifest[]) => Promise<T>,
+): Promise<T> {
+  let folder: string | undefined;
+  const scratchFolder = async () => {
+    folder ??= await mkdtemp(join(tmpdir(), 'tendril-apply-'));
+    return folder;
+  };
+  try {
+    const prepared: Manifest[] = [];
+    for (const manifest of manifests) {
+      if (!manifest.members) {
+        prepared.push(manifest);
+        continue;
+      }
+      const current = await readCurrent(context, manifest.resource.metadata.name);
+      const preparation = { ...context, flags, current, scratchFolder };
+      await confirmRenames(preparation, manifest.resource);
+      prepared.push(manifest.localWork ? await completeProject(preparation, manifest) : manifest);
+    }
+    return await send(prepared);
+  } finally {
+    if (folder) await rm(folder, { recursive: true, force: true });
+  }
+}
+
+async function readCurrent({ client }: HookContext, name: string) {
+  try {
+    const view = await readApplication(client, name);
+    // At a site, the name may lead to an application of the parent.
+    return view.owner === 'user' ? view : null;
+  } catch (error) {
+    if (error instanceof CodedError && error.code === 'not_found') return null;
+    throw error;
+  }
+}

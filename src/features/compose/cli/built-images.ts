@@ -1,0 +1,157 @@
+/** Builds the images of a project, and adds them to its application as artifacts. */
+import { join } from 'node:path';
+import { unlessForbidden } from '../../../cli/api/unless-forbidden.ts';
+import { hashOf } from '../../../cli/file-hash.ts';
+import { HintedError } from '../../../cli/hinted-error.ts';
+import type { Preparation } from '../../../cli/manifest/prepare-applications.ts';
+import { printable } from '../../../cli/shell.ts';
+import { formatDetail } from '../../../cli/texts/error-details.ts';
+import { UploadGuard } from '../../../cli/upload-guard.ts';
+import { must } from '../../../core/base/assert.ts';
+import { textHash } from '../../../core/base/text-hash.ts';
+import { type SummaryGroup, UNCLEAR } from '../../../core/model/messages/summary.ts';
+import { BUILT_IMAGE_PREFIX, isBuiltImage } from '../../../core/model/spec/container.ts';
+import type { ChildView } from '../../../core/model/views/views.ts';
+import type { ImageBuild } from '../core/builds.ts';
+import { LocalEngine } from './local-engine.ts';
+import type { ComposeServiceSpec, ComposeWork, ProjectMembers } from './project-members.ts';
+
+/** The fields that give a service its built image. */
+interface BuiltImage {
+  readonly image: string;
+  readonly imageArchive: string;
+  readonly architecture: readonly string[];
+}
+
+export async function addImages(
+  preparation: Preparation,
+  work: ComposeWork,
+  members: ProjectMembers,
+): Promise<void> {
+  const { flags, shell } = preparation;
+  for (const build of work.builds) {
+    const spec = must(members.services.get(build.service), 'the service of a build');
+    // Another service may have built the same image, or `x-tendril` may provide it.
+    if (spec.image !== build.image || spec.imageArchive !== undefined) continue;
+    if (build.isNamed && (flags.build === false || spec.imagePullPolicy === 'always')) continue;
+    const deployed = findDeployed(members, build);
+    if (flags.build === false && !deployed)
+      throw refusal(build, 'has never been built, and names no image');
+    if (flags.dryRun && flags.build !== false) {
+      const message = 'is not built now, so apply may also change the image';
+      shell.stderr.write(`note: ${printable(formatDetail({ ...build.place, message }))}\n`);
+    }
+    const isSkipped = flags.dryRun || flags.build === false;
+    const built = isSkipped ? deployed : await buildImage(preparation, work, build, members);
+    if (!built) continue;
+    const archive = members.findDeployedArtifact(built.imageArchive);
+    if (archive && built.image === deployed?.image)
+      members.addArtifact(built.imageArchive, archive);
+    members.changeServices((one) => (one.image === build.image ? withImage(one, built) : one));
+  }
+}
+
+function findDeployed(members: ProjectMembers, { service }: ImageBuild): BuiltImage | undefined {
+  const spec = members.deployedServices.get(service);
+  if (!spec?.imageArchive || !isBuiltImage(spec.image)) return undefined;
+  const { image, imageArchive, placement } = spec;
+  const hasArchive = members.findDeployedArtifact(imageArchive) !== undefined;
+  return hasArchive ? { image, imageArchive, architecture: placement.architecture } : undefined;
+}
+
+function withImage(spec: ComposeServiceSpec, built: BuiltImage): ComposeServiceSpec {
+  const { imageLogin: _, imagePullPolicy: __, ...rest } = spec;
+  const placement = { ...spec.placement, architecture: [...built.architecture] };
+  return { ...rest, image: built.image, imageArchive: built.imageArchive, placement };
+}
+
+/** Adds the archive as an artifact, unless the image equals the deployed one. */
+async function buildImage(
+  preparation: Preparation,
+  { folder }: ComposeWork,
+  build: ImageBuild,
+  members: ProjectMembers,
+): Promise<BuiltImage> {
+  const { command, shell } = preparation;
+  const spec = must(members.services.get(build.service), 'the service of a build');
+  const deployed = findDeployed(members, build);
+  const [given] = spec.placement.architecture;
+  const architecture = given ?? (await chooseArchitecture(preparation, build, spec, deployed));
+  const platform = build.platform ?? `linux/${architecture}`;
+  const repository = `${BUILT_IMAGE_PREFIX}${build.service}`;
+  const engine = await LocalEngine.find(shell);
+  if (!engine) throw refusal(build, 'needs a running Docker or Podman on this machine');
+  shell.stderr.write(`Building ${build.service} for ${printable(platform)}.\n`);
+  const facts = await engine.build(build, { folder: folder.path, platform, name: repository });
+  if (!facts) throw refusal(build, 'the build failed; see its output above');
+  // An engine without BuildKit may ignore the platform.
+  if (given === undefined && facts.architecture !== architecture)
+    throw refusal(
+      build,
+      `the engine built for ${facts.architecture}, but the nodes are ${architecture}`,
+    );
+  // The name follows from the contents, so an unchanged build restarts nothing.
+  const image = `${repository}:${facts.digest.slice(0, 16)}`;
+  if (image === deployed?.image) return { ...deployed, architecture: [architecture] };
+  const imageArchive = nameArchive(build.service);
+  const path = join(await preparation.scratchFolder(), `${imageArchive}.tar.gz`);
+  await engine.save(facts.id, path, await UploadGuard.open(shell, command.optsWithGlobals()));
+  members.addArtifact(imageArchive, { ...(await hashOf(path)), folder: false }, path);
+  return { image, imageArchive, architecture: [architecture] };
+}
+
+function nameArchive(service: string): string {
+  const name = `${service}-image`;
+  return name.length <= 63 ? name : `${service.slice(0, 48)}-${textHash([service]).toString(16)}`;
+}
+
+/** Returns the architecture of the nodes that may run the service, or throws if it is unclear. */
+async function chooseArchitecture(
+  { client }: Preparation,
+  build: ImageBuild,
+  spec: ComposeServiceSpec,
+  deployed: BuiltImage | undefined,
+): Promise<string> {
+  const readChildren = async () => [...(await client.clusters()), ...(await client.nodes()).items];
+  const children = await unlessForbidden(readChildren(), []);
+  const groups = children.flatMap((child) => findMatchingGroups(child, spec));
+  const found = [...new Set(groups.map((one) => one.architecture))].filter(
+    (one) => one !== UNCLEAR,
+  );
+  const [before] = deployed?.architecture ?? [];
+  // An application that runs on one node stays where it is when other nodes join.
+  const mayStay = typeof spec.replicas === 'number' && found.includes(before ?? '');
+  if (before !== undefined && (mayStay || found.length === 0)) return before;
+  const [only, other] = found.sort();
+  if (only !== undefined && other === undefined) return only;
+  throw refusal(
+    build,
+    only === undefined
+      ? 'no matching node is known: set the platform of the service, such as linux/arm64'
+      : `the matching nodes are ${found.join(' and ')}, but an image is built for one architecture: set platform or --label`,
+  );
+}
+
+function findMatchingGroups(
+  { kind, name, summary }: ChildView,
+  { placement: { cluster, labels, node } }: ComposeServiceSpec,
+): SummaryGroup[] {
+  const path = name.split('/');
+  if (cluster !== undefined && !path.includes(cluster)) return [];
+  if (node !== undefined && (kind !== 'node' || path.at(-1) !== node)) return [];
+  return [...(summary?.groups ?? []), ...(summary?.unavailable?.groups ?? [])].filter(
+    (group) =>
+      group.runtimes.includes('container') &&
+      Object.entries(labels).every(([key, value]) => group.labels[key] === value),
+  );
+}
+
+function refusal({ place }: ImageBuild, message: string): HintedError {
+  const hint = 'To pull the image from a registry instead, set image and add --no-build.';
+  return new HintedError(
+    'invalid_request',
+    'an image was not built',
+    [{ ...place, message }],
+    hint,
+  );
+}

@@ -1,0 +1,150 @@
+/** The commands for a Compose project. test/long/applications.test.ts runs them with Docker. */
+import { mkdir, rm, writeFile } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { Readable } from 'node:stream';
+import { afterEach, beforeEach, expect, test } from 'vitest';
+import { CliRig } from '../../../cli/testing/cli-rig.ts';
+import { childView, instanceView, serviceView } from '../../../cli/testing/views.ts';
+import { must } from '../../../core/base/assert.ts';
+
+let rig: CliRig;
+beforeEach(async () => {
+  rig = await CliRig.open();
+});
+afterEach(() => rig.close());
+
+async function write(path: string, text: string): Promise<void> {
+  await mkdir(dirname(join(rig.directory, path)), { recursive: true });
+  await writeFile(join(rig.directory, path), text);
+}
+
+async function apply(services: object, flags = '', options = {}, folder = 'shop') {
+  const file = { services, volumes: { data: {}, pgdata: {} } };
+  await write(`${folder}/compose.yaml`, JSON.stringify(file, null, 1));
+  return rig.run(`apply -f ${folder} ${flags}`, options);
+}
+
+const outputOf = async (words: string) => (await rig.run(words)).stdout;
+const FIRST = { db: { image: 'db:1' }, mail: { image: 'mail:1' }, web: { image: 'web:1' } };
+const SECOND = { db: { image: 'db:1' }, till: { image: 'till:1' }, web: { image: 'web:2' } };
+
+test('apply and diff name each member that changes, and history has the values', async () => {
+  await apply(FIRST);
+  expect((await apply(FIRST)).stdout).toBe('application/shop unchanged\n');
+  await apply(SECOND, '--dry-run');
+  const diff = await outputOf('diff -f shop');
+  expect(diff).toMatch(/^--- service\/shop-web \(now\)(\n.*)+\n- +image: web:1\n\+ +image: web:2/m);
+  expect(diff).toContain('--- service/shop-mail (now)\n+++ /dev/null');
+  expect(diff).not.toContain('shop-db');
+  expect((await apply(SECOND)).stdout).toBe(`application/shop changed
+  service/shop-till added
+  service/shop-web changed
+  service/shop-mail removed
+`);
+  expect(await outputOf('rollback shop')).toBe('application/shop rolling back to version 1\n');
+  const history = await outputOf('history app shop');
+  expect(history).toContain('  service/shop-web changed\n    image: web:1 -> web:2\n');
+  expect(history).toMatch(/^3 .* rollback to version 1$/m);
+});
+
+test('the output of get -o yaml can be applied again, also in a namespace', async () => {
+  await rig.run('namespace create team');
+  await apply({ db: { image: 'db', mem_limit: '64m', volumes: ['data:/data'] } }, '-n team');
+  const stdin = await outputOf('get shop -o yaml -n team');
+  expect((await rig.run('apply -f -', { stdin })).stdout).toBe('application/shop.team unchanged\n');
+});
+
+test('a bare name means the application unless a service has it', async () => {
+  await apply(FIRST);
+  expect(await outputOf('describe shop')).toMatch(
+    /^Name: +shop\n(.*\n)+Services:\n.*\n {2}shop-db /,
+  );
+  expect(await outputOf('restart shop')).toBe('application/shop restarting\n');
+  rig.backend.putService(serviceView({ name: 'shop' }));
+  expect(await outputOf('restart shop')).toBe('service/shop restarting\n');
+  expect(await outputOf('restart app/shop')).toBe('application/shop restarting\n');
+  expect(await outputOf('delete app shop --no-wait')).toBe('application/shop deleted\n');
+});
+
+test('logs shows all members, or the one that follows a slash', async () => {
+  await apply({ db: { image: 'db' }, my_web: { image: 'web' } });
+  for (const service of ['shop-db', 'shop-my-web']) {
+    rig.backend.putService(serviceView({ name: service, application: 'shop' }));
+    rig.backend.stageInstance(instanceView({ id: `${service}-1`, service, node: 'n1' }));
+    rig.backend.logs.set(`${service}-1`, () => Readable.from(['ready\n']));
+  }
+  expect(await outputOf('logs shop')).toBe('shop-db-1     | ready\nshop-my-web-1 | ready\n');
+  expect(await outputOf('logs shop/my_web')).toBe('shop-my-web-1 | ready\n');
+});
+
+test('lists omit a member that is only kept for a rollback', async () => {
+  rig.backend.putService(serviceView({ name: 'shop-db', application: 'shop' }));
+  rig.backend.putService(
+    serviceView({ name: 'shop-old', application: 'shop', phase: 'TERMINATED' }),
+  );
+  expect(await outputOf('get services -o name')).toBe('service/shop-db\n');
+});
+
+test('a refusal has the line of the member that it names', async () => {
+  await apply({ 'main-db': { image: 'db' } });
+  const { stderr } = await apply({ a: { image: 'a' }, db: { image: 'db' } }, '', {}, 'shop-main');
+  expect(stderr).toMatch(/shop-main\/compose.yaml:6\b.*shop-main-db belongs to application shop,/);
+});
+
+const WITH_FOLDER = { db: { image: 'db', volumes: ['./files:/files'] } };
+
+test('a seed is asked for once, and later files only cause a note', async () => {
+  await write('shop/files/prices', 'first');
+  expect(await apply(WITH_FOLDER)).toMatchObject({
+    stdout: '',
+    stderr: expect.stringContaining('--yes'),
+  });
+  const answered = await apply(WITH_FOLDER, '', { terminal: true, stdin: 'maybe\ny\n' });
+  expect(answered.stdout).toContain('artifact/shop-seed-files');
+  expect(await outputOf('get app shop -o yaml')).toContain('seed: shop-seed-files');
+  const unchanged = { code: 0, stdout: 'application/shop unchanged\n', stderr: '' };
+  expect(await apply(WITH_FOLDER)).toEqual(unchanged);
+  await write('shop/files/prices', 'second');
+  const stderr = expect.stringContaining('./files differs');
+  expect(await apply(WITH_FOLDER)).toEqual({ ...unchanged, stderr });
+  await rm(join(rig.directory, 'shop/files'), { recursive: true });
+  expect(await apply(WITH_FOLDER)).toEqual(unchanged);
+});
+
+test('a declined seed is not asked for again', async () => {
+  await write('shop/files/prices', 'first');
+  await apply(WITH_FOLDER, '', { terminal: true, stdin: 'n\n' });
+  expect(await apply(WITH_FOLDER, '--yes')).toMatchObject({
+    stdout: 'application/shop unchanged\n',
+    stderr: expect.stringContaining('./files has files that are not sent'),
+  });
+});
+
+const database = (volume: string) => ({ image: 'postgres:16', volumes: [`${volume}:/data`] });
+
+test.each([
+  ['a volume', 'shop/data', { db: database('pgdata') }, 'shop'],
+  ['a service', 'shop-db/image-volumes', { pg: database('data') }, 'shop'],
+  ['the folder', 'shop/data', { db: database('data') }, 'store'],
+])('renaming %s needs an answer if %s has been used', async (_, name, services, folder) => {
+  await apply({ db: database('data') });
+  expect((await apply(services, '--dry-run', {}, folder)).stderr).toBe('');
+  rig.backend.keptVolumes.push({ name, id: 'used', child: 'n1', instance: null, createdAtMs: 0 });
+  const { length } = rig.backend.submitted;
+  expect((await apply(services, '', {}, folder)).stderr).toContain(`the data stays in ${name}`);
+  expect((await apply(services, '', { terminal: true, stdin: 'n\n' }, folder)).code).toBe(1);
+  expect(rig.backend.submitted).toHaveLength(length);
+  expect((await apply(services, '--yes', {}, folder)).code).toBe(0);
+});
+
+test('an image is not built for nodes with several architectures', async () => {
+  for (const architecture of ['amd64', 'arm64']) {
+    const summary = must(childView().summary, 'a summary');
+    const groups = summary.groups.map((one) => ({ ...one, architecture, runtimes: ['container'] }));
+    rig.backend.stageChild(childView({ name: architecture, summary: { ...summary, groups } }));
+  }
+  const { stderr } = await apply({ web: { build: '.' } }, '--per-site');
+  expect(stderr).toMatch(/compose.yaml:4.*the matching nodes are amd64 and arm64/);
+  const filtered = await apply({ web: { build: '.' } }, '--per-site -l tier=shop');
+  expect(filtered.stderr).toContain('no matching node is known');
+});

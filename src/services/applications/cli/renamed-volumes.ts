@@ -1,0 +1,112 @@
+/** Finds renames after which a service would start with an empty volume instead of its data. */
+import { unlessForbidden } from '../../../cli/api/unless-forbidden.ts';
+import { Exit } from '../../../cli/exit-codes.ts';
+import type { Preparation } from '../../../cli/manifest/prepare-applications.ts';
+import { ask } from '../../../cli/manifest/questions.ts';
+import { printable } from '../../../cli/shell.ts';
+import { fullName, namespaceOf, shortName } from '../../../core/base/namespaces.ts';
+import type { Resource } from '../../../core/kinds/kind.ts';
+import { resolveNames } from '../../../core/kinds/resolve-names.ts';
+import type { ServiceSpec } from '../../../core/model/spec/service.ts';
+import { IMAGE_VOLUMES } from '../../../core/model/spec/volume.ts';
+import { applicationKind } from '../core/kind.ts';
+import type { ApplicationSpec, ApplicationView } from '../core/schema.ts';
+import { readApplication } from './application-client.ts';
+
+interface VolumeUse {
+  /** As in `tendril get volumes`. */
+  readonly volume: string;
+  /** The path in the container or, for the `VOLUME`s of an image, its repository. */
+  readonly purpose: string;
+}
+
+/** Asks the user about each such rename, and throws unless all are wanted. */
+export async function confirmRenames(preparation: Preparation, written: Resource): Promise<void> {
+  const { client, current, flags, shell } = preparation;
+  const { name } = written.metadata;
+  const resolved = resolveNames(written, namespaceOf(name));
+  if (!resolved.ok) return; // the API reports the errors
+  const { resources } = resolved.value.spec as ApplicationSpec; // the resource is an application
+  const volumes = await unlessForbidden(client.volumes(), []);
+  const used = new Set(volumes.flatMap((one) => (one.id === undefined ? [] : one.name)));
+  const previous = current ?? (await findFormerName(preparation, name, resources, used));
+  const after = usesOf(name, resources);
+  const before = previous ? usesOf(previous.name, previous.spec.resources) : [];
+  const lacks = (uses: readonly VolumeUse[], { volume }: VolumeUse) =>
+    uses.every((one) => one.volume !== volume);
+  const renames = before
+    .filter((old) => used.has(old.volume) && lacks(after, old))
+    .flatMap((old) => {
+      const fresh = after.find(
+        (one) => one.purpose === old.purpose && !used.has(one.volume) && lacks(before, one),
+      );
+      return fresh
+        ? `The volume ${fresh.volume} would start empty; the data stays in ${old.volume}.`
+        : [];
+    });
+  if (renames.length === 0) return;
+  const cause = current
+    ? []
+    : [`The application ${previous?.name} has the same services as ${name}.`];
+  const facts = [...cause, ...new Set(renames)];
+  if (flags.yes || flags.dryRun) {
+    for (const fact of facts) shell.stderr.write(`warning: ${printable(fact)}\n`);
+    return;
+  }
+  const hint = 'To keep the data, restore the old name. To start empty, add --yes.';
+  if (await ask(shell, { facts: facts.join('\n'), text: 'Continue?', hint })) return;
+  shell.stderr.write('Nothing was changed.\n');
+  throw new Exit('failed');
+}
+
+type ListedMember = Pick<Resource, 'kind' | 'metadata' | 'spec'>;
+
+function servicesOf(members: readonly ListedMember[]) {
+  return members.flatMap(({ kind, metadata, spec }) =>
+    // The cast is safe, because the spec was parsed with the schema of its kind.
+    kind === 'Service' ? { name: shortName(metadata.name), spec: spec as ServiceSpec } : [],
+  );
+}
+
+function usesOf(application: string, members: readonly ListedMember[]): VolumeUse[] {
+  const nameOf = (owner: string, volume: string) =>
+    `${fullName(owner, namespaceOf(application))}/${volume}`;
+  return servicesOf(members).flatMap(({ name, spec }) => [
+    ...spec.volumes.map((one) => ({
+      volume: nameOf(one.owner ?? name, one.name),
+      purpose: one.path,
+    })),
+    ...(spec.runtime === 'container'
+      ? [{ volume: nameOf(name, IMAGE_VOLUMES), purpose: spec.image.replace(/(:[^/]*|@.*)$/, '') }]
+      : []),
+  ]);
+}
+
+/**
+ * Finds an application with shared volumes and the same services, because renaming the folder of a
+ * Compose project renames the application. A name from `--project-name` is deliberate.
+ */
+async function findFormerName(
+  { client, flags }: Preparation,
+  name: string,
+  members: readonly ListedMember[],
+  used: ReadonlySet<string>,
+): Promise<ApplicationView | null> {
+  const owners = new Set([...used].map((volume) => volume.split('/')[0]));
+  if (flags.projectName !== undefined || owners.size === 0) return null;
+  const outlineOf = (application: string, services: readonly { readonly name: string }[]) =>
+    services
+      .map((one) => shortName(one.name).slice(shortName(application).length))
+      .sort()
+      .join();
+  const outline = outlineOf(name, servicesOf(members));
+  // The cast is safe: these are the views of applications.
+  const all = (await client.resources(applicationKind, true)) as readonly ApplicationView[];
+  const former = all.find(
+    (one) =>
+      owners.has(one.name) &&
+      namespaceOf(one.name) === namespaceOf(name) &&
+      outlineOf(one.name, one.services) === outline,
+  );
+  return former ? readApplication(client, former.name) : null;
+}
