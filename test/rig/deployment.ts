@@ -18,12 +18,14 @@ import { TmpfsSecretFiles } from '../../src/adapters/tmpfs/secret-files.ts';
 import { ApiTransport } from '../../src/cli/api/transport.ts';
 import { type Context, loadConfig, saveContext } from '../../src/cli/context/config-file.ts';
 import type { OrchestratorTarget } from '../../src/cli/context/target.ts';
+import { serviceKind } from '../../src/core/kinds/service/kind.ts';
 import { CodedError } from '../../src/core/model/errors.ts';
 import type { ServiceManifest } from '../../src/core/model/spec/service.ts';
 import { serviceSchema } from '../../src/core/model/spec/service.ts';
 import type { TokenRole } from '../../src/core/model/token.ts';
 import type { ReplicaRole } from '../../src/core/model/views/replicas.ts';
 import type { InstanceView } from '../../src/core/model/views/views.ts';
+import { applicationKind } from '../../src/services/applications/core/kind.ts';
 import { freePort } from './free-port.ts';
 import { FullClient } from './full-client.ts';
 import { type InstanceProcess, instanceProcesses } from './instance-processes.ts';
@@ -460,12 +462,13 @@ export class Deployment {
     for (const { name, port } of running) {
       if (port === null) continue;
       const api = this.api(name);
-      for (const { name: service, owner } of await api.services())
-        if (owner === 'user')
-          await api.deleteService(service).catch((error: unknown) => {
-            // It was being deleted over another replica of this orchestrator.
-            if (!(error instanceof CodedError) || error.code !== 'not_found') throw error;
-          });
+      for (const kind of [applicationKind, serviceKind])
+        for (const view of await api.resources(kind, true))
+          if ('owner' in view && view.owner === 'user')
+            await api.deleteResource(kind, view.name).catch((error: unknown) => {
+              // It was being deleted over another replica of this orchestrator.
+              if (!(error instanceof CodedError) || error.code !== 'not_found') throw error;
+            });
     }
     if (this.root.isRunning)
       await this.until(

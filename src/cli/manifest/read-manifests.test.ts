@@ -3,8 +3,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { PassThrough, Readable } from 'node:stream';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { refused } from '../../core/base/result.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { formatDetail } from '../texts/error-details.ts';
+import { parseManifests } from './parse-manifests.ts';
 import { readManifests } from './read-manifests.ts';
 
 let directory = '';
@@ -228,6 +230,15 @@ secrets: { token: { file: ./token.txt } }
     await expect(readManifests(shellWith(good), ['-'], flags)).rejects.toThrow('only for Compose');
   });
 
+  it('refuses a build without an image where there is no folder, as in the dashboard', async () => {
+    const files = { typeOf: async () => null, readText: async () => refused('is missing') };
+    const text = 'name: shop\nservices:\n  web:\n    build: https://example.org/web.git\n';
+    const reading = parseManifests([{ name: 'a', text, files, variables: {} }], () => undefined);
+    expect(await findings(reading)).toEqual([
+      expect.stringContaining('a:4:5: services.web.build: only the command line builds images'),
+    ]);
+  });
+
   describe('an application', () => {
     const manifest = (kind: string, name: string, spec = '') =>
       `apiVersion: tendril/v1\nkind: ${kind}\nmetadata: { name: ${name} }\nspec: { ${spec} }\n`;
@@ -402,11 +413,6 @@ describe('invalid manifests', () => {
       'is a Compose file with a service twice',
       'services: { a_b: { image: x } }\n---\nname: shop\nservices:\n  a-b: { image: x }\n',
       ['web.yaml:5:3: services.a-b: a_b and a-b would both be the service shop-a-b'],
-    ],
-    [
-      'is a Compose file that needs a build',
-      'services:\n  web:\n    build: .\n',
-      ['web.yaml:3:5: services.web.build: apply does not build images'],
     ],
     [
       'names a script that is not there',

@@ -36,7 +36,6 @@ import { listedNames } from '../../core/orchestrator/views/listed-names.ts';
 import { childView, instanceView } from '../../core/orchestrator/views/views.ts';
 import type { PolicyModule } from '../../ports/policy-module.ts';
 import { locateUser, type UserPositions } from '../../ports/user-positions.ts';
-
 import { findApplicationKeys } from '../../services/applications/core/records.ts';
 import { serviceView, versionViews } from '../../services/reconcile/core/service-views.ts';
 import { chooseDestination } from '../../services/self-organising/core/choose-destination.ts';

@@ -12,16 +12,10 @@ import { textHash } from '../../../core/base/text-hash.ts';
 import { type SummaryGroup, UNCLEAR } from '../../../core/model/messages/summary.ts';
 import { BUILT_IMAGE_PREFIX, isBuiltImage } from '../../../core/model/spec/container.ts';
 import type { ChildView } from '../../../core/model/views/views.ts';
+import type { BuiltImage } from '../../../services/applications/core/project-additions.ts';
 import type { ImageBuild } from '../core/builds.ts';
 import { LocalEngine } from './local-engine.ts';
 import type { ComposeServiceSpec, ComposeWork, ProjectMembers } from './project-members.ts';
-
-/** The fields that give a service its built image. */
-interface BuiltImage {
-  readonly image: string;
-  readonly imageArchive: string;
-  readonly architecture: readonly string[];
-}
 
 export async function addImages(
   preparation: Preparation,
@@ -32,7 +26,7 @@ export async function addImages(
   for (const build of work.builds) {
     const spec = must(members.services.get(build.service), 'the service of a build');
     // Another service may have built the same image, or `x-tendril` may provide it.
-    if (spec.image !== build.image || spec.imageArchive !== undefined) continue;
+    if (members.images.has(build.service) || spec.imageArchive !== undefined) continue;
     if (build.isNamed && (flags.build === false || spec.imagePullPolicy === 'always')) continue;
     const deployed = findDeployed(members, build);
     if (flags.build === false && !deployed)
@@ -47,7 +41,8 @@ export async function addImages(
     const archive = members.findDeployedArtifact(built.imageArchive);
     if (archive && built.image === deployed?.image)
       members.addArtifact(built.imageArchive, archive);
-    members.changeServices((one) => (one.image === build.image ? withImage(one, built) : one));
+    for (const [name, { image }] of members.services)
+      if (image === build.image) members.images.set(name, built);
   }
 }
 
@@ -57,12 +52,6 @@ function findDeployed(members: ProjectMembers, { service }: ImageBuild): BuiltIm
   const { image, imageArchive, placement } = spec;
   const hasArchive = members.findDeployedArtifact(imageArchive) !== undefined;
   return hasArchive ? { image, imageArchive, architecture: placement.architecture } : undefined;
-}
-
-function withImage(spec: ComposeServiceSpec, built: BuiltImage): ComposeServiceSpec {
-  const { imageLogin: _, imagePullPolicy: __, ...rest } = spec;
-  const placement = { ...spec.placement, architecture: [...built.architecture] };
-  return { ...rest, image: built.image, imageArchive: built.imageArchive, placement };
 }
 
 /** Adds the archive as an artifact, unless the image equals the deployed one. */

@@ -3,6 +3,10 @@ import type { LocalFolder } from '../../../cli/manifest/manifest-source.ts';
 import type { Manifest } from '../../../cli/manifest/parse-manifests.ts';
 import type { BlobReference } from '../../../core/model/spec/artifact.ts';
 import { API_VERSION, type ServiceSpec } from '../../../core/model/spec/service.ts';
+import {
+  type BuiltImage,
+  withAdditions,
+} from '../../../services/applications/core/project-additions.ts';
 import type { ApplicationView } from '../../../services/applications/core/schema.ts';
 import type { ImageBuild } from '../core/builds.ts';
 import type { VolumeSeed } from '../core/draft.ts';
@@ -17,6 +21,9 @@ export interface ComposeWork {
 export type ComposeServiceSpec = Extract<ServiceSpec, { runtime: 'container' }>;
 
 export class ProjectMembers {
+  /** See `ProjectAdditions`. */
+  readonly images = new Map<string, BuiltImage>();
+  readonly seeds = new Map<string, string>();
   readonly #manifest: Manifest;
   readonly #deployed: ApplicationView['spec']['resources'];
   #members: readonly Manifest[];
@@ -50,18 +57,14 @@ export class ProjectMembers {
     this.#members = [{ resource, file, line, contentsPath }, ...this.#members];
   }
 
-  changeServices(change: (spec: ComposeServiceSpec) => ComposeServiceSpec): void {
-    const { services } = this;
-    this.#members = this.#members.map((member) => {
-      const { resource } = member;
-      const spec = resource.kind === 'Service' && services.get(resource.metadata.name);
-      return spec ? { ...member, resource: { ...resource, spec: change(spec) } } : member;
-    });
-  }
-
   toManifest(): Manifest {
     const { resource } = this.#manifest;
-    const spec = { ...Object(resource.spec), resources: this.#members.map((one) => one.resource) };
+    const additions = {
+      images: Object.fromEntries(this.images),
+      seeds: Object.fromEntries(this.seeds),
+    };
+    const resources = this.#members.map((one) => withAdditions(one.resource, additions));
+    const spec = { ...Object(resource.spec), resources };
     return { ...this.#manifest, resource: { ...resource, spec }, members: this.#members };
   }
 }

@@ -15,7 +15,7 @@ export async function addSeeds(
   members: ProjectMembers,
 ): Promise<void> {
   const deployed = seedsByVolume(members.deployedServices);
-  const chosen = new Map<string, string>();
+  const chosen = members.seeds;
   // A changed seed would restart the service, so it stays even if this copy of the project has
   // other files, or none.
   for (const [volume, own] of seedsByVolume(members.services)) {
@@ -44,13 +44,6 @@ export async function addSeeds(
       chosen.set(volume, artifact);
     }
   }
-  members.changeServices((spec) => ({
-    ...spec,
-    volumes: spec.volumes.map((one) => {
-      const seed = one.owner && chosen.get(one.name);
-      return seed ? { ...one, seed } : one;
-    }),
-  }));
 }
 
 /** The volumes that the services share, each with the name of its seed if it has one. */

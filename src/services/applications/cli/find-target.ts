@@ -21,7 +21,7 @@ import { readApplication } from './application-client.ts';
 /** Adds the argument that `findTarget` reads. */
 export function addTargetArgument(command: Command): Command {
   return command
-    .usage('[options] <name>')
+    .usage('[options] <target>')
     .argument('<target...>', 'service or application; if both exist: service/NAME or app/NAME');
 }
 
