@@ -38,7 +38,7 @@ async function run(context: string, ...words: string[]): Promise<string> {
 
 function writeProject(services: object): Promise<void> {
   const defaults = { update: { provenAfter: '1s' } };
-  const file = { 'x-tendril': { perSite: true, defaults }, services };
+  const file = { 'x-tendril': { perSite: true, labels: { tier: 'shop' }, defaults }, services };
   return write('compose.yaml', JSON.stringify(file));
 }
 
@@ -58,6 +58,12 @@ function untilVersion(version: number): Promise<unknown> {
 }
 
 test('a project is built, seeded, updated, and operated at its offline site', async () => {
+  const metadata = { name: 'ulm', labels: { tier: 'shop' } };
+  await write(
+    '../ulm.json',
+    JSON.stringify({ apiVersion: 'tendril/v1', kind: 'Site', metadata, spec: {} }),
+  );
+  await run('root', 'apply', '-f', 'ulm.json');
   await write('web/Dockerfile', `FROM ${BASE}\nCOPY page /page\n`);
   await write('web/page', 'first page\n');
   await write('files/prices', 'seeded prices\n');

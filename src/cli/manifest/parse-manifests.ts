@@ -38,6 +38,7 @@ export interface Manifest {
   readonly members?: readonly Manifest[] | undefined;
   /** See `PlacedResource`. */
   readonly localWork?: unknown;
+  readonly survey?: readonly Resource[] | undefined;
 }
 
 const NAMES = KINDS.map(({ kind }) => kind);

@@ -50,7 +50,11 @@ export async function withPrepared<T>(
       }
       const current = await readCurrent(context, manifest.resource.metadata.name);
       const preparation = { ...context, flags, current, scratchFolder };
-      await confirmRenames(preparation, manifest.resource);
+      const { resource, survey } = manifest;
+      await confirmRenames(
+        preparation,
+        survey ? { ...resource, spec: { resources: survey } } : resource,
+      );
       prepared.push(manifest.localWork ? await completeProject(preparation, manifest) : manifest);
     }
     return await send(prepared);

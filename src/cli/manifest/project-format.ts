@@ -21,6 +21,11 @@ export interface PlacedResource {
   readonly members?: readonly PlacedResource[];
   /** For a project, the work that `apply` does on this machine. Only its format reads this. */
   readonly localWork?: unknown;
+  /**
+   * For a project that the orchestrator converts: its services and secrets without the values of
+   * any site. They are not sent, and a service that is invalid without those values is missing.
+   */
+  readonly survey?: readonly Resource[] | undefined;
 }
 
 /** The flags that only a project has. They take precedence over its files. */

@@ -13,6 +13,7 @@ import { type SummaryGroup, UNCLEAR } from '../../../core/model/messages/summary
 import { BUILT_IMAGE_PREFIX, isBuiltImage } from '../../../core/model/spec/container.ts';
 import type { ChildView } from '../../../core/model/views/views.ts';
 import type { BuiltImage } from '../../../services/applications/core/project-additions.ts';
+import { siteKind } from '../../../services/sites/core/kind.ts';
 import type { ImageBuild } from '../core/builds.ts';
 import { LocalEngine } from './local-engine.ts';
 import type { ComposeServiceSpec, ComposeWork, ProjectMembers } from './project-members.ts';
@@ -24,7 +25,13 @@ export async function addImages(
 ): Promise<void> {
   const { flags, shell } = preparation;
   for (const build of work.builds) {
-    const spec = must(members.services.get(build.service), 'the service of a build');
+    const spec = members.services.get(build.service);
+    if (!spec && build.isNamed && flags.build === false) continue;
+    if (!spec)
+      throw refusal(
+        build,
+        'its service is not valid without the values of a site; give its variables defaults in .env',
+      );
     // Another service may have built the same image, or `x-tendril` may provide it.
     if (members.images.has(build.service) || spec.imageArchive !== undefined) continue;
     if (build.isNamed && (flags.build === false || spec.imagePullPolicy === 'always')) continue;
@@ -57,15 +64,21 @@ function findDeployed(members: ProjectMembers, { service }: ImageBuild): BuiltIm
 /** Adds the archive as an artifact, unless the image equals the deployed one. */
 async function buildImage(
   preparation: Preparation,
-  { folder }: ComposeWork,
+  { folder, siteLabels, unbuildable }: ComposeWork,
   build: ImageBuild,
   members: ProjectMembers,
 ): Promise<BuiltImage> {
   const { command, shell } = preparation;
   const spec = must(members.services.get(build.service), 'the service of a build');
   const deployed = findDeployed(members, build);
+  if (unbuildable.includes(build.service))
+    throw refusal(
+      build,
+      'reads a variable that is not set here, but one image is built for all sites; set it in .env',
+    );
   const [given] = spec.placement.architecture;
-  const architecture = given ?? (await chooseArchitecture(preparation, build, spec, deployed));
+  const architecture =
+    given ?? chooseArchitecture(await listChildren(preparation, siteLabels), build, spec, deployed);
   const platform = build.platform ?? `linux/${architecture}`;
   const repository = `${BUILT_IMAGE_PREFIX}${build.service}`;
   const engine = await LocalEngine.find(shell);
@@ -94,15 +107,32 @@ function nameArchive(service: string): string {
   return name.length <= 63 ? name : `${service.slice(0, 48)}-${textHash([service]).toString(16)}`;
 }
 
-/** Returns the architecture of the nodes that may run the service, or throws if it is unclear. */
-async function chooseArchitecture(
+/** The clusters and nodes that the user may see, within the sites that have these labels. */
+function listChildren(
   { client }: Preparation,
+  siteLabels: ComposeWork['siteLabels'],
+): Promise<ChildView[]> {
+  const read = async () => {
+    const children = [...(await client.clusters()), ...(await client.nodes()).items];
+    const wanted = Object.entries(siteLabels);
+    if (wanted.length === 0) return children;
+    const sites = (await client.resources(siteKind, true)).filter(({ labels }) =>
+      wanted.every(([key, value]) => labels[key] === value),
+    );
+    return children.filter(({ name }) =>
+      sites.some((site) => `${name}/`.startsWith(`${site.name}/`)),
+    );
+  };
+  return unlessForbidden(read(), []);
+}
+
+/** Returns the architecture of the nodes that may run the service, or throws if it is unclear. */
+function chooseArchitecture(
+  children: readonly ChildView[],
   build: ImageBuild,
   spec: ComposeServiceSpec,
   deployed: BuiltImage | undefined,
-): Promise<string> {
-  const readChildren = async () => [...(await client.clusters()), ...(await client.nodes()).items];
-  const children = await unlessForbidden(readChildren(), []);
+): string {
   const groups = children.flatMap((child) => findMatchingGroups(child, spec));
   const found = [...new Set(groups.map((one) => one.architecture))].filter(
     (one) => one !== UNCLEAR,

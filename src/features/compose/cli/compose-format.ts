@@ -62,11 +62,14 @@ export const composeFormat: ProjectFormat = {
       folder,
       builds: application.builds.map(withShownPlace),
       seeds: application.seeds.map(withShownPlace),
+      unbuildable: application.unbuildable ?? [],
+      siteLabels: application.source?.labels ?? {},
     };
     return ok({
       resource: toResource(application),
       members,
       localWork,
+      survey: application.source && application.manifests.map(({ resource }) => resource),
       line: 1,
       place: shown(start),
     });

@@ -7,7 +7,10 @@ import {
   type BuiltImage,
   withAdditions,
 } from '../../../services/applications/core/project-additions.ts';
-import type { ApplicationView } from '../../../services/applications/core/schema.ts';
+import type {
+  ApplicationSpec,
+  ApplicationView,
+} from '../../../services/applications/core/schema.ts';
 import type { ImageBuild } from '../core/builds.ts';
 import type { VolumeSeed } from '../core/draft.ts';
 
@@ -16,6 +19,10 @@ export interface ComposeWork {
   readonly folder: LocalFolder;
   readonly builds: readonly ImageBuild[];
   readonly seeds: readonly VolumeSeed[];
+  /** See `PackedProject`. */
+  readonly unbuildable: readonly string[];
+  /** The labels of the declared Sites that run a per-site project. Empty if all sites do. */
+  readonly siteLabels: Readonly<Record<string, string>>;
 }
 
 export type ComposeServiceSpec = Extract<ServiceSpec, { runtime: 'container' }>;
@@ -35,7 +42,7 @@ export class ProjectMembers {
   }
 
   get services(): ReadonlyMap<string, ComposeServiceSpec> {
-    return servicesIn(this.#members.map(({ resource }) => resource));
+    return servicesIn(this.#manifest.survey ?? this.#members.map(({ resource }) => resource));
   }
 
   get deployedServices(): ReadonlyMap<string, ComposeServiceSpec> {
@@ -64,7 +71,13 @@ export class ProjectMembers {
       seeds: Object.fromEntries(this.seeds),
     };
     const resources = this.#members.map((one) => withAdditions(one.resource, additions));
-    const spec = { ...Object(resource.spec), resources };
+    const { source, ...own } = resource.spec as ApplicationSpec; // the resource is an application
+    const hasAdditions = this.images.size + this.seeds.size > 0;
+    const spec = {
+      ...own,
+      resources,
+      ...(source && { source: hasAdditions ? { ...source, additions } : source }),
+    };
     return { ...this.#manifest, resource: { ...resource, spec }, members: this.#members };
   }
 }

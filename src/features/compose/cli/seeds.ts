@@ -18,10 +18,11 @@ export async function addSeeds(
   const chosen = members.seeds;
   // A changed seed would restart the service, so it stays even if this copy of the project has
   // other files, or none.
-  for (const [volume, own] of seedsByVolume(members.services)) {
+  const declared = seedsByVolume(members.services);
+  for (const volume of new Set([...declared.keys(), ...seeds.map((seed) => seed.volume)])) {
     const artifact = deployed.get(volume);
     const blob = members.findDeployedArtifact(artifact);
-    if (own !== undefined || !artifact || !blob) continue;
+    if (declared.get(volume) !== undefined || !artifact || !blob) continue;
     if (![...chosen.values()].includes(artifact)) members.addArtifact(artifact, blob);
     chosen.set(volume, artifact);
   }

@@ -25,6 +25,7 @@ import {
   kindOfMember,
   partsOf,
 } from '../../../services/applications/core/member-requests.ts';
+import { withAdditions } from '../../../services/applications/core/project-additions.ts';
 import type { ProjectSource } from '../../../services/applications/core/project-source.ts';
 import { historyOf, readMembers } from '../../../services/applications/core/records.ts';
 import type { ApplicationSpec } from '../../../services/applications/core/schema.ts';
@@ -149,7 +150,11 @@ class SiteConverter {
       return refuseWith(
         `the project has more than ${applicationLimits.applicationMembers} members`,
       );
-    const written = { spread: isSpread, resources: manifests.map(({ resource }) => resource) };
+    const { additions } = source;
+    const resources = manifests.map(({ resource }) =>
+      additions ? withAdditions(resource, additions) : resource,
+    );
+    const written = { spread: isSpread, resources };
     const header = { apiVersion: API_VERSION, kind: applicationKind.kind };
     const resolved = resolveNames(
       { ...header, metadata: { name, labels: {} }, spec: written },

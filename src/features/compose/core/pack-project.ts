@@ -1,4 +1,5 @@
 /** Packs what a per-site project reads on the user's machine, for the orchestrator to convert. */
+import { isEqual } from '../../../core/base/equal.ts';
 import { ok, type Result } from '../../../core/base/result.ts';
 import type { FileTree } from '../../../core/model/file-tree.ts';
 import type { ProjectSource } from '../../../services/applications/core/project-source.ts';
@@ -10,6 +11,8 @@ type TreeEntry = NonNullable<ProjectSource['tree']>[number];
 export interface PackedProject extends ComposeApplication {
   /** Set for a per-site project, whose `manifests` must then not be applied. */
   readonly source?: ProjectSource;
+  /** The services whose builds read a variable that only sites can have. */
+  readonly unbuildable?: readonly string[];
 }
 
 /** A value that is valid in most fields, including ports, tags and amounts. */
@@ -46,7 +49,17 @@ export function packProject(input: ComposeInput): Result<PackedProject, readonly
   };
   // Only the orchestrator knows which variables are not set.
   const notes = outcome.value.notes.filter(({ message }) => !UNSET_NOTE.test(message));
-  return ok({ ...outcome.value, notes, source });
+  return ok({ ...outcome.value, notes, source, unbuildable: findUnbuildable(input, survey) });
+}
+
+/** Surveys the project again with another stand-in, which changes exactly these builds. */
+function findUnbuildable(input: ComposeInput, survey: ReturnType<typeof convertCompose>): string[] {
+  if (!survey.ok || survey.value.builds.length === 0) return [];
+  const other = convertCompose({ ...input, standIn: `${STAND_IN}0` });
+  const others = other.ok ? other.value.builds : [];
+  return survey.value.builds.flatMap((build) =>
+    others.some((one) => isEqual({ ...one, image: build.image }, build)) ? [] : build.service,
+  );
 }
 
 const UNSET_NOTE = /^the variable \w+ is not set/;

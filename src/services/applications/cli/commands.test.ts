@@ -148,3 +148,8 @@ test('an image is not built for nodes with several architectures', async () => {
   const filtered = await apply({ web: { build: '.' } }, '--per-site -l tier=shop');
   expect(filtered.stderr).toContain('no matching node is known');
 });
+
+test('a build for all sites cannot read a variable that only sites have', async () => {
+  const web = { build: { context: '.', args: { SHOP: '$SHOP' } } };
+  expect((await apply({ web }, '--per-site')).stderr).toContain('one image is built for all sites');
+});

@@ -1,20 +1,27 @@
 /** Gives converted services the images that the command line has built, and the chosen seeds. */
+import * as z from 'zod/mini';
+import { boundedString, maxItems } from '../../../core/base/length-checks.ts';
 import type { Resource } from '../../../core/kinds/kind.ts';
-import type { ServiceSpec } from '../../../core/model/spec/service.ts';
+import { BUILT_IMAGE_PREFIX } from '../../../core/model/spec/container.ts';
+import { nameSchema, type ServiceSpec } from '../../../core/model/spec/service.ts';
 
 /** The fields that give a service its built image. */
-export interface BuiltImage {
-  readonly image: string;
-  readonly imageArchive: string;
-  readonly architecture: readonly string[];
-}
+const builtImageSchema = z.strictObject({
+  image: z
+    .string()
+    .check(z.regex(new RegExp(`^${BUILT_IMAGE_PREFIX}[a-z0-9-]{1,63}:[0-9a-f]{16}$`))),
+  imageArchive: nameSchema,
+  architecture: z.array(boundedString(32)).check(maxItems(16)),
+});
+export type BuiltImage = z.output<typeof builtImageSchema>;
 
-export interface ProjectAdditions {
+export const projectAdditionsSchema = z.strictObject({
   /** By the name of the service. */
-  readonly images: Readonly<Record<string, BuiltImage>>;
+  images: z.record(nameSchema, builtImageSchema),
   /** The names of artifacts, by the name of a shared volume. */
-  readonly seeds: Readonly<Record<string, string>>;
-}
+  seeds: z.record(nameSchema, nameSchema),
+});
+type ProjectAdditions = z.output<typeof projectAdditionsSchema>;
 
 export function withAdditions(resource: Resource, { images, seeds }: ProjectAdditions): Resource {
   const spec = resource.kind === 'Service' ? (resource.spec as ServiceSpec) : undefined;

@@ -3,6 +3,7 @@ import * as z from 'zod/mini';
 import { NAME_HINT, NAME_PATTERN } from '../../../core/base/ids.ts';
 import { labelsSchema } from '../../../core/model/labels.ts';
 import { applicationLimits } from './limits.ts';
+import { projectAdditionsSchema } from './project-additions.ts';
 
 const pathFactsSchema = z.discriminatedUnion('type', [
   z.strictObject({
@@ -42,6 +43,8 @@ export const projectSourceSchema = z
       labels: z._default(labelsSchema, {}),
       /** A Secret in the application's namespace, whose keys are variables too. */
       secret: z.optional(z.string().check(z.regex(NAME_PATTERN, `expected ${NAME_HINT}`))),
+      /** What the command line adds to the services of every site. */
+      additions: z.optional(projectAdditionsSchema),
     },
     { error: ({ input }) => (input === null ? HIDDEN_SOURCE : undefined) },
   )
