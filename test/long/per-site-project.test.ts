@@ -93,7 +93,7 @@ test('each selected site runs the project with its own values and secret', async
 
   for (const words of [
     ['get', 'app', 'shop', '-o', 'json'],
-    ['audit', '-o', 'json'],
+    ['audit', 'list', '-o', 'json'],
   ]) {
     const { stdout } = await tendril(...words);
     expect(stdout).toContain('shop');

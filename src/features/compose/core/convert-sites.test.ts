@@ -3,6 +3,7 @@
 import { describe, expect, test } from 'vitest';
 import { hostAccessOf } from '../../../core/access/host-access.ts';
 import { must } from '../../../core/base/assert.ts';
+import { resolveNames } from '../../../core/kinds/resolve-names.ts';
 import { contentsOf } from '../../../core/model/spec/secrets.ts';
 import { readSpec, writeSpec } from '../../../core/model/spec/stored-spec.ts';
 import { withNodeValues } from '../../../core/model/spec/templates.ts';
@@ -313,6 +314,9 @@ describe('compose/checked-for-each-site', () => {
     const { spec, ...header } = packShop(WITH_ID);
     for (const forged of [{ resources: [member] }, { ...spec, project: { hostPermissions: [] } }])
       expect(validate(applicationSchema, { ...header, spec: forged }).ok).toBe(false);
+    const resources = [{ ...member, spec: { runtime: 'container', image: 'a' } }];
+    const mixed = applicationSchema.parse({ ...header, spec: { ...spec, resources } });
+    expect(JSON.stringify(resolveNames(mixed, 'default'))).toContain('lists only artifacts');
   });
 });
 
