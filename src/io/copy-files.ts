@@ -14,7 +14,7 @@ export interface CopyOptions {
 }
 
 /**
- * `target` must be an empty folder that nobody else can write to, because links in it would be
+ * `target` must be an empty folder that no other user can write to, because links in it would be
  * followed. Syncs nothing. Node's errors are passed through unchanged.
  */
 export async function copyFiles(

@@ -124,10 +124,8 @@ export function containerConfig(
   requireValidOptions(spec);
   const { assignment, secrets, hostPorts, address } = request;
   const image = imageRequestOf(request, spec);
-  const hosts = [
-    ...(spec.extraHosts ?? []).map((host) => [host.name, host.address]),
-    ...Object.entries(request.network?.hosts ?? {}),
-  ];
+  const extraHosts = (spec.extraHosts ?? []).map((host) => [host.name, host.address]);
+  const hosts = [...extraHosts, ...Object.entries(request.network?.hosts ?? {})];
   const ports = spec.ports.map((port) =>
     published(port, must(hostPorts[port.name], `a host port for ${port.name}`)),
   );

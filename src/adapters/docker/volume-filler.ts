@@ -43,7 +43,8 @@ export async function fillVolume(
     }
     const [{ gid, mode, uid }, current] = await Promise.all([stat(copy), stat(source)]);
     const isOwnerNew = uid !== 0 && uid !== current.uid;
-    // A folder that the image lacks keeps the draft's access, which must not undo another service's.
+    // A folder that the image lacks keeps the draft's access, which must not undo another
+    // service's.
     const isAccessNew = accessFromImage && (gid !== draft.gid || mode !== draft.mode);
     if (!isOwnerNew && !isAccessNew && !(await hasFiles(copy))) return false;
     await removeDevices(copy).catch(ignore('EACCES'));

@@ -4,7 +4,6 @@ import { mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { setImmediate } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import { until } from '../../../test/conformance/runtime-node.ts';
 import { assignment } from '../../core/agent/testing.ts';
@@ -89,7 +88,7 @@ test('a folder that becomes a link during a change of owner exposes no other fil
   const { asRoot, directory } = createNode();
   asRoot('mkdir -p etc data/z; touch etc/passwd data/a data/b data/c data/d');
   const changing = changeOwner(join(directory, 'data'), probeUser()).catch(() => undefined);
-  while (statSync(join(directory, 'data/a')).uid === 0) await setImmediate();
+  while (statSync(join(directory, 'data/a')).uid === 0) await new Promise(setImmediate);
   asRoot('rmdir data/z; ln -s ../etc data/z');
   await changing;
   expect(asRoot('stat -c %u etc etc/passwd')).toBe('0\n0\n');

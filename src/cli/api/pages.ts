@@ -36,7 +36,9 @@ export function joinPages<Item extends NamedItem>(
   return sortByName(items, (item) => ('id' in item ? item.id : item.name));
 }
 
-/** Sorts `web-2` before `web-10`. Avoids `Intl.Collator`, which takes longer to load than to sort. */
+/**
+ * Sorts `web-2` before `web-10`. Avoids `Intl.Collator`, which takes longer to load than to sort.
+ */
 export function sortByName<Item>(items: readonly Item[], nameOf: (item: Item) => string): Item[] {
   const padNumbers = (name: string) => name.replace(/\d+/g, (digits) => digits.padStart(20, '0'));
   return items

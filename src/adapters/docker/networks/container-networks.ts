@@ -28,7 +28,7 @@ import {
   engineNameOf,
   NETWORK_NAME_LABEL,
   NETWORKS_LABEL,
-  type NetworkUser,
+  type NetworkMember,
   networkConfig,
   SCOPE_LABEL,
   scopeOf,
@@ -56,7 +56,7 @@ export class ContainerNetworks {
    * Rejects as `attach` would, by creating the networks and removing them again. Skips those whose
    * subnets are held by a network that the same update may be replacing.
    */
-  async stage(user: NetworkUser): Promise<void> {
+  async stage(user: NetworkMember): Promise<void> {
     if (joinedNetworksOf(user.assignment.spec).length === 0) return;
     try {
       await this.#queue.run(() => this.#createMissing(user, 'staging'));
@@ -153,7 +153,7 @@ export class ContainerNetworks {
 
   /** Returns all networks of the engine. */
   async #createMissing(
-    user: NetworkUser,
+    user: NetworkMember,
     step: 'staging' | 'starting',
   ): Promise<readonly EngineNetwork[]> {
     const scope = scopeOf(user);

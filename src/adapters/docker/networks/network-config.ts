@@ -20,16 +20,16 @@ export const SCOPE_LABEL = 'tendril.scope';
 export const NETWORKS_LABEL = 'tendril.networks';
 
 /** An instance, or a task if it has a `note`. */
-export type NetworkUser = Pick<StartRequest, 'assignment' | 'note'>;
+export type NetworkMember = Pick<StartRequest, 'assignment' | 'note'>;
 
 /** How many levels above the node's orchestrator the service or the task was declared. */
-export function levelOfUser({ assignment: { id }, note }: NetworkUser): number {
+export function levelOfUser({ assignment: { id }, note }: NetworkMember): number {
   // Each orchestrator adds two numbers to the id of a task, including the one that declared it.
   return note === undefined ? levelOf(id) : levelOf(id) / 2 - 1;
 }
 
 /** Returns the namespace and the level, such as `shop.1`. */
-export function scopeOf(user: NetworkUser): string {
+export function scopeOf(user: NetworkMember): string {
   return `${namespaceOf(user.assignment.service)}.${levelOfUser(user)}`;
 }
 
@@ -63,7 +63,7 @@ export function networkConfig(node: string, scope: string, network: NetworkSpec)
 }
 
 /** The container's names and addresses in one network. */
-export function endpointConfig({ assignment, note }: NetworkUser, network: NetworkSpec): object {
+export function endpointConfig({ assignment, note }: NetworkMember, network: NetworkSpec): object {
   const { aliases = [], ipv4Address: IPv4Address, ipv6Address: IPv6Address } = network;
   // A task may have the same name as a service, and must not receive that service's connections.
   const own = note === undefined ? [shortName(assignment.service)] : [];

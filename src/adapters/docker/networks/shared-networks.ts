@@ -27,7 +27,7 @@ import type { ContainerInstances } from '../container-instances.ts';
 import type { EngineApi } from '../engine/engine-api.ts';
 import type { ListedContainer } from '../engine/engine-schemas.ts';
 import type { InstanceQueue } from '../instance-queue.ts';
-import { levelOfUser, type NetworkUser } from './network-config.ts';
+import { levelOfUser, type NetworkMember } from './network-config.ts';
 
 const SHARING_LABEL = 'tendril.network-sharing';
 const sharingSchema = z.object({
@@ -65,7 +65,7 @@ export class SharedNetworks {
   }
 
   /** Finds the container whose network the instance shares. Rejects if there is none. */
-  async attach(user: NetworkUser, spec: ContainerSpec, name: string): Promise<NetworkAttachment> {
+  async attach(user: NetworkMember, spec: ContainerSpec, name: string): Promise<NetworkAttachment> {
     const { id, service } = user.assignment;
     const level = levelOfUser(user);
     const wanted = `${fullName(name, namespaceOf(service))}.${level}`;
@@ -159,7 +159,7 @@ export class SharedNetworks {
 
 /** Every container gets this label, because any service can become an owner later. */
 export function sharingLabels(
-  user: NetworkUser,
+  user: NetworkMember,
   spec: ContainerSpec,
   owner?: Sharing['owner'],
 ): Record<string, string> {

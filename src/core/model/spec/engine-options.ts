@@ -1,6 +1,7 @@
 /**
  * The fields of a container that are passed on to its engine, named after those of the Compose
- * Specification (docs/how-to/containers.md). `field-access.ts` says which of them need a permission.
+ * Specification (docs/how-to/containers.md). `field-access.ts` says which of them need a
+ * permission.
  */
 
 import * as z from 'zod/mini';

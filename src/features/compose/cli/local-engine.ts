@@ -28,7 +28,9 @@ interface BuildTarget {
 interface ImageFacts {
   readonly id: string;
   readonly architecture: string;
-  /** A hash of the layers and the configuration. Unlike the id, it ignores the time of the build. */
+  /**
+   * A hash of the layers and the configuration. Unlike the id, it ignores the time of the build.
+   */
   readonly digest: string;
 }
 
