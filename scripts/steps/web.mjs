@@ -11,17 +11,32 @@ const OUT = 'dist/web';
 const PAGE = 'web/index.html';
 
 /**
- * The dashboard imports the kinds for their schemas. Their views run only in an orchestrator, and
- * would add a large part of its core to the download.
+ * The dashboard imports the kinds for the schemas of their manifests. Their methods, such as `view`
+ * and `impact`, and the schemas of their views run only in an orchestrator, and would add a large
+ * part of its core to the download. These are the imports that only they need.
  */
-const withoutViews = {
-  name: 'without-views',
+const ORCHESTRATOR_IMPORTS = [
+  {
+    importer: /\/kind\.ts$/,
+    targets: [
+      /^src\/(core\/orchestrator|core\/quotas|services\/reconcile)\//,
+      /^src\/services\/.*\/(views|site-views|resolver|scoped-names|skipped-sites|value-changes)\.ts$/,
+      /\/(alerts|impact|rules)\.ts$/,
+    ],
+  },
+  { importer: /\/model\/views\/views\.ts$/, targets: [/^src\/core\/model\/messages\//] },
+];
+
+const withoutOrchestrator = {
+  name: 'without-orchestrator',
   setup({ onResolve }) {
-    onResolve({ filter: /\/(service|site)-views\.ts$/ }, ({ importer }) =>
-      importer.endsWith('/kind.ts')
+    onResolve({ filter: /^\./ }, ({ importer, path, resolveDir }) => {
+      const { targets = [] } = ORCHESTRATOR_IMPORTS.find((one) => one.importer.test(importer)) ?? {};
+      const target = relative(root, join(resolveDir, path));
+      return targets.some((pattern) => pattern.test(target))
         ? { path: join(root, 'scripts/stand-ins/nothing.cjs') }
-        : undefined,
-    );
+        : undefined;
+    });
   },
 };
 
@@ -45,7 +60,7 @@ export async function bundleWeb(entry) {
     legalComments: 'none',
     // As a string: esbuild would put an object in a chunk that is always loaded.
     define: { WORLD_OUTLINES: JSON.stringify(JSON.stringify(projectOutlines())) },
-    plugins: [withoutViews],
+    plugins: [withoutOrchestrator],
     logLevel: 'warning',
   });
   const page = { path: join(root, OUT, 'index.html'), contents: pageOf(metafile, entry) };
