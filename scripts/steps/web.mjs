@@ -20,7 +20,7 @@ const ORCHESTRATOR_IMPORTS = [
     importer: /\/kind\.ts$/,
     targets: [
       /^src\/(core\/orchestrator|core\/quotas|services\/reconcile)\//,
-      /^src\/services\/.*\/(views|site-views|resolver|scoped-names|skipped-sites|value-changes)\.ts$/,
+      /^src\/services\/.*\/(views|site-views|resolver|skipped-sites|value-changes)\.ts$/,
       /\/(alerts|impact|rules)\.ts$/,
     ],
   },
@@ -31,7 +31,8 @@ const withoutOrchestrator = {
   name: 'without-orchestrator',
   setup({ onResolve }) {
     onResolve({ filter: /^\./ }, ({ importer, path, resolveDir }) => {
-      const { targets = [] } = ORCHESTRATOR_IMPORTS.find((one) => one.importer.test(importer)) ?? {};
+      const { targets = [] } =
+        ORCHESTRATOR_IMPORTS.find((one) => one.importer.test(importer)) ?? {};
       const target = relative(root, join(resolveDir, path));
       return targets.some((pattern) => pattern.test(target))
         ? { path: join(root, 'scripts/stand-ins/nothing.cjs') }

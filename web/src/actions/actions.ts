@@ -46,6 +46,25 @@ export function rollBack(service: string, to: number): Action {
   return onService('rollback', service, ['--to', String(to)], { to });
 }
 
+/** Builds an action on all members of an application. */
+export function operateApplication(
+  verb: 'restart' | 'stop' | 'start' | 'rollback',
+  name: string,
+): Action {
+  const path = `/v1/applications/${encodeURIComponent(name)}/${verb}`;
+  return { command: [verb, `application/${name}`], path };
+}
+
+export function rollBackApplication(name: string, to: number): Action {
+  const { command, path } = operateApplication('rollback', name);
+  return { command: [...command, '--to', String(to)], path, body: { to } };
+}
+
+export function deleteApplication(name: string): Action {
+  const path = `/v1/applications/${encodeURIComponent(name)}`;
+  return { command: ['delete', 'application', name], method: 'DELETE', path };
+}
+
 /** Builds the action that migrates an instance. A null `target` means any other node. */
 export function migrate(instance: string, target: ChosenPlace | null, isLive: boolean): Action {
   const to = target ? ['--to', `${wordForUsers(target.kind)}/${target.name}`] : [];

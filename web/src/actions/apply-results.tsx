@@ -19,6 +19,7 @@ const EFFECTS: Readonly<Record<ApplyResult['effect'], HealthLevel>> = {
 };
 
 const VIEW_OF_KIND: Readonly<Record<string, string>> = {
+  Application: 'applications',
   Service: 'services',
   Task: 'tasks',
   Topology: 'micro-clouds',

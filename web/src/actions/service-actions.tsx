@@ -19,6 +19,8 @@ export function ServiceActions({ service, versions }: ServiceActionsProps) {
   const lifecycle = <LifecycleButtons name={name} isStopped={service.phase === 'STOPPED'} />;
   // A site can operate a service of its parent, but cannot change it.
   if (service.owner === 'parent') return lifecycle;
+  // The spec of a member changes only together with its application.
+  const isMember = service.application !== undefined;
   return (
     <>
       {isCanaryReady && (
@@ -32,12 +34,12 @@ export function ServiceActions({ service, versions }: ServiceActionsProps) {
         </DialogButton>
       )}
       {lifecycle}
-      {earlier.length > 0 && (
+      {!isMember && earlier.length > 0 && (
         <DialogButton label="Roll back">
           {(close) => <RollbackDialog name={name} earlier={earlier} onClose={close} />}
         </DialogButton>
       )}
-      <ApplyButton needs="services.write" service={service} />
+      {!isMember && <ApplyButton needs="services.write" service={service} />}
     </>
   );
 }

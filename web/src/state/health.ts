@@ -84,6 +84,6 @@ const SERVICES: Readonly<Record<ServiceView['phase'], HealthLevel>> = {
   TERMINATED: 'idle',
 };
 
-export function serviceCondition({ phase }: ServiceView): HealthCondition {
+export function serviceCondition({ phase }: Pick<ServiceView, 'phase'>): HealthCondition {
   return { health: SERVICES[phase], label: phase.toLowerCase() };
 }

@@ -15,6 +15,7 @@ import type {
   ServiceView,
   StatusView,
 } from '../../../src/core/model/views/views.ts';
+import type { ApplicationView } from '../../../src/services/applications/core/schema.ts';
 import { streamText } from '../api/client.ts';
 import { type RequestError, toRequestError } from '../api/error.ts';
 import { EventParser } from '../api/server-sent-events.ts';
@@ -24,7 +25,16 @@ import { isChosen } from './namespace.ts';
 import { clusterPath } from './router.ts';
 import { readUser, user } from './user.ts';
 
-const KINDS = ['service', 'instance', 'child', 'event', 'site', 'task', 'topology'] as const;
+const KINDS = [
+  'service',
+  'instance',
+  'child',
+  'event',
+  'site',
+  'application',
+  'task',
+  'topology',
+] as const;
 type WatchedKind = (typeof KINDS)[number];
 type ViewsByName = Map<string, unknown>;
 
@@ -53,6 +63,8 @@ export function watched<T>(kind: WatchedKind): ReadonlySignal<readonly T[]> {
 }
 
 export const services = watched<ServiceView>('service');
+/** Their phases are stale, because the watch does not resend them when a service changes. */
+export const applications = watched<ApplicationView>('application');
 export const instances = watched<InstanceView>('instance');
 /** The nodes and clusters of this orchestrator itself. */
 export const children = watched<ChildView>('child');

@@ -2,6 +2,8 @@
  * The pages that are not part of the first download. They form one chunk, because many small chunks
  * compress badly. Import this file only with `await import()`.
  */
+export { ApplicationList } from './applications/application-list.tsx';
+export { ApplicationPage } from './applications/application-page.tsx';
 export { DecisionList } from './decisions/decision-list.tsx';
 export { DecisionPage } from './decisions/decision-page.tsx';
 export { EventList } from './events/event-list.tsx';

@@ -28,6 +28,15 @@ export const VIEWS: ReadonlyMap<string, DashboardView> = new Map<string, Dashboa
   ],
   ['overview', { title: 'Overview', icon: 'overview', List: lazyPage((pages) => pages.Overview) }],
   [
+    'applications',
+    {
+      title: 'Applications',
+      icon: 'applications',
+      List: lazyPage((pages) => pages.ApplicationList),
+      Detail: lazyPage((pages) => pages.ApplicationPage),
+    },
+  ],
+  [
     'services',
     {
       title: 'Services',
@@ -105,6 +114,7 @@ export const shownView = computed(
 const NEEDS: ReadonlyMap<string, readonly Permission[]> = new Map([
   ['sites', ['nodes.read']],
   ['nodes', ['nodes.read']],
+  ['applications', ['services.read']],
   ['services', ['services.read']],
   ['instances', ['services.read']],
   ['tasks', ['tasks.read']],

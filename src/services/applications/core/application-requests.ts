@@ -13,6 +13,7 @@ import type { OrchestratorState } from '../../../core/orchestrator/state/state.t
 import { deleteService } from '../../reconcile/core/service-requests.ts';
 import { currentVersion } from '../../rollouts/core/versions.ts';
 import { checkMembers } from './check-members.ts';
+import { generationsOf } from './members.ts';
 import {
   APPLICATION_KIND,
   type ApplicationVersion,
@@ -99,6 +100,7 @@ function storeVersion(
     author: changes.actor,
     outcome: hasOpenVersions(state, key) ? 'open' : 'worked',
     ...contents,
+    generations: generationsOf(state, key),
   };
   storeHistory(state, { key, labels, versions: [...history, version], atMs }, changes);
   const change = origin.sameAs ? `rolling back to version ${origin.sameAs}` : 'changed';

@@ -144,6 +144,7 @@ test('a change gives only the affected services one new version each', () => {
   expect(site.shop.versions[1]).toMatchObject({
     author: 'ada',
     outcome: 'worked',
+    generations: { 'shop-a': 2, 'shop-b': 2, 'shop-c': 1 },
     changes: [
       { name: 'shop-motd', fields: [{ field: 'data.TEXT', before: 'hello', after: 'bye' }] },
       { name: 'shop-pay', fields: [{ field: 'secret.KEY' }] },

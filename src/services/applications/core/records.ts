@@ -38,8 +38,8 @@ export interface ApplicationVersion {
   readonly members: readonly StoredMember[];
   /** Set for a per-site project. The patches of the current version follow the sites' values. */
   readonly project?: StoredProject | undefined;
-  /** At a site: the generation of each service, by its key. */
-  readonly generations?: Readonly<Record<string, number>> | undefined;
+  /** The generation of each service when this version was created, by its key. */
+  readonly generations: Readonly<Record<string, number>>;
 }
 
 /** The latest versions, oldest first. `key` is a full name, or a `parentKey` at a site. */

@@ -89,6 +89,8 @@ const applicationVersionViewSchema = z.strictObject({
   outcome: z.enum(['open', 'worked', 'failed']),
   /** Why the version failed. */
   reason: z.optional(z.string()),
+  /** The version that each service had when this version was created, by the service's key. */
+  generations: z.record(z.string(), z.int()),
   /** The differences from the previous version. Empty for the oldest one. */
   changes: z.array(memberChangeSchema),
 });

@@ -25,7 +25,7 @@ import {
   specOf,
   versionOf,
 } from '../../rollouts/core/versions.ts';
-import { absentSpecOf, currentSpecOf, isRemoved, siblingsOf } from './members.ts';
+import { absentSpecOf, currentSpecOf, generationsOf, isRemoved, siblingsOf } from './members.ts';
 import {
   APPLICATION_KIND,
   type ApplicationVersion,
@@ -86,7 +86,7 @@ export function noteWorkingVersions(
   changes: Changes,
 ): void {
   const services = state.servicesOfApplication(key).filter((one) => !isRemoved(one));
-  const generations = Object.fromEntries(services.map((one) => [one.key, one.generation]));
+  const generations = generationsOf(state, key);
   const history = historyOf(state, key);
   if (isEqual(history.at(-1)?.generations, generations)) return;
   const version: ApplicationVersion = {
@@ -119,7 +119,7 @@ export function findSiteRollback(
 
 function findReturns(
   services: readonly ServiceRecord[],
-  { generations = {} }: ApplicationVersion,
+  { generations }: ApplicationVersion,
 ): MemberReturn[] | null {
   if (Object.keys(generations).some((key) => !services.some((one) => one.key === key))) return null;
   const returns: MemberReturn[] = [];

@@ -10,12 +10,12 @@ import type { SealedSecretSpec } from '../../../core/kinds/secret/schema.ts';
 import type { ApplyApplication, MemberRequest } from '../../../core/model/application-requests.ts';
 import { APPLICATION_LABEL } from '../../../core/model/spec/membership.ts';
 import { API_VERSION } from '../../../core/model/spec/service.ts';
-import type { ServiceView } from '../../../core/model/views/views.ts';
 import { differenceOf } from '../../../core/orchestrator/audit/difference.ts';
 import type { ResourceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
 import { serviceView } from '../../reconcile/core/service-views.ts';
 import { kindOfMember } from './member-requests.ts';
+import { phaseOfApplication } from './application-phase.ts';
 import { isRemoved } from './members.ts';
 import {
   type ApplicationVersion,
@@ -32,21 +32,6 @@ import {
 } from './schema.ts';
 import { explainUnfollowedValues } from './site-conversions.ts';
 
-/** An application has the first of these phases that one of its services has. */
-const PHASE_ORDER: readonly ServiceView['phase'][] = [
-  'FAILED',
-  'DEGRADED',
-  'UPDATING',
-  'REQUESTED',
-  'STARTING',
-  'MIGRATING',
-  'SCALING',
-  'STOPPING',
-  'RUNNING',
-  'STOPPED',
-  'COMPLETED',
-];
-
 export function applicationView(record: ResourceRecord, context: ViewContext): ApplicationView {
   const { createdAtMs, labels, name, updatedAtMs } = record;
   const history = historyOf(context.state, name);
@@ -58,7 +43,7 @@ export function applicationView(record: ResourceRecord, context: ViewContext): A
     .map((one) => serviceView(one, context))
     .filter(({ phase }) => phase !== 'TERMINATED');
   const resources = readMembers(current).map((one) => manifestOf(one, shownSpecOf(one)));
-  const { phase, reason } = summarise(services);
+  const { phase, reason } = phaseOfApplication(services);
   return {
     name,
     labels,
@@ -83,17 +68,6 @@ export function applicationView(record: ResourceRecord, context: ViewContext): A
       resources,
     },
   };
-}
-
-function summarise(services: readonly ServiceView[]): Pick<ApplicationView, 'phase' | 'reason'> {
-  const found = PHASE_ORDER.find((phase) => services.some((one) => one.phase === phase));
-  const stopped = services.find((one) => one.phase === 'STOPPED');
-  const isPartlyStopped = found === 'RUNNING' && stopped !== undefined;
-  const cause = isPartlyStopped
-    ? stopped
-    : services.find((one) => one.phase === found && one.reason);
-  const reason = cause ? `${splitServiceKey(cause.name).name}: ${cause.reason}` : '';
-  return { phase: isPartlyStopped ? 'DEGRADED' : (found ?? 'RUNNING'), reason };
 }
 
 function findFailedUpdate(history: readonly ApplicationVersion[]): ApplicationView['failedUpdate'] {
@@ -156,11 +130,11 @@ function versionViews(history: readonly ApplicationVersion[]): ApplicationVersio
   const views =
     knownViews.get(history) ??
     history.map((one, at) => {
-      const { author, cause, createdAtMs, outcome, sameAs, version } = one;
+      const { author, cause, createdAtMs, generations, outcome, sameAs, version } = one;
       const before = history[at - 1];
       const changes = before ? findChanges(comparedOf(before), comparedOf(one)) : [];
       const reason = outcome === 'failed' ? one.reason : undefined;
-      return { version, createdAtMs, author, cause, sameAs, outcome, reason, changes };
+      return { version, createdAtMs, author, cause, sameAs, outcome, reason, generations, changes };
     });
   knownViews.set(history, views);
   return views;
@@ -168,7 +142,7 @@ function versionViews(history: readonly ApplicationVersion[]): ApplicationVersio
 
 /** A site compares the generations of its services, whose own histories have the details. */
 function comparedOf({ generations, members }: ApplicationVersion): readonly StoredMember[] {
-  if (!generations) return members;
+  if (members.length > 0) return members;
   return Object.entries(generations).map(([key, version]) => {
     return { kind: 'Service', name: splitServiceKey(key).name, labels: {}, spec: { version } };
   });

@@ -59,7 +59,8 @@ export function EventTable({ events, isPaged = false }: EventTableProps) {
 }
 
 function Subject({ subject }: { readonly subject: string }) {
-  const [, kind, name = ''] = /^(service|instance|node|cluster|site)\/(.+)$/.exec(subject) ?? [];
+  const [, kind, name = ''] =
+    /^(application|service|instance|node|cluster|site)\/(.+)$/.exec(subject) ?? [];
   if (kind === undefined) return <>{subject}</>;
   const word = wordForUsers(kind);
   return (

@@ -1,8 +1,10 @@
 /** What needs the attention of an operator, worst first. */
 import { computed } from '@preact/signals';
 import type { NodeList } from '../../../../src/api/schemas.ts';
+import { scopeOfName } from '../../../../src/core/access/scopes.ts';
 import type { ActiveAlert } from '../../../../src/core/model/views/active-alert.ts';
 import type { ChildView, ServiceView } from '../../../../src/core/model/views/views.ts';
+import type { ApplicationView } from '../../../../src/services/applications/core/schema.ts';
 import { usePolling } from '../../api/use-polling.ts';
 import {
   childCondition,
@@ -11,7 +13,7 @@ import {
   serviceCondition,
   severityOf,
 } from '../../state/health.ts';
-import { children, chosen, status } from '../../state/live.ts';
+import { applications, children, chosen, services, status } from '../../state/live.ts';
 import { isChosen } from '../../state/namespace.ts';
 import { clusterHref, findSite, nodeHref, offlineSiteOf, sites } from '../../state/places.ts';
 import { href } from '../../state/router.ts';
@@ -37,6 +39,7 @@ const watchedProblems = computed((): OpenProblem[] => {
     ...parentProblem(),
     ...offlineProblem(),
     ...chosen.services.value.flatMap((one) => serviceProblem(one, unplaced.has(one.name))),
+    ...applications.value.flatMap(applicationProblem),
     ...children.value.flatMap(childProblem),
   ];
 });
@@ -107,8 +110,24 @@ function serviceProblem(service: ServiceView, hasUnplaced: boolean): OpenProblem
   if (phase === 'DEGRADED')
     return problem(health, `Service ${name} is degraded, ${running} of ${wanted} ready`);
   if (isProblem(health)) return problem(health, `Service ${name} is not running`);
-  if (failedUpdate === null) return [];
+  if (failedUpdate === null || applicationOf(service)?.failedUpdate) return [];
   return problem('warning', `The update of service ${name} was rolled back`, failedUpdate.reason);
+}
+
+function applicationOf(service: ServiceView | undefined): ApplicationView | undefined {
+  return applications.value.find(({ name }) => name === service?.application);
+}
+
+/** The members of an application roll back together, so that is one problem. */
+function applicationProblem({ failedUpdate, name }: ApplicationView): OpenProblem | [] {
+  if (failedUpdate === null || !isChosen(scopeOfName(name))) return [];
+  return {
+    subject: `application/${name}`,
+    health: 'warning',
+    title: `The update of application ${name} was rolled back`,
+    detail: failedUpdate.reason,
+    href: href('applications', name),
+  };
 }
 
 function nodeProblems({ items, unanswered }: NodeList): OpenProblem[] {
@@ -156,6 +175,11 @@ function alertProblem(alert: ActiveAlert): OpenProblem | [] {
   if (namespace !== null && !isChosen({ namespace, level: 0 })) return [];
   // An alert has the same subject as the problem that the watch shows for it, if there is one.
   const isWatched = type !== 'Declared' && declaredAt !== 'below';
+  const service =
+    isWatched && type === 'UpdateFailed'
+      ? services.value.find((one) => one.name === name)
+      : undefined;
+  if (applicationOf(service)?.failedUpdate) return [];
   return {
     subject:
       type === 'SiteOffline'

@@ -11,7 +11,7 @@ import { chosen } from '../../state/live.ts';
 import { href } from '../../state/router.ts';
 import { UnplacedServices } from './why-unplaced.tsx';
 
-const COLUMNS: readonly TableColumn<ServiceView>[] = [
+export const SERVICE_COLUMNS: readonly TableColumn<ServiceView>[] = [
   linkColumn(
     'Service',
     ({ name }) => name,
@@ -37,7 +37,7 @@ export function ServiceList() {
       <Table
         label="services"
         rows={chosen.services.value}
-        columns={COLUMNS}
+        columns={SERVICE_COLUMNS}
         isPaged
         keyOf={({ name }) => name}
         empty={<Empty title="No services">Apply a manifest or a Compose file to start one.</Empty>}

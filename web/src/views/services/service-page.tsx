@@ -22,7 +22,7 @@ import { Notice } from '../../components/states.tsx';
 import { formatAddress } from '../../state/address.ts';
 import { serviceCondition } from '../../state/health.ts';
 import { events, instances, services } from '../../state/live.ts';
-import { clusterPath } from '../../state/router.ts';
+import { clusterPath, href } from '../../state/router.ts';
 import { may } from '../../state/user.ts';
 import { EventTable } from '../events/event-list.tsx';
 import { InstanceTable } from '../instances/instance-list.tsx';
@@ -40,6 +40,7 @@ export function ServicePage({ name }: { readonly name: string }) {
   const versions = usePolling<{ items: VersionView[] }>(versionsPath).value?.items ?? [];
   if (!service) return <Missing noun="service" name={name} view="services" />;
   const mayChange = may('services.write', namespaceOf(splitServiceKey(name).name));
+  const { application } = service;
   const own = instances.value.filter((one) => one.service === name);
   return (
     <Page
@@ -49,7 +50,12 @@ export function ServicePage({ name }: { readonly name: string }) {
     >
       <WhyUnplaced instances={own} />
       <ServiceNotices service={service} instances={own} />
-      <Facts facts={factsOf(service)} />
+      <Facts
+        facts={{
+          Application: application && <a href={href('applications', application)}>{application}</a>,
+          ...factsOf(service),
+        }}
+      />
       {service.spec.selfOrganising && <ServiceUsers service={service} instances={own} />}
       <Section title="Sites">
         <SiteTable service={service} instances={own} />

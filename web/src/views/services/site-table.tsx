@@ -89,7 +89,7 @@ export function SiteTable({ service, instances }: SiteTableProps) {
 }
 
 /** Healthy sites come last, even after those where the service is stopped. */
-function urgencyOf({ condition: { health } }: SiteRow): number {
+export function urgencyOf({ condition: { health } }: Pick<SiteRow, 'condition'>): number {
   return health === 'good' ? -1 : severityOf(health);
 }
 

@@ -1,0 +1,89 @@
+import { describe, expect, test } from 'vitest';
+import type { ServiceView } from '../../../../src/core/model/views/views.ts';
+import type {
+  ApplicationVersionView,
+  ApplicationView,
+} from '../../../../src/services/applications/core/schema.ts';
+import { describeReadyServices, withLiveServices } from './live-application.ts';
+import { findRollbackChoices, findVersionAtSite } from './versions.ts';
+
+function service(name: string, fields: Partial<ServiceView> = {}): ServiceView {
+  const usual = {
+    application: 'shop',
+    phase: 'RUNNING',
+    reason: '',
+    running: 1,
+    wanted: 1,
+    spec: {},
+  };
+  return { name, ...usual, ...fields } as ServiceView;
+}
+
+function history(...versions: Partial<ApplicationVersionView>[]): ApplicationVersionView[] {
+  return versions.map(
+    (one, at) => ({ version: at + 1, outcome: 'worked', ...one }) as ApplicationVersionView,
+  );
+}
+
+describe('the state of an application', () => {
+  const shop = { name: 'shop', phase: 'STARTING', reason: 'stale' } as ApplicationView;
+  const failed = { phase: 'FAILED', reason: 'exited with 1', running: 0 } as const;
+
+  test('follows its services', () => {
+    const live = withLiveServices(shop, [service('shop-db'), service('shop-till', failed)]);
+    expect(live).toMatchObject({ phase: 'FAILED', reason: 'shop-till: exited with 1' });
+    expect(describeReadyServices(live)).toBe('1 of 2');
+  });
+
+  test('counts completed services as ready, and ignores other applications', () => {
+    const live = withLiveServices(shop, [
+      service('shop-db'),
+      service('shop-init', { phase: 'COMPLETED', running: 0 }),
+      service('blog-db', { ...failed, application: 'blog' }),
+      service('shop-till', { ...failed, application: 'parent:shop', level: 1 }),
+    ]);
+    expect([live.phase, live.reason, describeReadyServices(live)]).toEqual([
+      'RUNNING',
+      '',
+      '2 of 2',
+    ]);
+  });
+});
+
+describe('the version at a site', () => {
+  // Version 2 changes till after db was restarted, 3 adds mail, and 4 removes db.
+  const versions = history(
+    { generations: { db: 1, till: 2 } },
+    { generations: { db: 2, till: 3 } },
+    { generations: { db: 2, till: 3, mail: 2 } },
+    { generations: { till: 3, mail: 2 } },
+  );
+  const find = (generations: Record<string, number | null>, spread = false) =>
+    findVersionAtSite(
+      { services: [], spec: { spread, resources: [] }, versions },
+      Object.entries(generations).map(([name, version]) => ({ name, version })),
+    );
+
+  test.each([
+    [{ db: 1, till: 2 }, 1],
+    [{ db: 2, till: 2 }, 1],
+    [{ db: 2, till: 3 }, 2],
+    [{ db: 2, till: 3, mail: null }, 2],
+    [{ db: 2, till: 3, mail: 2 }, 3],
+    [{ till: 4, mail: 2 }, 4],
+    [{ db: 1, till: 1 }, null],
+    [{ db: null }, null],
+  ])('with %j is %j', (generations, version) => {
+    expect(find(generations)).toBe(version);
+  });
+
+  test('needs only some of the services if they may spread', () => {
+    expect(find({ db: 2, till: 3 }, true)).toBe(3);
+  });
+});
+
+test('a rollback suggests the last working version that differs from the current one', () => {
+  const versions = history({}, {}, { outcome: 'failed' }, { sameAs: 2 });
+  const { earlier, suggested } = findRollbackChoices({ versions });
+  expect([earlier.map(({ version }) => version), suggested?.version]).toEqual([[3, 2, 1], 1]);
+});

@@ -1,0 +1,24 @@
+/** Combines an application with the current state of its services. */
+import type { ServiceView } from '../../../../src/core/model/views/views.ts';
+import { phaseOfApplication } from '../../../../src/services/applications/core/application-phase.ts';
+import type { ApplicationView } from '../../../../src/services/applications/core/schema.ts';
+
+export interface LiveApplication extends ApplicationView {
+  readonly services: ServiceView[];
+}
+
+export function withLiveServices(
+  application: ApplicationView,
+  all: readonly ServiceView[],
+): LiveApplication {
+  const services = all.filter((one) => one.application === application.name);
+  return { ...application, ...phaseOfApplication(services), services };
+}
+
+/** How many services have all of their instances or have completed, such as `6 of 7`. */
+export function describeReadyServices({ services }: LiveApplication): string {
+  const ready = services.filter(
+    ({ phase, running, wanted }) => phase === 'COMPLETED' || (running > 0 && running >= wanted),
+  );
+  return `${ready.length} of ${services.length}`;
+}
