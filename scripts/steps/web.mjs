@@ -11,9 +11,9 @@ const OUT = 'dist/web';
 const PAGE = 'web/index.html';
 
 /**
- * The dashboard imports the kinds for the schemas of their manifests. Their methods, such as `view`
- * and `impact`, and the schemas of their views run only in an orchestrator, and would add a large
- * part of its core to the download. These are the imports that only they need.
+ * The dashboard imports the kinds to validate manifests. It never uses their columns, their views,
+ * methods such as `impact`, or the errors that features raise, which would add a large part of the
+ * orchestrator to the download. These are the imports that only those parts need.
  */
 const ORCHESTRATOR_IMPORTS = [
   {
@@ -21,10 +21,11 @@ const ORCHESTRATOR_IMPORTS = [
     targets: [
       /^src\/(core\/orchestrator|core\/quotas|services\/reconcile)\//,
       /^src\/services\/.*\/(views|site-views|resolver|skipped-sites|value-changes)\.ts$/,
-      /\/(alerts|impact|rules)\.ts$/,
+      /\/(alerts|columns|describe-binding|describe-sites|impact|rules|seal)\.ts$/,
     ],
   },
   { importer: /\/model\/views\/views\.ts$/, targets: [/^src\/core\/model\/messages\//] },
+  { importer: /\/model\/errors\.ts$/, targets: [/^src\/features\/errors\.ts$/] },
 ];
 
 const withoutOrchestrator = {
@@ -38,6 +39,32 @@ const withoutOrchestrator = {
         ? { path: join(root, 'scripts/stand-ins/nothing.cjs') }
         : undefined;
     });
+  },
+};
+
+/** The dashboard raises only these errors itself. The API sends its errors with their messages. */
+const OWN_ERRORS = ['invalid_manifest', 'invalid_request', 'too_large'];
+const ERROR_ENTRY = /^ {2}(\w+): \{\n {4}status: .*\n(?: {4}.*\n)+ {2}\},\n/gm;
+
+/** Removes the other errors from the table, and fails the build if the bundle raises one. */
+const withOwnErrors = {
+  name: 'with-own-errors',
+  setup({ onEnd, onLoad }) {
+    const removed = new Set();
+    onLoad({ filter: /\/core\/model\/errors\.ts$/ }, ({ path }) => {
+      const contents = readFileSync(path, 'utf8').replace(ERROR_ENTRY, (entry, code) => {
+        if (OWN_ERRORS.includes(code)) return entry;
+        removed.add(code);
+        return '';
+      });
+      return { contents, loader: 'ts' };
+    });
+    onEnd(({ outputFiles = [] }) => ({
+      errors: outputFiles
+        .flatMap(({ text }) => [...text.matchAll(/new [\w$]+\("(\w+)"/g)])
+        .filter(([, code]) => removed.has(code))
+        .map(([, code]) => ({ text: `the dashboard raises ${code}: add it to OWN_ERRORS` })),
+    }));
   },
 };
 
@@ -61,7 +88,7 @@ export async function bundleWeb(entry) {
     legalComments: 'none',
     // As a string: esbuild would put an object in a chunk that is always loaded.
     define: { WORLD_OUTLINES: JSON.stringify(JSON.stringify(projectOutlines())) },
-    plugins: [withoutOrchestrator],
+    plugins: [withoutOrchestrator, withOwnErrors],
     logLevel: 'warning',
   });
   const page = { path: join(root, OUT, 'index.html'), contents: pageOf(metafile, entry) };

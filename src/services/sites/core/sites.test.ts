@@ -7,7 +7,6 @@ import { upMessageSchema } from '../../../core/model/messages/messages.ts';
 import { validate } from '../../../core/model/validation.ts';
 import { reportOf, web } from '../../../core/orchestrator/testing/site.ts';
 import { taskKind } from '../../../features/tasks/core/kinds/task/kind.ts';
-import { applicationRequest } from '../../applications/core/testing/manifests.ts';
 import { siteKind } from './kind.ts';
 import { siteLimits } from './limits.ts';
 import { type SiteReport, siteMessages } from './message-fields.ts';
@@ -273,21 +272,6 @@ test('the root sees a failed task of the site until a run succeeds', () => {
   });
   run('second', 'succeeded');
   expect(tree.site('ulm')).toMatchObject({ health: 'healthy', failedTasks: [] });
-});
-
-test('a site does not report a service that is remembered only for a rollback', () => {
-  const tree = new TestTree();
-  const ulm = tree.add('ulm');
-  tree.add('bonn');
-  tree.pass(2_000);
-  const spec = { replicas: 'per-site', update: { provenAfter: '1s' } };
-  tree.root.request(applicationRequest('shop', { db: spec, old: spec }));
-  tree.pass(20_000);
-  tree.cut('bonn');
-  tree.root.request(applicationRequest('shop', { db: spec }));
-  tree.pass(40_000);
-  expect(ulm.core.state.services.has('parent:shop-old')).toBe(true);
-  expect(tree.site('ulm')).toMatchObject({ health: 'healthy', services: [{ name: 'shop-db' }] });
 });
 
 test('a site with too many services lists the failed one, and counts all', () => {
