@@ -14,8 +14,8 @@ import { differenceOf } from '../../../core/orchestrator/audit/difference.ts';
 import type { ResourceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
 import { serviceView } from '../../reconcile/core/service-views.ts';
-import { kindOfMember } from './member-requests.ts';
 import { phaseOfApplication } from './application-phase.ts';
+import { kindOfMember } from './member-requests.ts';
 import { isRemoved } from './members.ts';
 import {
   type ApplicationVersion,

@@ -4,6 +4,7 @@ import type {
   ApplicationVersionView,
   ApplicationView,
 } from '../../../../src/services/applications/core/schema.ts';
+import { isCoveredByApplication } from './failed-updates.ts';
 import { describeReadyServices, withLiveServices } from './live-application.ts';
 import { findRollbackChoices, findVersionAtSite } from './versions.ts';
 
@@ -35,15 +36,16 @@ describe('the state of an application', () => {
     expect(describeReadyServices(live)).toBe('1 of 2');
   });
 
-  test('counts completed services as ready, and ignores other applications', () => {
+  test('counts completed services as ready, and not removed ones or those of others', () => {
     const live = withLiveServices(shop, [
       service('shop-db'),
       service('shop-init', { phase: 'COMPLETED', running: 0 }),
+      service('shop-old', { phase: 'STOPPING', wanted: 0 }),
       service('blog-db', { ...failed, application: 'blog' }),
       service('shop-till', { ...failed, application: 'parent:shop', level: 1 }),
     ]);
     expect([live.phase, live.reason, describeReadyServices(live)]).toEqual([
-      'RUNNING',
+      'STOPPING',
       '',
       '2 of 2',
     ]);
@@ -86,4 +88,14 @@ test('a rollback suggests the last working version that differs from the current
   const versions = history({}, {}, { outcome: 'failed' }, { sameAs: 2 });
   const { earlier, suggested } = findRollbackChoices({ versions });
   expect([earlier.map(({ version }) => version), suggested?.version]).toEqual([[3, 2, 1], 1]);
+});
+
+test('the failed update of a member is not a problem beside that of its application', () => {
+  const versions = history({ generations: { db: 1, bad: 2 } }, { generations: { db: 1 } });
+  const covered = (failedUpdate: ApplicationView['failedUpdate']) =>
+    ['db', 'bad', 'other'].filter((name) =>
+      isCoveredByApplication(name, [{ failedUpdate, versions }]),
+    );
+  expect(covered({ generation: 1, reason: 'exited with 1' })).toEqual(['db', 'bad']);
+  expect(covered(null)).toEqual(['bad']);
 });

@@ -20,7 +20,7 @@ export function ApplicationHistory({ application }: { readonly application: Appl
             <strong>Version {one.version}</strong>
             <Badge {...versionCondition(one, current)} />
             <span class="muted">
-              {describeCause(one)}, <Age sinceMs={one.createdAtMs} /> ago
+              {describeCause(one)} <Age sinceMs={one.createdAtMs} /> ago
             </span>
           </div>
           {one.reason && <p>{one.reason}</p>}

@@ -17,8 +17,9 @@ export function withLiveServices(
 
 /** How many services have all of their instances or have completed, such as `6 of 7`. */
 export function describeReadyServices({ services }: LiveApplication): string {
-  const ready = services.filter(
+  const kept = services.filter(({ phase, wanted }) => phase !== 'STOPPING' || wanted > 0);
+  const ready = kept.filter(
     ({ phase, running, wanted }) => phase === 'COMPLETED' || (running > 0 && running >= wanted),
   );
-  return `${ready.length} of ${services.length}`;
+  return `${ready.length} of ${kept.length}`;
 }

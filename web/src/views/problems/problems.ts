@@ -13,10 +13,11 @@ import {
   serviceCondition,
   severityOf,
 } from '../../state/health.ts';
-import { applications, children, chosen, services, status } from '../../state/live.ts';
+import { applications, children, chosen, status } from '../../state/live.ts';
 import { isChosen } from '../../state/namespace.ts';
 import { clusterHref, findSite, nodeHref, offlineSiteOf, sites } from '../../state/places.ts';
 import { href } from '../../state/router.ts';
+import { isCoveredByApplication } from '../applications/failed-updates.ts';
 import { isUnplaced } from '../services/unplaced.ts';
 
 export interface OpenProblem {
@@ -110,12 +111,8 @@ function serviceProblem(service: ServiceView, hasUnplaced: boolean): OpenProblem
   if (phase === 'DEGRADED')
     return problem(health, `Service ${name} is degraded, ${running} of ${wanted} ready`);
   if (isProblem(health)) return problem(health, `Service ${name} is not running`);
-  if (failedUpdate === null || applicationOf(service)?.failedUpdate) return [];
+  if (failedUpdate === null || isCoveredByApplication(name, applications.value)) return [];
   return problem('warning', `The update of service ${name} was rolled back`, failedUpdate.reason);
-}
-
-function applicationOf(service: ServiceView | undefined): ApplicationView | undefined {
-  return applications.value.find(({ name }) => name === service?.application);
 }
 
 /** The members of an application roll back together, so that is one problem. */
@@ -175,11 +172,8 @@ function alertProblem(alert: ActiveAlert): OpenProblem | [] {
   if (namespace !== null && !isChosen({ namespace, level: 0 })) return [];
   // An alert has the same subject as the problem that the watch shows for it, if there is one.
   const isWatched = type !== 'Declared' && declaredAt !== 'below';
-  const service =
-    isWatched && type === 'UpdateFailed'
-      ? services.value.find((one) => one.name === name)
-      : undefined;
-  if (applicationOf(service)?.failedUpdate) return [];
+  const isOwnUpdate = type === 'UpdateFailed' && declaredAt === 'here';
+  if (isOwnUpdate && isCoveredByApplication(name, applications.value)) return [];
   return {
     subject:
       type === 'SiteOffline'
