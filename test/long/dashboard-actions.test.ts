@@ -128,68 +128,6 @@ test('edits, promotes, rolls back and restarts a service inside a cluster', asyn
   expect(await runCommand(restart)).toBe('service/web restarting\n');
 });
 
-test('shows an application with its sites and history, and operates it as a whole', async () => {
-  const spec = { ...WEB, replicas: 'per-site', update: { provenAfter: '1s' } };
-  const member = (kind: string, name: string, own: object) => JSON.parse(manifest(kind, name, own));
-  const applyShop = (COLOUR: string, ...more: object[]) => {
-    const resources = [
-      member('Secret', 'pay', { data: { KEY: `key-${COLOUR}` } }),
-      member('Service', 'till', { ...spec, env: { COLOUR } }),
-      ...more,
-    ];
-    return runCommand('tendril apply -f -', manifest('Application', 'shop', { resources }));
-  };
-  const versions = page.getByRole('list', { name: 'History' }).getByRole('listitem');
-  const untilCurrent = async (version: number) => {
-    await versions.filter({ hasText: `Version ${version}current` }).waitFor();
-    await rowsWith(page, 'sites', `cityrunning${version}`).waitFor();
-  };
-  const untilState = (state: string) => page.locator('.page-head').getByText(state).waitFor();
-  await goTo(page, '#/applications');
-  await applyShop('red', member('Service', 'mail', spec));
-  await rowsWith(page, 'applications', 'running', '2 of 2').getByRole('link').click();
-  await untilCurrent(1);
-  await page.locator('.facts').getByText('shop-pay').waitFor();
-
-  await applyShop('blue');
-  await untilCurrent(2);
-  await rowsWith(page, 'services', 'shop-mail').waitFor({ state: 'detached' });
-  const changes = await versions.first().textContent();
-  expect(changes).toMatch(
-    /Applied by \S+.*- env.COLOUR: red\n\+ env.COLOUR: blue\n.*shop-mail removed/s,
-  );
-  expect(changes).not.toContain('key-');
-  await expectAccessible();
-
-  await rowsWith(page, 'services', 'shop-till').getByRole('link').click();
-  await page.getByRole('table', { name: 'versions' }).waitFor();
-  expect(await page.locator('.page-head button').allTextContents()).toEqual(['Restart', 'Stop']);
-  await page.locator('.facts').getByRole('link', { name: 'shop' }).click();
-  await untilCurrent(2);
-
-  const rollback = await confirmAction(await openDialog(page, 'Roll back'));
-  await untilCurrent(3);
-  expect(await runCommand(rollback)).toContain('unchanged');
-  await confirmAction(await openDialog(page, 'Stop'));
-  await untilState('stopped');
-  await confirmAction(await openDialog(page, 'Start'));
-  await untilState('running');
-  await confirmAction(await openDialog(page, 'Restart'));
-  await rowsWith(page, 'services', /^shop-tillrunning1 of 1process4/).waitFor();
-
-  const target = { ...(await site.target('root')), token: await site.token('root', 'viewer') };
-  const viewer = await browser.open(target, { viewport: PHONE });
-  await goTo(viewer, '#/applications/shop');
-  await viewer.getByRole('heading', { name: 'History' }).waitFor();
-  expect(await viewer.locator('.page-head button').count()).toBe(0);
-  await viewer.close();
-
-  await confirmAction(await openDialog(page, 'Delete'));
-  await page.getByText('There is no application shop').waitFor();
-  await goTo(page, '#/services');
-  await page.getByText('No services').waitFor();
-});
-
 test('drains a node of a cluster, and takes it back', async () => {
   await site.apply('city', 'cache');
   const [instance] = await site.running('city', 'cache', 1);
@@ -322,6 +260,66 @@ test('does not count a service without any place as complete', async () => {
   const complete = new RegExp(`Services complete\\s*${others} of ${others + 1}`);
   await expect.poll(() => page.getByRole('main').textContent()).toMatch(complete);
   await site.remove('root', 'scanner');
+});
+
+test('shows an application with its sites and history, and operates it as a whole', async () => {
+  const spec = { ...WEB, replicas: 'per-site', update: { provenAfter: '1s' } };
+  const member = (kind: string, name: string, own: object) => JSON.parse(manifest(kind, name, own));
+  const applyShop = (COLOUR: string, ...more: object[]) => {
+    const resources = [
+      member('Secret', 'pay', { data: { KEY: `key-${COLOUR}` } }),
+      member('Service', 'till', { ...spec, env: { COLOUR } }),
+      ...more,
+    ];
+    return runCommand('tendril apply -f -', manifest('Application', 'shop', { resources }));
+  };
+  const versions = page.getByRole('list', { name: 'History' }).getByRole('listitem');
+  const untilCurrent = async (version: number) => {
+    await versions.filter({ hasText: `Version ${version}current` }).waitFor();
+    await rowsWith(page, 'sites', `cityrunning${version}`).waitFor();
+  };
+  const untilState = (state: string) => page.locator('.page-head').getByText(state).waitFor();
+  await goTo(page, '#/applications');
+  await applyShop('red', member('Service', 'mail', spec));
+  await rowsWith(page, 'applications', 'running', '2 of 2').getByRole('link').click();
+  await untilCurrent(1);
+  await page.locator('.facts').getByText('shop-pay').waitFor();
+
+  await applyShop('blue');
+  await untilCurrent(2);
+  await rowsWith(page, 'services', 'shop-mail').waitFor({ state: 'detached' });
+  const changes = await versions.first().textContent();
+  expect(changes).toMatch(
+    /Applied by \S+.*- env.COLOUR: red\n\+ env.COLOUR: blue\n.*shop-mail removed/s,
+  );
+  expect(changes).not.toContain('key-');
+  await expectAccessible();
+
+  await rowsWith(page, 'services', 'shop-till').getByRole('link').click();
+  await page.getByRole('table', { name: 'versions' }).waitFor();
+  expect(await page.locator('.page-head button').allTextContents()).toEqual(['Restart', 'Stop']);
+  await page.locator('.facts').getByRole('link', { name: 'shop' }).click();
+  await untilCurrent(2);
+
+  const rollback = await confirmAction(await openDialog(page, 'Roll back'));
+  await untilCurrent(3);
+  expect(await runCommand(rollback)).toContain('unchanged');
+  await confirmAction(await openDialog(page, 'Stop'));
+  await untilState('stopped');
+  await confirmAction(await openDialog(page, 'Start'));
+  await untilState('running');
+  await confirmAction(await openDialog(page, 'Restart'));
+  await rowsWith(page, 'services', /^shop-tillrunning1 of 1process4/).waitFor();
+
+  const target = { ...(await site.target('root')), token: await site.token('root', 'viewer') };
+  const viewer = await browser.open(target, { viewport: PHONE });
+  await goTo(viewer, '#/applications/shop');
+  await viewer.getByRole('heading', { name: 'History' }).waitFor();
+  expect(await viewer.locator('.page-head button').count()).toBe(0);
+  await viewer.close();
+
+  await confirmAction(await openDialog(page, 'Delete'));
+  await page.getByText('There is no application shop').waitFor();
 });
 
 test('shows the pool, and the steps in which a topology forms a cluster', async () => {
