@@ -27,13 +27,19 @@ function history(...versions: Partial<ApplicationVersionView>[]): ApplicationVer
 }
 
 describe('the state of an application', () => {
-  const shop = { name: 'shop', phase: 'STARTING', reason: 'stale' } as ApplicationView;
+  const stale = { phase: 'STARTING', reason: 'stale' };
+  const shop = { name: 'shop', ...stale, services: [stale] } as ApplicationView;
   const failed = { phase: 'FAILED', reason: 'exited with 1', running: 0 } as const;
 
   test('follows its services', () => {
     const live = withLiveServices(shop, [service('shop-db'), service('shop-till', failed)]);
     expect(live).toMatchObject({ phase: 'FAILED', reason: 'shop-till: exited with 1' });
     expect(describeReadyServices(live)).toBe('1 of 2');
+  });
+
+  test('keeps a reason that does not come from a service', () => {
+    const view = { ...shop, reason: 'ulm has no value PORT', services: [] };
+    expect(withLiveServices(view, [service('shop-db')]).reason).toBe(view.reason);
   });
 
   test('counts completed services as ready, and not removed ones or those of others', () => {

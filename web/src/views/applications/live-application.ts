@@ -12,7 +12,10 @@ export function withLiveServices(
   all: readonly ServiceView[],
 ): LiveApplication {
   const services = all.filter((one) => one.application === application.name);
-  return { ...application, ...phaseOfApplication(services), services };
+  const { phase, reason } = phaseOfApplication(services);
+  // A reason that came from a service is stale, unlike one about the application itself.
+  const ownReason = application.services.some((one) => one.reason) ? '' : application.reason;
+  return { ...application, phase, reason: reason || ownReason, services };
 }
 
 /** How many services have all of their instances or have completed, such as `6 of 7`. */
