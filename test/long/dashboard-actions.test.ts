@@ -70,7 +70,8 @@ test('explains files that it cannot apply', async () => {
   const refusals = {
     [manifest('Service', 'a', { runtime: 'python', scriptFile: 'a.py' })]:
       /spec.scriptFile: a.py is a local file/,
-    'services:\n  a:\n    image: a\n    volumes: [./data:/data]\nname: a': /line 4.*data is a local path/,
+    'services:\n  a:\n    image: a\n    volumes: [./data:/data]\nname: a':
+      /line 4.*data is a local path/,
     'kind: [': /line 1/,
   };
   for (const [text, refusal] of Object.entries(refusals)) {
