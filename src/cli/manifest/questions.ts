@@ -4,7 +4,7 @@ import { Exit } from '../exit-codes.ts';
 import { HintedError } from '../hinted-error.ts';
 import { printable, type Shell } from '../shell.ts';
 
-export interface Question {
+interface Question {
   /** The situation, in complete sentences. */
   readonly facts: string;
   /** A short question that can be answered with yes or no. */
@@ -18,7 +18,7 @@ export async function ask(shell: Shell, { facts, hint, text }: Question): Promis
   const { interrupted, stderr, stdin } = shell;
   if (!stdin.setRawMode || !stderr.isTTY || stdin.readableEnded) {
     const details = facts.split('\n').map((message) => ({ field: '', message }));
-    throw new HintedError('invalid_request', 'a question needs a terminal', details, hint);
+    throw new HintedError('invalid_request', 'it needs an answer, but there is no terminal', details, hint);
   }
   const prompt = `${text} [y/n] `;
   stderr.write(printable(`${facts}\n${prompt}`));

@@ -28,9 +28,7 @@ interface BuildTarget {
 interface ImageFacts {
   readonly id: string;
   readonly architecture: string;
-  /**
-   * A hash of the layers and the configuration. Unlike the id, it ignores the time of the build.
-   */
+  /** A hash of the layers and the configuration. Unlike the id, it ignores the build time. */
   readonly digest: string;
 }
 
