@@ -40,7 +40,7 @@ export function tendrilTool(
     async up(project, { cwd, env }) {
       const { server, token } = await target;
       const flags = [
-        ...['--server', server, '--token', token],
+        ...['--server', server, '--token', token, '--yes'],
         ...selectionFlags(project),
         // Like `docker compose` without `-f`, this also reads the override file.
         ...(project.files.length === 0 ? ['-f', '.'] : []),
