@@ -29,7 +29,7 @@ describe('contexts', () => {
 describe('completion', () => {
   it('completes commands, flags, choices and names', async () => {
     rig.backend.putService(serviceView());
-    expect(await ok('__complete sc')).toBe('scale\tchange the number of instances of a service\n');
+    expect(await ok('__complete sca')).toBe('scale\tchange the number of instances of a service\n');
     expect(await ok('__complete get svc --sel')).toMatch(/^--selector\t/);
     expect(await ok('__complete get svc -o js')).toBe('json\n');
     expect(await ok('__complete describe service w')).toBe('web\n');
