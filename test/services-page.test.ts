@@ -52,7 +52,6 @@ const MINIMAL: Readonly<Record<string, object>> = {
     uses: [{ service: 'x' }],
     mounts: [{ source: '/etc/localtime', target: '/b' }],
     devices: [{ source: '/dev/a' }],
-    volumes: [{ name: 'x', path: '/c' }],
     capabilities: {},
   },
 };
@@ -119,7 +118,7 @@ test.each(RUNTIMES)('what the page says to be the default is: %s', (runtime) => 
       (runtime === 'wasm' &&
         /^spec\.(ports|selfOrganising|objects|publish|health|uses)/.test(field)) ||
       (runtime === 'vm' && /^spec\.(files|objects|uses)/.test(field)) ||
-      /^spec\.(ports|mounts|configs|secrets|files|artifacts|objects|uses|publish|volumes)$/.test(field)
+      /^spec\.(ports|mounts|configs|secrets|files|artifacts|objects|uses|publish)$/.test(field)
     )
       continue;
     setAt(spelledOut, field.split('.'), parse(written));
