@@ -18,7 +18,12 @@ export async function ask(shell: Shell, { facts, hint, text }: Question): Promis
   const { interrupted, stderr, stdin } = shell;
   if (!stdin.setRawMode || !stderr.isTTY || stdin.readableEnded) {
     const details = facts.split('\n').map((message) => ({ field: '', message }));
-    throw new HintedError('invalid_request', 'it needs an answer, but there is no terminal', details, hint);
+    throw new HintedError(
+      'invalid_request',
+      'it needs an answer, but there is no terminal',
+      details,
+      hint,
+    );
   }
   const prompt = `${text} [y/n] `;
   stderr.write(printable(`${facts}\n${prompt}`));
