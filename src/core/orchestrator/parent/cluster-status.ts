@@ -362,7 +362,8 @@ function stateOfPlaces(
     return deferred ? { ...done, ...stateOfDeferred(deferred, kept, isPresent, context) } : done;
   }
   const problem = stateOf(first, context).reason;
-  const report = observations.reportOf(first);
+  // The parent would blame the new version for the failures of the program that it replaces.
+  const report = isPresent(first) ? observations.reportOf(first) : undefined;
   const { length: count } = active.filter(({ id }) => state.successorOf(id) === null);
   const progress = `${active.length - unready.length} of ${count} instances are ready`;
   // The cause comes first, because tables show only the start of a reason.
@@ -374,8 +375,8 @@ function stateOfPlaces(
     // Pass on the restart count, so that the parent can roll back a version whose instances keep
     // failing.
     restarts: report?.restarts ?? 0,
-    isFinal: isPresent(first) ? report?.isFinal : undefined,
-    isQueued: report?.isQueued,
+    isFinal: report?.isFinal,
+    isQueued: observations.reportOf(first)?.isQueued,
   };
 }
 
