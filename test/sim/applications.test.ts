@@ -25,6 +25,7 @@ class Fleet {
   readonly #common: object;
   /** While set, the version `slow` is downloading. */
   isLinkSlow = true;
+  isSpread = false;
   readonly #downloads: (() => void)[] = [];
 
   private constructor(scenario: Scenario, common: object) {
@@ -50,7 +51,7 @@ class Fleet {
       name,
       { ...this.#common, ...SPECS[name], env: { VERSION }, ...more[name] },
     ]);
-    const request = applicationRequest('shop', Object.fromEntries(members));
+    const request = applicationRequest('shop', Object.fromEntries(members), this.isSpread);
     expect(await this.scenario.world.submit(this.scenario.root, request)).toMatchObject({
       ok: true,
     });
@@ -190,6 +191,19 @@ describe.each(LAYOUTS)('with $clusters sites and replicas: $replicas', (layout) 
     expect(fleet.view.halted).toContain('shop-web');
   });
 
+  it('keeps an added member stopped, and finishes a rename at the start', async () => {
+    const fleet = await Fleet.start(layout);
+    const { root, world } = fleet.scenario;
+    await world.submit(root, { type: 'stopApplication', name: 'shop' });
+    await fleet.run(4 * SECOND);
+    const next = { db: '2', front: '2', more: '2', till: '1' };
+    await fleet.apply(next);
+    await fleet.run(2 * SECOND, () => expect(fleet.versions()).toEqual({}));
+    await world.submit(root, { type: 'startApplication', name: 'shop' });
+    await fleet.run(8 * SECOND);
+    expect(fleet.versions()).toEqual(next);
+  });
+
   it('restores the old version even if its migration now fails', async () => {
     const fleet = await Fleet.start(layout);
     const more = {
@@ -213,6 +227,46 @@ describe.each(LAYOUTS)('with $clusters sites and replicas: $replicas', (layout) 
       ...running('db', 'till', 'web'),
       failedUpdate: { generation: 2 },
     });
+  });
+});
+
+describe('at one site', () => {
+  it('removes no member from a drained node while the others cannot be updated', async () => {
+    const fleet = await Fleet.start({ clusters: 1, nodes: 1, replicas: 1 });
+    const { world } = fleet.scenario;
+    const site = world.orchestrator('c1');
+    await world.submit(site, { type: 'drainChild', child: 'n1', draining: true });
+    await fleet.apply({ db: 'bad', till: '1' });
+    await fleet.run(12 * SECOND, () => expect(fleet.versions()).toEqual(FIRST));
+  });
+
+  it('replaces members of a spread application with two new ones', async () => {
+    const fleet = await Fleet.start({ clusters: 1, nodes: 1, replicas: 1 });
+    fleet.isSpread = true;
+    const next = { a: '2', b: '2', db: '1', web: '1' };
+    await fleet.apply(next);
+    await fleet.run(4 * SECOND);
+    expect(fleet.versions()).toEqual(next);
+  });
+
+  it('frees the port of a removed member first, even if that member is stopped', async () => {
+    const fleet = await Fleet.start({ clusters: 1, nodes: 1, replicas: 'per-site' });
+    const { root, world } = fleet.scenario;
+    const next = { db: '1', front: '2', more: '2', till: '1' };
+    await fleet.apply(next);
+    await world.submit(root, { type: 'stopService', name: 'shop-web' });
+    await fleet.run(6 * SECOND);
+    expect(fleet.versions()).toEqual(next);
+  });
+
+  it('does not blame a fix for the crashes of the version that it replaces', async () => {
+    const fleet = await Fleet.start({ clusters: 1, nodes: 1, replicas: 'per-site' });
+    const manual = { db: { update: { rollback: 'manual' } } };
+    await fleet.apply({ db: '2', till: '1', web: 'bad' }, manual);
+    await fleet.run(20 * SECOND);
+    const fixed = { db: '2', till: '1', web: '3' };
+    await fleet.apply(fixed, manual);
+    await fleet.run(2 * SECOND, () => expect(fleet.view.halted ?? '').toBe(''));
   });
 });
 

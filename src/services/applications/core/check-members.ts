@@ -7,7 +7,7 @@
  */
 
 import { must } from '../../../core/base/assert.ts';
-import { namespaceOf } from '../../../core/base/namespaces.ts';
+import { namespaceOf, shortName } from '../../../core/base/namespaces.ts';
 import { addUse, NO_USE } from '../../../core/capacity/quota-use.ts';
 import { programsThatUse, usersOf } from '../../../core/kinds/config/rules.ts';
 import { RULES } from '../../../core/kinds/rules.ts';
@@ -55,6 +55,7 @@ export function checkMembers(
       findFirst(resources, (resource) => checkResource(state, resource)) ??
       checkRemovals(state, name, members) ??
       checkHostPorts(services) ??
+      checkSpreadDependencies(services) ??
       checkServiceMembers(state, name, services)
     );
   } finally {
@@ -144,6 +145,24 @@ export function checkHostPorts(services: readonly ServiceRequest[]): RequestRefu
       if (hostPort !== undefined) users.set(port, name);
     }
   return null;
+}
+
+/** A node waits for a dependency without end, so something must bring the two together. */
+function checkSpreadDependencies(services: readonly ServiceRequest[]): RequestRefusal | null {
+  return findFirst(services, ({ name, spec }) => {
+    if (!spec.application?.isSpread) return null;
+    const needed = spec.dependsOn?.map(({ service }) => service) ?? [];
+    const { node } = spec.placement;
+    const isNear = (other: ServiceRequest) =>
+      other.spec.replicas === 'per-node' ||
+      (node !== undefined && node === other.spec.placement.node) ||
+      spec.uses.some(({ near, service }) => near === 'node' && service === other.name);
+    const apart = services.find((one) => needed.includes(shortName(one.name)) && !isNear(one));
+    if (!apart) return null;
+    return refuseConflict(
+      `${name} depends on ${apart.name}, which spread may place on another node; remove the dependency, or list it in spec.uses with near: node`,
+    );
+  });
 }
 
 function checkServiceMembers(

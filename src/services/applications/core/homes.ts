@@ -26,7 +26,7 @@ import type { PlacementRequest } from '../../scheduling/core/placer.ts';
 import { excludeLackingChildren } from '../../values/core/child-specs.ts';
 import { isBoundToData } from '../../volumes/core/shared-folders.ts';
 import { isStateful, ownerOfService } from '../../volumes/core/volumes.ts';
-import { currentSpecOf, isColocated, isRemoved, siblingsOf } from './members.ts';
+import { currentSpecOf, isColocated, isRemoved, sharesSite, siblingsOf } from './members.ts';
 
 type Exclusions = ReadonlyMap<string, string>;
 
@@ -122,7 +122,8 @@ export class ApplicationHomes {
     // A site runs an application completely or not at all.
     let lacking = excluded;
     for (const sibling of siblingsOf(state, service))
-      lacking = excludeLackingChildren(state, currentSpecOf(sibling), place, lacking);
+      if (sharesSite(state, service, sibling))
+        lacking = excludeLackingChildren(state, currentSpecOf(sibling), place, lacking);
     const members = colocatedWith(state, service);
     const [first] = members;
     const isAlone = members.length < 2 && service.replicas < 2;

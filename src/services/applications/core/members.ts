@@ -1,7 +1,9 @@
 /** The services of an application at one orchestrator, whether it declares them or its parent. */
 import { must } from '../../../core/base/assert.ts';
 import { isAbsent } from '../../../core/model/spec/membership.ts';
+import { isForEachPlace } from '../../../core/model/spec/replica-count.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
+import { isSamePlace } from '../../../core/model/spec/spec-change.ts';
 import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 
@@ -28,11 +30,34 @@ export function siblingInstancesOn(
   return state.instancesOn(child).filter(isSibling);
 }
 
+/** Stops a service that joins an application which an operator has stopped here. */
+export function inheritStop(state: OrchestratorState, service: ServiceRecord): void {
+  const others = siblingsOf(state, service).filter(({ versions }) => versions !== undefined);
+  if (others.every((one) => one.stop || isRemoved(one)))
+    service.stop ??= others.find(({ stop }) => stop)?.stop;
+}
+
 /** Whether the service has to run on the same node as the rest of its application. */
 export function isColocated(spec: ServiceSpec): boolean {
   return (
     spec.application !== undefined && !spec.application.isSpread && spec.replicas !== 'per-node'
   );
+}
+
+/**
+ * Whether `sibling` belongs at a site that runs `service`. A member that only some sites have must
+ * not keep the application from the others, which lack its values.
+ */
+export function sharesSite(
+  state: OrchestratorState,
+  service: ServiceRecord,
+  sibling: ServiceRecord,
+  site: string | null = null,
+): boolean {
+  const [own, other] = [currentSpecOf(service), currentSpecOf(sibling)];
+  if (isForEachPlace(other) ? isSamePlace(own, other) : isColocated(other) && !isForEachPlace(own))
+    return true;
+  return state.instancesOn(site ?? '').some((one) => one.service === sibling.key);
 }
 
 /** Whether the current version of the service's application does not have the service. */

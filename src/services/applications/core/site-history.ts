@@ -25,7 +25,14 @@ import {
   specOf,
   versionOf,
 } from '../../rollouts/core/versions.ts';
-import { absentSpecOf, currentSpecOf, generationsOf, isRemoved, siblingsOf } from './members.ts';
+import {
+  absentSpecOf,
+  currentSpecOf,
+  generationsOf,
+  inheritStop,
+  isRemoved,
+  siblingsOf,
+} from './members.ts';
 import {
   APPLICATION_KIND,
   type ApplicationVersion,
@@ -54,6 +61,7 @@ export function startFromAbsence(
     changes,
   );
   must(currentVersion(service), 'a version').outcome = 'worked';
+  inheritStop(state, service);
 }
 
 /**

@@ -57,9 +57,14 @@ function isDue(plan: ServicePlan, instance: InstanceRecord): boolean {
   return plan.isUpdatable(instance) && canClusterUpdate(plan, instance);
 }
 
+/** Cached for the round, because a halted rollout asks about each of its remaining sites. */
+const unhaltedByPlan = new WeakMap<ServicePlan, ReadonlySet<InstanceRecord>>();
+
 function isHeldBack(plan: ServicePlan, due: readonly InstanceRecord[]): boolean {
-  const hasCanary = plan.isCanaryWaiting && plan.kept.some((one) => plan.hasCurrentVersion(one));
-  return hasCanary || withoutHalted(plan, due).length < due.length;
+  if (plan.isCanaryWaiting && plan.kept.some((one) => plan.hasCurrentVersion(one))) return true;
+  const unhalted = unhaltedByPlan.get(plan) ?? new Set(withoutHalted(plan, plan.kept));
+  unhaltedByPlan.set(plan, unhalted);
+  return due.some((one) => !unhalted.has(one));
 }
 
 /** Whether a member without an instance at the site should get one with this release. */
@@ -87,7 +92,9 @@ export function awaitsRelease(plan: ServicePlan, place?: string): boolean {
     const isAtSite = one.leaving === null && !isLocalPlace(state, one.child);
     // Without data, a service with a fixed count moves away from a lost site.
     const isMoving = place === undefined && one.lost && state.successorOf(one.id) !== null;
-    return isAtSite && !isMoving && isOutdatedInstance(state, one) && !!sibling && !stopOf(sibling);
+    // A stopped member is released at its start, for which only another stopped one waits.
+    const isAwaited = !!sibling && (!stopOf(sibling) || !!stopOf(service));
+    return isAtSite && !isMoving && isOutdatedInstance(state, one) && isAwaited;
   });
 }
 

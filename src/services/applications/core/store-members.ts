@@ -6,16 +6,17 @@ import { usersOf } from '../../../core/kinds/config/rules.ts';
 import { RULES } from '../../../core/kinds/rules.ts';
 import type { MemberRequest } from '../../../core/model/application-requests.ts';
 import type { ResourceRequest, ServiceRequest } from '../../../core/model/requests.ts';
+import { isForEachPlace } from '../../../core/model/spec/replica-count.ts';
 import type { Changes } from '../../../core/orchestrator/state/changes.ts';
 import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { resourcesUsedBy, withContents } from '../../reconcile/core/contents.ts';
-import { storeService } from '../../reconcile/core/service-requests.ts';
+import { replicasAfter, storeService } from '../../reconcile/core/service-requests.ts';
 import { changeService, findOwnService } from '../../reconcile/core/services.ts';
 import { currentVersion } from '../../rollouts/core/versions.ts';
 import { findUnlisted } from './check-members.ts';
 import { idOfMember, isResourceMember, isServiceMember } from './member-requests.ts';
-import { absentSpecOf, currentSpecOf, isRemoved } from './members.ts';
+import { absentSpecOf, currentSpecOf, inheritStop, isRemoved } from './members.ts';
 import { isSameResource } from './records.ts';
 import { hasWorked, shareManualRollback } from './trials.ts';
 
@@ -57,15 +58,24 @@ export class ApplicationUpdate {
         if (user.application !== this.#name) this.#refresh(user);
   }
 
-  /** Stores the services and tasks, except the services in `skipped`, and removes the unlisted. */
-  storePrograms(skipped: readonly ServiceRecord[] = []): void {
+  /**
+   * Stores the services and tasks, and removes the unlisted members. The services in `rolledBack`
+   * have their earlier specs already, with the values that each site had then.
+   */
+  storePrograms(rolledBack: readonly ServiceRecord[] = []): void {
     const state = this.#state;
     const unlisted = findUnlisted(state, this.#name, this.#members).filter(isResourceMember);
     const before = state.servicesOfApplication(this.#name);
     const isUpdate = before.some(hasWorked);
     const services = this.#members.filter(isServiceMember);
-    for (const member of services)
-      if (!skipped.some(({ key }) => key === member.name)) this.#storeService(member, isUpdate);
+    for (const member of services) {
+      const service = rolledBack.find(({ key }) => key === member.name);
+      if (service) {
+        service.labels = member.labels;
+        if (![member.spec, currentSpecOf(service)].some(isForEachPlace))
+          service.replicas = replicasAfter(service, member.spec);
+      } else this.#storeService(member, isUpdate);
+    }
     for (const service of before)
       if (!services.some(({ name }) => name === service.key)) this.#removeService(service);
     for (const member of unlisted) this.#removeResource(member);
@@ -118,7 +128,9 @@ export class ApplicationUpdate {
     if (isUpdate && !findOwnService(state, name)) {
       const absent = absentSpecOf(withContents(state, spec, namespaceOf(name)));
       storeService(state, { ...member, spec: absent }, this.#changes, this.#atMs);
-      must(currentVersion(must(state.services.get(name), name)), 'a version').outcome = 'worked';
+      const added = must(state.services.get(name), name);
+      must(currentVersion(added), 'a version').outcome = 'worked';
+      inheritStop(state, added);
     }
     const result = storeService(state, member, this.#changes, this.#atMs);
     const service = must(state.services.get(name), name);

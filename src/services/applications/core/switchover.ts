@@ -17,6 +17,7 @@ import { stopOf } from '../../rollouts/core/stops.ts';
 import { currentVersion } from '../../rollouts/core/versions.ts';
 import {
   currentSpecOf,
+  isColocated,
   isOutdatedInstance,
   isRemoved,
   siblingInstancesOn,
@@ -41,13 +42,16 @@ function isChanging(context: ReconcileContext, service: ServiceRecord): boolean 
   const { state } = context;
   if (stopOf(service)) return false;
   const own = localInstancesOf(state, service);
+  const spec = currentSpecOf(service);
+  // Members that share a node wait for it together, or a cordon would let only some of them change.
   const isDue = (one: InstanceRecord) =>
-    one.child !== null && isOutdatedInstance(state, one) && isAvailable(context, one.child);
+    one.child !== null &&
+    isOutdatedInstance(state, one) &&
+    (isColocated(spec) || isAvailable(context, one.child));
   if (own.some(isDue)) return true;
   if (!service.isArriving) return false;
   if (own.length > 0) return true;
   // Its first instance has yet to be created.
-  const spec = currentSpecOf(service);
   if (!isForEachPlace(spec)) return state.missingOf(service.key) > 0;
   return [...context.placesOf(spec)].some(
     ([place, need]) => need === 'open' && isLocalPlace(state, place),
@@ -56,7 +60,26 @@ function isChanging(context: ReconcileContext, service: ServiceRecord): boolean 
 
 /** Whether another member changes too, so that new instances have to wait for it. */
 export function isJointUpdate({ context, service }: ServicePlan): boolean {
-  return siblingsOf(context.state, service).some((sibling) => isChanging(context, sibling));
+  const { state } = context;
+  // A lost or stopped instance counts too, because it keeps its ports and may run again.
+  const isOutdated = (one: InstanceRecord) =>
+    one.leaving === null &&
+    one.child !== null &&
+    isLocalPlace(state, one.child) &&
+    isOutdatedInstance(state, one);
+  return siblingsOf(state, service).some(
+    (one) => isChanging(context, one) || state.instancesOf(one.key).some(isOutdated),
+  );
+}
+
+/**
+ * Whether the unplaced instance of an added member predates the changes to the other members. It
+ * has to be created again as a staging instance, or it and they would wait for each other.
+ */
+export function hasMissedUpdate(plan: ServicePlan, instance: InstanceRecord): boolean {
+  const { isStaging, place, replaces, since } = instance;
+  if (!plan.service.isArriving || isStaging || replaces !== null || since > 0) return false;
+  return isLocalPlace(plan.context.state, place) && isJointUpdate(plan);
 }
 
 /** Whether all other members are ready for the switch (applications/stage-all-first). */
@@ -89,8 +112,9 @@ export function mayStartBeside(plan: ServicePlan, instance: InstanceRecord): boo
   const isAboutToStop = (one: InstanceRecord) => {
     const successor = state.successorOf(one.id);
     const service = state.services.get(one.service);
-    if (one.leaving !== null || !service || stopOf(service)) return false;
-    return isRemoved(service) || (successor?.isStaging === true && !successor.startsBeside);
+    if (one.leaving !== null || !service) return false;
+    if (isRemoved(service)) return true;
+    return !stopOf(service) && successor?.isStaging === true && !successor.startsBeside;
   };
   return (
     areSiblingsStaged(plan) &&

@@ -20,6 +20,7 @@ import {
 } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { exceedsQuota, releasePlace, reservePlace } from '../../../core/quotas/allowed-copies.ts';
+import { isLocalPlace } from '../../applications/core/switchover.ts';
 import {
   awaitMachine,
   beginTransfer,
@@ -118,6 +119,9 @@ function changeInstance(
         return;
       }
       if (decision.isStaging) [instance.isStaging, instance.startsBeside] = [true, undefined];
+      // A site orders the members of an application itself.
+      else if (instance.startsBeside && !isLocalPlace(state, decision.child))
+        instance.isStaging = instance.startsBeside = undefined;
       addToDesiredState(state, instance, decision, decider, changes);
       break;
     case 'activate':

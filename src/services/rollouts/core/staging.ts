@@ -13,6 +13,7 @@ import { releaseSiblings } from '../../applications/core/site-releases.ts';
 import {
   areSiblingsStaged,
   findOutdatedSibling,
+  hasMissedUpdate,
   hasStoppingSibling,
   mayStartBeside,
 } from '../../applications/core/switchover.ts';
@@ -21,11 +22,16 @@ import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
 import { isRestoredWithoutData } from '../../volumes/core/shared-folders.ts';
 import { isStateful } from '../../volumes/core/volumes.ts';
 import { mayStayAtCluster } from './site-updates.ts';
+import { stopOf } from './stops.ts';
 import { isRecreating, recreatedInstances } from './update-progress.ts';
 import { replacedInstances } from './versions.ts';
 
 /** Places an unplaced instance, if necessary on the child of the instance that it replaces. */
 export function placeInstance(plan: ServicePlan, instance: InstanceRecord): void {
+  if (hasMissedUpdate(plan, instance)) {
+    plan.stop(instance, 'surplus');
+    return;
+  }
   const { context, decisions } = plan;
   const { avoid, id, replaces, service } = instance;
   const { addition, target } = placementHintsOf(context.state, instance);
@@ -151,7 +157,7 @@ function takeOver(plan: ServicePlan, staged: InstanceRecord, old: InstanceRecord
 /** Starts the first instance of a service that was added to its application. */
 function startArrival(plan: ServicePlan, instance: InstanceRecord): void {
   if (!plan.hasCurrentVersion(instance)) plan.stop(instance, 'surplus');
-  else if (isStaged(plan, instance) && mayStartBeside(plan, instance))
+  else if (!stopOf(plan.service) && isStaged(plan, instance) && mayStartBeside(plan, instance))
     plan.decisions.push({ do: 'activate', instance: instance.id });
 }
 

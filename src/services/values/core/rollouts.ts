@@ -12,7 +12,7 @@ import type {
 } from '../../../core/orchestrator/state/records.ts';
 import { sentGenerationOf } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
-import { currentSpecOf, siblingsOf } from '../../applications/core/members.ts';
+import { currentSpecOf, sharesSite, siblingsOf } from '../../applications/core/members.ts';
 import {
   changeAtChild,
   isChangedElsewhere,
@@ -39,9 +39,10 @@ export function explainSkippedSite(
   const own = problemAtChild(currentSpecOf(service), path);
   if (own !== null) return own;
   // A site gets the new version of an application completely or not at all.
-  for (const spec of siblingsOf(state, service).map(currentSpecOf)) {
+  for (const sibling of siblingsOf(state, service)) {
+    const spec = currentSpecOf(sibling);
     const problem = spec.siteTable && problemsOfSites(spec).size > 0 && problemAtChild(spec, path);
-    if (problem) return problem;
+    if (problem && sharesSite(state, service, sibling, instance.child)) return problem;
   }
   return null;
 }
