@@ -3,7 +3,6 @@
 import { isEqual } from '../../../core/base/equal.ts';
 import { ok, refused } from '../../../core/base/result.ts';
 import type { ApplyApplication } from '../../../core/model/application-requests.ts';
-import type { Labels } from '../../../core/model/labels.ts';
 import {
   type RequestHandler,
   refuseRequest,
@@ -21,11 +20,11 @@ import {
   hasSameMembers,
   historyOf,
   nextVersionOf,
-  readMembers,
   removeHistory,
   storeHistory,
   writeMember,
 } from './records.ts';
+import { restoreMembers } from './restored-members.ts';
 import { withoutStalePatches } from './site-conversions.ts';
 import { isOfParent, rollBackAtSite } from './site-history.ts';
 import { ApplicationUpdate } from './store-members.ts';
@@ -55,20 +54,16 @@ export const rollbackApplication: RequestHandler<'rollbackApplication'> = (
         ? `application ${name} has no earlier version that worked`
         : `version ${to} of application ${name}; list its versions with tendril history ${name}`,
     );
-  const restored = requestOf(name, record.labels, target);
-  const refusal = checkMembers(state, name, restored.members);
+  const members = restoreMembers(state, target);
+  const [{ labels }, { isSpread, project }] = [record, target];
+  const restored = { type: 'applyApplication', name, labels, isSpread, members, project } as const;
+  const refusal = checkMembers(state, name, members);
   if (refusal) return refused(refusal);
   const origin = { cause: 'rollback', sameAs: target.version, atMs } as const;
   const result = storeVersion(state, restored, origin, changes);
   for (const service of state.servicesOfApplication(name)) service.promoted = service.generation;
   return result;
 };
-
-function requestOf(name: string, labels: Labels, version: ApplicationVersion): ApplyApplication {
-  const { isSpread, project } = version;
-  const members = readMembers(version);
-  return { type: 'applyApplication', name, labels, isSpread, members, project };
-}
 
 function storeVersion(
   state: OrchestratorState,

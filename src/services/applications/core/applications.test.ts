@@ -4,7 +4,7 @@ import { must } from '../../../core/base/assert.ts';
 import { resolveNames } from '../../../core/kinds/resolve-names.ts';
 import type { ClientRequest } from '../../../core/model/requests.ts';
 import { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
-import { TestOrchestrator, web } from '../../../core/orchestrator/testing/site.ts';
+import { reportOf, TestOrchestrator, web } from '../../../core/orchestrator/testing/site.ts';
 import { applicationKind } from './kind.ts';
 import { applicationManifest, applicationRequest, type MemberSpecs } from './testing/manifests.ts';
 
@@ -102,6 +102,13 @@ describe('applications/all-or-nothing', () => {
     expect(site.declared).toBe(before);
   });
 
+  test('members that may spread cannot depend on each other unless they stay near', () => {
+    const apply = (uses: object[]) =>
+      new Site().apply({ db: {}, till: { dependsOn: [{ service: 'db' }], uses } }, 'shop', true);
+    expect(apply([])).toMatchObject(refusal('conflict', 'another node'));
+    expect(apply([{ service: 'db', near: 'node' }])).toMatchObject({ ok: true });
+  });
+
   test('the quota counts the members together', () => {
     const site = new Site();
     const spec = { quota: { instances: 2 } };
@@ -176,6 +183,82 @@ test('unlisted members are removed, a rollback restores them, and volumes stay',
   site.settle();
   expect([names(), state.resourcesOf('Application'), site.on('n1')]).toEqual([[], [], []]);
   expect(state.volumes.of('shop-db')).toHaveLength(1);
+});
+
+describe('a failed update', () => {
+  const VERSION = (number: number) => ({ env: { VERSION: String(number) } });
+  const declaredOf = ({ core }: Site, name: string) => {
+    const { generation, replicas, specs } = must(core.state.services.get(`shop-${name}`), name);
+    return { ...specs.get(generation), replicas };
+  };
+  const start = (members: MemberSpecs) => {
+    const site = new Site();
+    site.apply({ ...members, web: VERSION(1) });
+    site.settle();
+    return site;
+  };
+  const crashWeb = (site: Site) => {
+    site.converge('n1');
+    site.converge('n1');
+    site.converge('n1');
+    const ids = site.on('n1').filter((id) => id.startsWith('shop-web'));
+    site.report(
+      'n1',
+      ids.map((id) => ({ ...reportOf(id, 'FAILED'), restarts: 9, exitCode: 1 })),
+    );
+    site.settle();
+  };
+
+  test('returns to the last version, even if a member has been stopped for longer', () => {
+    const site = start({ db: VERSION(1), debug: VERSION(1) });
+    site.request({ type: 'stopService', name: 'shop-debug' });
+    const second = { db: VERSION(2), debug: VERSION(2) };
+    site.apply({ ...second, web: VERSION(1) });
+    site.settle();
+    site.apply({ ...second, web: VERSION(3) });
+    crashWeb(site);
+    expect(site.shop.versions.at(-1)).toMatchObject({ cause: 'failure', sameAs: 2 });
+    expect(declaredOf(site, 'db')).toMatchObject(VERSION(2));
+  });
+
+  test('restores the configs too if the application was restarted meanwhile', () => {
+    const site = start(CONFIG);
+    site.apply({ 'Config/motd': { data: { TEXT: 'new' } }, web: VERSION(2) });
+    site.request({ type: 'restartApplication', name: 'shop' });
+    crashWeb(site);
+    expect(site.core.state.resource('Config', 'shop-motd')?.spec).toEqual(CONFIG['Config/motd']);
+  });
+
+  test('restores replicas and settings', () => {
+    const site = start({ a: {}, b: {} });
+    const before = [declaredOf(site, 'a'), declaredOf(site, 'b')];
+    const a = { ...VERSION(2), replicas: 0 };
+    site.apply({ a, b: { stopGrace: '1s' }, web: VERSION(2) });
+    site.apply({ a, b: VERSION(3), web: VERSION(3) });
+    crashWeb(site);
+    expect([declaredOf(site, 'a'), declaredOf(site, 'b')]).toEqual(before);
+  });
+
+  test.each([
+    crashWeb,
+    (site: Site) => site.request({ type: 'rollbackApplication', name: 'shop' }),
+  ])('restores no access that it has revoked, and neither does a rollback: %#', (rollBack) => {
+    const site = start({ db: { sharedWith: ['other'] } });
+    site.apply({ db: {}, web: VERSION(2) });
+    rollBack(site);
+    expect(declaredOf(site, 'web')).toMatchObject(VERSION(1));
+    expect(declaredOf(site, 'db')).not.toHaveProperty('sharedWith', ['other']);
+  });
+});
+
+test('a site needs the values of only those members that it runs', () => {
+  const site = new TestOrchestrator();
+  for (const name of ['ulm', 'graz']) site.cluster(name, ['box']);
+  const till = { replicas: 'per-site' };
+  // biome-ignore lint/suspicious/noTemplateCurlyInString: a template of a service
+  const kiosk = { ...till, env: { ID: '${values.KIOSK}' }, placement: { cluster: 'ulm' } };
+  site.request(applicationRequest('shop', { kiosk, till }));
+  expect(site.on('graz')).toEqual([expect.stringContaining('shop-till')]);
 });
 
 describe('applications/own-members-only', () => {

@@ -6,11 +6,12 @@ import type { Decision, VersionDecision } from '../../../core/orchestrator/state
 import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { deleteService } from '../../reconcile/core/service-requests.ts';
-import { applyVerdict, currentVersion } from '../../rollouts/core/versions.ts';
+import { applyVerdict, currentVersion, lastWorking } from '../../rollouts/core/versions.ts';
 import { hasOpenVersions } from './application-requests.ts';
 import { checkMembers } from './check-members.ts';
 import { generationsOf, isRemoved } from './members.ts';
-import { historyOf, nextVersionOf, readMembers, storeHistory } from './records.ts';
+import { historyOf, nextVersionOf, storeHistory, writeMember } from './records.ts';
+import { isDeclaredIn, restoreMembers } from './restored-members.ts';
 import { noteWorkingVersions } from './site-history.ts';
 import { ApplicationUpdate } from './store-members.ts';
 import { siblingsOnTrial } from './trials.ts';
@@ -66,6 +67,14 @@ function completeApplication(
   storeHistory(state, { key, versions, atMs }, changes);
 }
 
+/** Whether the service has an applied version from `atMs` or earlier that has yet to work. */
+function isUnprovenSince(service: ServiceRecord, atMs: number): boolean {
+  const worked = lastWorking(service)?.generation ?? 0;
+  return (service.versions ?? []).some(
+    (one) => one.generation > worked && one.cause === 'apply' && one.createdAtMs <= atMs,
+  );
+}
+
 function failTrial(
   state: OrchestratorState,
   service: ServiceRecord,
@@ -84,7 +93,9 @@ function failTrial(
   const history = historyOf(state, key);
   const current = history.at(-1);
   // The trial may come from a restart or a site's values, and sites know only the services.
-  const isOfApplication = current?.outcome === 'open' && currentVersion(service)?.cause === 'apply';
+  const isOfApplication =
+    current?.outcome === 'open' &&
+    [service, ...siblings].some((one) => isUnprovenSince(one, current.createdAtMs));
   if (service.owner === 'parent' || !isOfApplication) {
     returnAll();
     return;
@@ -92,17 +103,20 @@ function failTrial(
   const versions = history.with(-1, { ...current, outcome: 'failed', reason });
   const earlier = versions.filter(({ outcome }) => outcome !== 'failed');
   const target = earlier.findLast(({ outcome }) => outcome === 'worked') ?? earlier.at(-1);
-  const members = readMembers(target);
+  const members = restoreMembers(state, target);
   // Something else may have taken a name or the quota since, and the services return regardless.
   if (target && checkMembers(state, key, members) === null) {
     const update = new ApplicationUpdate(state, { name: key, members }, atMs, changes);
     update.storeContents();
     returnAll();
-    update.storePrograms([service, ...siblings]);
     const { isSpread, outcome, project, version: sameAs } = target;
+    // A change of settings amends the version to which a service returns. Correct that only for a
+    // target that has worked, because another one could fail again without end.
+    const isRestored = (one: ServiceRecord) => outcome !== 'worked' || isDeclaredIn(members, one);
+    update.storePrograms([service, ...siblings].filter(isRestored));
     const origin = { cause: 'failure', sameAs, reason, createdAtMs: atMs } as const;
     const version = nextVersionOf(history);
-    const contents = { isSpread, members: target.members, project };
+    const contents = { isSpread, members: members.map(writeMember), project };
     const generations = generationsOf(state, key);
     versions.push({ ...origin, ...contents, version, outcome, generations });
   } else returnAll();

@@ -12,6 +12,7 @@ import type {
   StopReason,
 } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { isColocated } from '../../applications/core/members.ts';
 import { releaseSiblings } from '../../applications/core/site-releases.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
 import { isUnaffected, keepsProgramAtSite } from '../../values/core/rollouts.ts';
@@ -58,14 +59,14 @@ function completeTrial(plan: ServicePlan): boolean {
     ? plan.siblings.filter((one) => isOnTrial(one.service))
     : [];
   // A removal proves nothing, so it is complete only together with the other changes.
-  if (isAbsent(plan.spec) && others.some(({ spec }) => !isAbsent(spec))) return true;
-  const proven = others.filter(hasProvedItself);
-  if (others.some((one) => !proven.includes(one) && canStillProve(one))) return true;
+  if (isAbsent(plan.spec) && others.some(wantsInstances)) return true;
+  if (others.some((one) => !hasProvedItself(one) && isAwaitedByTrial(one))) return true;
   const versionIn = ({ generation, service }: ServicePlan) => ({
     service: service.key,
     generation,
   });
-  const siblings = proven.length > 0 ? proven.map(versionIn) : undefined;
+  // A member that stayed on trial would later roll back alone, or take all others back with it.
+  const siblings = others.length > 0 ? others.map(versionIn) : undefined;
   plan.decisions.push({ do: 'completeVersion', ...versionIn(plan), siblings });
   return true;
 }
@@ -91,11 +92,20 @@ function hasProvedItself(plan: ServicePlan): boolean {
   );
 }
 
-/** Whether a verdict on the version can be expected without an operator or a node's return. */
-function canStillProve(plan: ServicePlan): boolean {
-  const { group, kept, service, spec } = plan;
-  if (stopOf(service) || (group.replicas === 0 && !isForEachPlace(spec))) return false;
-  if (kept.length > 0) return kept.some((one) => plan.isUpdatable(one));
+function wantsInstances({ group, spec }: ServicePlan): boolean {
+  return !isAbsent(spec) && (group.replicas > 0 || isForEachPlace(spec));
+}
+
+/**
+ * Whether the other members wait for this one to prove itself. They do not wait for a member that
+ * is stopped or runs nowhere, nor for an unavailable node unless they all share it.
+ */
+function isAwaitedByTrial(plan: ServicePlan): boolean {
+  const { kept, service, spec } = plan;
+  if (stopOf(service) || !(wantsInstances(plan) || isAbsent(spec))) return false;
+  const isAwaited = (one: InstanceRecord) =>
+    plan.isUpdatable(one) || (isColocated(spec) && !plan.isStoppedByOperator(one));
+  if (kept.length > 0) return kept.some(isAwaited);
   return !isForEachPlace(spec) || [...plan.context.placesOf(spec).values()].includes('open');
 }
 
