@@ -118,10 +118,7 @@ function changeInstance(
         changes.capacityFreed = true;
         return;
       }
-      if (decision.isStaging) [instance.isStaging, instance.startsBeside] = [true, undefined];
-      // A site orders the members of an application itself.
-      else if (instance.startsBeside && !isLocalPlace(state, decision.child))
-        instance.isStaging = instance.startsBeside = undefined;
+      adjustStaging(state, instance, decision);
       addToDesiredState(state, instance, decision, decider, changes);
       break;
     case 'activate':
@@ -180,6 +177,18 @@ function changeInstance(
   changes.changedServices.add(instance.service);
   changes.changedInstances.add(instance.id);
   if (instance.replaces !== null) changes.changedInstances.add(instance.replaces);
+}
+
+/** How an instance is staged depends on the place that was found for it. */
+function adjustStaging(
+  state: OrchestratorState,
+  instance: InstanceRecord,
+  decision: Extract<Decision, { do: 'place' }>,
+): void {
+  if (decision.isStaging) [instance.isStaging, instance.startsBeside] = [true, undefined];
+  // A site orders the members of an application itself.
+  else if (instance.startsBeside && !isLocalPlace(state, decision.child))
+    instance.isStaging = instance.startsBeside = undefined;
 }
 
 function applyHalt(
