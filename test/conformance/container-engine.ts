@@ -333,13 +333,15 @@ export function engineConformance(name: string, rigOf: () => EngineRig, image: s
         ['cat /proc/1/status', /Groups:[^\n]*4242.*NoNewPrivs:\s1/s],
         ['cat /proc/sys/net/core/somaxconn /proc/1/oom_score_adj', /^77\n700$/],
         ['grep files /proc/1/limits', /100 +200/],
-        ['cat /sys/class/net/eth0/address', /^02:00:00:00:00:42$/],
         ['grep /new /proc/mounts', /^(?!.*noexec).*mode=700/],
         [cgroup('pids.max', 'pids/pids.max'), /^50$/m],
         [cgroup('memory.max', 'memory/memory.limit_in_bytes'), /^33554432$/m],
         ['tr "\\0" " " < /proc/1/environ', /^(?!.*TENDRIL).*discovery\.type=single/],
       ] as const)
         expect.soft(await run(request, script), script).toMatch(expected);
+      // The Docker API of Podman 4 drops the address.
+      if (name === 'Podman') expect(warnings).toContain('Podman may ignore macAddress');
+      else expect(await run(request, 'cat /sys/class/net/eth0/address')).toBe(fields.macAddress);
       expect(await rig.docker('ps', '-q', '--filter', 'label=router.domains[0]=a')).not.toBe('');
     });
 

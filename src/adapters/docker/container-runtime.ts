@@ -241,6 +241,7 @@ export class ContainerRuntime implements Runtime {
       const folders = request.secrets?.writeFiles(null).folders;
       request.devices?.allow(DEVICE_GROUP);
       const info = await this.#engineInfo();
+      if (info.isPodman && spec.macAddress) request.onWarning?.('Podman may ignore macAddress');
       try {
         const attachment = await this.#attach(request, spec);
         const plain = containerConfig(this.#node, request, spec, info, folders);
