@@ -110,3 +110,28 @@ it('tells the listener which port a process has dialled', async () => {
     ['80', '80', '8883', '514'].map((port) => [expect.stringMatching(KEPT_PORT_SOURCE), port]),
   );
 });
+
+const FIRST_DATAGRAM = `import socket
+udp = socket.socket(type=socket.SOCK_DGRAM); udp.bind(('', ${PORTS.services})); print(flush=True)
+print(udp.recv(4) == b'root')`;
+
+it('keeps a socket of the kernel from a closed port', async () => {
+  const [program = '', ...words] = [...other.command, 'python3', '-c', FIRST_DATAGRAM];
+  const server = spawn(program, words, { stdio: ['ignore', 'pipe', 'inherit'] });
+  await once(server.stdout, 'data');
+  const port = PORTS.services;
+  const closed = [{ port, containerPort: port, protocol: 'udp', reach: 'services' } as const];
+  await setRules([
+    { client: { address: other.address, gateway: machine.address }, services: [], closed },
+  ]);
+  const received = once(server.stdout, 'data');
+  // The tunnel sends the ARP request for 10.9.9.2 from a socket that belongs to no user.
+  await run(
+    machine,
+    0,
+    `ip link add tunnel type vxlan id 1 remote ${other.address} dstport ${port} &&
+     ip address add 10.9.9.1/24 dev tunnel && ip link set tunnel up &&
+     echo > /dev/udp/10.9.9.2/9 && printf root > /dev/udp/${other.address}/${port}`,
+  );
+  expect(String(await received).trim()).toBe('True');
+});

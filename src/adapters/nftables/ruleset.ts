@@ -7,6 +7,7 @@
  *   keep_container   the same for a container
  *   guard_sent       rejects what programs on this machine may not reach. It runs before all
  *                    chains that rewrite addresses
+ *   require_user     rejects packets without a user, for guard_sent
  *   guard_received   rejects what containers and other machines may not reach
  *   guard_routed     rejects the same on the way to a container's own address
  *   guard_bridged    keeps containers from impersonating this machine. It is in a bridge table
@@ -30,6 +31,7 @@ const CHAINS = {
     lead_container: 'type nat hook prerouting priority -100',
     keep_program: 'type nat hook postrouting priority 100',
     keep_container: 'type nat hook input priority 100',
+    require_user: '',
     guard_sent: 'type filter hook output priority -150',
     guard_received: 'type filter hook input priority 0',
     guard_routed: 'type filter hook forward priority 0',
@@ -111,10 +113,26 @@ function writeTable(
   const count = chains.flatMap(({ rules }) => rules).length;
   if (count === 0) return { family, text: removal, objects: 0 };
   const texts = chains.map(({ name: chain, rules, type }) => {
-    return `  chain ${chain} {\n${[type, ...rules].map((line) => `    ${line}\n`).join('')}  }\n`;
+    return `  chain ${chain} {\n${[type, ...rules]
+      .filter(Boolean)
+      .map((line) => `    ${line}\n`)
+      .join('')}  }\n`;
   });
   const text = `${removal}${table} {\n${texts.join('')}}\n`;
   return { family, text, objects: 1 + chains.length + count };
+}
+
+/**
+ * Lets only `users` send the packets. A socket that the kernel opens for a program, as for SMC or
+ * RDS, has no user, so no comparison with a user id would match it.
+ */
+function allowOnly(users: string | number, packets: string, verdict = 'reject'): Rule[] {
+  return [
+    ['guard_sent', `${packets} meta skuid != ${users} ${verdict}`],
+    ['guard_sent', `${packets} ct state new jump require_user`],
+    ['require_user', 'meta skuid >= 0 return'],
+    ['require_user', 'reject'],
+  ];
 }
 
 function serviceRules(client: Client, { address, listener }: ServiceAddress): Rule[] {
@@ -124,7 +142,7 @@ function serviceRules(client: Client, { address, listener }: ServiceAddress): Ru
   if ('uid' in client)
     return [
       ['lead_program', `meta skuid ${client.uid} ${toListener}`],
-      ['guard_sent', `meta skuid != ${client.uid} ip daddr ${address} reject`],
+      ...allowOnly(`${client.uid}`, `ip daddr ${address}`),
     ];
   // The engine chooses which of a container's networks has its default route.
   const addresses = subnetsOf(client).flatMap(({ address: one, subnet }) =>
@@ -161,7 +179,7 @@ function closingRules(client: Client, { port, protocol, reach }: ClosedPort): Ru
   if (reach === 'node') return [remote];
   // Allow root, which tendril runs as, and the instance's user, which health check commands run as.
   const users = 'uid' in client && client.uid !== null ? `{ 0, ${client.uid} }` : '0';
-  return [remote, ['guard_sent', `oifname "lo" ${packets} meta skuid != ${users} reject`]];
+  return [remote, ...allowOnly(users, `oifname "lo" ${packets}`)];
 }
 
 /**
@@ -179,7 +197,7 @@ function startRules(client: Client, { containerPort, protocol, reach }: ClosedPo
     ['guard_bridged', `ether type ip6 ${toPort} drop`],
     ['guard_routed', `${packets} ct status & dnat == 0 drop`],
   ];
-  return reach === 'node' ? others : [...others, ['guard_sent', `${packets} meta skuid != 0 drop`]];
+  return reach === 'node' ? others : [...others, ...allowOnly(0, packets, 'drop')];
 }
 
 /**
@@ -197,9 +215,7 @@ function addressRules(client: Client, { containerPort, protocol, reach }: Closed
     ['guard_bridged', `ip saddr ${client.gateway} drop`],
     ['guard_bridged', `arp saddr ip ${client.gateway} drop`],
   ];
-  return reach === 'node'
-    ? others
-    : [...others, ['guard_sent', `${packets} meta skuid != 0 reject`]];
+  return reach === 'node' ? others : [...others, ...allowOnly(0, packets)];
 }
 
 /**
@@ -225,7 +241,7 @@ function subnetRules(
   ];
   if (reach === 'node') return others;
   const sent = isStarting ? `${toPort} ct state new` : packets;
-  return [...others, ['guard_sent', `${sent} meta skuid != 0 ${verdict}`]];
+  return [...others, ...allowOnly(0, sent, verdict)];
 }
 
 function subnetsOf(client: Client): readonly SharedSubnet[] {
