@@ -86,6 +86,18 @@ application/shop is running
   expect(await run('root', 'exec', 'shop/web', '--', 'cat', '/page')).toBe('second page\n');
   await untilVersion(2);
 
+  const gpu = { deploy: { resources: { reservations: { devices: [{ capabilities: ['gpu'] }] } } } };
+  const large = { mem_reservation: '600m' };
+  for (const [more, problem] of [
+    [gpu, 'gpu'],
+    [large, 'memory'],
+  ] as const) {
+    const many = Array.from({ length: 100 }, (_, at) => [`w${at}`, { image: BASE, ...more }]);
+    await writeProject({ db, web, ...Object.fromEntries(many) });
+    const { stderr } = await site.cli('--context', 'root', ...APPLY);
+    expect(stderr).toMatch(new RegExp(`No known machine meets[^]*${problem}`));
+  }
+
   await writeProject({ db, web, migrate: { image: BASE, command: ['false'] } });
   const failed = await site.cli('--context', 'root', ...APPLY);
   expect(failed.exitCode).not.toBe(0);

@@ -19,6 +19,7 @@ import { stateOf } from '../../core/orchestrator/views/views.ts';
 import type { Clock } from '../../ports/clock.ts';
 import { refuseHeldPorts } from '../../services/applications/core/held-ports.ts';
 import { partsOf } from '../../services/applications/core/member-requests.ts';
+import { totalNeedOf } from '../../services/applications/core/total-need.ts';
 import { certificateProblems } from '../../services/connections/node/certificate-check.ts';
 import { type ResourceLister, resourcesWith } from '../../services/values/core/resolver.ts';
 import type { OrchestratorDriver } from './orchestrator-driver.ts';
@@ -94,21 +95,25 @@ export class RequestChecker {
         this.#checkCertificates(part.spec, resourcesWith(state, parts)) ?? this.#checkSize(part);
       if (result) return result;
     }
-    const taken =
-      request.type === 'applyApplication' &&
-      refuseHeldPorts(state, request, this.#components.children);
-    return taken ? refused(taken) : null;
+    if (request.type !== 'applyApplication') return null;
+    const taken = refuseHeldPorts(state, request, this.#components.children);
+    const spec = totalNeedOf(request);
+    return taken ? refused(taken) : spec && this.#checkSize({ name: request.name, spec });
   }
 
-  #checkSize(request: ServiceRequest): Result<RequestOutcome, RequestRefusal> | null {
+  #checkSize(
+    request: Pick<ServiceRequest, 'name' | 'spec'>,
+  ): Result<RequestOutcome, RequestRefusal> | null {
     const shortfalls = this.#components.driver.core.permanentShortfall(
       request.spec,
       this.#components.clock.nowMs(),
     );
     // A missing label, runtime or node may be added later, so such a service waits. Requesting more
     // resources than the largest machine has is probably a mistake, unless some nodes have yet to
-    // connect.
-    if (shortfalls.length === 0 || shortfalls.some(({ kind }) => kind !== 'resources')) return null;
+    // connect. An application would hold back all of its members for a missing device.
+    const fatal = request.spec.application ? ['resources', 'devices'] : ['resources'];
+    if (shortfalls.length === 0 || shortfalls.some(({ kind }) => !fatal.includes(kind)))
+      return null;
     if (this.#components.children().some((child) => child.state === 'expected')) return null;
     const details = shortfalls.map(({ child, detail }) => ({ field: child, message: detail }));
     return refused({ code: 'impossible', what: request.name, details });
