@@ -4,6 +4,7 @@
  * time. A crash before that loses the write. As on a real disk, a crash may also keep the first few
  * unfinished writes, or tear one of them.
  */
+import { must } from '../../core/base/assert.ts';
 import { chance, integerBetween, type Random } from '../../core/base/prng.ts';
 import type { CodedError } from '../../core/model/errors.ts';
 import type { Clock } from '../../ports/clock.ts';
@@ -24,6 +25,7 @@ export interface DiskContent {
 
 interface PendingWrite {
   readonly apply: (content: DiskContent) => void;
+  readonly done: (failure: CodedError | null) => void;
 }
 
 export class MemoryDisk {
@@ -112,18 +114,18 @@ export class MemoryDisk {
     done: (failure: CodedError | null) => void,
   ): void {
     if (!this.isCurrent(generation)) return;
-    const write = { apply };
-    this.#pending.push(write);
+    this.#pending.push({ apply, done });
     this.#busyUntilMs = Math.max(this.#busyUntilMs, this.#clock.nowMs()) + this.syncMs;
     this.#clock.startTimer(this.#busyUntilMs - this.#clock.nowMs(), () => {
       if (!this.isCurrent(generation)) return;
-      this.#pending.splice(this.#pending.indexOf(write), 1);
+      // Real timers with different delays can fire out of order, so finish the oldest write.
+      const write = must(this.#pending.shift(), 'a pending write');
       const { failure } = this;
       if (!failure) {
-        apply(this.content);
+        write.apply(this.content);
         this.syncs += 1;
       }
-      done(failure);
+      write.done(failure);
     });
   }
 }
