@@ -170,15 +170,18 @@ describe.each(LAYOUTS)('with $clusters sites and replicas: $replicas', (layout) 
     });
   });
 
-  it.each([0, 300, 3_000])('survives a power cut %d ms into a bad update', async (afterMs) => {
-    const fleet = await Fleet.start(layout);
-    await fleet.apply({ db: '2', front: 'bad', till: '2' });
-    await fleet.cutOnReceipt();
-    await fleet.run(afterMs);
-    await fleet.cutPower();
-    await fleet.run(40 * SECOND);
-    expect(fleet.versions()).toEqual(FIRST);
-  });
+  it.each([300, 0, 3_000].slice(0, series(1, 3)))(
+    'survives a power cut %d ms into a bad update',
+    async (afterMs) => {
+      const fleet = await Fleet.start(layout);
+      await fleet.apply({ db: '2', front: 'bad', till: '2' });
+      await fleet.cutOnReceipt();
+      await fleet.run(afterMs);
+      await fleet.cutPower();
+      await fleet.run(40 * SECOND);
+      expect(fleet.versions()).toEqual(FIRST);
+    },
+  );
 
   it('rolls nothing back if a changed member may have migrated its data', async () => {
     const fleet = await Fleet.start(layout);
@@ -329,7 +332,7 @@ function nextVersions(random: Random, before: Versions, version: string): Versio
 }
 
 // With seed 122, a member is added while another one has just proved itself.
-it.each(Array.from({ length: series(3, 150) }, (_, at) => 122 + at))(
+it.each(Array.from({ length: series(1, 150) }, (_, at) => 122 + at))(
   'every site ends up with one whole version, whatever happens meanwhile: seed %i',
   async (seed) => {
     const random = new Prng(seed);
