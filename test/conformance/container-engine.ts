@@ -2,6 +2,7 @@
  * What docs/how-to/containers.md promises of images and of the access to the node, for any engine.
  * It has to be a private engine.
  */
+
 import { execFileSync } from 'node:child_process';
 import { mkdtemp, readFile, readlink, rm, stat, truncate, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -19,9 +20,10 @@ import { serviceSpecSchema } from '../../src/core/model/spec/service.ts';
 import type { Client } from '../../src/ports/network-rules.ts';
 import type { StartRequest } from '../../src/ports/runtime.ts';
 import { type EngineRig, writeBusyboxTar } from '../rig/docker.ts';
+import { freePort } from '../rig/free-port.ts';
 import { type RegistryRig, startRegistryRig } from '../rig/registry.ts';
 import { containerFixture } from './container-fixture.ts';
-import { answers, freePort, RuntimeNode, until } from './runtime-node.ts';
+import { answers, RuntimeNode, until } from './runtime-node.ts';
 
 type Fields = Partial<Extract<z.input<typeof serviceSpecSchema>, { runtime: 'container' }>>;
 

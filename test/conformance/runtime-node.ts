@@ -1,5 +1,5 @@
 /** The programs that test a runtime, and a node that runs them (runtime.ts). */
-import { createServer } from 'node:net';
+
 import { setTimeout as pause } from 'node:timers/promises';
 import { expect } from 'vitest';
 import type * as z from 'zod/mini';
@@ -11,6 +11,7 @@ import type {
   RuntimeExit,
   StartRequest,
 } from '../../src/ports/runtime.ts';
+import { freePort } from '../rig/free-port.ts';
 
 type Spec = z.input<typeof serviceSpecSchema>;
 
@@ -88,15 +89,6 @@ export async function until(
     if (performance.now() > endMs) throw new Error(`waited in vain until ${what}`);
     await pause(20);
   }
-}
-
-export async function freePort(): Promise<number> {
-  const server = createServer();
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-  const address = server.address();
-  await new Promise((resolve) => server.close(resolve));
-  if (address === null || typeof address === 'string') throw new Error('no port');
-  return address.port;
 }
 
 /** The adapter of one node, with the exits that it has reported. */

@@ -1,4 +1,5 @@
 /** Tests what only containers have: images, limits and mounts, and an engine that may be away. */
+
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -10,8 +11,9 @@ import { ContainerRuntime } from '../../src/adapters/docker/container-runtime.ts
 import { components } from '../../src/adapters/docker/testing.ts';
 import { serviceSpecSchema } from '../../src/core/model/spec/service.ts';
 import type { RuntimeExit, StartRequest } from '../../src/ports/runtime.ts';
-import { answers, freePort, until } from '../conformance/runtime-node.ts';
+import { answers, until } from '../conformance/runtime-node.ts';
 import { type DockerRig, startDockerRig } from '../rig/docker.ts';
+import { freePort } from '../rig/free-port.ts';
 import { type RegistryRig, startRegistryRig } from '../rig/registry.ts';
 
 const IMAGE = 'tendril-limits:1';
