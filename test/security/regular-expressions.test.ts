@@ -24,7 +24,8 @@ function evaluate(file: ParsedFile, node: Node): unknown {
     get: (_, name) =>
       typeof name === 'string' ? (builtIn[name] ?? findConstant(file, name)) : undefined,
   });
-  const run = runInNewContext(`(scope) => { with (scope) return (${textOf(file, node)}); }`);
+  const code = textOf(file, node).replaceAll(' as const', '');
+  const run = runInNewContext(`(scope) => { with (scope) return (${code}); }`);
   return run(scope);
 }
 

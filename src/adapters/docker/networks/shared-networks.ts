@@ -145,7 +145,7 @@ export class SharedNetworks {
     userId: string,
   ): ListedContainer | undefined {
     const idOf = ({ Labels }: ListedContainer) => Labels?.[INSTANCE_LABEL] ?? '';
-    const numberOf = (one: ListedContainer) => Number(/(\d+)$/.exec(idOf(one))?.[1]);
+    const numberOf = (one: ListedContainer) => Number(/\D(\d+)$/.exec(idOf(one))?.[1]);
     return listed
       .filter((one) => sharingOf(one.Labels)?.service === service && idOf(one) !== userId)
       .filter((one) => this.#components.instances.get(idOf(one))?.phase === 'running')

@@ -128,7 +128,8 @@ function convertProject(input: ComposeInput, findings: ComposeFindings, used: Se
   if (toName(project) === '')
     start.stop('the project has no name: add a line such as "name: shop" at the top of the file');
   const scope = variables.withValue('COMPOSE_PROJECT_NAME', project);
-  const profiles = input.profiles ?? readSetting('COMPOSE_PROFILES')?.split(/\s*,\s*/) ?? [];
+  const listed = input.profiles ?? readSetting('COMPOSE_PROFILES')?.split(',') ?? [];
+  const profiles = listed.map((profile) => profile.trim());
   const root = loader.load(input.files, { ...context, variables: scope });
   stopAtProblems(root);
 

@@ -66,7 +66,7 @@ export class ProjectLoader {
   /** Returns the last `name` in the files, which the rest of the files can use as a variable. */
   findName(texts: readonly ComposeText[], context: ProjectContext): string | undefined {
     const names = texts
-      .filter(({ text }) => /^["']?name["']?\s*:|^\s*\{/m.test(text))
+      .filter(({ text }) => /^["']?name["']?[ \t]*:|^[ \t]*\{/m.test(text))
       .flatMap(({ path, text }) => parseComposeYaml(text, { ...context, file: path }))
       .map((root) => substituteVariables(root.at('name')).word());
     return names.findLast((name) => name !== undefined);

@@ -152,6 +152,6 @@ function normalizeNumber(text: string): string {
   const digits = text.replace(/^[-+]|_/g, '');
   if (/^0[0-7]+$/.test(digits)) return `${sign}${BigInt(`0o${digits}`)}`;
   if (/^(\d+|0x[\da-f]{1,16}|0o[0-7]+|0b[01]+)$/i.test(digits)) return `${sign}${BigInt(digits)}`;
-  const [, whole, fraction] = /^(\d+)\.(\d*?)0*$/.exec(digits) ?? [];
+  const [, whole, fraction = ''] = /^(\d+)\.(\d*[1-9])?0*$/.exec(digits) ?? [];
   return whole === undefined ? text : `${sign}${BigInt(whole)}${fraction && `.${fraction}`}`;
 }

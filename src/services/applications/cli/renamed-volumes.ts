@@ -77,7 +77,7 @@ function usesOf(application: string, members: readonly ListedMember[]): VolumeUs
       purpose: one.path,
     })),
     ...(spec.runtime === 'container'
-      ? [{ volume: nameOf(name, IMAGE_VOLUMES), purpose: spec.image.replace(/(:[^/]*|@.*)$/, '') }]
+      ? [{ volume: nameOf(name, IMAGE_VOLUMES), purpose: repositoryOf(spec.image) }]
       : []),
   ]);
 }
@@ -109,4 +109,10 @@ async function findFormerName(
       outlineOf(one.name, one.services) === outline,
   );
   return former ? readApplication(client, former.name) : null;
+}
+
+/** The name of an image without its tag and digest. */
+function repositoryOf(image: string): string {
+  const [name = ''] = image.split('@', 1);
+  return name.replace(/:[^/:]*$/, '');
 }
