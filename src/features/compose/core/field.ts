@@ -173,7 +173,10 @@ export class ComposeField {
   }
 
   number(): number | undefined {
-    return this.#parsed((text) => (/^-?(\d+(\.\d*)?|\.\d+)$/.test(text) ? +text : null), 'a number');
+    return this.#parsed(
+      (text) => (/^-?(\d+(\.\d*)?|\.\d+)$/.test(text) ? +text : null),
+      'a number',
+    );
   }
 
   /** An amount in bytes, or -1 for unlimited. */
