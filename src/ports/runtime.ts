@@ -43,7 +43,7 @@
  *  - runtime/mount-volumes: The instance finds its volumes at their paths, and its user can write
  *    to them. `remove` leaves them as they are. In a container, an empty volume first gets the
  *    files the image has at its path, and the owner and mode of that folder unless it belongs to
- *    root. With `accessFromImage` it gets those of root, too, and may then be unwritable. A volume
+ *    root. With `accessFromImage` that also applies to root, so it may be unwritable. A volume
  *    with `noCopy` or `subpath` gets nothing from the image.
  *  - runtime/command-streams: With `streams`, a command reads its input to the end, and its
  *    standard error is separate. In a terminal it has the given size and type, and Ctrl-C

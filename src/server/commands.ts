@@ -1,4 +1,4 @@
-/** The commands that need the code of a node. src/start.ts adds them to those of src/cli. */
+/** The commands that need the code of a node. src/start.ts adds them to the client commands. */
 import type { CommandEntry } from '../cli/command-list.ts';
 import { UP_FEATURES } from '../features/up.ts';
 

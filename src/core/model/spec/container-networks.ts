@@ -11,7 +11,7 @@ const RESERVED_SUBNETS = [
   ...['0.0.0.0/8', '127.0.0.0/8', '198.18.0.0/15', '224.0.0.0/3'],
   ...['::/8', 'fe80::/10', 'ff00::/8'],
 ];
-/** The engine's own networks, and those of Tendril, which belong to one namespace each. */
+/** The engine's own networks, and Tendril's networks, which belong to one namespace each. */
 const RESERVED_NETWORKS = /^(bridge|default|host|none|podman|tendril-[0-9a-f]{10}-.*)$/;
 
 export const networkNameSchema = z

@@ -1,5 +1,5 @@
 /**
- * The fields of a container that are passed on to its engine, named after those of the Compose
+ * The fields of a container that are passed on to its engine, named as in the Compose
  * Specification (docs/how-to/containers.md). `field-access.ts` says which of them need a
  * permission.
  */

@@ -78,7 +78,7 @@ function requestsOf(
     const [key = '', mode] = from.word()?.split(':') ?? [];
     const other = application.services.get(key);
     if (key === 'container') from.refuse('only services of this project can share their volumes');
-    from.note(`shares the volumes that this file lists for ${key}, but not those of its image`);
+    from.note(`shares the volumes that this file lists for ${key}, but not its image's volumes`);
     for (const request of other ? requestsOf(other, application, known) : []) {
       from.count();
       if (request.item.at('type').value === 'tmpfs') continue;

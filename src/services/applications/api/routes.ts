@@ -1,4 +1,4 @@
-/** Routes of applications, in addition to those of all resources. */
+/** Routes of applications, in addition to the routes that every resource has. */
 import type { FastifyRequest } from 'fastify';
 import { type Api, submit } from '../../../api/context.ts';
 import { outcomeSchema, readParamsSchema, rollbackBodySchema } from '../../../api/schemas.ts';

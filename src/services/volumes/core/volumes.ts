@@ -63,7 +63,7 @@ export class VolumeTable {
     return this.#sets.get(owner) ?? [];
   }
 
-  /** The owner's sets, without those of shared volumes. */
+  /** The owner's volume sets that are not shared. */
   privateOf(owner: string): readonly VolumeSet[] {
     return this.of(owner).filter(({ users }) => !users);
   }
