@@ -49,7 +49,7 @@ export function containerFixture(rig: EngineRig, image: string): RuntimeFixture 
         ),
       flood: (bytes) =>
         sh(
-          `yes 0123456789012345678901234567890123456789 | head -c ${bytes}; echo; echo end; ${idle}`,
+          `yes 0123456789012345678901234567890123456789 | head -c ${bytes}; echo; while :; do echo end; sleep 1; done`,
         ),
       environment: (env) => ({
         ...sh(`env; echo end; ${idle}`),

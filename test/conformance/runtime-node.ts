@@ -39,7 +39,10 @@ export interface Programs {
    * stdout; runs on.
    */
   print(count: number): Spec;
-  /** Prints more than `bytes` bytes in lines to stdout, then the line `end`; runs on. */
+  /**
+   * Prints more than `bytes` bytes in lines to stdout, then the line `end` once a second. A single
+   * `end` could be lost, because rotation drops what is written while it truncates a flood.
+   */
   flood(bytes: number): Spec;
   /**
    * Prints its environment, `NAME=value` lines, then `end`; runs on. Has `env`, and the ports

@@ -136,7 +136,8 @@ function programsOf(files: GuestFiles): Programs {
         [
           'exec > /dev/hvc0; stty -F /dev/hvc0 -opost',
           `yes ${'x'.repeat(999)} | head -n 1000 > /tmp/megabyte`,
-          `for _ in $(seq ${Math.ceil(bytes / 1e6)}); do cat /tmp/megabyte; done; echo end`,
+          `for _ in $(seq ${Math.ceil(bytes / 1e6)}); do cat /tmp/megabyte; done`,
+          'while :; do echo end; sleep 1; done',
         ].join('; '),
       ),
     environment: (env) => ({

@@ -41,7 +41,7 @@ const fixture = (): RuntimeFixture => ({
     flood: (bytes) =>
       javascript(`
         for (let n = 0; n < ${bytes}; n += 1000) console.log('x'.repeat(1000));
-        console.log('end'); ${FOREVER}`),
+        setInterval(() => console.log('end'), 1000);`),
     environment: (env) => ({
       ...javascript(`
         for (const entry of Object.entries(process.env)) console.log(entry.join('='));

@@ -52,7 +52,8 @@ const programs: Programs = {
   print: (lines) =>
     wasm(`${repeat(lines, `${count(1, 'out')} ${count(2, 'err')}`)} ${print('end')} ${FOREVER}`),
   flood: (bytes) =>
-    wasm(`${repeat(Math.ceil(bytes / 1000), print('x'.repeat(1000)))} ${print('end')} ${FOREVER}`),
+    wasm(`${repeat(Math.ceil(bytes / 1000), print('x'.repeat(1000)))}
+      (loop $end ${print('end')} (call $sleep (i64.const 1000)) (br $end))`),
   environment: (env) => ({ ...wasm(`(call $printEnvironment) ${print('end')} ${FOREVER}`), env }),
   printFile: () => ({
     ...wasm(`(call $copy ${openToRead('conf/a')} (i32.const 1)) ${print('')} ${FOREVER}`),

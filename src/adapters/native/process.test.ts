@@ -42,7 +42,6 @@ const fixture = (cgroups?: Cgroups, asked: { isolation?: 'none' } = {}): Runtime
         shell(
           `n=0; while [ $n -lt ${count} ]; do n=$((n+1)); echo "out $n"; echo "err $n" >&2; done; echo end; exec sleep 1000`,
         ),
-      // Rotation drops what is written while it truncates a flood, so the last line is repeated.
       flood: (bytes) =>
         shell(
           `yes "a line of a flood that does not end" | head -c ${bytes}; echo; while :; do echo end; sleep 1; done`,

@@ -70,8 +70,9 @@ runtimeConformance('python', () => ({
       python(
         `for n in range(${Math.ceil(bytes / 1000)}):`,
         '  print("x" * 1000)',
-        'print("end")',
-        FOREVER,
+        'while True:',
+        '  print("end")',
+        '  time.sleep(1)',
       ),
     environment: (env) => ({
       ...python(
