@@ -52,9 +52,13 @@ export class ComposeProject {
       update: { maxParallel, provenAfter: '1s' },
       restart: { backoff: '100ms', maxBackoff: '1s' },
     };
+    // The services have neither ports nor health checks, so each is ready once it has started. On
+    // a busy machine, a program needs several seconds to reach its crash.
+    const updateOf = (service: ShopService) =>
+      bad?.service === service ? { provenAfter: '60s' } : undefined;
     const services = MEMBERS.map((one) => [
       one,
-      { 'x-tendril': { placement: { labels: labelsOf(one) } } },
+      { 'x-tendril': { placement: { labels: labelsOf(one) }, update: updateOf(one) } },
     ]);
     const extension = {
       'x-tendril': { secret: 'payment', defaults },
