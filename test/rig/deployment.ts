@@ -505,7 +505,8 @@ export class Deployment {
         if (name.startsWith(containerName(uid, ''))) await unmountSubpaths(name);
       for (const [owner, id] of claimedIds(uid)) releaseId(owner, id);
     }
-    await rm(this.directory, { recursive: true, force: true });
+    // A process that has just been killed may still complete a write.
+    await rm(this.directory, { recursive: true, force: true, maxRetries: 5 });
   }
 }
 
