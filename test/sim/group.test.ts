@@ -52,3 +52,7 @@ it.each(REGRESSIONS.slice(0, series(4, REGRESSIONS.length)))(
     await runOnce(seed, 'on-demand');
   },
 );
+
+it('accepts a snapshot of a restored replica, whose fields are in another order', async () => {
+  await runOnce(11, 'standing');
+});

@@ -16,6 +16,7 @@
  *  - group-sim/no-stale-reads: With standing leadership, a read sees every entry that a leader had
  *    applied before the read was sent. No client or child learns of an entry earlier than that.
  */
+import { isEqual } from '../../core/base/equal.ts';
 import type { DesiredMessage } from '../../core/model/messages/messages.ts';
 import { apply } from '../../core/orchestrator/state/apply.ts';
 import type { RequestResult } from '../../core/orchestrator/state/changes.ts';
@@ -38,8 +39,8 @@ const ENTRIES_PER_RESTORE_CHECK = 16;
 
 interface CommittedEntry {
   readonly text: string;
-  /** The state after the entry. */
-  readonly digest: string;
+  /** The state after the entry, as JSON. */
+  readonly state: string;
   /** The last decision record after the entry. */
   readonly tip: string;
   /** The index of the entry before. */
@@ -94,7 +95,8 @@ export class GroupCheckers {
 
   restored(process: ReplicaProcess, snapshot: Uint8Array, index: number): void {
     process.machine.note(`is restored to ${index}`);
-    if (this.#committed.get(index)?.digest !== sha256(decoder.decode(snapshot)))
+    const expected = this.#committed.get(index)?.state;
+    if (expected === undefined || !isSameState(decoder.decode(snapshot), expected))
       throw new SimulationFailure(
         `${process.machine.name}: the snapshot of ${index} is not the state at ${index}`,
       );
@@ -118,7 +120,7 @@ export class GroupCheckers {
     if (index % ENTRIES_PER_RESTORE_CHECK === 0) checkRestoredState(this.state);
     this.#follow(logged.command);
     const tip = this.state.decisions.tip.hash;
-    const entry = { text, digest: sha256(after), tip, previousIndex: this.index };
+    const entry = { text, state: after, tip, previousIndex: this.index };
     this.#committed.set(index, entry);
     this.index = index;
     return entry;
@@ -221,7 +223,7 @@ export class GroupCheckers {
   checkState({ driver: { core }, machine }: ReplicaProcess): void {
     if (core.logPosition.index !== this.index) return; // a learner of a quiesced group
     const [found, expected] = [JSON.stringify(core.state), JSON.stringify(this.state)];
-    if (found !== expected)
+    if (!isSameState(found, expected))
       throw new SimulationFailure(
         `${machine.name} has another state\nentries ${expected}\nreplica ${found}`,
       );
@@ -229,6 +231,14 @@ export class GroupCheckers {
     if (problem)
       throw new SimulationFailure(`${machine.name}: decision ${problem.number} ${problem.what}`);
   }
+}
+
+/**
+ * A snapshot omits undefined fields. If such a field is set later, it comes last on a replica that
+ * was restored, and keeps its position on the others. So the order of fields may differ.
+ */
+function isSameState(found: string, expected: string): boolean {
+  return found === expected || isEqual(JSON.parse(found), JSON.parse(expected));
 }
 
 function serviceOf(id: string): string {
