@@ -12,6 +12,7 @@ const REGRESSIONS = [
   [1133, 'DNS sent users to a sibling site whose instance had ended'],
   [25, 'users of a network moved from one instance to another, and back in the same round'],
   [38, 'a site got and lost a copy twice a second, without end'],
+  [35, 'the checker counted the instance of a removed assignment against a new assignment'],
 ] as const;
 
 const GAME = {
@@ -38,7 +39,7 @@ describe('self-organising services under any faults', () => {
     expect(total.idle).toBeGreaterThan(0);
   });
 
-  it.each(REGRESSIONS.slice(0, series(1, 4)))(
+  it.each(REGRESSIONS.slice(0, series(1, REGRESSIONS.length)))(
     'pass with seed %i, which once failed: %s',
     async (seed) => {
       await runUsersSeed(seed);

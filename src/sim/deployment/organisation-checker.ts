@@ -47,7 +47,7 @@ export class OrganisationChecker {
     this.#checkShares(machine, instances);
     // In a cluster, each assignment keeps one copy.
     const min = service.owner === 'user' ? rules.min : activeAssignments(service).length;
-    this.#checkIdle(where, service, instances, min);
+    this.#checkIdle(where, state, service, min);
     this.#checkMoves(where, service);
   }
 
@@ -67,13 +67,18 @@ export class OrganisationChecker {
 
   #checkIdle(
     where: string,
-    { replicas }: ServiceRecord,
-    instances: readonly InstanceRecord[],
+    state: OrchestratorState,
+    { key, replicas }: ServiceRecord,
     min: number,
   ): void {
-    for (const { id, leaving } of instances) {
+    const instances = state.instancesOf(key);
+    for (const instance of instances) {
+      const { id, leaving } = instance;
       if (leaving !== 'idle' || !this.#isNew(`${where} ${id}`)) continue;
       this.counts.idle += 1;
+      // The parent has ended this one, and its `min` is checked there. The instance does not count
+      // for the other assignments, which may be too new to have an instance.
+      if (state.assignmentOf(instance)?.removal !== undefined) continue;
       const left = instances.filter((one) => one.leaving === null).length;
       if (Math.min(left, replicas) < min)
         throw new SimulationFailure(
