@@ -253,6 +253,26 @@ test('a cluster that is cut off moves users to its siblings, which it knows from
   expect(movesIn(cluster)).toEqual([`${IN_MUNICH}: ${id} -> munich.example.org:8080`]);
 });
 
+test('two assignments of a cluster do not override each other when they move a network', () => {
+  const cluster = site();
+  for (const node of ['a', 'b']) cluster.node(node, {}, POTSDAM);
+  const request = organised();
+  if (request.type !== 'applyService') throw new Error('no service');
+  const assignment = { service: 'web', spec: request.spec };
+  cluster.fromParent({ ...assignment, id: 'web-1' }, { ...assignment, id: 'web-2' });
+  const gridAt = (address: string) =>
+    gridOf({ ...MUNICH_SITE, address, use: { cpu: 5, memory: 5, disk: 5 } });
+  const siblings = { 'web-1': gridAt('one.example.org'), 'web-2': gridAt('two.example.org') };
+  cluster.step({ type: 'uplinkMessageReceived', message: { ...NOTHING_NEW, siblings } });
+  cluster.step({ type: 'uplinkClosed' });
+  const [first = '', second = ''] = [...cluster.on('a'), ...cluster.on('b')];
+  cluster.report('a', [running(first, { users: [slow(IN_MUNICH)] })]);
+  const moves = movesIn(cluster);
+  expect(moves).toHaveLength(1);
+  cluster.report('b', [running(second, { users: [slow(IN_MUNICH)] })]);
+  expect(movesIn(cluster)).toEqual(moves);
+});
+
 test('the parent finds a better instance for users that a cluster reports, but never there', () => {
   const edge = site();
   edge.cluster('brandenburg', ['p1', 'p2'], POTSDAM);

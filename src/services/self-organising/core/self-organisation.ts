@@ -27,7 +27,7 @@ import {
   NOT_BACK_MS,
   type UserMove,
 } from '../../../core/orchestrator/state/records.ts';
-import { selfOrganisingRules } from '../../reconcile/core/assignments.ts';
+import { activeAssignments, selfOrganisingRules } from '../../reconcile/core/assignments.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
 import { isAdditionPaused } from './additions.ts';
 import {
@@ -83,6 +83,7 @@ class UserPlan {
   /** The networks whose users move in this round. */
   readonly #movedNow = new Set<string>();
   #destinations: readonly DestinationWithCapacity[] | null = null;
+  #targetsOfOthers: ReadonlySet<string> | null = null;
   #moves: ReadonlyMap<string, readonly UserMove[]> | null = null;
   #hasAdded = false;
   #hasNeeds = false;
@@ -146,7 +147,7 @@ class UserPlan {
     // Two instances can report the same network.
     if (this.#movedNow.has(users.network)) return false;
     const move = this.#lastMove(users);
-    if (!move || !this.#allDestinations().some(({ instance }) => instance === move.to)) return true;
+    if (!move || !this.#isAvailable(move.to)) return true;
     // Users who were moved away use the new address for their next connection.
     return move.to === id && !this.#isWithin(MOVE_PAUSE_MS, move.atMs);
   }
@@ -262,8 +263,36 @@ class UserPlan {
   }
 
   #allDestinations(): readonly DestinationWithCapacity[] {
-    const { assignment, context, kept } = this.#plan;
-    this.#destinations ??= [
+    const { assignment, kept } = this.#plan;
+    this.#destinations ??= this.#findDestinations(kept, assignment?.id);
+    return this.#destinations;
+  }
+
+  /**
+   * Whether the target of a move still exists. In a cluster, all assignments of a service share its
+   * moves, so the destinations of each one count. Otherwise, two assignments that report the same
+   * network would override each other's moves without end.
+   */
+  #isAvailable(target: string): boolean {
+    const { assignment, context, service } = this.#plan;
+    const findOthers = () =>
+      activeAssignments(service).flatMap(({ id }) => {
+        if (id === assignment?.id) return [];
+        const instances = context.state.instancesOfAssignment(id);
+        const kept = instances.filter(({ leaving, lost }) => leaving === null && !lost);
+        return this.#findDestinations(kept, id);
+      });
+    if (this.#allDestinations().some(({ instance }) => instance === target)) return true;
+    this.#targetsOfOthers ??= new Set(findOthers().map(({ instance }) => instance));
+    return this.#targetsOfOthers.has(target);
+  }
+
+  #findDestinations(
+    kept: readonly InstanceRecord[],
+    assignment: string | undefined,
+  ): readonly DestinationWithCapacity[] {
+    const { context } = this.#plan;
+    return [
       ...kept
         .filter((instance) => this.#plan.isHere(instance) && !this.#plan.isDraining(instance))
         .flatMap((instance) =>
@@ -271,11 +300,8 @@ class UserPlan {
         ),
       // Only consider sibling clusters while the parent is disconnected. Otherwise, the parent
       // decides which users go to another cluster (self-organising/no-bounce-back).
-      ...(context.isParentConnected
-        ? []
-        : destinationsInGrid(this.#users.siblingsOf(assignment?.id))),
+      ...(context.isParentConnected ? [] : destinationsInGrid(this.#users.siblingsOf(assignment))),
     ];
-    return this.#destinations;
   }
 
   /**
