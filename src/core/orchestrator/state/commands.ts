@@ -100,8 +100,14 @@ export type Decision =
   /**
    * Moves the instance to a later version without replacing it, because it already runs the same
    * program, or because it stands for all instances of a cluster, which updates them itself.
+   * With `isUnsent`, the child is not told of the new version (halts/failure-is-no-retry).
    */
-  | { readonly do: 'adopt'; readonly instance: string; readonly generation: number }
+  | {
+      readonly do: 'adopt';
+      readonly instance: string;
+      readonly generation: number;
+      readonly isUnsent?: true | undefined;
+    }
   /** Records why the instance halts the rollout, or without `reason` that it no longer does. */
   | { readonly do: 'setHalt'; readonly instance: string; readonly reason?: string | undefined }
   /** Sends the users of these networks to another instance. `why` is a human-readable reason. */

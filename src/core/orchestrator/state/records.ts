@@ -311,7 +311,7 @@ export interface InstanceRecord {
   updatedSince?: number | undefined;
   /**
    * The generation that the child was last sent, if the later ones have changed only the values of
-   * other sites (values/affected-sites-only).
+   * other sites (values/affected-sites-only) or returned to it (halts/failure-is-no-retry).
    */
   sentGeneration?: number | undefined;
   /** The recent generations that the instance has skipped, because its site was unavailable. */

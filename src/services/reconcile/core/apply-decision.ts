@@ -163,7 +163,7 @@ function changeInstance(
       break;
     case 'adopt':
       if (instance.leaving !== null) return;
-      adoptInstance(state, instance, decision.generation, changes);
+      adoptInstance(state, instance, decision, changes);
       noteStart(state, instance);
       claimVolumes(state, instance, decider.atMs);
       break;

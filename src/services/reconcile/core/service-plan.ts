@@ -538,9 +538,9 @@ export class ServicePlan {
    * Moves the instance to the current generation without replacing it
    * (reconcile/keep-unchanged-program).
    */
-  adopt({ id }: InstanceRecord): void {
+  adopt({ id }: InstanceRecord, how: { readonly isUnsent?: true } = {}): void {
     this.adopted.add(id);
-    this.decisions.push({ do: 'adopt', instance: id, generation: this.generation });
+    this.decisions.push({ do: 'adopt', instance: id, generation: this.generation, ...how });
   }
 
   /** Stops the instance immediately, without first withdrawing its address. */

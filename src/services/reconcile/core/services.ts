@@ -10,6 +10,7 @@ import { isForEachPlace, replicasOf } from '../../../core/model/spec/replica-cou
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import { changeOf } from '../../../core/model/spec/spec-change.ts';
 import type { Changes } from '../../../core/orchestrator/state/changes.ts';
+import type { Decision } from '../../../core/orchestrator/state/commands.ts';
 import {
   assignedVersion,
   type InstanceRecord,
@@ -154,7 +155,7 @@ export function reviseAssignment(
 export function adoptInstance(
   state: OrchestratorState,
   instance: InstanceRecord,
-  generation: number,
+  { generation, isUnsent }: Extract<Decision, { do: 'adopt' }>,
   changes: Changes,
 ): void {
   const service = must(state.services.get(instance.service), `service ${instance.service}`);
@@ -163,7 +164,7 @@ export function adoptInstance(
   const isRestart = instance.generation < (service.restartedAt ?? 0);
   const [before, path] = [state.specOf(instance), pathOfChild(state, instance.child)];
   const change = isRestart ? 'instances' : changeAtChild(before, spec, path);
-  const isUnaffected = !isRestart && isChangedElsewhere(before, spec, path);
+  const isUnaffected = !isRestart && (isUnsent || isChangedElsewhere(before, spec, path));
   instance.sentGeneration = isUnaffected ? sentGenerationOf(instance) : undefined;
   instance.skippedGenerations = findSkippedGenerations(service, instance, generation);
   instance.generation = generation;

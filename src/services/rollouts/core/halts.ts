@@ -5,6 +5,8 @@
  * Invariants:
  *  - halts/outlast-the-site: A halt lasts until its instance recovers or gets another version. It
  *    does not end because the site is stopped or offline, or because this orchestrator restarts.
+ *  - halts/failure-is-no-retry: When a failed update returns to a program that a site is known to
+ *    have rolled back, that site does not try the program again.
  */
 
 import { listNames } from '../../../core/base/list-names.ts';
@@ -16,6 +18,7 @@ import {
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
 import {
+  changeAtChild,
   differsOnlyInRows,
   isChangedElsewhere,
   pathOfChild,
@@ -24,7 +27,7 @@ import { describeRollback } from './describe-rollback.ts';
 import { failureOf, reportedRollback, rollbackAtSite } from './failures.ts';
 import { isUpdatingCopies } from './site-updates.ts';
 import { isJudgedAtSite, ownRollbackOf } from './site-versions.ts';
-import { currentVersion, isOnTrial, isRollbackManual } from './versions.ts';
+import { currentVersion, isOnTrial, isRollbackManual, versionOf } from './versions.ts';
 
 /** Stores which instances halt the rollout, because their reports may not last. */
 export function recordHalts(plan: ServicePlan): void {
@@ -56,19 +59,38 @@ function findHaltReason(plan: ServicePlan, instance: InstanceRecord): string | u
   return failureOf(plan, instance) ?? undefined;
 }
 
+/** Whether the current version is an automatic rollback to a version that has worked. */
+function isReturnAfterFailure({ service }: ServicePlan): boolean {
+  const { cause, outcome } = currentVersion(service) ?? {};
+  return service.owner === 'user' && cause === 'failure' && outcome === 'worked';
+}
+
+/**
+ * Whether the instance's site must not be sent the current version, because a new number would end
+ * its rollback of the same program (halts/failure-is-no-retry).
+ */
+export function keepsRollback(plan: ServicePlan, instance: InstanceRecord): boolean {
+  const { context, spec } = plan;
+  if (!reportedRollback(context, instance) || !isReturnAfterFailure(plan)) return false;
+  const path = pathOfChild(context.state, instance.child);
+  return changeAtChild(context.state.specOf(instance), spec, path) === 'none';
+}
+
 /**
  * Returns the outdated instances that no halt keeps from their update. A failure that predates a
  * change of values holds back the program, but not the values of the sites that already run it.
+ * A failure that predates a rollback keeps no site on the version that is being rolled back.
  */
 export function withoutHalted(
   plan: ServicePlan,
   outdated: readonly InstanceRecord[],
 ): readonly InstanceRecord[] {
-  const { context, generation, kept, spec } = plan;
+  const { context, generation, kept, service, spec } = plan;
   const isUnchanged = (one: InstanceRecord) =>
     one.generation !== generation &&
     plan.hasCurrentVersion(one) &&
-    isChangedElsewhere(context.state.specOf(one), spec, pathOfChild(context.state, one.child));
+    (keepsRollback(plan, one) ||
+      isChangedElsewhere(context.state.specOf(one), spec, pathOfChild(context.state, one.child)));
   const failed = kept.filter((one) =>
     one.generation === generation
       ? findHaltReason(plan, one) !== undefined
@@ -76,7 +98,11 @@ export function withoutHalted(
   );
   if (failed.length === 0) return outdated;
   if (failed.some((one) => sentGenerationOf(one) === generation)) return [];
-  return outdated.filter((one) => differsOnlyInRows(context.state.specOf(one), spec));
+  const isAbandoned = (one: InstanceRecord) =>
+    isReturnAfterFailure(plan) && versionOf(service, one.generation)?.outcome !== 'worked';
+  return outdated.filter(
+    (one) => isAbandoned(one) || differsOnlyInRows(context.state.specOf(one), spec),
+  );
 }
 
 /** The stored cause of a halt, or an empty string. */

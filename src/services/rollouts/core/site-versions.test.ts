@@ -167,9 +167,9 @@ describe('the root', () => {
     [...must(root.told.get(site), site).values()][0]?.version;
   const viewOf = ({ core, nowMs }: TestOrchestrator) =>
     serviceView(must(core.state.services.get('web'), 'web'), core.viewContext(nowMs));
-  function rollBack(root: TestOrchestrator, site: string): void {
+  function rollBack(root: TestOrchestrator, site: string, version = 2): void {
     const report = reportOf(must(root.on(site)[0], 'an instance'), 'RUNNING');
-    root.report(site, [{ ...report, rolledBack: { version: 2, reason: 'it crashed' } }]);
+    root.report(site, [{ ...report, rolledBack: { version, reason: 'it crashed' } }]);
     root.pass(1_000, 'ulm', 'jena');
   }
 
@@ -205,6 +205,20 @@ describe('the root', () => {
       phase: 'DEGRADED',
       halted: 'ulm rolled back version 2: it crashed',
     });
+  });
+
+  it('returns to a version without the site that rolled it back (halts/failure-is-no-retry)', () => {
+    const root = rootWithSites();
+    for (let round = 0; round < 3; round++) {
+      root.converge('ulm', 'jena');
+      root.pass(12_000, 'ulm', 'jena');
+    }
+    rollBack(root, 'jena');
+    root.request(web(fieldsOf('worse')));
+    expect([versionAt(root, 'ulm'), versionAt(root, 'jena')]).toEqual([3, 2]);
+    rollBack(root, 'ulm', 3);
+    expect([versionAt(root, 'ulm'), versionAt(root, 'jena')]).toEqual([4, 2]);
+    expect(viewOf(root).reason).toContain('jena rolled back');
   });
 });
 

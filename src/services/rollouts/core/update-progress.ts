@@ -17,7 +17,7 @@ import { releaseSiblings } from '../../applications/core/site-releases.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
 import { isUnaffected, keepsProgramAtSite } from '../../values/core/rollouts.ts';
 import { failureOf, rollbackAtSite } from './failures.ts';
-import { withoutHalted } from './halts.ts';
+import { keepsRollback, withoutHalted } from './halts.ts';
 import { canClusterUpdate, isOnCluster, runsAtOneChild } from './site-updates.ts';
 import { isJudgedAtSite } from './site-versions.ts';
 import { stopOf } from './stops.ts';
@@ -184,7 +184,8 @@ export function adoptSameProgram(plan: ServicePlan): void {
       isSameByGeneration.get(generation) ??
       (isSameProgram(own, spec) && (isForEachPlace(spec) || isSamePlace(own, spec)));
     isSameByGeneration.set(generation, isSame);
-    if (isSame || keepsProgramAtSite(context.state, instance, spec)) plan.adopt(instance);
+    if (keepsRollback(plan, instance)) plan.adopt(instance, { isUnsent: true });
+    else if (isSame || keepsProgramAtSite(context.state, instance, spec)) plan.adopt(instance);
   }
   for (const id of plan.adopted) {
     const successor = plan.successors.get(id);
