@@ -41,7 +41,8 @@ const BROKEN_JOURNEYS: Readonly<Record<string, BrokenJourney>> = {
     isSuitable: ({ actions, faults }, { storage }) =>
       storage.mqtt === 'host folder' &&
       actions.some(({ name, target }) => name === 'update' && target === 'mqtt') &&
-      faults.every(({ outage }) => outage === undefined),
+      // Most updates come with an outage, and a site completes them without its uplink.
+      faults.every(({ outage }) => outage !== 'box'),
     caught: /property 1: two instances of mqtt run at /,
   },
   'a cordon withdraws the services of a site': {
