@@ -292,3 +292,33 @@ it.each([1, 'per-site'])(
     expect([fleet.versions(), fleet.view.generation]).toEqual([['2'], 2]);
   },
 );
+
+it.each([
+  { replicas: 1, loses: 'uplink' },
+  { replicas: 1, loses: 'power' },
+  { replicas: 'per-site', loses: 'uplink' },
+  { replicas: 'per-site', loses: 'power' },
+])(
+  'does not count the silence of a site without $loses as proof, with replicas: $replicas',
+  async ({ loses, replicas }) => {
+    const fleet = await Fleet.start({ replicas, ...VOLUME, update: { provenAfter: '1s' } }, 1);
+    const { scenario } = fleet;
+    await fleet.apply('bad');
+    await scenario.world.until(() => fleet.versions().includes('bad'), 10 * SECOND, 'it starts');
+    // The last report that reaches the root says that the new version is ready.
+    await scenario.world.run(300);
+    scenario.cutOff('c1');
+    const machines = loses === 'power' ? [fleet.site, ...scenario.world.nodes] : [];
+    for (const machine of machines) machine.cutPower();
+    await fleet.run(12 * SECOND);
+    scenario.reconnect('c1');
+    // The site reconnects to the root before it has heard from its node.
+    for (const machine of machines) {
+      machine.start();
+      await fleet.run(3 * SECOND);
+    }
+    await fleet.run(40 * SECOND);
+    expect([fleet.versions(), fleet.view.generation]).toEqual([['1'], 3]);
+    expect(fleet.view.failedUpdate?.reason).toMatch(/has failed 5 times: exited with code 1/);
+  },
+);

@@ -159,7 +159,11 @@ export class Observations {
    */
   #storeReport(link: ObservedChild, report: InstanceReport, nowMs: number): void {
     if (!this.#isInstance(report.id)) return;
-    if (report.isUnheard && link.instances.has(report.id)) return;
+    if (report.isUnheard && link.instances.has(report.id)) {
+      // The previous report still routes clients, but cannot show that the instance stayed ready.
+      link.runs.delete(report.id);
+      return;
+    }
     link.instances.set(report.id, report);
     // The deadline of an update begins anew when a stopped instance starts (stops/keep-place), and
     // when a deferred one can continue.
