@@ -19,6 +19,7 @@ const settingsSchema = z.strictObject({
   inspect: stringList,
   update: z.optional(z.strictObject({ env: stringMap, write: stringMap })),
   error: z.optional(z.string()),
+  startsAlone: z._default(z.boolean(), false),
 });
 
 export interface ComposeCase extends z.output<typeof settingsSchema> {

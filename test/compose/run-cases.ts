@@ -70,7 +70,10 @@ export class CaseRunner {
   async run(projects: readonly ComposeCase[]): Promise<ReadonlyMap<string, CaseResult>> {
     const runs = projects.map((project): CaseRun => ({ project, result: {}, runIds: [] }));
     const active = () => runs.filter(({ result }) => !result.failure && !result.rejected);
-    await this.#runPhase('started', runs);
+    const alone = runs.filter(({ project }) => project.startsAlone);
+    const together = runs.filter(({ project }) => !project.startsAlone);
+    await this.#runPhase('started', together);
+    for (const run of alone) await this.#runPhase('started', [run]);
     const updates = active().filter(({ project }) => project.update);
     await this.#runPhase('updated', updates);
     // Look again, to catch a state that did not last, such as a one-shot service that runs twice.

@@ -1,0 +1,1 @@
+startsAlone: true
