@@ -49,7 +49,9 @@ test('the root lists a site below a region, and remembers it across a power cut'
 
   expect(await atRoot('get', 'sites', '-o', 'json')).toContain('"name": "pos"');
 
-  await fleet.apply('ulm', 'printer', { command: ['sh', '-c', 'exit 3'] });
+  // After a restart, the program would run for a moment, which the region might report last.
+  const restart = { policy: 'never' } as const;
+  await fleet.apply('ulm', 'printer', { command: ['sh', '-c', 'exit 3'], restart });
   await untilShown('get sites', /south\/ulm +failed +1\/2 .*printer: /);
 
   for await (const message of follow(fleet.api('root'), ['site'], { lost: () => {} })) {
