@@ -7,7 +7,11 @@
 import { placementHintsOf } from '../../../services/reconcile/core/assignments.ts';
 import { specOfAssignment } from '../../../services/reconcile/core/services.ts';
 import { stopOf } from '../../../services/rollouts/core/stops.ts';
-import { replacedInstances, versionOf } from '../../../services/rollouts/core/versions.ts';
+import {
+  isFallback,
+  replacedInstances,
+  versionOf,
+} from '../../../services/rollouts/core/versions.ts';
 import { specForChild } from '../../../services/values/core/child-specs.ts';
 import { knownVolumesOf } from '../../../services/volumes/core/volume-ids.ts';
 import { must } from '../../base/assert.ts';
@@ -84,6 +88,7 @@ function fieldsForCluster(
     // Pass a restart on only once the rollout has reached this instance.
     ...(version >= restart && { restart }),
     ...(manualGeneration && manualGeneration <= version && { manualVersion: manualGeneration }),
+    ...(isFallback(versionOf(service, version)) && { isFallback: true as const }),
     ...(target?.node && { node: target.node }),
     ...(selfOrganising && addition?.near && { near: addition.near }),
     ...((selfOrganising || hasLimitedCopies(state, service)) && { allowedCopies: share }),

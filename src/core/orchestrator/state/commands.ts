@@ -100,7 +100,7 @@ export type Decision =
   /**
    * Moves the instance to a later version without replacing it, because it already runs the same
    * program, or because it stands for all instances of a cluster, which updates them itself.
-   * With `isUnsent`, the child is not told of the new version (halts/failure-is-no-retry).
+   * With `isUnsent`, the child is not told of the new version (halts/outlast-a-failure).
    */
   | {
       readonly do: 'adopt';

@@ -33,6 +33,8 @@ export interface VersionRecord {
   outcome: 'open' | 'worked' | 'failed';
   /** For a service of the parent: the number that the parent has given this version. */
   parentVersion?: number | undefined;
+  /** For a service of the parent: the parent has returned to this version after a failure. */
+  isParentFallback?: true | undefined;
   /** Why the version failed. */
   reason?: string | undefined;
 }
@@ -311,7 +313,7 @@ export interface InstanceRecord {
   updatedSince?: number | undefined;
   /**
    * The generation that the child was last sent, if the later ones have changed only the values of
-   * other sites (values/affected-sites-only) or returned to it (halts/failure-is-no-retry).
+   * other sites (values/affected-sites-only) or returned to it (halts/outlast-a-failure).
    */
   sentGeneration?: number | undefined;
   /** The recent generations that the instance has skipped, because its site was unavailable. */

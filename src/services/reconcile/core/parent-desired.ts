@@ -10,9 +10,11 @@ import type { Command } from '../../../core/orchestrator/state/commands.ts';
 import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { followParentApplication, startFromAbsence } from '../../applications/core/site-history.ts';
+import { applyVersionDecision } from '../../applications/core/verdicts.ts';
 import { passOrderOn } from '../../live-migration/core/live-move-requests.ts';
-import { followParentVersions } from '../../rollouts/core/site-versions.ts';
+import { findRejectedFallback, followParentVersions } from '../../rollouts/core/site-versions.ts';
 import { followParentStop } from '../../rollouts/core/stop-requests.ts';
+import { isOnTrial, isRollbackManual } from '../../rollouts/core/versions.ts';
 import { takeKnownVolumes } from '../../volumes/core/volume-ids.ts';
 import { activeAssignments, recountReplicas } from './assignments.ts';
 import {
@@ -81,6 +83,8 @@ function followAssignments(
     if (active.length > 0) service.deleting = false;
     else if (!service.deleting) markDeleting(service, changes);
   }
+  for (const [service, assignments] of received)
+    endWithdrawnTrial(state, service, assignments, atMs, changes);
   const updated: ServiceRecord[] = [];
   for (const [service, assignments] of received) {
     const { generation } = service;
@@ -97,6 +101,30 @@ function followAssignments(
     const members = updated.filter(({ application }) => application === key);
     if (key !== undefined) followParentApplication(state, { key, updated: members }, atMs, changes);
   }
+}
+
+/**
+ * Rolls back the version on trial if the parent has withdrawn it in favour of a program that this
+ * site will not try again (site-versions/fallback-is-no-retry).
+ */
+function endWithdrawnTrial(
+  state: OrchestratorState,
+  service: ServiceRecord,
+  received: readonly SentAssignment[],
+  atMs: number,
+  changes: Changes,
+): void {
+  const { generation, key, parentVersion = 0 } = service;
+  const isRejected = (sent: SentAssignment) =>
+    (sent.version ?? 0) > parentVersion && findRejectedFallback(service, sent) !== undefined;
+  if (!isOnTrial(service) || isRollbackManual(service) || !received.some(isRejected)) return;
+  const reason = 'the parent has rolled it back';
+  applyVersionDecision(
+    state,
+    { do: 'failVersion', service: key, generation, reason },
+    atMs,
+    changes,
+  );
 }
 
 function findOrAddService(

@@ -5,8 +5,8 @@
  * Invariants:
  *  - halts/outlast-the-site: A halt lasts until its instance recovers or gets another version. It
  *    does not end because the site is stopped or offline, or because this orchestrator restarts.
- *  - halts/failure-is-no-retry: When a failed update returns to a program that a site is known to
- *    have rolled back, that site does not try the program again.
+ *  - halts/outlast-a-failure: When a failed update returns to a program that a site has rolled
+ *    back, that site's rollback still halts the program's rollout to the remaining sites.
  */
 
 import { listNames } from '../../../core/base/list-names.ts';
@@ -27,7 +27,7 @@ import { describeRollback } from './describe-rollback.ts';
 import { failureOf, reportedRollback, rollbackAtSite } from './failures.ts';
 import { isUpdatingCopies } from './site-updates.ts';
 import { isJudgedAtSite, ownRollbackOf } from './site-versions.ts';
-import { currentVersion, isOnTrial, isRollbackManual, versionOf } from './versions.ts';
+import { currentVersion, isFallback, isOnTrial, isRollbackManual, versionOf } from './versions.ts';
 
 /** Stores which instances halt the rollout, because their reports may not last. */
 export function recordHalts(plan: ServicePlan): void {
@@ -61,13 +61,13 @@ function findHaltReason(plan: ServicePlan, instance: InstanceRecord): string | u
 
 /** Whether the current version is an automatic rollback to a version that has worked. */
 function isReturnAfterFailure({ service }: ServicePlan): boolean {
-  const { cause, outcome } = currentVersion(service) ?? {};
-  return service.owner === 'user' && cause === 'failure' && outcome === 'worked';
+  const version = currentVersion(service);
+  return isFallback(version) && version?.outcome === 'worked';
 }
 
 /**
- * Whether the instance's site must not be sent the current version, because a new number would end
- * its rollback of the same program (halts/failure-is-no-retry).
+ * Whether the instance's site keeps the number that it has rolled back. With a new number, the halt
+ * would lapse until the site has reported again (halts/outlast-a-failure).
  */
 export function keepsRollback(plan: ServicePlan, instance: InstanceRecord): boolean {
   const { context, spec } = plan;
@@ -79,7 +79,7 @@ export function keepsRollback(plan: ServicePlan, instance: InstanceRecord): bool
 /**
  * Returns the outdated instances that no halt keeps from their update. A failure that predates a
  * change of values holds back the program, but not the values of the sites that already run it.
- * A failure that predates a rollback keeps no site on the version that is being rolled back.
+ * No halt keeps a site on a version that is being rolled back.
  */
 export function withoutHalted(
   plan: ServicePlan,
@@ -97,9 +97,10 @@ export function withoutHalted(
       : isUnchanged(one) && (one.haltReason ?? reportedRollback(context, one)) !== undefined,
   );
   if (failed.length === 0) return outdated;
-  if (failed.some((one) => sentGenerationOf(one) === generation)) return [];
   const isAbandoned = (one: InstanceRecord) =>
     isReturnAfterFailure(plan) && versionOf(service, one.generation)?.outcome !== 'worked';
+  if (failed.some((one) => sentGenerationOf(one) === generation))
+    return outdated.filter(isAbandoned);
   return outdated.filter(
     (one) => isAbandoned(one) || differsOnlyInRows(context.state.specOf(one), spec),
   );

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { must } from '../../../core/base/assert.ts';
-import type { DesiredMessage } from '../../../core/model/messages/messages.ts';
+import type { DesiredMessage, SentAssignment } from '../../../core/model/messages/messages.ts';
 import { serviceSpecSchema } from '../../../core/model/spec/service.ts';
 import { reportOf, TestOrchestrator, web } from '../../../core/orchestrator/testing/site.ts';
 import { serviceView, versionViews } from '../../reconcile/core/service-views.ts';
@@ -24,7 +24,7 @@ class Shop {
     this.run(12_000);
   }
 
-  assign(version: number, program: string, update = {}, manualVersion?: number): void {
+  assign(version: number, program: string, update = {}, more: Partial<SentAssignment> = {}): void {
     const spec = serviceSpecSchema.parse(fieldsOf(program, update));
     const message: DesiredMessage = {
       type: 'desired',
@@ -33,7 +33,7 @@ class Shop {
       from: this.#sent,
       to: ++this.#sent,
       more: false,
-      set: [{ id: 'db-1', service: 'db', spec, version, manualVersion }],
+      set: [{ id: 'db-1', service: 'db', spec, version, ...more }],
       unset: [],
       heartbeatMs: 1_000,
     };
@@ -107,6 +107,36 @@ describe('a site', () => {
     expect(shop.programs).toEqual(['better']);
   });
 
+  it.each([
+    { between: 'nothing', runs: 'good' },
+    { between: 'remote', runs: 'good' },
+    { between: 'deaf', runs: 'good' },
+    { between: 'better', runs: 'better' },
+  ])(
+    'skips a fallback to what it rolled back, after $between (site-versions/fallback-is-no-retry)',
+    ({ between, runs }) => {
+      const shop = new Shop();
+      shop.assign(2, 'bad');
+      shop.run(6_000);
+      if (between !== 'nothing') shop.assign(3, between);
+      shop.run(14_000);
+      const watchPrograms = () =>
+        Array.from({ length: 12 }, () => {
+          shop.run(500);
+          return shop.programs;
+        }).flat();
+      shop.assign(4, 'bad', {}, { isFallback: true });
+      expect(watchPrograms()).not.toContain('bad');
+      expect(shop.programs).toEqual([runs]);
+      expect(shop.site.reportToParent('db-1')?.rolledBack).toMatchObject({
+        version: 4,
+        reason: expect.stringContaining('exited with code 1'),
+      });
+      shop.assign(5, 'bad');
+      expect(watchPrograms()).toContain('bad');
+    },
+  );
+
   it('waits for a download without a deadline (site-versions/offline-is-no-failure)', () => {
     const shop = new Shop();
     shop.assign(2, 'remote', { deadline: '5s' });
@@ -125,7 +155,7 @@ describe('a site', () => {
 
   it('does not roll back across a manual version that it has skipped', () => {
     const shop = new Shop();
-    shop.assign(3, 'bad', {}, 2);
+    shop.assign(3, 'bad', {}, { manualVersion: 2 });
     shop.run(20_000);
     expect(shop.programs).toEqual(['bad']);
   });
@@ -153,6 +183,20 @@ it('a region reports the rollback of one of its sites', () => {
   });
 });
 
+it('a region tells its sites that a version is a fallback', () => {
+  const region = new TestOrchestrator();
+  region.cluster('ulm', ['box']);
+  for (const [at, program] of ['good', 'bad', 'good'].entries()) {
+    const spec = serviceSpecSchema.parse(fieldsOf(program));
+    const isFallback = at === 2 || undefined;
+    region.fromParent({ id: 'db-1', service: 'db', spec, version: at + 1, isFallback });
+    region.converge('ulm');
+    region.pass(12_000, 'ulm');
+    const [sent] = must(region.told.get('ulm'), 'ulm').values();
+    expect([sent?.version, sent?.isFallback]).toEqual([at + 1, isFallback]);
+  }
+});
+
 describe('the root', () => {
   function rootWithSites(): TestOrchestrator {
     const root = new TestOrchestrator();
@@ -167,10 +211,10 @@ describe('the root', () => {
     [...must(root.told.get(site), site).values()][0]?.version;
   const viewOf = ({ core, nowMs }: TestOrchestrator) =>
     serviceView(must(core.state.services.get('web'), 'web'), core.viewContext(nowMs));
-  function rollBack(root: TestOrchestrator, site: string, version = 2): void {
+  function rollBack(root: TestOrchestrator, site: string, version = 2, waitMs = 1_000): void {
     const report = reportOf(must(root.on(site)[0], 'an instance'), 'RUNNING');
     root.report(site, [{ ...report, rolledBack: { version, reason: 'it crashed' } }]);
-    root.pass(1_000, 'ulm', 'jena');
+    if (waitMs > 0) root.pass(waitMs, 'ulm', 'jena');
   }
 
   it('fails a version that a site has rolled back, although the site is ready', () => {
@@ -207,7 +251,7 @@ describe('the root', () => {
     });
   });
 
-  it('returns to a version without the site that rolled it back (halts/failure-is-no-retry)', () => {
+  it('returns to a version without the site that rolled it back (halts/outlast-a-failure)', () => {
     const root = rootWithSites();
     for (let round = 0; round < 3; round++) {
       root.converge('ulm', 'jena');
@@ -219,6 +263,26 @@ describe('the root', () => {
     rollBack(root, 'ulm', 3);
     expect([versionAt(root, 'ulm'), versionAt(root, 'jena')]).toEqual([4, 2]);
     expect(viewOf(root).reason).toContain('jena rolled back');
+  });
+
+  it('takes a failed version from every site, although one has skipped the fallback', () => {
+    const root = rootWithSites();
+    const settle = () => {
+      for (let round = 0; round < 3; round++) {
+        root.converge('ulm', 'jena');
+        root.pass(12_000, 'ulm', 'jena');
+      }
+    };
+    settle();
+    root.request(web(fieldsOf('worse')));
+    const [first, last] = versionAt(root, 'ulm') === 3 ? ['ulm', 'jena'] : ['jena', 'ulm'];
+    root.converge(first);
+    for (let round = 0; round < 20 && versionAt(root, last) !== 3; round++)
+      root.pass(1_000, 'ulm', 'jena');
+    rollBack(root, last, 3, 0);
+    expect([versionAt(root, first), versionAt(root, last)].sort()).toEqual([3, 4]);
+    rollBack(root, versionAt(root, first) === 4 ? first : last, 4);
+    expect([versionAt(root, first), versionAt(root, last)]).toEqual([4, 4]);
   });
 });
 

@@ -6,6 +6,8 @@
  * Invariants:
  *  - site-versions/rollback-holds: A site that has rolled back stays on the earlier program until
  *    the parent assigns another version.
+ *  - site-versions/fallback-is-no-retry: A site does not try a program that it has rolled back
+ *    merely because the parent returns to that program after a later version has failed.
  *  - site-versions/offline-is-no-failure: A version never fails at a site merely because its
  *    downloads cannot finish.
  *  - site-versions/resume-before-update: A site that has lost an instance before a new version has
@@ -46,7 +48,10 @@ import {
   versionOf,
 } from './versions.ts';
 
-type AssignedVersion = Pick<SentAssignment, 'spec' | 'version' | 'restart' | 'manualVersion'>;
+type AssignedVersion = Pick<
+  SentAssignment,
+  'spec' | 'version' | 'restart' | 'manualVersion' | 'isFallback'
+>;
 
 /**
  * Makes the highest version among the service's assignments its current version. Assignments with
@@ -99,6 +104,13 @@ function acceptVersion(
   // Compare the program too, because a parent that was restored from a backup reuses its numbers.
   if (service.rejected && version === service.parentVersion && isAssignedProgram(service, assigned))
     return; // site-versions/rollback-holds
+  const rejected = findRejectedFallback(service, assigned);
+  if (rejected && currentVersion(service)?.outcome !== 'open') {
+    service.rejected = rejected;
+    service.parentVersion = version;
+    service.parentRestart = restart;
+    return;
+  }
   const spec = specOfAssignment(assigned.spec);
   const isRestart = restart !== undefined && restart !== service.parentRestart;
   const change = isRestart ? 'instances' : changeOf(wantedSpec(service), spec);
@@ -116,7 +128,7 @@ function acceptVersion(
     service.updatedAtMs = atMs;
     if (isRestart) service.restartedAt = service.generation;
     if (hasSkippedManual) service.manualGeneration = service.generation;
-    recordParentVersion(service);
+    recordParentVersion(service, assigned);
     return;
   }
   // The parent may have rolled back too, in which case it now wants the program that runs.
@@ -124,11 +136,30 @@ function acceptVersion(
   if (!current) noteVersion(service, { cause: 'apply', declared: undefined, atMs });
   if (change === 'settings') changeSettings(state, service, spec, changes);
   else service.specs.set(service.generation, spec);
-  recordParentVersion(service);
+  recordParentVersion(service, assigned);
 }
 
-function recordParentVersion(service: ServiceRecord): void {
-  must(currentVersion(service), 'current version').parentVersion = service.parentVersion;
+function recordParentVersion(service: ServiceRecord, assigned?: AssignedVersion): void {
+  const current = must(currentVersion(service), 'current version');
+  current.parentVersion = service.parentVersion;
+  current.isParentFallback = assigned?.isFallback;
+}
+
+/**
+ * This site's earlier rollback of the program to which the parent has fallen back, if that program
+ * has not worked here since (site-versions/fallback-is-no-retry).
+ */
+export function findRejectedFallback(
+  service: ServiceRecord,
+  { isFallback, spec }: AssignedVersion,
+): ServiceRecord['rejected'] {
+  const hasProgram = ({ generation }: { readonly generation: number }) =>
+    changeOf(must(service.specs.get(generation), 'spec'), spec) !== 'instances';
+  if (!isFallback || hasProgram(service)) return undefined;
+  if (service.rejected && hasProgram(service.rejected)) return service.rejected;
+  const judged = service.versions?.findLast((one) => one.outcome !== 'open' && hasProgram(one));
+  if (judged?.outcome !== 'failed') return undefined;
+  return { generation: judged.generation, reason: judged.reason ?? '' };
 }
 
 /** The parent's number for one of this cluster's versions, or null if it is no longer known. */

@@ -239,6 +239,11 @@ export function replacedInstances(
   return assignment === undefined ? [] : state.instancesOfAssignment(assignment);
 }
 
+/** Whether the version is the automatic rollback of a failed one, here or further up the tree. */
+export function isFallback(version: VersionRecord | undefined): boolean {
+  return version?.cause === 'failure' || version?.isParentFallback === true;
+}
+
 /** Whether the current version replaces one that worked, and has not yet proved itself. */
 export function isOnTrial(service: ServiceRecord): boolean {
   return currentVersion(service)?.outcome === 'open' && lastWorking(service) !== undefined;
