@@ -369,3 +369,25 @@ it.each(Array.from({ length: series(1, 150) }, (_, at) => 122 + at))(
     expect(fleet.view).toMatchObject(running(...Object.keys(last).sort()));
   },
 );
+
+describe.each([
+  { from: 'per-site', to: 1, count: 1 },
+  { from: 1, to: 'per-site', count: 3 },
+])('an application that goes from replicas: $from to $to', ({ count, from, to }) => {
+  it.each(['1', '2', 'bad'])('keeps its members together, with version %s', async (till) => {
+    const fleet = await Fleet.start({ clusters: 3, nodes: 1, replicas: from });
+    const bySite = () => ['c1', 'c2', 'c3'].map((site) => fleet.versions(site));
+    const before = bySite();
+    const next = { ...FIRST, till };
+    await fleet.apply(next, {
+      db: { replicas: to },
+      till: { replicas: to },
+      web: { replicas: to },
+    });
+    await fleet.run(120 * SECOND);
+    const used = bySite().filter((versions) => Object.keys(versions).length > 0);
+    if (till === 'bad') expect(bySite()).toEqual(before);
+    else expect(used).toEqual(Array(count).fill(next));
+    expect(fleet.view.phase).toBe('RUNNING');
+  });
+});

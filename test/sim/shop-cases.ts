@@ -118,11 +118,6 @@ export const SHOP_CASES: Readonly<Record<string, ShopCase>> = {
       },
       {
         file: 'src/services/rollouts/core/update-progress.ts',
-        find: 'return !isForEachPlace(spec) || present.every(isConfirmed);',
-        replace: 'return true;',
-      },
-      {
-        file: 'src/services/rollouts/core/update-progress.ts',
         find: "if (service.owner === 'parent' && !isJudgedAtSite(plan, instance)) continue;",
         replace: "if (service.owner === 'parent') continue;",
       },

@@ -322,3 +322,50 @@ it.each([
     expect(fleet.view.failedUpdate?.reason).toMatch(/has failed 5 times: exited with code 1/);
   },
 );
+
+it('does not release a version to the next site on the word of a silent one', async () => {
+  const spec = { replicas: 'per-site', ...VOLUME, update: { provenAfter: '1s' } };
+  const fleet = await Fleet.start(spec, 1, 2);
+  const { scenario } = fleet;
+  await fleet.apply('bad');
+  await scenario.world.until(() => fleet.versions('').includes('bad'), 10 * SECOND, 'it starts');
+  const [first, next] = fleet.versions('c1').includes('bad') ? ['c1', 'c2'] : ['c2', 'c1'];
+  await scenario.world.run(300);
+  scenario.cutOff(first);
+  // Once the first site counts as offline, the rollout rightly tries another one.
+  await fleet.run(3 * SECOND, () => expect(fleet.versions(next)).toEqual(['1']));
+});
+
+it('does not count the silence of a node as proof', async () => {
+  const fleet = await Fleet.start({ replicas: 1, ...VOLUME, update: { provenAfter: '1s' } }, 1);
+  const { world } = fleet.scenario;
+  await fleet.apply('bad');
+  await world.until(() => fleet.versions().includes('bad'), 10 * SECOND, 'it starts');
+  await world.run(300);
+  fleet.scenario.cutOff('c1');
+  for (const node of world.nodes) node.cutPower();
+  await fleet.run(12 * SECOND);
+  for (const node of world.nodes) node.start();
+  await fleet.run(40 * SECOND);
+  expect(fleet.versions()).toEqual(['1']);
+});
+
+describe.each([{}, VOLUME])('a service with %o whose kind of replicas changes', (data) => {
+  it.each([
+    ['per-site', 1, 1],
+    ['per-node', 1, 1],
+    [1, 'per-site', 3],
+    ['per-site', 2, 2],
+  ])('goes from %s to %s', async (from, to, count) => {
+    for (const version of ['1', '2', 'bad']) {
+      const fleet = await Fleet.start({ replicas: from, ...data }, 1, 3);
+      const before = fleet.versions('');
+      await fleet.apply(version, { replicas: to });
+      await fleet.run(90 * SECOND);
+      const expected = version === 'bad' ? before : Array(count).fill(version);
+      expect
+        .soft([version, fleet.versions(''), fleet.view.phase])
+        .toEqual([version, expected, 'RUNNING']);
+    }
+  });
+});

@@ -9,6 +9,8 @@
  *    version that assigned it. Otherwise an old REFUSED could undo a new placement.
  *  - reports/gap-ends-session: A gap in the sequence of reports ends the session. The child sends a
  *    new hello and reports everything.
+ *  - reports/silence-is-no-proof: An instance counts as having stayed ready only until its child's
+ *    last report. A child that has just lost its link or its power still looks ready for seconds.
  *  - reports/via-other-replica: With leadership on demand, a child may have its session with
  *    another replica (`via`), which reports it. The latest report counts. While this replica is
  *    connected to that one, the child is not silent. A child that no replica reports to a new
@@ -110,6 +112,7 @@ export class Observations {
   shiftClock(ms: number): void {
     for (const link of this.children.values()) {
       link.lastHeardMs += ms;
+      link.confirmedMs += ms;
       for (const run of link.runs.values()) run.sinceMs += ms;
     }
     for (const byChild of this.#refusals.values()) {
@@ -145,7 +148,7 @@ export class Observations {
     for (const { digest, id } of link.contents.values()) link.sentContents.set(id, digest);
     link.summary = hello.summary;
     link.volumes = hello.volumes;
-    link.lastHeardMs = nowMs;
+    link.lastHeardMs = link.confirmedMs = nowMs;
     link.hasConnected = true;
     const present = new Set(hello.instances.map(({ id }) => id));
     for (const id of link.instances.keys()) if (!present.has(id)) link.instances.delete(id);
@@ -182,7 +185,7 @@ export class Observations {
   reportReceived(link: ObservedChild, report: Report, nowMs: number): boolean {
     if (report.sequence !== link.sequence + 1) return false;
     link.sequence = report.sequence;
-    link.lastHeardMs = nowMs;
+    link.lastHeardMs = link.confirmedMs = nowMs;
     link.version = Math.max(link.version, report.version);
     if (report.heartbeatMs !== undefined)
       link.heartbeatMs = Math.max(report.heartbeatMs, link.sentHeartbeatMs);
@@ -232,13 +235,16 @@ export class Observations {
     return instance.leaving === null && !instance.lost && report !== null && isReadyIn(report);
   }
 
-  /** Whether the instance has been ready for long enough that the one it replaces may stop. */
-  isProven(instance: InstanceRecord, provenAfterMs: number, nowMs: number): boolean {
-    const { runs, version = 0 } = this.children.get(instance.child ?? '') ?? {};
+  /**
+   * Whether the instance has been ready for long enough that the one it replaces may stop
+   * (reports/silence-is-no-proof).
+   */
+  isProven(instance: InstanceRecord, provenAfterMs: number): boolean {
+    const { confirmedMs = 0, runs, version = 0 } = this.children.get(instance.child ?? '') ?? {};
     const run = runs?.get(instance.id);
     const isPresent = version >= (instance.updatedSince ?? 0);
     if (!this.isReady(instance) || !isPresent || !run) return false;
-    return nowMs - run.sinceMs >= provenAfterMs || this.isCompleted(instance);
+    return Math.max(0, confirmedMs - run.sinceMs) >= provenAfterMs || this.isCompleted(instance);
   }
 
   isCompleted(instance: InstanceRecord): boolean {
@@ -259,7 +265,7 @@ export class Observations {
     const { child, generation, id } = instance;
     const isAway = child !== null && !this.hasSession(child);
     const isWaiting = isAway || isQueued || this.reportOf(instance)?.isQueued;
-    if (isWaiting || this.isProven(instance, provenAfterMs, nowMs)) {
+    if (isWaiting || this.isProven(instance, provenAfterMs)) {
       this.#unproven.delete(id);
       return nowMs;
     }
@@ -399,7 +405,7 @@ export class Observations {
       link.volumes = child.volumes;
       link.features = observedFieldsOf(child) ?? {};
       noteContents(link, child.contents);
-      link.lastHeardMs = heardMs;
+      link.lastHeardMs = link.confirmedMs = heardMs;
       link.heartbeatMs = heartbeatMsFor(this.children.size, link.heartbeatMs);
       link.hasConnected = true;
       link.instances.clear();
@@ -430,7 +436,7 @@ export class Observations {
   refreshViaPeers(connected: ReadonlySet<string>, nowMs: number): void {
     for (const link of this.children.values())
       if (link.via !== null && link.session !== null && connected.has(link.via))
-        link.lastHeardMs = nowMs;
+        link.lastHeardMs = link.confirmedMs = nowMs;
   }
 
   /**

@@ -48,6 +48,11 @@ export interface ObservedChild {
    */
   lastHeardMs: number;
   /**
+   * The latest time at which the reports are known to have been true. Unlike `lastHeardMs`, it never
+   * gives the child the benefit of the doubt.
+   */
+  confirmedMs: number;
+  /**
    * The child's heartbeat interval. After a change, the longer of the two applies until the child
    * confirms the new one.
    */
@@ -91,6 +96,7 @@ export function newObservedChild(startedAtMs: number): ObservedChild {
     instances: new Map(),
     runs: new Map(),
     lastHeardMs: startedAtMs,
+    confirmedMs: startedAtMs,
     heartbeatMs: HEARTBEAT_MS,
     sentHeartbeatMs: HEARTBEAT_MS,
     isInOutage: false,

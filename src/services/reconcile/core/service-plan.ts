@@ -289,13 +289,13 @@ export class ServicePlan {
     const known = this.#provenGenerations.get(generation);
     if (known !== undefined) return known;
     if (versionOf(this.service, generation)?.outcome === 'worked') return true;
-    const { nowMs, observations, state } = this.context;
+    const { observations, state } = this.context;
     const { provenAfter } = state.specOf(instance).update;
     const all = this.whole.kept.filter((other) => other.generation === generation);
     // A site that a change of values has left alone says nothing about the new values.
     const changed = all.filter((other) => !isUnaffected(state, other));
     const isProven = (changed.length > 0 ? changed : all).some((other) =>
-      observations.isProven(other, provenAfter, nowMs),
+      observations.isProven(other, provenAfter),
     );
     this.#provenGenerations.set(generation, isProven);
     return isProven;

@@ -50,7 +50,7 @@ function findHaltReason(plan: ServicePlan, instance: InstanceRecord): string | u
     const hasRecovered =
       rollback === null &&
       !isUpdatingCopies(instance, context.observations) &&
-      context.observations.isProven(instance, spec.update.provenAfter, context.nowMs);
+      context.observations.isProven(instance, spec.update.provenAfter);
     return hasRecovered ? undefined : instance.haltReason;
   }
   if (rollback !== null) return rollback;

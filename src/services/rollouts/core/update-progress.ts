@@ -87,29 +87,9 @@ function hasProvedItself(plan: ServicePlan): boolean {
   return (
     (hasRun || isAbsent(plan.spec)) &&
     present.every((one) => plan.isProven(one) && hasStayedReady(plan, one)) &&
-    isConfirmedBySites(plan, present) &&
     !kept.some(hasFailed) &&
     !kept.some((one) => one.generation !== generation && plan.isUpdatable(one))
   );
-}
-
-/**
- * Whether the sites were still reporting when `provenAfter` had passed. A site that has just lost
- * its uplink or its power looks ready until it counts as silent. If that were enough, a crashing
- * version would count as working, and the site's rollback would no longer fail it.
- */
-function isConfirmedBySites(plan: ServicePlan, present: readonly InstanceRecord[]): boolean {
-  const { context, generation, kept, service, spec } = plan;
-  if (!lastWorking(service) || isAbsent(spec)) return true;
-  const { nowMs, observations } = context;
-  const isProvenAt = (one: InstanceRecord, atMs: number) =>
-    observations.isProven(one, spec.update.provenAfter, atMs);
-  const isConfirmed = (one: InstanceRecord) =>
-    !isOnCluster(plan, one) ||
-    isProvenAt(one, observations.children.get(one.child ?? '')?.lastHeardMs ?? nowMs);
-  const proven = kept.filter((one) => one.generation === generation && isProvenAt(one, nowMs));
-  if (proven.length > 0 && !proven.some(isConfirmed)) return false;
-  return !isForEachPlace(spec) || present.every(isConfirmed);
 }
 
 function wantsInstances({ group, spec }: ServicePlan): boolean {
@@ -162,7 +142,7 @@ function hasStayedReady(
   instance: InstanceRecord,
 ): boolean {
   if (!isForEachPlace(spec) || !lastWorking(service)) return true;
-  return context.observations.isProven(instance, spec.update.provenAfter, context.nowMs);
+  return context.observations.isProven(instance, spec.update.provenAfter);
 }
 
 /**
