@@ -28,6 +28,7 @@ import { programsThatUse, usersOf } from '../../kinds/config/rules.ts';
 import type { ConfigSpec } from '../../kinds/config/schema.ts';
 import type { NamespaceSpec } from '../../kinds/namespace/schema.ts';
 import { RULES } from '../../kinds/rules.ts';
+import type { SealedSecretSpec } from '../../kinds/secret/schema.ts';
 import type { ClientRequest, RequestRefusal } from '../../model/requests.ts';
 import type { ServiceSpec } from '../../model/spec/service.ts';
 import type { RequestOf } from '../requests/request-handler.ts';
@@ -170,7 +171,9 @@ function ofResource(
     case 'Artifact': {
       const access = (spec as Partial<ConfigSpec>).nodes ? [NODE_ACTION] : [];
       const own = { subject, scope: scopeOfName(name), access };
-      return [own, ...ofReaders(state, `${kind}/${name}`)];
+      // Programs read the secret of a site under the name that it provides.
+      const { provides = name } = spec as Partial<SealedSecretSpec>;
+      return [own, ...ofReaders(state, `${kind}/${provides}`)];
     }
     default:
       return RULES.get(kind)?.hostUsers?.(state, request) ?? [];
