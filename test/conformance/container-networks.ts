@@ -172,6 +172,26 @@ function changeTests(suite: () => NetworkSuite): void {
     expect(await node.ask('db-1', 'db')).toBe('db-1');
   });
 
+  test('an update removes no network (docker/update-keeps-network)', async () => {
+    const { engine, networks, node } = suite();
+    const readId = async () =>
+      engine.docker('network', 'inspect', '-f', '{{.Id}}', ...(await networks()));
+    await node.stage('db-1', on('back'));
+    const first = await readId();
+    await node.run('db-1', on('back'));
+    await node.stage('db-2', on('back'));
+    await node.runtime.remove('db-1');
+    await node.run('db-2', on('back'));
+    expect(await readId()).toBe(first);
+  });
+
+  test('the network of a dropped staging gives way to one that needs its subnet', async () => {
+    const { networks, node } = suite();
+    await node.stage('db-1', on({ name: 'back', subnets }));
+    await node.run('shop_db-2', on({ name: 'back', subnets }));
+    expect(await networks()).toHaveLength(1);
+  });
+
   test('a changed definition gives a new network, and the old one goes with its users', async () => {
     const { engine, networks, node } = suite();
     await node.run('db-1', on('back'));

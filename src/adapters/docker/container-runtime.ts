@@ -357,6 +357,7 @@ export class ContainerRuntime implements Runtime {
         await unmountSubpaths(containerName(this.#node, id));
         await this.#engine.removeContainer(containerName(this.#node, id));
         this.#shared.forget(id);
+        this.#networks.release(id);
         await this.#networks.prune();
         await this.#imageVolumes.release(id);
         this.#creator.forget(containerName(this.#node, id));

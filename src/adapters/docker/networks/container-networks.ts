@@ -4,6 +4,8 @@
  *
  *  - docker/no-shadowed-routes: A bridge network is never created with a subnet that overlaps a
  *    route of the node.
+ *  - docker/update-keeps-network: An update does not remove a network that its new instances use.
+ *    Some engines never start again if they lose power during a removal (moby/moby#45057).
  */
 import { isIP } from 'node:net';
 import { SerialQueue } from '../../../async/serial-queue.ts';
@@ -35,6 +37,8 @@ import {
 } from './network-config.ts';
 import { readNodeRoutes } from './node-routes.ts';
 
+type NetworkStep = 'staging' | 'starting';
+
 export class ContainerNetworks {
   readonly #engine: EngineApi;
   readonly #networks: EngineNetworks;
@@ -43,6 +47,11 @@ export class ContainerNetworks {
   readonly #queue = new SerialQueue();
   /** The networks of instances that are being staged or started, and may have no container yet. */
   readonly #claims = new Map<string, readonly string[]>();
+  /**
+   * The networks of the instance that each service has staged last. The runtime is not told when a
+   * staged instance is dropped, so these give way if another network cannot be created.
+   */
+  readonly #staged = new Map<string, { readonly id: string; readonly names: readonly string[] }>();
   /** False if the node is known to have no networks, which saves the engine calls of `prune`. */
   #mayHaveNetworks = true;
 
@@ -53,15 +62,18 @@ export class ContainerNetworks {
   }
 
   /**
-   * Rejects as `attach` would, by creating the networks and removing them again. Skips those whose
-   * subnets are held by a network that the same update may be replacing.
+   * Rejects as `attach` would, by creating the networks, and keeps them until `release`
+   * (docker/update-keeps-network). Skips those whose subnets are held by a network that the same
+   * update may be replacing.
    */
   async stage(user: NetworkMember): Promise<void> {
-    if (joinedNetworksOf(user.assignment.spec).length === 0) return;
+    const { id, service, spec } = user.assignment;
+    if (joinedNetworksOf(spec).length === 0) return;
     try {
-      await this.#queue.run(() => this.#createMissing(user, 'staging'));
+      await this.#queue.run(() => this.#provide(user, 'staging'));
+      this.#staged.set(`${scopeOf(user)} ${service}`, { id, names: this.#claims.get(id) ?? [] });
     } finally {
-      this.release(user.assignment.id);
+      this.#claims.delete(id);
       await this.prune();
     }
   }
@@ -74,7 +86,7 @@ export class ContainerNetworks {
     const { spec } = request.assignment;
     const wanted = joinedNetworksOf(spec);
     if (wanted.length === 0) return undefined;
-    const all = await this.#queue.run(() => this.#createMissing(request, 'starting'));
+    const all = await this.#queue.run(() => this.#provide(request, 'starting'));
     const joined = wanted.map((one) => {
       const network = this.#find(all, scopeOf(request), one);
       if (network) return { network, endpoint: endpointConfig(request, one) };
@@ -116,22 +128,30 @@ export class ContainerNetworks {
       if (!present.includes(name)) await this.#networks.connect(name, containerId, endpoint);
   }
 
-  /** Call this when the start has ended. From then on, the container keeps its networks. */
+  /** Call this when the start has ended, after which the container keeps its networks. */
   release(id: string): void {
     this.#claims.delete(id);
+    for (const [service, staged] of this.#staged)
+      if (staged.id === id) this.#staged.delete(service);
   }
 
   /** Removes the networks without users. Never rejects: the next call tries again. */
   async prune(): Promise<void> {
-    const removeUnused = async () => {
-      const own = (await this.#networks.list()).filter((one) => this.#isOwn(one));
-      const containers = own.length === 0 ? [] : await this.#listContainers();
-      let kept = 0;
-      for (const network of own)
-        if (this.#isUsed(network, containers) || !(await this.#networks.remove(network))) kept += 1;
-      this.#mayHaveNetworks = kept > 0;
-    };
-    if (this.#mayHaveNetworks) await this.#queue.run(removeUnused).catch(() => undefined);
+    if (this.#mayHaveNetworks)
+      await this.#queue.run(() => this.#removeUnused()).catch(() => undefined);
+  }
+
+  async #removeUnused({ keepsStaged = true } = {}): Promise<void> {
+    const own = (await this.#networks.list()).filter((one) => this.#isOwn(one));
+    const containers = own.length === 0 ? [] : await this.#listContainers();
+    const isStaged = ({ Name }: EngineNetwork) =>
+      keepsStaged && [...this.#staged.values()].some(({ names }) => names.includes(Name));
+    let kept = 0;
+    for (const network of own) {
+      const isNeeded = isStaged(network) || this.#isUsed(network, containers);
+      if (isNeeded || !(await this.#networks.remove(network))) kept += 1;
+    }
+    this.#mayHaveNetworks = kept > 0;
   }
 
   /** Returns the firewall identity of a container, or null if it has no address. */
@@ -151,11 +171,20 @@ export class ContainerNetworks {
     return { address, gateway: first?.gateway, pid: client.pid, subnets };
   }
 
+  /** Like `createMissing`, but takes the subnets of networks that were only staged if it must. */
+  async #provide(user: NetworkMember, step: NetworkStep): Promise<readonly EngineNetwork[]> {
+    try {
+      return await this.#createMissing(user, step);
+    } catch (error) {
+      const isUnsuitable = error instanceof CodedError && error.code === 'node_unsuitable';
+      if (!isUnsuitable || this.#staged.size === 0) throw error;
+      await this.#removeUnused({ keepsStaged: false });
+      return await this.#createMissing(user, step);
+    }
+  }
+
   /** Returns all networks of the engine. */
-  async #createMissing(
-    user: NetworkMember,
-    step: 'staging' | 'starting',
-  ): Promise<readonly EngineNetwork[]> {
+  async #createMissing(user: NetworkMember, step: NetworkStep): Promise<readonly EngineNetwork[]> {
     const scope = scopeOf(user);
     const wanted = joinedNetworksOf(user.assignment.spec);
     const names = wanted.map((network) => engineNameOf(this.#node, scope, network));
