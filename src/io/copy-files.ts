@@ -2,7 +2,7 @@
 import { constants } from 'node:fs';
 import { chmod, chown, copyFile, mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { type FolderFile, subfoldersOf } from '../core/model/spec/artifact.ts';
+import { type FolderFile, subfoldersOf, withoutFolders } from '../core/model/spec/artifact.ts';
 import type { FileAccess } from '../core/model/spec/fields.ts';
 
 export interface CopyOptions {
@@ -24,7 +24,7 @@ export async function copyFiles(
 ): Promise<void> {
   const subfolders = [...subfoldersOf(files)].map((path) => join(target, path));
   for (const folder of subfolders) await mkdir(folder);
-  for (const file of files) {
+  for (const file of withoutFolders(files)) {
     const path = join(target, file.path);
     await copyFile(sourceOf(file), path, constants.COPYFILE_FICLONE);
     await setAccess(path, { ...file, mode: file.mode ?? fileMode });

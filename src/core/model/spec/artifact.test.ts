@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { limits } from '../../base/limits/limits.ts';
-import { diskBytesOfFolder, readFolder, writeFolder } from './artifact.ts';
+import { diskBytesOfFolder, readFolder, subfoldersOf, writeFolder } from './artifact.ts';
 
 const sha256 = 'ab'.repeat(32);
 
@@ -26,6 +26,12 @@ const file = (path: string, bytes = 0) => ({ path, bytes, sha256: '0'.repeat(64)
 test('a folder counts whole blocks for its files, and one for each subfolder', () => {
   const files = [file('a/b/empty'), file('a/small', 1), file('large', limits.blockBytes + 1)];
   expect(diskBytesOfFolder(files)).toBe(6 * limits.blockBytes);
+});
+
+test('an empty folder stays in its list, and counts as a subfolder', () => {
+  const files = readFolder(writeFolder([{ ...file('a/b'), isFolder: true }]));
+  expect([...subfoldersOf(files)]).toEqual(['a', 'a/b']);
+  expect(diskBytesOfFolder(files)).toBe(2 * limits.blockBytes);
 });
 
 test('subfolders are limited in depth and in number', () => {

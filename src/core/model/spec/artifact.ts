@@ -62,6 +62,8 @@ const folderSchema = z.object({
         path: pathSchema('entry'),
         sha256: hashSchema,
         bytes: blobBytesSchema,
+        /** An empty folder. It names the empty blob, so that it is sent like an empty file. */
+        isFolder: z.optional(z.literal(true)),
         ...storedAccessFields,
       }),
     )
@@ -72,7 +74,9 @@ export type FolderFile = z.output<typeof folderSchema>['files'][number];
 /** Encodes a folder as a blob. The same files always produce the same blob. */
 export function writeFolder(files: readonly FolderFile[]): string {
   const sorted = files
-    .map(({ path, sha256, bytes, ...file }) => ({ path, sha256, bytes, ...fileAccessOf(file) }))
+    .map(({ path, sha256, bytes, isFolder, ...file }) => {
+      return { path, sha256, bytes, isFolder, ...fileAccessOf(file) };
+    })
     .sort((a, b) => (a.path < b.path ? -1 : 1));
   return JSON.stringify({ files: sorted });
 }
@@ -86,10 +90,16 @@ export function readFolder(text: string): readonly FolderFile[] {
   return folder.data.files;
 }
 
+/** The entries of a list that are not empty folders. */
+export function withoutFolders(files: readonly FolderFile[]): FolderFile[] {
+  return files.filter(({ isFolder }) => !isFolder);
+}
+
 /** The paths of all subfolders, each after its parent. Throws `too_large` above the limits. */
 export function subfoldersOf(files: readonly FolderFile[]): ReadonlySet<string> {
   const folders = new Set<string>();
-  for (const { path } of files) {
+  for (const file of files) {
+    const path = file.isFolder ? `${file.path}/` : file.path;
     for (let at = path.indexOf('/'), depth = 1; at >= 0; at = path.indexOf('/', at + 1)) {
       if (depth++ > limits.artifactDepth)
         throw new CodedError(
@@ -117,7 +127,7 @@ export function diskBytesOf(bytes: number, blockBytes: number = limits.blockByte
 /** The disk space that a folder with these files takes, including its subfolders. */
 export function diskBytesOfFolder(files: readonly FolderFile[]): number {
   const folderBytes = subfoldersOf(files).size * limits.blockBytes;
-  return files.reduce((sum, { bytes }) => sum + diskBytesOf(bytes), folderBytes);
+  return withoutFolders(files).reduce((sum, { bytes }) => sum + diskBytesOf(bytes), folderBytes);
 }
 
 export function blobOf({ sha256, bytes }: FileBlob): BlobReference {

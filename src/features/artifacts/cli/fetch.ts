@@ -27,8 +27,8 @@ export async function fetchContents(
   if (blob.folder)
     for (const file of await filesOf(client, blob)) {
       const target = join(draft, file.path);
-      await mkdir(dirname(target), { recursive: true });
-      await fetchFile(client, blobOf(file), target);
+      await mkdir(file.isFolder ? target : dirname(target), { recursive: true });
+      if (!file.isFolder) await fetchFile(client, blobOf(file), target);
     }
   else await fetchFile(client, blob, draft);
   await rename(draft, path);

@@ -14,6 +14,7 @@ import type { Shell } from '../../../cli/shell.ts';
 import { UploadGuard } from '../../../cli/upload-guard.ts';
 import { fullKey, relativeKey, shortKey } from '../../../core/base/namespaces.ts';
 import { CodedError } from '../../../core/model/errors.ts';
+import { withoutFolders } from '../../../core/model/spec/artifact.ts';
 import { artifactKind } from '../core/kind/kind.ts';
 import type { ArtifactView } from '../core/kind/schema.ts';
 import { artifactLimits } from '../core/limits.ts';
@@ -200,7 +201,7 @@ function registerRestore(group: Command, shell: Shell): void {
         const { spec } = (await client.resource(artifactKind, name)) as ArtifactView;
         if (!spec.folder) throw new CodedError('conflict', `artifact ${name} is not a folder`);
         const { blobs, objects } = clientsOf(client);
-        const files = await filesOf(blobs, spec);
+        const files = withoutFolders(await filesOf(blobs, spec));
         const values = files.map(({ bytes, path, sha256 }) => ({
           key: fullKey(path, client.transport.namespace),
           sha256,

@@ -22,6 +22,11 @@ export interface BlobOrigin {
   readonly bytes: string | Uint8Array;
 }
 
+const EMPTY: BlobOrigin = {
+  blob: { sha256: createHash('sha256').digest('hex'), bytes: 0, folder: false },
+  bytes: new Uint8Array(),
+};
+
 /**
  * Returns the blobs to upload for a path. For a folder, these are the blobs of its files, followed
  * by the blob with its file list, which has the files' modes and owners if `shouldPreserve` is set.
@@ -42,17 +47,17 @@ export async function originsOf(
   if (!found.isDirectory()) return [await fileOrigin(guard, path)];
   const files: FolderFile[] = [];
   const origins: BlobOrigin[] = [];
-  for (const name of await namesIn(path)) {
+  for (const { isFolder, name } of await entriesIn(path)) {
     const problem = findPathProblem(name, 'entry');
     if (problem !== null)
       throw new CodedError(
         'invalid_request',
         `${JSON.stringify(join(path, name))}: expected ${problem}`,
       );
-    const origin = await fileOrigin(guard, await guard.admitFrom(path, name));
+    const origin = isFolder ? EMPTY : await fileOrigin(guard, await guard.admitFrom(path, name));
     origins.push(origin);
-    const access = shouldPreserve ? await accessOf(join(path, name)) : {};
-    files.push({ path: name, ...origin.blob, ...access });
+    const access = shouldPreserve && !isFolder ? await accessOf(join(path, name)) : {};
+    files.push({ path: name, ...origin.blob, isFolder, ...access });
   }
   return [...origins, folderOrigin(files)];
 }
@@ -76,17 +81,27 @@ async function fileOrigin(guard: UploadGuard, path: string): Promise<BlobOrigin>
   return { blob: { sha256, bytes, folder: false }, bytes: path };
 }
 
-/** The files in a folder and its subfolders. Links count as files, and are not followed. */
-async function namesIn(folder: string): Promise<readonly string[]> {
-  const names: string[] = [];
+interface FolderEntry extends Pick<FolderFile, 'isFolder'> {
+  readonly name: string;
+}
+
+/**
+ * The files and the empty folders below a folder. Programs such as Postgres do not start without
+ * their empty folders. Links count as files, and are not followed.
+ */
+async function entriesIn(folder: string): Promise<readonly FolderEntry[]> {
+  const entries: FolderEntry[] = [];
   for (const entry of await readdir(folder, { withFileTypes: true })) {
-    const path = join(folder, entry.name);
-    if (entry.isDirectory())
-      names.push(...(await namesIn(path)).map((name) => `${entry.name}/${name}`));
-    else if ((await stat(path).catch(() => null))?.isFile()) names.push(entry.name);
+    const { name } = entry;
+    const path = join(folder, name);
+    if (entry.isDirectory()) {
+      const inner = await entriesIn(path);
+      if (inner.length === 0) entries.push({ name, isFolder: true });
+      entries.push(...inner.map((one) => ({ ...one, name: `${name}/${one.name}` })));
+    } else if ((await stat(path).catch(() => null))?.isFile()) entries.push({ name });
     else throw new CodedError('invalid_request', `${path} is not a file`);
   }
-  if (names.length > limits.artifactFiles)
+  if (entries.length > limits.artifactFiles)
     throw new CodedError('too_large', `${folder} has more than ${limits.artifactFiles} files`);
-  return names;
+  return entries;
 }

@@ -19,9 +19,10 @@ beforeAll(async () => {
   group = await startGroup({ voters: 3, learners: 1, clusters: { garching: 1 } });
   site = group.site;
   files = join(site.directory, 'files');
-  await mkdir(join(files, 'lib'), { recursive: true });
+  await mkdir(join(files, 'lib/spool/empty'), { recursive: true });
   await writeFile(join(files, 'lib/text'), 'from a folder\n');
-  const program = '#!/bin/sh\ncat lib/text settings; wc -c < model; exec sleep 1000000';
+  const program =
+    '#!/bin/sh\ncat lib/spool/empty/../../text settings; wc -c < model; exec sleep 1000000';
   await writeFile(join(files, 'program'), program);
   await writeFile(join(files, 'settings'), 'settings 1\n');
   await writeFile(join(files, 'model'), randomBytes(MODEL_BYTES));
@@ -77,6 +78,7 @@ test('a service finds its files on its node, also after a reboot without a link'
   const copy = join(site.directory, 'copy');
   await tendril('artifact', 'get', 'lib', copy);
   expect(await readFile(join(copy, 'text'), 'utf8')).toBe('from a folder\n');
+  expect(await readdir(join(copy, 'spool/empty'))).toEqual([]);
 });
 
 test('a new version of a file replaces the instance, and a used one cannot be deleted', async () => {

@@ -26,7 +26,11 @@ import { KeyedQueue } from '../../../../async/keyed-queue.ts';
 import { SerialQueue } from '../../../../async/serial-queue.ts';
 import { freeBytesOf } from '../../../../core/base/free-space.ts';
 import { CodedError } from '../../../../core/model/errors.ts';
-import { type FolderFile, subfoldersOf } from '../../../../core/model/spec/artifact.ts';
+import {
+  type FolderFile,
+  subfoldersOf,
+  withoutFolders,
+} from '../../../../core/model/spec/artifact.ts';
 import { type FileAccess, fileAccessOf } from '../../../../core/model/spec/fields.ts';
 import { copyFiles } from '../../../../io/copy-files.ts';
 import { linkOrCopy } from '../../../../io/link-or-copy.ts';
@@ -152,7 +156,7 @@ export class FileBlobStore implements BlobStore {
         if (subfolders.size > 0) await freeUpSpace(subfolders.size);
         const folders = ['', ...subfolders].map((path) => join(draft, path));
         for (const path of folders) await makeReadable(path);
-        for (const { path, sha256 } of files)
+        for (const { path, sha256 } of withoutFolders(files))
           await linkOrCopy(this.pathOf(sha256), join(draft, path));
         // An existing folder is never checked again, so it must be complete after a power cut.
         await syncEach(folders, syncFolder);
