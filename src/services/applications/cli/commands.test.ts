@@ -137,6 +137,19 @@ test.each([
   expect((await apply(services, '--yes', {}, folder)).code).toBe(0);
 });
 
+test('a first volume needs an answer if the service has data in the VOLUME of its image', async () => {
+  await apply({ db: { image: 'postgres:16' } });
+  expect((await apply({ db: database('data') }, '--dry-run')).stderr).toBe('');
+  const name = 'shop-db/image-volumes';
+  rig.backend.keptVolumes.push({ name, id: 'used', child: 'n1', instance: null, createdAtMs: 0 });
+  expect(await apply({ db: database('data') })).toMatchObject({
+    stdout: '',
+    stderr: expect.stringContaining(`any data at /data stays in ${name}`),
+  });
+  expect((await apply({ db: database('data') }, '--yes')).code).toBe(0);
+  expect(await apply({ db: database('data') })).toMatchObject({ code: 0, stderr: '' });
+});
+
 test('an image is not built for nodes with several architectures', async () => {
   for (const architecture of ['amd64', 'arm64']) {
     const summary = must(childView().summary, 'a summary');

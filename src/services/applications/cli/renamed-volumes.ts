@@ -44,6 +44,7 @@ export async function confirmRenames(preparation: Preparation, written: Resource
         ? `The volume ${fresh.volume} would start empty; the data stays in ${old.volume}.`
         : [];
     });
+  if (current) renames.push(...describeCoveredImageVolumes(name, resources, before, used));
   if (renames.length === 0) return;
   const cause = current
     ? []
@@ -68,9 +69,35 @@ function servicesOf(members: readonly ListedMember[]) {
   );
 }
 
-function usesOf(application: string, members: readonly ListedMember[]): VolumeUse[] {
-  const nameOf = (owner: string, volume: string) =>
+function volumeNamer(application: string) {
+  return (owner: string, volume: string) =>
     `${fullName(owner, namespaceOf(application))}/${volume}`;
+}
+
+/**
+ * A node does not move the data of an image's `VOLUME` into a volume with an owner, which is what a
+ * Compose file declares. Only the node knows the paths of the image, so any new volume may hide it.
+ */
+function describeCoveredImageVolumes(
+  application: string,
+  members: readonly ListedMember[],
+  before: readonly VolumeUse[],
+  used: ReadonlySet<string>,
+): string[] {
+  const nameOf = volumeNamer(application);
+  const isDeployed = (volume: string) => before.some((one) => one.volume === volume);
+  return servicesOf(members).flatMap(({ name, spec }) => {
+    const old = nameOf(name, IMAGE_VOLUMES);
+    return (used.has(old) ? spec.volumes : []).flatMap(({ name: own, owner, path }) => {
+      const volume = owner && nameOf(owner, own);
+      if (!volume || used.has(volume) || isDeployed(volume)) return [];
+      return `The volume ${volume} would start empty; any data at ${path} stays in ${old}.`;
+    });
+  });
+}
+
+function usesOf(application: string, members: readonly ListedMember[]): VolumeUse[] {
+  const nameOf = volumeNamer(application);
   return servicesOf(members).flatMap(({ name, spec }) => [
     ...spec.volumes.map((one) => ({
       volume: nameOf(one.owner ?? name, one.name),
