@@ -4,8 +4,11 @@ import type { ApplyApplication } from '../../../core/model/application-requests.
 import type { Summary } from '../../../core/model/messages/summary.ts';
 import type { RequestRefusal } from '../../../core/model/requests.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
+import { readPatch, withPatch } from '../../../core/model/spec/site-table-schema.ts';
 import type { ChildView } from '../../../core/model/views/views.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { pathOfChild, specForPlacement } from '../../values/core/child-specs.ts';
+import { patchesByPath } from '../../values/core/site-patches.ts';
 import { isServiceMember } from './member-requests.ts';
 import { currentSpecOf } from './members.ts';
 
@@ -24,10 +27,20 @@ export function refuseHeldPorts(
     const known = current && !current.deleting ? portsOf(currentSpecOf(current)) : [];
     const ports = spec.replicas === 0 ? [] : portsOf(spec).filter((one) => !known.includes(one));
     if (ports.length === 0) continue;
-    const children = listChildren().filter((child) => mayRunOn(child, spec));
+    const patches = patchesByPath(spec.sitePatches);
+    const patchAt = ({ name: child }: ChildView) =>
+      readPatch(patches.get(pathOfChild(state, child)) ?? patches.get('') ?? '{}');
+    const children = listChildren().filter(
+      (child) => mayRunOn(child, spec) && !(isOneNode(child) && patchAt(child).isExcluded),
+    );
     if (!children.every(isOneNode)) continue;
     for (const port of ports) {
-      const holders = children.map((child) => findHolder(state, child.name, port, application));
+      // The values of a site may give the service other ports there.
+      const holders = children.map((child) =>
+        portsOf(withPatch(spec, patchAt(child))).includes(port)
+          ? findHolder(state, child.name, port, application)
+          : undefined,
+      );
       const [holder] = holders;
       if (holder === undefined || holders.includes(undefined)) continue;
       const isVisible =
@@ -71,6 +84,7 @@ function findHolder(state: OrchestratorState, child: string, port: string, appli
   return state.instancesOn(child).find(({ leaving, service: key }) => {
     const service = state.services.get(key);
     if (!service || leaving !== null || service.deleting) return false;
-    return service.application !== application && portsOf(currentSpecOf(service)).includes(port);
+    const spec = specForPlacement(currentSpecOf(service), pathOfChild(state, child));
+    return service.application !== application && portsOf(spec).includes(port);
   })?.service;
 }
