@@ -32,7 +32,7 @@ async function compose(verb: string, project: string, name: string, more = {}): 
   await writeFile(join(site.directory, project, '.env'), `DATA=${data}`);
   const file = join(project, 'compose.yaml');
   await writeFile(join(site.directory, file), JSON.stringify({ services, volumes: { data: {} } }));
-  return await site.cli('--context', 'root', verb, '-f', file, '-p', project);
+  return await site.cli('--context', 'root', ...verb.split(' '), '-f', file, '-p', project);
 }
 
 async function containersOf(service: string): Promise<string[]> {
@@ -107,6 +107,33 @@ test('the VOLUME of an image survives a power cut, and the restart after it', as
     BOUND_MS,
   );
   expect(await query('till-db', 'select id from sales')).toBe('42');
+});
+
+test("a service never inherits the VOLUME of another project's service of the same name", async () => {
+  const placement = { node: 'shop-1' };
+  const apply = (project: string) =>
+    compose('apply', project, 'db', { 'x-tendril': { placement } });
+  const findSales = "select count(*) from pg_tables where tablename = 'sales'";
+  expect(await apply('first')).toMatchObject({ exitCode: 0 });
+  await query('first-db', 'create table sales (id int); select 1');
+  // A new instance takes over only a folder that has been released.
+  expect(await compose('delete', 'first', 'db')).toMatchObject({ exitCode: 0 });
+  expect(await apply('second')).toMatchObject({ exitCode: 0 });
+  expect(await query('second-db', findSales)).toBe('0');
+  expect(await apply('first')).toMatchObject({ exitCode: 0 });
+  expect(await query('first-db', findSales)).toBe('1');
+});
+
+test('a project can take over an existing Postgres folder, with its empty subfolders', async () => {
+  const folder = join(site.directory, 'moved', 'pgdata');
+  const mount = ['-v', `${folder}:${POSTGRES_DATA}`, '-e', 'POSTGRES_HOST_AUTH_METHOD=trust'];
+  const old = await engine.docker('run', '-d', ...mount, image);
+  await site.until('Postgres answers', () => psql(old, 'select 1'), BOUND_MS);
+  await psql(old, 'create table sales as select 7 as id');
+  await engine.docker('stop', old);
+  const volumes = [`./pgdata:${POSTGRES_DATA}`];
+  expect(await compose('apply --yes', 'moved', 'db', { volumes })).toMatchObject({ exitCode: 0 });
+  expect(await query('moved-db', 'select id from sales')).toBe('7');
 });
 
 test('the file of another project neither replaces nor deletes a service', async () => {

@@ -293,6 +293,26 @@ describe('applications/own-members-only', () => {
     expect(site.apply({ c: VOLUME }, 'a-b')).toMatchObject({ ok: true });
   });
 
+  test.each(['Config', 'Secret'])(
+    "an application can use another's %s, but not replace it",
+    (kind) => {
+      const site = new Site();
+      const [own, foreign] = [{ data: { TEXT: 'own' } }, { data: { TEXT: 'foreign' } }];
+      site.apply({ [`${kind}/main-key`]: own });
+      const stored = site.core.state.resource(kind, 'shop-main-key');
+      expect(site.apply({ [`${kind}/key`]: foreign }, 'shop-main')).toMatchObject(
+        refusal('other_application', 'belongs to application shop,'),
+      );
+      const user = { web: { [`${kind.toLowerCase()}s`]: [{ name: 'shop-main-key' }] } };
+      expect(site.apply(user, 'blog')).toMatchObject({ ok: true });
+      expect(site.request({ type: 'deleteApplication', name: 'shop' })).toMatchObject(
+        refusal('conflict', 'service blog-web uses it'),
+      );
+      site.request({ type: 'deleteApplication', name: 'blog' });
+      expect(site.core.state.resource(kind, 'shop-main-key')).toEqual(must(stored, 'the resource'));
+    },
+  );
+
   test('a config that another service uses is updated for it, and is not removed', () => {
     const site = new Site();
     site.apply(CONFIG);
