@@ -14,7 +14,12 @@ import { CodedError } from '../../../core/model/errors.ts';
 import type { ImageBuild } from '../core/builds.ts';
 
 const inspectionSchema = z.tuple([
-  z.object({ Id: z.string(), Architecture: z.string(), Config: z.unknown(), RootFS: z.unknown() }),
+  z.object({
+    Id: z.string(),
+    Architecture: z.string(),
+    Config: z.nullable(z.record(z.string(), z.unknown())),
+    RootFS: z.unknown(),
+  }),
 ]);
 
 interface BuildTarget {
@@ -63,7 +68,9 @@ export class LocalEngine {
     const json = await text(inspection.child.stdout);
     if (!(await inspection.succeeded)) return null;
     const [{ Architecture, Config, Id, RootFS }] = inspectionSchema.parse(JSON.parse(json));
-    const digest = createHash('sha256').update(JSON.stringify([Architecture, Config, RootFS]));
+    // Docker's legacy builder stores the id of the parent image there, which depends on its time.
+    const config = { ...Config, Image: undefined };
+    const digest = createHash('sha256').update(JSON.stringify([Architecture, config, RootFS]));
     return { id: Id, architecture: Architecture, digest: digest.digest('hex') };
   }
 
