@@ -63,6 +63,7 @@ export function testDriver(
         resourceUse: async () => ({ cpu: 0, memory: 0, disk: 0 }),
         nodeUse: () => ({ cpu: 0, memory: 0, disk: 0 }),
       },
+      loadUserSockets: () => Promise.reject(new Error('no sockets in this test')),
       openLatencyProbe: async () =>
         new MemoryLatencyProbe(() => ({ connected: [], roundTrips: [] })),
       startNotes: { read: () => ({ crashes: new Map(), unready: new Set() }), write: nothing },

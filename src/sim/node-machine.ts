@@ -148,6 +148,7 @@ export function newAgent(
         resourceUse: async () => host.use,
         nodeUse: () => host.use,
       },
+      loadUserSockets: () => Promise.reject(new Error('simulated nodes have no sockets')),
       openLatencyProbe: async () => new MemoryLatencyProbe(({ ports }) => host.usersOf(ports)),
       startNotes: {
         // Simulated programs do not make tendril crash, so no start has to be delayed.

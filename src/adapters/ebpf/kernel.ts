@@ -12,6 +12,8 @@ const fsmount = libc.func('long syscall(long, int, uint32_t, uint32_t)');
 const setns = libc.func('int setns(int, int)');
 const socket = libc.func('int socket(int, int, int)');
 const getsockopt = libc.func('int getsockopt(int, int, int, void *, void *)');
+const setsockopt = libc.func('int setsockopt(int, int, int, const void *, uint32_t)');
+const bind = libc.func('int bind(int, const void *, uint32_t)');
 const send = libc.func('long send(int, const void *, size_t, int)');
 const recv = libc.func('long recv(int, void *, size_t, int)');
 
@@ -27,7 +29,9 @@ const [FSOPEN, FSCONFIG, FSMOUNT] = [430, 431, 432];
 const CREATE = 6; // FSCONFIG_CMD_CREATE
 const CLONE_NEWNET = 0x4000_0000;
 const [AF_NETLINK, SOCK_RAW, SOCK_CLOEXEC, NETLINK_SOCK_DIAG] = [16, 3, 0o2000000, 4];
-const [SOL_SOCKET, SO_NETNS_COOKIE] = [1, 71];
+const [AF_PACKET, SOCK_DGRAM, ETH_P_ALL, MSG_DONTWAIT] = [17, 2, 3, 0x40];
+const [SOL_SOCKET, SO_RCVBUF, SO_ATTACH_FILTER, SO_NETNS_COOKIE] = [1, 8, 26, 71];
+const [SOL_PACKET, PACKET_IGNORE_OUTGOING] = [263, 23];
 /** Larger than every member of `union bpf_attr` that is used. The kernel ignores trailing zeros. */
 const ATTRIBUTES_BYTES = 128;
 
@@ -118,6 +122,48 @@ export interface DiagnosisSocket {
 
 /** Opens a sock_diag socket in the network namespace of the process. */
 export function openDiagnosisSocket(pid: number): DiagnosisSocket {
+  return inNetworkOf(pid, diagnosisSocket);
+}
+
+/**
+ * Opens a socket that gets a copy of each incoming packet in the network namespace of the process,
+ * from its IP header on, if the classic BPF program `filter` accepts the packet.
+ */
+export function openPacketSocket(pid: number, filter: Buffer, queueBytes: number): number {
+  // With protocol 0, the socket receives nothing until it is bound, and by then it has its filter.
+  const fd = inNetworkOf(pid, () =>
+    checked('opening a packet socket', socket(AF_PACKET, SOCK_DGRAM | SOCK_CLOEXEC, 0)),
+  );
+  const set = (level: number, name: number, value: ArrayBufferView) =>
+    checked('setsockopt', setsockopt(fd, level, name, value, value.byteLength));
+  // `struct sock_fprog` is a length and a pointer, each as wide as a pointer.
+  const program = [BigInt(filter.length / 8), BigInt(koffi.address(filter))];
+  const isWide = koffi.sizeof('void *') === 8;
+  const address = Buffer.alloc(20); // struct sockaddr_ll, for all interfaces
+  address.writeUInt16LE(AF_PACKET, 0);
+  address.writeUInt16BE(ETH_P_ALL, 2);
+  inUse.push(filter);
+  try {
+    const words = isWide ? BigUint64Array.from(program) : Uint32Array.from(program, Number);
+    set(SOL_SOCKET, SO_ATTACH_FILTER, words);
+    set(SOL_SOCKET, SO_RCVBUF, Uint32Array.of(queueBytes));
+    set(SOL_PACKET, PACKET_IGNORE_OUTGOING, Uint32Array.of(1));
+    checked('bind', bind(fd, address, address.length));
+    return fd;
+  } catch (error) {
+    closeSync(fd);
+    throw error;
+  } finally {
+    inUse.length = 0;
+  }
+}
+
+/** Receives a packet into the buffer. Returns false if none is waiting. */
+export function receiveWaiting(fd: number, buffer: Buffer): boolean {
+  return recv(fd, buffer, buffer.length, MSG_DONTWAIT) > 0;
+}
+
+function inNetworkOf<Opened>(pid: number, open: () => Opened): Opened {
   const own = openSync('/proc/thread-self/ns/net', 'r');
   try {
     const target = openSync(`/proc/${pid}/ns/net`, 'r');
@@ -129,7 +175,7 @@ export function openDiagnosisSocket(pid: number): DiagnosisSocket {
     // Only this thread has changed its namespace, and it runs no other code until it has switched
     // back.
     try {
-      return diagnosisSocket();
+      return open();
     } finally {
       assert(setns(own, CLONE_NEWNET) === 0, 'this thread returns to its network namespace');
     }

@@ -11,6 +11,7 @@ import type { RemovedOutputs } from '../../ports/removed-outputs.ts';
 import type { Runtime } from '../../ports/runtime.ts';
 import type { StartNotes } from '../../ports/start-notes.ts';
 import type { Store } from '../../ports/store.ts';
+import type { UserSockets } from '../../ports/user-sockets.ts';
 import type { VolumeFolders } from '../../ports/volume-folders.ts';
 import type { ServiceProxySupport } from '../../services/connections/node/service-proxy.ts';
 import type { ParentLinkComponents } from '../parent-link.ts';
@@ -32,6 +33,8 @@ export interface AgentDriverComponents {
    * machine cannot measure the latency to users.
    */
   readonly openLatencyProbe: () => Promise<LatencyProbe>;
+  /** Called when an instance has UDP ports, or its users' connections have to be closed. */
+  readonly loadUserSockets: () => Promise<UserSockets>;
   readonly startNotes: StartNotes;
   readonly removedOutputs: RemovedOutputs;
   readonly secrets: SecretOpenerComponents;

@@ -41,6 +41,7 @@ import type { MachineInventory } from '../../ports/meter.ts';
 import type { RemovedOutputs } from '../../ports/removed-outputs.ts';
 import type { Detection, Runtime } from '../../ports/runtime.ts';
 import type { Store } from '../../ports/store.ts';
+import type { UserSockets } from '../../ports/user-sockets.ts';
 import {
   AgentConnections,
   type OpenConnections,
@@ -217,6 +218,7 @@ async function createDriver(
       logger: quietLogger(logger, clock),
       onImageRetention: (retentionMs) => cleaner.keepFor(retentionMs),
       openLatencyProbe: () => openProbe(logger),
+      loadUserSockets,
       removedOutputs,
       services,
       migrate: async (...order) => (await migrations.load()).perform(...order),
@@ -293,6 +295,10 @@ async function openProbe(logger: Logger): Promise<LatencyProbe> {
   const { detail, probe } = await openLatencyProbe();
   logger.info({ by: detail }, 'measuring the users of self-organising services');
   return probe;
+}
+
+async function loadUserSockets(): Promise<UserSockets> {
+  return (await import('../../adapters/ebpf/user-sockets.ts')).linuxUserSockets;
 }
 
 /** Collects the runtimes' warnings, removing duplicates. */

@@ -20,7 +20,7 @@ export const selfOrganisingSchema = z
      * omitted, latency never adds instances.
      */
     latency: z.optional(durationSchema),
-    /** An instance is stopped after this long without connections. */
+    /** An instance is stopped after this long without TCP connections and UDP datagrams. */
     idleAfter: z._default(durationSchema, 600_000),
     /**
      * With `measured`, a round-trip time measured from the same network takes precedence over the
@@ -140,7 +140,7 @@ export const instanceUsageSchema = z.strictObject({
   resources: resourceUseSchema,
   /** The resource that is above its limit on this machine. */
   overload: z.optional(z.enum(MEASURED_RESOURCES)),
-  /** The instance has had no connection for `idleAfter`. */
+  /** The instance has had no connection and no datagram for `idleAfter`. */
   isIdle: z.optional(z.literal(true)),
   /** Sent by a cluster: how many instances it runs for this assignment, and where they are. */
   copies: z.optional(copies.check(z.minimum(1))),
@@ -241,4 +241,8 @@ export interface UserConnections {
    * or has closed.
    */
   readonly roundTrips: readonly UserRoundTrip[];
+  /** The users who have just sent UDP datagrams. */
+  readonly senders?: readonly string[];
+  /** Why UDP traffic is not measured. The instance may then have users that are not listed. */
+  readonly datagramProblem?: string;
 }

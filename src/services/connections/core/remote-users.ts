@@ -62,6 +62,7 @@ export function withRemoteUsers(
   const connected = measured.connected.filter((address) => address !== OWN_ADDRESS);
   const roundTrips = measured.roundTrips.filter(({ address }) => address !== OWN_ADDRESS);
   return {
+    ...measured,
     connected: [...new Set([...connected, ...remote.connected])],
     roundTrips: [...roundTrips, ...remote.roundTrips],
   };

@@ -54,7 +54,8 @@ export class InstanceUsers {
    * Records a measurement. `startedChecks` is the number of health checks that have connected to
    * the instance, including unfinished ones.
    */
-  measured({ connected, roundTrips }: UserConnections, startedChecks: number, nowMs: number): void {
+  measured(users: UserConnections, startedChecks: number, nowMs: number): void {
+    const { connected, datagramProblem, roundTrips, senders = [] } = users;
     this.#connected = new Set(connected);
     const ofUsers = withoutChecks(roundTrips, startedChecks - this.#endedChecksBefore);
     for (const { address, latencyMs } of ofUsers) {
@@ -65,10 +66,10 @@ export class InstanceUsers {
       }
       user?.window.add(latencyMs, nowMs);
     }
-    this.areConnected = connected.length > startedChecks - this.#endedChecks;
+    this.areConnected = senders.length > 0 || connected.length > startedChecks - this.#endedChecks;
     const sinceMs = nowMs - (this.#measuredAtMs ?? nowMs);
     this.#measuredAtMs = nowMs;
-    if (this.areConnected || ofUsers.length > 0) this.#idleMs = 0;
+    if (this.areConnected || ofUsers.length > 0 || datagramProblem !== undefined) this.#idleMs = 0;
     // Only count idle time if no connection is open, because an open one could belong to either a
     // health check or a user.
     else if (connected.length === 0) this.#idleMs += Math.min(Math.max(sinceMs, 0), STEP_MAX_MS);

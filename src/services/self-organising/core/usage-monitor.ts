@@ -6,6 +6,8 @@ import type { AgentInput, EmitEffect } from '../../../core/agent/contract.ts';
 import { connectingChecksUnderWay } from '../../../core/agent/health.ts';
 import type { InstanceOnNode } from '../../../core/agent/instance-on-node.ts';
 import { MachineUseHistory, type OverloadLimits } from '../../../core/agent/machine-use.ts';
+import type { Result } from '../../../core/base/result.ts';
+import type { UserConnections } from '../../../core/model/spec/self-organising.ts';
 import { InstanceUsers } from './instance-users.ts';
 import { nextUsage } from './usage-report.ts';
 
@@ -84,10 +86,15 @@ export class UsageMonitor {
       if (!instance.isReady) continue;
       const figures = { networks: users.byNetwork(nowMs), machine, idleMs: users.idleMs };
       const usage = nextUsage(instance.report.usage, figures, rules);
-      const problem = measured.ok ? undefined : `users are not measured: ${measured.error}`;
-      instance.reportUsage(usage, problem);
+      instance.reportUsage(usage, problemOf(measured));
     }
   }
+}
+
+function problemOf(measured: Result<UserConnections, string>): string | undefined {
+  if (!measured.ok) return `users are not measured: ${measured.error}`;
+  const { datagramProblem } = measured.value;
+  return datagramProblem && `never stops as idle, because UDP is not measured: ${datagramProblem}`;
 }
 
 /** How many health checks have connected to the instance so far. */

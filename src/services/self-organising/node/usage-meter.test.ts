@@ -23,6 +23,8 @@ class MeasuredNode {
   readonly clock = new VirtualClock(1_000_000);
   readonly watched: WatchedInstance[] = [];
   users: UserConnections = { connected: [], roundTrips: [] };
+  /** Null on a machine that cannot observe datagrams. */
+  senders: string[] | null = [];
   pid = 100;
   opened = 0;
   problem: string | null = null;
@@ -44,6 +46,12 @@ class MeasuredNode {
           }),
         }),
       ],
+      loadUserSockets: async () => ({
+        watchDatagrams: () => {
+          if (this.senders === null) throw new Error('opening a packet socket: EPERM');
+          return { takeSenders: () => this.senders ?? [], close: () => undefined };
+        },
+      }),
       openLatencyProbe: async () => {
         this.opened += 1;
         if (this.problem !== null) throw new CodedError('node_unsuitable', this.problem);
@@ -94,6 +102,28 @@ test('a machine that cannot measure users says so, and tries again after 30 s', 
   node.problem = null;
   await node.pass(12);
   expect(node.report?.reason).toBe('');
+  await node.driver.close();
+});
+
+test('an instance is idle only after its UDP users have left too', async () => {
+  const node = new MeasuredNode(service({ selfOrganising: { max: 3, idleAfter: '15s' } }));
+  node.senders = ['10.0.0.1'];
+  await node.driver.start();
+  await node.pass(60);
+  expect(node.report?.usage?.isIdle).toBeUndefined();
+  node.senders = [];
+  await node.pass(22);
+  expect(node.report?.usage?.isIdle).toBe(true);
+  await node.driver.close();
+});
+
+test('an instance whose UDP traffic cannot be measured is never idle, and says why', async () => {
+  const node = new MeasuredNode(service({ selfOrganising: { max: 3, idleAfter: '15s' } }));
+  node.senders = null;
+  await node.driver.start();
+  await node.pass(60);
+  expect(node.report?.usage?.isIdle).toBeUndefined();
+  expect(node.report?.reason).toMatch(/^never stops as idle, because UDP .* EPERM$/);
   await node.driver.close();
 });
 

@@ -16,12 +16,15 @@ import type { LatencyProbe } from '../../../ports/latency-probe.ts';
 import type { Logger } from '../../../ports/logger.ts';
 import type { Meter } from '../../../ports/meter.ts';
 import type { ListeningProcess } from '../../../ports/runtime.ts';
+import type { UserSockets } from '../../../ports/user-sockets.ts';
 import { withRemoteUsers } from '../../connections/core/remote-users.ts';
 import type { ServiceProxySupport } from '../../connections/node/service-proxy.ts';
+import { DatagramUsers } from './datagram-users.ts';
 import { ProxiedProbe } from './proxied-probe.ts';
 
 /** If an instance cannot be watched, it is tried again after this time. */
 const RETRY_EACH_MS = 30_000;
+const NOT_HERE = 'its process is not on this machine';
 
 export interface UsageMeterComponents {
   readonly clock: Clock;
@@ -31,6 +34,7 @@ export interface UsageMeterComponents {
   readonly services: Pick<ServiceProxySupport, 'readRemoteUsers'>;
   /** Rejects if users cannot be measured on this machine. */
   readonly openLatencyProbe: () => Promise<LatencyProbe>;
+  readonly loadUserSockets: () => Promise<UserSockets>;
 }
 
 interface Watch {
@@ -44,10 +48,12 @@ export class UsageMeter {
   readonly #components: UsageMeterComponents;
   readonly #queue = new SerialQueue();
   readonly #watches = new Map<string, Watch>();
+  readonly #datagrams: DatagramUsers;
   #probe: Promise<ProxiedProbe> | null = null;
 
   constructor(components: UsageMeterComponents) {
     this.#components = components;
+    this.#datagrams = new DatagramUsers(components);
   }
 
   /**
@@ -58,6 +64,7 @@ export class UsageMeter {
     return this.#queue.run(async () => {
       const ids = new Set(assignments.map(({ id }) => id));
       for (const id of [...this.#watches.keys()]) if (!ids.has(id)) await this.#unwatch(id);
+      this.#datagrams.keepOnly(ids);
       if (ids.size === 0) await this.#closeProbe();
       const measured = await Promise.all(
         assignments.map(async (one) => [one.id, await this.#usersOf(one)] as const),
@@ -73,18 +80,38 @@ export class UsageMeter {
   }
 
   close(): Promise<void> {
-    return this.#queue.run(() => this.#closeProbe());
+    return this.#queue.run(() => {
+      this.#datagrams.keepOnly(new Set());
+      return this.#closeProbe();
+    });
   }
 
-  async #usersOf({ id, spec }: Assignment): Promise<Result<UserConnections, string>> {
-    const ports = spec.ports.filter(({ protocol }) => protocol === 'tcp');
+  async #usersOf(assignment: Assignment): Promise<Result<UserConnections, string>> {
+    const { id } = assignment;
     try {
-      const runtime = this.#components.runtimes.get(spec.runtime);
-      const found = await runtime.listeningProcess(id, ports);
-      return found ? await this.#read(id, found) : refused('its process is not on this machine');
+      const found = await this.#listenerOf(assignment, 'tcp');
+      if (!found) return refused(NOT_HERE);
+      const users = await this.#read(id, found);
+      return users.ok ? ok({ ...users.value, ...(await this.#sendersOf(assignment)) }) : users;
     } catch (error) {
       return refused(this.#problemOf(error, id));
     }
+  }
+
+  async #sendersOf(assignment: Assignment): Promise<Partial<UserConnections>> {
+    if (!assignment.spec.ports.some(({ protocol }) => protocol === 'udp')) return {};
+    const found = await this.#listenerOf(assignment, 'udp');
+    if (!found) return { datagramProblem: NOT_HERE };
+    try {
+      return { senders: await this.#datagrams.read(assignment.id, found) };
+    } catch (error) {
+      return { datagramProblem: error instanceof Error ? error.message : String(error) };
+    }
+  }
+
+  #listenerOf({ id, spec }: Assignment, protocol: 'tcp' | 'udp'): Promise<ListeningProcess | null> {
+    const ports = spec.ports.filter((port) => port.protocol === protocol);
+    return this.#components.runtimes.get(spec.runtime).listeningProcess(id, ports);
   }
 
   async #read(id: string, found: ListeningProcess): Promise<Result<UserConnections, string>> {

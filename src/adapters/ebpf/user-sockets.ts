@@ -1,0 +1,5 @@
+/** The sockets of users, through system calls of Linux. Needs root. */
+import type { UserSockets } from '../../ports/user-sockets.ts';
+import { watchDatagrams } from './datagram-watch.ts';
+
+export const linuxUserSockets: UserSockets = { watchDatagrams };
