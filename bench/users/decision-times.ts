@@ -34,7 +34,7 @@ export async function timeMigration(
   const { address } = experiment.user(user).host;
   const events = await experiment.deployment.api(ROOT).events();
   const isMove = ({ message }: EventView) =>
-    message.startsWith(`users of ${networkOf(address)} move `);
+    message.startsWith(`users of ${networkOf(address)} are directed `);
   const { atMs } = must(events.findLast(isMove), `an event about ${user}`);
   return timesOf(experiment, { from: slow, need: 'latency', decidedAtMs: atMs, user });
 }

@@ -13,6 +13,7 @@ import type { Assignment } from '../core/model/messages/messages.ts';
 import { silentLogger } from '../ports/logger.ts';
 import { withoutRules } from '../ports/network-rules.ts';
 import type { Runtime } from '../ports/runtime.ts';
+import { MovedUsers } from '../services/self-organising/node/moved-users.ts';
 import { AgentDriver } from './agent/agent-driver.ts';
 import type { AgentDriverComponents } from './agent/agent-driver-components.ts';
 
@@ -63,6 +64,7 @@ export function testDriver(
         resourceUse: async () => ({ cpu: 0, memory: 0, disk: 0 }),
         nodeUse: () => ({ cpu: 0, memory: 0, disk: 0 }),
       },
+      movedUsers: new MovedUsers(),
       loadUserSockets: () => Promise.reject(new Error('no sockets in this test')),
       openLatencyProbe: async () =>
         new MemoryLatencyProbe(() => ({ connected: [], roundTrips: [] })),

@@ -23,6 +23,7 @@ import { TaskLoader } from '../features/tasks/node/task-loader.ts';
 import type { Clock } from '../ports/clock.ts';
 import { silentLogger } from '../ports/logger.ts';
 import { withoutRules } from '../ports/network-rules.ts';
+import { MovedUsers } from '../services/self-organising/node/moved-users.ts';
 import { SimulatedHostPorts } from './host-ports.ts';
 import { Machine, type MachineComponents } from './kernel/machine.ts';
 import type { ProcessLifetime } from './kernel/machine-clock.ts';
@@ -148,6 +149,7 @@ export function newAgent(
         resourceUse: async () => host.use,
         nodeUse: () => host.use,
       },
+      movedUsers: new MovedUsers(),
       loadUserSockets: () => Promise.reject(new Error('simulated nodes have no sockets')),
       openLatencyProbe: async () => new MemoryLatencyProbe(({ ports }) => host.usersOf(ports)),
       startNotes: {

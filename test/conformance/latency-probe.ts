@@ -152,6 +152,13 @@ export function describeLatencyProbe(name: string, openProbe: () => Promise<Late
       await connected('web', ['127.0.0.9']);
     });
 
+    it('marks only the first round trip of a connection as new', async () => {
+      const user = await arrive(await instance('web'), '127.0.0.2');
+      expect((await roundTrips('web', 1))[0]?.isNew).toBe(true);
+      user.write('x');
+      expect((await roundTrips('web', 1)).filter(({ isNew }) => isNew)).toEqual([]);
+    });
+
     it('lets an instance take over the port of another one', async () => {
       const port = await instance('old');
       await probe.watch({ id: 'new', pid: process.pid, ports: [port] });

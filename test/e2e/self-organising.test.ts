@@ -77,7 +77,7 @@ test('moves users, adds an instance and ends one, without the root', async () =>
   user?.stop();
   expect(player.failures).toEqual([]);
   const { stdout } = await site.cli('--context', 'city', 'describe', 'service', 'game');
-  expect(stdout).toMatch(/Moved users:\n.*\n.* game-1\.1 +game-1\.2\n/);
+  expect(stdout).toMatch(/Moved users:\n.*\n.* game-1\.1 +game-1\.2 +(moving|arrived)\n/);
 
   await network.heal();
   const isWhole = async () => (await site.api('root').service('game')).running === 1;

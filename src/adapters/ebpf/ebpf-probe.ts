@@ -140,9 +140,11 @@ function readChanges(watched: Watched): readonly UserRoundTrip[] {
     watched.older = null;
   }
   return changes.flatMap(({ address, cookie, isClosed, roundTripUs }) => {
+    const isKnown = connected.has(cookie) || watched.older?.has(cookie);
     if (isClosed) connected.delete(cookie);
     else connected.set(cookie, address);
-    return roundTripOf(address, roundTripUs);
+    const roundTrips = roundTripOf(address, roundTripUs);
+    return isKnown ? roundTrips : roundTrips.map((one) => ({ ...one, isNew: true as const }));
   });
 }
 

@@ -9,6 +9,10 @@ const bpfCall = libc.func('long syscall(long, int, void *, uint32_t)');
 const fsopen = libc.func('long syscall(long, const char *, uint32_t)');
 const fsconfig = libc.func('long syscall(long, int, uint32_t, void *, void *, int)');
 const fsmount = libc.func('long syscall(long, int, uint32_t, uint32_t)');
+const pidfdOpen = libc.func('long syscall(long, int, uint32_t)');
+const pidfdGetfd = libc.func('long syscall(long, int, int, uint32_t)');
+const ioctl = libc.func('int ioctl(int, unsigned long, void *)');
+const shutdown = libc.func('int shutdown(int, int)');
 const setns = libc.func('int setns(int, int)');
 const socket = libc.func('int socket(int, int, int)');
 const getsockopt = libc.func('int getsockopt(int, int, int, void *, void *)');
@@ -26,6 +30,8 @@ const BPF_CALLS: Readonly<Partial<Record<NodeJS.Architecture, number>>> = {
   ia32: 357,
 };
 const [FSOPEN, FSCONFIG, FSMOUNT] = [430, 431, 432];
+const [PIDFD_OPEN, PIDFD_GETFD] = [434, 438];
+const [IPPROTO_TCP, TCP_INFO, TCP_INFO_BYTES, SIOCINQ, SHUT_RDWR] = [6, 11, 148, 0x541b, 2];
 const CREATE = 6; // FSCONFIG_CMD_CREATE
 const CLONE_NEWNET = 0x4000_0000;
 const [AF_NETLINK, SOCK_RAW, SOCK_CLOEXEC, NETLINK_SOCK_DIAG] = [16, 3, 0o2000000, 4];
@@ -202,4 +208,27 @@ export function sendMessage({ fd }: DiagnosisSocket, message: Buffer): void {
 /** Waits for a message, and returns the part of the buffer that it fills. */
 export function receiveMessage({ fd }: DiagnosisSocket, buffer: Buffer): Buffer {
   return buffer.subarray(0, checked('recv', recv(fd, buffer, buffer.length, 0)));
+}
+
+/** Duplicates a file descriptor of another process. Needs Linux 5.6 and the right to trace it. */
+export function duplicateDescriptor(pid: number, fd: number): number {
+  const pidfd = checked('pidfd_open', pidfdOpen(PIDFD_OPEN, pid, 0));
+  try {
+    return checked('pidfd_getfd', pidfdGetfd(PIDFD_GETFD, pidfd, fd, 0));
+  } finally {
+    closeSync(pidfd);
+  }
+}
+
+/** Reads a socket's `struct tcp_info`, and how many received bytes its program has not read. */
+export function readTcpState(fd: number): { readonly info: Buffer; readonly unreadBytes: number } {
+  const [info, unread] = [Buffer.alloc(TCP_INFO_BYTES), Buffer.alloc(4)];
+  checked('ioctl', ioctl(fd, SIOCINQ, unread));
+  checked('getsockopt', getsockopt(fd, IPPROTO_TCP, TCP_INFO, info, Uint32Array.of(info.length)));
+  return { info, unreadBytes: unread.readInt32LE() };
+}
+
+/** Ends both directions of a connection. It fails only if the connection has ended already. */
+export function shutDown(fd: number): void {
+  shutdown(fd, SHUT_RDWR);
 }

@@ -21,6 +21,7 @@ export interface OpenConnection {
   /** The same cookie as in the eBPF program's map. */
   readonly cookie: number;
   readonly address: string;
+  readonly inode: number;
   readonly roundTripUs: number;
   /** Whenever this grows, the round trip has been measured again. */
   readonly bytesAcknowledged: number;
@@ -69,6 +70,7 @@ function connectionIn(message: Buffer): OpenConnection {
   return {
     cookie: cookieAt(message, 44),
     address: userAddress(message.readUInt8(0), message, 24),
+    inode: message.readUInt32LE(68),
     roundTripUs,
     bytesAcknowledged,
   };

@@ -152,7 +152,10 @@ function noteOpen(watched: Watched, found: readonly Connection[], listing: numbe
   }
 }
 
-function noteRoundTrip({ roundTrips }: Watched, { address, latencyMs }: Connection): void {
+function noteRoundTrip(
+  { open, roundTrips }: Watched,
+  { address, id, latencyMs }: Connection,
+): void {
   if (latencyMs !== undefined && roundTrips.length < limits.changedConnections)
-    roundTrips.push({ address, latencyMs });
+    roundTrips.push(open.has(id) ? { address, latencyMs } : { address, latencyMs, isNew: true });
 }

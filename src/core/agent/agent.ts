@@ -297,6 +297,10 @@ export class Agent {
 
   #desiredReceived(message: DesiredMessage, nowMs: number): void {
     const update = this.#parent.desiredReceived(message);
+    if (message.handover) {
+      this.#usage.handoverReceived(message.handover);
+      return;
+    }
     // The parent has responded, so suspended instances may run again. Resume them only after the
     // last message of the update, when it is clear which of them the parent still wants.
     if (!message.more)

@@ -7,6 +7,7 @@ import type { FeatureStatus } from '../../features/messages.ts';
 import type { Tenant } from '../access/tenants.ts';
 import type { Result } from '../base/result.ts';
 import type { DiskVerdict } from '../model/messages/disk-use.ts';
+import type { InstanceMoves } from '../model/messages/handover.ts';
 import type { MigrationOrder, MigrationReport } from '../model/messages/live-migration.ts';
 import type {
   Assignment,
@@ -212,6 +213,12 @@ export type AgentEffect =
     }
   /** Measures the machine, and the users of exactly these instances. */
   | { readonly type: 'measureUsage'; readonly assignments: readonly Assignment[] }
+  /** Replaces the list of the instance's users who should go to another instance. */
+  | {
+      readonly type: 'redirectUsers';
+      readonly id: string;
+      readonly moves: InstanceMoves;
+    }
   /**
    * Records that the instance has become ready for the first time since it started, so that
    * `restored` can report this after a restart.

@@ -30,6 +30,7 @@ import {
   surveyForRebalance,
 } from '../../services/scheduling/core/movable-instances.ts';
 import { Placer } from '../../services/scheduling/core/placer.ts';
+import { HandoverOrders } from '../../services/self-organising/core/handover-orders.ts';
 import { serviceDirectory } from '../../services/self-organising/core/service-directory.ts';
 import { SiblingGrids } from '../../services/self-organising/core/sibling-grids.ts';
 import { serviceUsersView } from '../../services/self-organising/core/user-views.ts';
@@ -81,6 +82,7 @@ export class Orchestrator {
   readonly #role: LeadershipRole;
   readonly #children: ChildSessions;
   readonly #siblings: SiblingGrids;
+  readonly #handovers: HandoverOrders;
   /** Whether the log has been replayed, so that further entries are new. */
   #isReady = false;
   #isInformed = false;
@@ -118,6 +120,7 @@ export class Orchestrator {
     this.#role = isOnDemand ? new OnDemandRole(parts) : new StandingRole(context);
     this.#children = new ChildSessions(context, this.#role, this.#features);
     this.#siblings = new SiblingGrids(context);
+    this.#handovers = new HandoverOrders(context);
   }
 
   get state(): OrchestratorState {
@@ -263,6 +266,7 @@ export class Orchestrator {
     this.#context.beginStep(nowMs);
     this.#take(input);
     this.#children.sendDue();
+    this.#handovers.sendDue();
     if (this.leads) for (const rounds of this.#allRounds) rounds.decide(nowMs);
     else this.#role.requestLeadIfNeeded?.();
     const report = this.#parent.report(() => this.#statusForParent(), nowMs);
@@ -431,6 +435,7 @@ export class Orchestrator {
     if (problem === null) {
       this.#context.diskQuotas.ofParent.change(message.diskQuotas ?? []);
       if (message.siblings) this.#siblings.received(message.siblings);
+      if (message.handover) this.#handovers.received(message.handover);
       for (const feature of this.#features) feature.desiredReceived?.(message);
     } else this.#context.emit({ type: 'restartUplink', reason: problem });
     if (this.leads) this.#proposals.proposeFromParent(this.#parent, this.#features);
@@ -445,6 +450,7 @@ export class Orchestrator {
     for (const rounds of this.#allRounds) rounds.resume();
     this.#children.timePassed();
     this.#siblings.timePassed();
+    this.#handovers.timePassed();
     this.#context.readings.timePassed(nowMs);
     this.#role.requestLeadForParent?.();
     if (this.#parent.isOpen && this.#context.protocol.hasChanged)

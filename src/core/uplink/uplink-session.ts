@@ -210,7 +210,8 @@ export class UplinkSession {
     this.#heartbeatMs = message.heartbeatMs;
     // A message with any of these fields carries no assignments, so it must not be mistaken for an
     // empty desired state.
-    if (message.contents || message.published || message.access || hasFeatureOrders(message))
+    const { access, contents, handover, published } = message;
+    if (access || contents || handover || published || hasFeatureOrders(message))
       return { kind: 'nothing' };
     this.#isAnswered = true;
     const { epoch, from, to, set, unset, withdrawn, unused, more } = message;

@@ -14,6 +14,7 @@ import type { Store } from '../../ports/store.ts';
 import type { UserSockets } from '../../ports/user-sockets.ts';
 import type { VolumeFolders } from '../../ports/volume-folders.ts';
 import type { ServiceProxySupport } from '../../services/connections/node/service-proxy.ts';
+import type { MovedUsers } from '../../services/self-organising/node/moved-users.ts';
 import type { ParentLinkComponents } from '../parent-link.ts';
 import type { SecretOpenerComponents } from '../secrets/secret-opener.ts';
 import type { InstanceHook } from './instance-hooks.ts';
@@ -35,6 +36,7 @@ export interface AgentDriverComponents {
   readonly openLatencyProbe: () => Promise<LatencyProbe>;
   /** Called when an instance has UDP ports, or its users' connections have to be closed. */
   readonly loadUserSockets: () => Promise<UserSockets>;
+  readonly movedUsers: MovedUsers;
   readonly startNotes: StartNotes;
   readonly removedOutputs: RemovedOutputs;
   readonly secrets: SecretOpenerComponents;

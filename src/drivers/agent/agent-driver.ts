@@ -376,6 +376,9 @@ export class AgentDriver {
       case 'measureUsage':
         this.#handleOutcome(this.#usage.measure(effect.assignments));
         return;
+      case 'redirectUsers':
+        this.#components.movedUsers.set(effect.id, effect.moves);
+        return;
       case 'migrateInstance':
       case 'endMigration':
         this.#components.migrate?.(effect, (input) => this.#handle(input)).catch(this.#failed);

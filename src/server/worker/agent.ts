@@ -50,6 +50,8 @@ import { HostCertificates } from '../../services/connections/node/host-certifica
 import type { StreamHandler } from '../../services/connections/node/node-connections.ts';
 import type { ServiceProxySupport } from '../../services/connections/node/service-proxy.ts';
 import { MigrationLoader } from '../../services/live-migration/node/migration-loader.ts';
+import { moveRoutes } from '../../services/self-organising/node/move-routes.ts';
+import { MovedUsers } from '../../services/self-organising/node/moved-users.ts';
 import { quietLogger } from '../quiet-logger.ts';
 import { systemRandom } from '../random.ts';
 import { ownAddress } from '../up/own-address.ts';
@@ -207,6 +209,7 @@ async function createDriver(
     positionFile: positionFile || undefined,
   });
   const inventory = await meter.inventory();
+  const movedUsers = new MovedUsers();
   const driver: AgentDriver = new AgentDriver(
     {
       clock,
@@ -219,6 +222,7 @@ async function createDriver(
       onImageRetention: (retentionMs) => cleaner.keepFor(retentionMs),
       openLatencyProbe: () => openProbe(logger),
       loadUserSockets,
+      movedUsers,
       removedOutputs,
       services,
       migrate: async (...order) => (await migrations.load()).perform(...order),
@@ -234,6 +238,7 @@ async function createDriver(
       featureHooks: features.createInstanceHooks({
         home: machine,
         assignments: () => driver.core.assignments,
+        socketRoutes: moveRoutes(movedUsers),
       }),
       volumes: new FileVolumeFolders((path) => new FileStore(path), directory),
       devices: new OsDevices(profile.devices ?? []),

@@ -1,4 +1,5 @@
 /** What a feature runs on a node (`src/features/node.ts`), whether in a worker or in a replica. */
+import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { createWasmRuntime } from '../../adapters/native/module-runtimes.ts';
 import { assert, must } from '../../core/base/assert.ts';
 import type { ServiceSpec } from '../../core/model/spec/service.ts';
@@ -64,6 +65,15 @@ export interface InstanceOwner {
   readonly home: InstanceHome;
   /** The assignments that still have files on this machine. Some keep only part of their spec. */
   readonly assignments: () => Iterable<{ readonly spec: Partial<ServiceSpec> }>;
+  readonly socketRoutes?: SocketRoutes;
+}
+
+/** What an owner offers its programs on `TENDRIL_SOCKET`, besides their objects. */
+export interface SocketRoutes {
+  /** Whether the program gets a socket even if it uses no objects. */
+  isWantedBy(spec: Partial<ServiceSpec>): boolean;
+  /** Returns false if the request is for another route. May throw a `CodedError`. */
+  answer(id: string, request: IncomingMessage, response: ServerResponse): boolean;
 }
 
 /** Creates a set of runtimes whose instances are separate from those of any other home. */

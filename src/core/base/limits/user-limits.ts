@@ -38,6 +38,21 @@ export const userLimits = {
    */
   userMoves: 4_096,
   /**
+   * Moved networks that one instance is told about. Protects the size of messages and reports. The
+   * most recent moves are sent, and older ones apply only in DNS.
+   */
+  handoverNetworks: 256,
+  /**
+   * Connections of one instance that `handover: close` watches at a time. Protects the node's CPU.
+   * Further connections follow when these have closed.
+   */
+  closedConnections: 128,
+  /**
+   * File descriptors of one instance that `handover: close` searches for sockets. Protects the
+   * node, which is blocked meanwhile. Connections beyond them stay open.
+   */
+  scannedDescriptors: 16_384,
+  /**
    * Size of the file that maps users to positions. Protects the memory of the orchestrator, which
    * holds the whole file.
    */

@@ -39,6 +39,7 @@ import { nameSchema, positionSchema } from '../spec/service.ts';
 import { storedSpecSchema, writeSpec } from '../spec/stored-spec.ts';
 import { variantNameSchema } from '../spec/variant-schema.ts';
 import { diskQuotasSchema } from './disk-quotas.ts';
+import { handoverOrderSchema } from './handover.ts';
 import { migrationOrderSchema, migrationReportSchema } from './live-migration.ts';
 import { contentsOrdersSchema, contentsReportSchema } from './node-contents.ts';
 import { nodeUseSchema } from './node-use.ts';
@@ -351,6 +352,11 @@ export const desiredSchema = z.strictObject({
       .record(instanceId, capacityGridSchema)
       .check(z.refine((grids) => Object.keys(grids).length <= limits.siblingGrids)),
   ),
+  /**
+   * The moved users of one instance of a self-organising service. A message with this field changes
+   * nothing else.
+   */
+  handover: z.optional(z.strictObject({ instance: instanceId, order: handoverOrderSchema })),
   /**
    * The instances in `withdrawn` that are stopped because they have no users. If one has users
    * again, its node stops it only after they have left.

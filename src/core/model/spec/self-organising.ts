@@ -6,6 +6,7 @@ import * as z from 'zod/mini';
 import { boundedString, maxItems } from '../../base/length-checks.ts';
 import { limits } from '../../base/limits/limits.ts';
 import { NETWORK_PATTERN } from '../../base/networks.ts';
+import { handoverReportSchema } from '../messages/handover.ts';
 import { durationSchema } from './fields.ts';
 
 const copies = z.int().check(z.minimum(0), z.maximum(limits.replicas));
@@ -27,6 +28,11 @@ export const selfOrganisingSchema = z
      * distance.
      */
     distance: z.optional(z.literal('measured', 'expected "measured", or omit the field')),
+    /**
+     * With `close`, the node closes the TCP connections of moved users after a response, so that
+     * they resolve the name again. This also cuts WebSockets and streams that pause.
+     */
+    handover: z.optional(z.literal('close', 'expected "close", or omit the field')),
   })
   .check(
     z.refine(({ max, min }) => min <= max, { path: ['min'], error: 'min is larger than max' }),
@@ -152,6 +158,8 @@ export const instanceUsageSchema = z.strictObject({
   moves: z.optional(
     z.array(z.strictObject({ network, address, port })).check(maxItems(limits.reportedNetworks)),
   ),
+  /** Present while users should leave this instance, or arrive at it. */
+  handover: z.optional(handoverReportSchema),
 });
 export type InstanceUsage = z.output<typeof instanceUsageSchema>;
 
@@ -194,6 +202,17 @@ export const serviceDirectorySchema = z.strictObject({
 });
 export type ServiceDirectory = z.output<typeof serviceDirectorySchema>;
 
+/** Why moved users have not arrived, and what to do about it. */
+export const MOVE_FAILURES = {
+  connection:
+    'they keep their connection to the old instance; redirect them in the program, or set selfOrganising.handover: close',
+  resolver:
+    'they open new connections to the old instance; their DNS resolver probably sends no client subnet, or they cache the address',
+} as const;
+export type MoveFailureCause = keyof typeof MOVE_FAILURES;
+
+const move = { network, from: z.string(), to: z.string(), atMs: z.number() };
+
 /** What an operator sees of the users of a service. */
 export const serviceUsersViewSchema = z.strictObject({
   instances: z.array(
@@ -219,7 +238,24 @@ export const serviceUsersViewSchema = z.strictObject({
     }),
   ),
   /** The most recent moves of user networks between instances, oldest first. */
-  moves: z.array(z.strictObject({ network, from: z.string(), to: z.string(), atMs: z.number() })),
+  moves: z.array(
+    z.strictObject({
+      ...move,
+      /** `unconfirmed` means that the users were seen at neither instance, or have moved again. */
+      state: z.enum(['moving', 'arrived', 'failed', 'unconfirmed']),
+    }),
+  ),
+  /** The most recent moves whose users have not arrived. `atMs` is the time of the failure. */
+  failedMoves: z.array(
+    z.strictObject({
+      ...move,
+      cause: z.enum(['connection', 'resolver']),
+      /** The likely cause in words, and what to do. */
+      reason: z.string(),
+      /** When Tendril acts for these users again. Null if some of them have arrived. */
+      retryAtMs: z.nullable(z.number()),
+    }),
+  ),
   grid: capacityGridSchema,
   /** The instances outside this cluster, as its parent last described them. */
   siblings: z.nullable(capacityGridSchema),
@@ -231,6 +267,20 @@ export interface UserRoundTrip {
   readonly address: string;
   /** The round-trip time, as smoothed by the kernel. */
   readonly latencyMs: number;
+  /** Set on the first measurement of a connection. */
+  readonly isNew?: true;
+}
+
+/** The kernel's view of a TCP connection, from the side of the instance. */
+export interface ConnectionActivity {
+  /** The time since data was last sent and received, and since any acknowledgement arrived. */
+  readonly sentAgoMs: number;
+  readonly receivedAgoMs: number;
+  readonly acknowledgedAgoMs: number;
+  readonly roundTripMs: number;
+  readonly hasReceived: boolean;
+  /** Whether data is unread, unsent or unacknowledged. */
+  readonly hasQueuedData: boolean;
 }
 
 export interface UserConnections {
@@ -245,4 +295,6 @@ export interface UserConnections {
   readonly senders?: readonly string[];
   /** Why UDP traffic is not measured. The instance may then have users that are not listed. */
   readonly datagramProblem?: string;
+  /** Why the node cannot close connections, although the service has `handover: close`. */
+  readonly closeProblem?: string | undefined;
 }

@@ -4,6 +4,7 @@
  */
 
 import { type FeatureCommand, ORCHESTRATOR_FEATURES } from '../../../features/orchestrator.ts';
+import type { MoveVerdict } from '../../../services/self-organising/core/arrivals.ts';
 import { must } from '../../base/assert.ts';
 import type { AccessOrders } from '../../model/access.ts';
 import type { SentAssignment } from '../../model/messages/messages.ts';
@@ -118,6 +119,15 @@ export type Decision =
       readonly from: string;
       readonly to: string;
       readonly why: string;
+    }
+  /** Records whether the users of a `moveUsers` have arrived. */
+  | {
+      readonly do: 'settleMoves';
+      readonly service: string;
+      readonly networks: readonly string[];
+      readonly from: string;
+      readonly to: string;
+      readonly verdict: MoveVerdict;
     }
   /**
    * Marks the volumes of a running instance as used, because they now hold data that later

@@ -10,6 +10,7 @@ import type { ChildRecord } from '../../model/messages/membership.ts';
 import type { ServiceStop } from '../../model/messages/messages.ts';
 import type { KnownVolume } from '../../model/messages/volume-ids.ts';
 import type { RequestOutcome, RequestRefusal } from '../../model/requests.ts';
+import type { MoveFailureCause } from '../../model/spec/self-organising.ts';
 import type { Position, ServiceSpec } from '../../model/spec/service.ts';
 
 /** Why a service has a new version. */
@@ -134,6 +135,8 @@ export interface ServiceRecord {
   promoted?: number | undefined;
   /** Users of a self-organising service that were moved to another instance, oldest first. */
   moves?: UserMove[] | undefined;
+  /** The last failed move of each network, oldest first. It outlasts the target of the move. */
+  failedMoves?: FailedMove[] | undefined;
   /**
    * The positions at which instances were added for users, each with the number of consecutive
    * additions.
@@ -188,6 +191,17 @@ export interface UserMove {
    */
   readonly to: string;
   readonly atMs: number;
+  /** Absent until the reports of the two instances show what the users did. */
+  readonly outcome?: 'arrived' | 'failed' | undefined;
+}
+
+/** Records that moved users stayed with their old instance. `atMs` is when that was decided. */
+export interface FailedMove extends Omit<UserMove, 'outcome'> {
+  readonly cause: MoveFailureCause;
+  /** Whether other users of the network have arrived. */
+  readonly isPartial: boolean;
+  /** How many moves of this network have failed in a row. */
+  readonly count: number;
 }
 
 /** Why an instance was added to a self-organising service, and where it is useful. */

@@ -26,16 +26,17 @@ export const artifactsOnNode: NodeFeature<ArtifactNodeHooks> = {
     );
     return {
       loader,
-      createInstanceHooks({ assignments, home }) {
+      createInstanceHooks({ assignments, home, socketRoutes: routes }) {
         const usesObjects = () => [...assignments()].some(({ spec }) => spec.objects?.length);
         loader.retain(() => (usesObjects() ? copies.blobs() : []));
         const support: ObjectSocketSupport = {
           owner: relative(machine.directory, home.directory),
+          routes,
           sockets: new InstanceSockets(home.uid),
           openServer: async (contents) => {
             const { ObjectServer } = await import('./object-server.ts');
             const uploads = join(home.directory, 'uploads');
-            return new ObjectServer({ clock, contents, copies, logger, request }, uploads);
+            return new ObjectServer({ clock, contents, copies, logger, request, routes }, uploads);
           },
         };
         return [loader.createHook(assignments), new ObjectSockets(support, loader)];

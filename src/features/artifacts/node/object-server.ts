@@ -22,6 +22,7 @@ import { sendBytes, sendError } from '../../../io/http-responses.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Logger } from '../../../ports/logger.ts';
 import type { RequestParent } from '../../../server/membership.ts';
+import type { SocketRoutes } from '../../../server/worker/node-feature.ts';
 import { withUpload } from './blob-store/upload.ts';
 import type { ObjectCopies } from './object-copies.ts';
 import type { ObjectContents, ObjectProgram } from './object-sockets.ts';
@@ -32,6 +33,7 @@ export interface ObjectServerComponents {
   readonly contents: ObjectContents;
   readonly copies: ObjectCopies;
   readonly request: RequestParent;
+  readonly routes?: SocketRoutes | undefined;
 }
 
 interface RequestedObject {
@@ -79,6 +81,7 @@ export class ObjectServer {
 
   async #answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const program = must(this.#programs.get(request.socket), 'a program');
+    if (this.#components.routes?.answer(program.id, request, response)) return;
     const { key, query } = parseTarget(request.url ?? '');
     const path = `/v1/children/instances/${program.id}/objects`;
     if (key === null && request.method === 'GET')

@@ -1,12 +1,18 @@
-/** Gives instances and tasks a socket for the objects that their spec names (ADR 0030). */
+/**
+ * Gives instances and tasks a socket for the objects that their spec names (ADR 0030), and for the
+ * routes of their owner.
+ */
 
 import type { Duplex } from 'node:stream';
 import { levelOf } from '../../../core/base/ids.ts';
 import { namespaceOfId } from '../../../core/base/namespaces.ts';
+import { CodedError } from '../../../core/model/errors.ts';
 import type { Assignment } from '../../../core/model/messages/messages.ts';
 import type { ObjectUse } from '../../../core/model/object.ts';
+import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import type { ExistingInstances, InstanceHook } from '../../../drivers/agent/instance-hooks.ts';
 import type { StartRequest } from '../../../ports/runtime.ts';
+import type { SocketRoutes } from '../../../server/worker/node-feature.ts';
 import type { ArtifactLoader } from './artifact-loader.ts';
 
 const FOLDER_IN_CONTAINERS = '/run/tendril';
@@ -31,6 +37,7 @@ export interface ObjectProgram {
 export interface ObjectSocketSupport {
   /** Distinguishes instances from tasks, whose ids encode their level differently. */
   readonly owner: string;
+  readonly routes?: Pick<SocketRoutes, 'isWantedBy'> | undefined;
   /** See src/adapters/tmpfs/instance-sockets.ts. */
   readonly sockets: {
     open(instance: string, accept: (connection: Duplex) => void): Promise<InstanceSocket>;
@@ -62,18 +69,18 @@ export class ObjectSockets implements InstanceHook {
   async restore({ assigned, running }: ExistingInstances): Promise<void> {
     const { sockets } = this.#support;
     const restored = assigned.filter(
-      ({ id, spec }) => running.has(id) && (spec?.objects ?? []).length > 0,
+      ({ id, spec = {} }) => running.has(id) && this.#isWanted(spec),
     );
     sockets.keepOnly(new Set(restored.map(({ id }) => id)));
-    for (const { id, spec } of restored) await this.#open(id, spec?.objects ?? []);
+    for (const { id, spec } of restored) await this.#openIfPossible(id, spec?.objects ?? []);
   }
 
-  /** Adds a socket to the start request if the program uses objects. */
+  /** Adds a socket to the start request if the program has a use for one. */
   async prepare(request: StartRequest): Promise<StartRequest> {
     const { artifacts = [], assignment } = request;
     const { id, spec } = assignment;
-    if (spec.objects.length === 0) return request;
-    const socket = await this.#open(id, spec.objects);
+    const socket = this.#isWanted(spec) && (await this.#openIfPossible(id, spec.objects));
+    if (!socket) return request;
     if (spec.runtime !== 'container')
       return {
         ...request,
@@ -94,6 +101,21 @@ export class ObjectSockets implements InstanceHook {
 
   close(): void {
     this.#support.sockets.close();
+  }
+
+  #isWanted(spec: Partial<ServiceSpec>): boolean {
+    return (spec.objects ?? []).length > 0 || (this.#support.routes?.isWantedBy(spec) ?? false);
+  }
+
+  /** A program without objects has not asked for a socket, so it also runs on a node with none. */
+  async #openIfPossible(id: string, uses: readonly ObjectUse[]): Promise<InstanceSocket | null> {
+    try {
+      return await this.#open(id, uses);
+    } catch (error) {
+      const isUnable = error instanceof CodedError && error.code === 'node_unsuitable';
+      if (isUnable && uses.length === 0) return null;
+      throw error;
+    }
   }
 
   #open(id: string, uses: readonly ObjectUse[]): Promise<InstanceSocket> {

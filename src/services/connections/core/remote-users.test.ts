@@ -14,7 +14,10 @@ test('an open connection is in each reading, and a closed one in one', () => {
   const ofLong = { address: '10.0.1.1', latencyMs: 30 };
   expect(users.read().get('db-1')).toEqual({
     connected: ['10.0.1.1'],
-    roundTrips: [ofLong, { address: '10.0.2.1', latencyMs: 50 }],
+    roundTrips: [
+      { ...ofLong, isNew: true },
+      { address: '10.0.2.1', latencyMs: 50, isNew: true },
+    ],
   });
   expect(users.read().get('db-1')?.roundTrips).toEqual([ofLong]);
 });

@@ -4,7 +4,7 @@
  * origin and end-to-end round trip.
  */
 import { limits } from '../../../core/base/limits/limits.ts';
-import type { UserConnections } from '../../../core/model/spec/self-organising.ts';
+import type { UserConnections, UserRoundTrip } from '../../../core/model/spec/self-organising.ts';
 
 export interface RemoteConnection {
   readonly address: string;
@@ -18,6 +18,7 @@ const OWN_ADDRESS = '127.0.0.1';
 export class RemoteUsers {
   /** By instance: the open connections, and those that have closed since the last reading. */
   readonly #connections = new Map<string, Map<RemoteConnection, 'open' | 'closed'>>();
+  readonly #measured = new WeakSet<RemoteConnection>();
 
   opened(instance: string, connection: RemoteConnection): void {
     const connections = this.#connections.get(instance) ?? new Map();
@@ -37,9 +38,12 @@ export class RemoteUsers {
   read(): ReadonlyMap<string, UserConnections> {
     const readings = new Map<string, UserConnections>();
     for (const [instance, connections] of this.#connections) {
-      const roundTrips = [...connections.keys()].flatMap(({ address, roundTripMs }) => {
-        const latencyMs = roundTripMs();
-        return latencyMs === null ? [] : { address, latencyMs };
+      const roundTrips = [...connections.keys()].flatMap((connection): UserRoundTrip[] => {
+        const [address, latencyMs] = [connection.address, connection.roundTripMs()];
+        if (latencyMs === null) return [];
+        if (this.#measured.has(connection)) return [{ address, latencyMs }];
+        this.#measured.add(connection);
+        return [{ address, latencyMs, isNew: true }];
       });
       for (const [connection, state] of connections)
         if (state === 'closed') connections.delete(connection);

@@ -72,6 +72,7 @@ export function applyDecision(
       applyHalt(state, decision, changes);
       return;
     case 'moveUsers':
+    case 'settleMoves':
     case 'setShare':
     case 'confirmShare':
       applyUserDecision(state, decision, atMs, changes);

@@ -105,6 +105,8 @@ export function changeService(
   service.revertedSources = undefined;
   const declared = spec === declaredSpec ? undefined : declaredSpec;
   const change = changeOf(present, spec);
+  // The change may be the remedy, so users whose move has failed get another attempt.
+  if (change !== 'none') service.failedMoves = undefined;
   if (change === 'instances') {
     addVersion(service, { spec, declared, cause: 'apply', atMs }, changes);
     changes.event(`service/${service.key}`, `changed: version ${service.generation}`);

@@ -9,7 +9,7 @@ const MOVES_SHOWN = 10;
 
 /** Pairs of section title and text. */
 export function userSections(view: ServiceUsersView): (readonly [title: string, text: string])[] {
-  const { grid, groups, instances, moves, siblings } = view;
+  const { failedMoves, grid, groups, instances, moves, siblings } = view;
   return [
     ['Machine utilisation', instances.length === 0 ? 'none yet\n' : formatUse(instances)],
     ['Where it runs', instances.length === 0 ? 'nowhere now\n' : formatGrid(grid)],
@@ -21,6 +21,9 @@ export function userSections(view: ServiceUsersView): (readonly [title: string, 
       moves.length > MOVES_SHOWN ? `Moved users (last ${MOVES_SHOWN})` : 'Moved users',
       moves.length === 0 ? 'none\n' : formatMoves(moves.slice(-MOVES_SHOWN)),
     ],
+    ...(failedMoves.length > 0
+      ? [['Users who have not arrived', formatFailures(failedMoves.slice(-MOVES_SHOWN))] as const]
+      : []),
   ];
 }
 
@@ -80,14 +83,29 @@ function formatGroups(groups: ServiceUsersView['groups']): string {
 
 function formatMoves(moves: ServiceUsersView['moves']): string {
   return formatTable({
-    head: ['TIME', 'NETWORK', 'FROM', 'TO'],
-    rows: moves.map(({ atMs, from, network, to }) => [
+    head: ['TIME', 'NETWORK', 'FROM', 'TO', 'STATE'],
+    rows: moves.map(({ atMs, from, network, state, to }) => [
       formatTime(atMs),
       network,
       from,
       printable(to),
+      state,
     ]),
   });
+}
+
+function formatFailures(failures: ServiceUsersView['failedMoves']): string {
+  const table = formatTable({
+    head: ['NETWORK', 'STAYED AT', 'CAUSE', 'NEXT ATTEMPT'],
+    rows: failures.map(({ cause, from, network, retryAtMs }) => [
+      network,
+      from,
+      cause,
+      retryAtMs === null ? 'none, some have arrived' : formatTime(retryAtMs),
+    ]),
+  });
+  const reasons = new Set(failures.map(({ cause, reason }) => `${cause}: ${printable(reason)}\n`));
+  return table + [...reasons].join('').replaceAll('; ', ';\n  ').replaceAll(', or ', ',\n  or ');
 }
 
 function formatPosition({ latitude, longitude }: { latitude: number; longitude: number }): string {

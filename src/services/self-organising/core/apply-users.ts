@@ -2,6 +2,7 @@
 
 import { must, unreachable } from '../../../core/base/assert.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
+import { MOVE_FAILURES } from '../../../core/model/spec/self-organising.ts';
 import type { Changes } from '../../../core/orchestrator/state/changes.ts';
 import type { Decision } from '../../../core/orchestrator/state/commands.ts';
 import type { AssignmentRecord } from '../../../core/orchestrator/state/records.ts';
@@ -16,8 +17,12 @@ import type { OrchestratorState } from '../../../core/orchestrator/state/state.t
 import { selfOrganisingRules } from '../../reconcile/core/assignments.ts';
 import { reviseAssignment } from '../../reconcile/core/services.ts';
 import { noteAddition } from './additions.ts';
+import { latestMoves } from './arrivals.ts';
 
-export type UserDecision = Extract<Decision, { do: 'moveUsers' | 'setShare' | 'confirmShare' }>;
+export type UserDecision = Extract<
+  Decision,
+  { do: 'moveUsers' | 'settleMoves' | 'setShare' | 'confirmShare' }
+>;
 
 export function applyUserDecision(
   state: OrchestratorState,
@@ -27,6 +32,10 @@ export function applyUserDecision(
 ): void {
   if (decision.do === 'moveUsers') {
     moveUsers(state, decision, atMs, changes);
+    return;
+  }
+  if (decision.do === 'settleMoves') {
+    settleMoves(state, decision, atMs, changes);
     return;
   }
   const instance = state.instances.get(decision.instance);
@@ -67,9 +76,48 @@ function moveUsers(
   const added = networks.map((network): UserMove => ({ network, from, to, atMs }));
   service.moves = [...kept, ...added].slice(-limits.userMoves);
   changes.changedServices.add(key);
-  const [first = '', ...others] = networks;
-  const who = others.length === 0 ? first : `${first} and ${others.length} other networks`;
-  changes.event(`service/${key}`, `users of ${who} move from ${from} to ${to}: ${why}`);
+  changes.event(
+    `service/${key}`,
+    `${usersOf(networks)} are directed from ${from} to ${to}: ${why}`,
+  );
+}
+
+function settleMoves(
+  state: OrchestratorState,
+  { from, networks, service: key, to, verdict }: Extract<Decision, { do: 'settleMoves' }>,
+  atMs: number,
+  changes: Changes,
+): void {
+  const service = state.services.get(key);
+  if (!service?.moves) return;
+  const { outcome } = verdict;
+  const latest = latestMoves(service);
+  const settled = networks.filter((network) => {
+    const move = latest.get(network);
+    // handover/outcome-settles
+    return move?.from === from && move.outcome !== 'arrived' && move.outcome !== outcome;
+  });
+  if (settled.length === 0) return;
+  const moves = new Set(settled.map((network) => latest.get(network)));
+  service.moves = service.moves.map((move) => (moves.has(move) ? { ...move, outcome } : move));
+  const before = new Map(service.failedMoves?.map((failed) => [failed.network, failed]));
+  const failures = [...before.values()].filter(({ network }) => !settled.includes(network));
+  const subject = `service/${key}`;
+  if (verdict.outcome === 'failed') {
+    const { cause, isPartial } = verdict;
+    for (const network of settled) {
+      const count = (before.get(network)?.count ?? 0) + 1;
+      failures.push({ network, from, to, atMs, cause, isPartial, count });
+    }
+    const who = `${isPartial ? 'some ' : ''}${usersOf(settled)}`;
+    changes.event(subject, `${who} have not arrived at ${to}: ${MOVE_FAILURES[cause]}`, 'warning');
+  } else changes.event(subject, `${usersOf(settled)} have arrived at ${to}`);
+  service.failedMoves = failures.length > 0 ? failures.slice(-limits.userMoves) : undefined;
+  changes.changedServices.add(key);
+}
+
+function usersOf([first = '', ...others]: readonly string[]): string {
+  return `users of ${first}${others.length === 0 ? '' : ` and ${others.length} other networks`}`;
 }
 
 /**

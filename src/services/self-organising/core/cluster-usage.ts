@@ -4,6 +4,11 @@
  */
 import { limits } from '../../../core/base/limits/limits.ts';
 import { mergeGrids } from '../../../core/capacity/grid.ts';
+import {
+  DEPARTURES,
+  type HandoverOrder,
+  type HandoverReport,
+} from '../../../core/model/messages/handover.ts';
 import type { InstanceUsage, ResourceUse } from '../../../core/model/spec/self-organising.ts';
 import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
@@ -35,6 +40,10 @@ export function clusterUsage(
   const overload = ready.every(({ usage }) => usage.overload)
     ? ready[0]?.usage.overload
     : undefined;
+  const handover = mergeHandovers(
+    users.handoverOf(assignment),
+    ready.map(({ usage }) => usage.handover),
+  );
   return {
     users: users.unservedOf(service.key, assignment).slice(0, limits.reportedNetworks),
     resources: meanUse(ready.map(({ usage }) => usage.resources)),
@@ -45,6 +54,27 @@ export function clusterUsage(
     copies: kept.filter(({ id }) => state.successorOf(id) === null).length,
     ...(grids.length > 0 ? { grid: mergeGrids(grids) } : {}),
     ...(moves.length > 0 ? { moves: moves.slice(-limits.reportedNetworks) } : {}),
+    ...(handover && { handover }),
+  };
+}
+
+/** Users have arrived if any copy has seen them, and have left only if they have left all. */
+function mergeHandovers(
+  { expected, leaving }: HandoverOrder,
+  reports: readonly (HandoverReport | undefined)[],
+): HandoverReport | undefined {
+  if (expected.length + leaving.length === 0) return undefined;
+  const seen = new Set(reports.flatMap((report) => report?.seen ?? []));
+  const copies = reports.map(
+    (report) => new Map(report?.leaving.map(({ departure, network }) => [network, departure])),
+  );
+  return {
+    leaving: leaving.flatMap((network) => {
+      const all = copies.map((copy) => copy.get(network));
+      const departure = DEPARTURES.findLast((one) => all.includes(one));
+      return departure && !all.includes(undefined) ? { network, departure } : [];
+    }),
+    seen: expected.filter((network) => seen.has(network)),
   };
 }
 

@@ -95,7 +95,7 @@ export function hasCapacity({ freeCpu }: GridCell['best']): boolean {
 }
 
 /** The address of the first TCP port. */
-function userEndpoint(
+export function userEndpoint(
   endpoints: readonly Endpoint[],
   { ports }: ServiceSpec,
 ): Endpoint | undefined {

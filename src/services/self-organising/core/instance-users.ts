@@ -8,6 +8,7 @@
 import { limits } from '../../../core/base/limits/limits.ts';
 import { networkOf } from '../../../core/base/networks.ts';
 import type { UserConnections, UserRoundTrip } from '../../../core/model/spec/self-organising.ts';
+import { HandoverWatch } from './handover-watch.ts';
 import { MovingWindow } from './moving-window.ts';
 
 export interface NetworkFigures {
@@ -40,6 +41,7 @@ export class InstanceUsers {
   #endedChecksBefore = 0;
   /** Whether a user had an open connection at the last measurement. */
   areConnected = false;
+  readonly handover = new HandoverWatch();
 
   /**
    * Marks the start of a measurement. `endedChecks` is the number of health checks that have

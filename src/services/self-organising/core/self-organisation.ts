@@ -30,6 +30,7 @@ import {
 import { activeAssignments, selfOrganisingRules } from '../../reconcile/core/assignments.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
 import { isAdditionPaused } from './additions.ts';
+import { isRetryPaused, isUnderWay, judgeMove, latestMoves } from './arrivals.ts';
 import {
   findBetterDestination,
   type LocatedDestination,
@@ -82,6 +83,10 @@ class UserPlan {
   readonly #unserved = new Map<string, UsersOfNetwork>();
   /** The networks whose users move in this round. */
   readonly #movedNow = new Set<string>();
+  /** The networks for which nothing is done for now, because their last move has failed. */
+  readonly #paused = new Set<string>();
+  /** The instances whose new users still have time to arrive. */
+  readonly #awaiting = new Set<string>();
   #destinations: readonly DestinationWithCapacity[] | null = null;
   #targetsOfOthers: ReadonlySet<string> | null = null;
   #moves: ReadonlyMap<string, readonly UserMove[]> | null = null;
@@ -97,13 +102,14 @@ class UserPlan {
 
   decide(): void {
     const { context, kept, service } = this.#plan;
+    this.#settleMoves();
     for (const instance of kept) {
       if (!this.#plan.isHere(instance) || !this.#plan.isReady(instance)) continue;
       const usage = context.observations.reportOf(instance)?.usage;
       if (!usage) continue;
       this.#hasNeeds ||=
         usage.isIdle || usage.overload !== undefined || usage.users.some(({ isSlow }) => isSlow);
-      if (usage.isIdle) this.#endIdle(instance);
+      if (usage.isIdle && !this.#awaiting.has(instance.id)) this.#endIdle(instance);
       if (usage.users.length === 0 && usage.overload === undefined) continue;
       const position = positionOfInstance(instance, context.observations);
       // Skip instances without a position, because distances to them cannot be computed.
@@ -114,6 +120,27 @@ class UserPlan {
       this.#hasNeeds ? [...this.#unserved.values()] : null,
       this.#plan.assignment?.id,
     );
+  }
+
+  #settleMoves(): void {
+    const { context, decisions, service } = this.#plan;
+    for (const failed of service.failedMoves ?? [])
+      if (isRetryPaused(failed, this.#nowMs)) this.#paused.add(failed.network);
+    const settled = new Map<string, string[]>();
+    for (const move of latestMoves(service).values()) {
+      const { from, network, to } = move;
+      if (isUnderWay(move, this.#nowMs)) this.#awaiting.add(to);
+      const verdict = judgeMove(move, context);
+      if (!verdict) continue;
+      if (verdict.outcome === 'failed' && !verdict.isPartial) this.#paused.add(network);
+      const key = JSON.stringify([from, to, verdict]);
+      const networks = settled.get(key) ?? [];
+      if (networks.push(network) > 1) continue;
+      settled.set(key, networks);
+      decisions.push({ do: 'settleMoves', service: service.key, networks, from, to, verdict });
+    }
+    // The service has to be reconciled again when the time to arrive is over.
+    this.#hasNeeds ||= this.#awaiting.size > 0;
   }
 
   /**
@@ -138,14 +165,15 @@ class UserPlan {
     const slow = users.filter(({ isSlow }) => isSlow);
     for (const group of groupUsers(slow, this.#users.positionOf, position))
       this.#serveFaster(from, group);
-    // Only relieve an overloaded instance that has users, because another instance would not help
-    // otherwise. If slow users were handled above, no more are moved now.
-    if (usage.overload && usage.users.length > 0) this.#relieve(from, slow.length > 0 ? [] : users);
+    // Only relieve an overloaded instance that has users who can move, because another instance
+    // would not help otherwise. If slow users were handled above, no more are moved now.
+    if (usage.overload && usage.users.some(({ network }) => !this.#paused.has(network)))
+      this.#relieve(from, slow.length > 0 ? [] : users);
   }
 
   #needsDecision(users: UsersOfNetwork, { id }: InstanceRecord): boolean {
     // Two instances can report the same network.
-    if (this.#movedNow.has(users.network)) return false;
+    if (this.#movedNow.has(users.network) || this.#paused.has(users.network)) return false;
     const move = this.#lastMove(users);
     if (!move || !this.#isAvailable(move.to)) return true;
     // Users who were moved away use the new address for their next connection.

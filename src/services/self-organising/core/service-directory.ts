@@ -123,7 +123,7 @@ function destinationsAt(
   return destinations.filter((destination) => destination.instance === instance);
 }
 
-function nearestTo(
+export function nearestTo(
   network: string,
   destinations: readonly DestinationWithCapacity[],
   { positionOf }: UserContext,

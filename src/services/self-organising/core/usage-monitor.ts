@@ -7,7 +7,14 @@ import { connectingChecksUnderWay } from '../../../core/agent/health.ts';
 import type { InstanceOnNode } from '../../../core/agent/instance-on-node.ts';
 import { MachineUseHistory, type OverloadLimits } from '../../../core/agent/machine-use.ts';
 import type { Result } from '../../../core/base/result.ts';
+import {
+  type HandoverOrder,
+  NO_HANDOVER,
+  NO_MOVES,
+} from '../../../core/model/messages/handover.ts';
+import type { DesiredMessage } from '../../../core/model/messages/messages.ts';
 import type { UserConnections } from '../../../core/model/spec/self-organising.ts';
+import { userEndpoint } from './destinations.ts';
 import { InstanceUsers } from './instance-users.ts';
 import { nextUsage } from './usage-report.ts';
 
@@ -17,6 +24,8 @@ export class UsageMonitor {
   readonly #instances: ReadonlyMap<string, InstanceOnNode>;
   readonly #emit: EmitEffect;
   readonly #machine: MachineUseHistory;
+  /** By instance. */
+  readonly #orders = new Map<string, HandoverOrder>();
   #isMeasuring = false;
   /**
    * Whether the latest measurement had instances. After the last instance is gone, the driver has
@@ -36,7 +45,21 @@ export class UsageMonitor {
     this.#machine = new MachineUseHistory(overload);
   }
 
+  handoverReceived({ instance: id, order }: NonNullable<DesiredMessage['handover']>): void {
+    const { assignment, report } = this.#instances.get(id) ?? {};
+    if (!assignment?.spec.selfOrganising || !report) return;
+    const endpoint = userEndpoint(report.endpoints, assignment.spec);
+    const instance = endpoint ? { address: endpoint.address, port: endpoint.port } : null;
+    this.#orders.set(id, order);
+    this.#emit({ type: 'redirectUsers', id, moves: { instance, moves: order.redirections } });
+  }
+
   measureWhenDue(nowMs: number): void {
+    for (const id of this.#orders.keys()) {
+      if (this.#instances.get(id)?.assignment.spec.selfOrganising) continue;
+      this.#orders.delete(id);
+      this.#emit({ type: 'redirectUsers', id, moves: NO_MOVES });
+    }
     if (this.#isMeasuring) return;
     const instances = [...this.#instances.values()].filter(
       ({ assignment, state }) => state === 'RUNNING' && assignment.spec.selfOrganising,
@@ -84,7 +107,11 @@ export class UsageMonitor {
         instance.withdrawal?.usersMeasured(nowMs, users.areConnected);
       } else users.notMeasured();
       if (!instance.isReady) continue;
-      const figures = { networks: users.byNetwork(nowMs), machine, idleMs: users.idleMs };
+      const order = this.#orders.get(id) ?? NO_HANDOVER;
+      const handover = measured.ok
+        ? users.handover.measured(order, measured.value, nowMs)
+        : undefined;
+      const figures = { networks: users.byNetwork(nowMs), machine, idleMs: users.idleMs, handover };
       const usage = nextUsage(instance.report.usage, figures, rules);
       instance.reportUsage(usage, problemOf(measured));
     }
@@ -93,8 +120,12 @@ export class UsageMonitor {
 
 function problemOf(measured: Result<UserConnections, string>): string | undefined {
   if (!measured.ok) return `users are not measured: ${measured.error}`;
-  const { datagramProblem } = measured.value;
-  return datagramProblem && `never stops as idle, because UDP is not measured: ${datagramProblem}`;
+  const { closeProblem, datagramProblem } = measured.value;
+  const problems = [
+    datagramProblem && `never stops as idle, because UDP is not measured: ${datagramProblem}`,
+    closeProblem && `cannot close the connections of moved users: ${closeProblem}`,
+  ];
+  return problems.filter(Boolean).join('; ') || undefined;
 }
 
 /** How many health checks have connected to the instance so far. */

@@ -23,12 +23,13 @@ export interface UsageFigures {
   readonly networks: ReadonlyMap<string, NetworkFigures>;
   readonly machine: MachineUse;
   readonly idleMs: number;
+  readonly handover: InstanceUsage['handover'];
 }
 
 /** Computes the next usage report. Returns `before` itself if nothing has changed significantly. */
 export function nextUsage(
   before: InstanceUsage | undefined,
-  { idleMs, machine, networks }: UsageFigures,
+  { handover, idleMs, machine, networks }: UsageFigures,
   { distance, idleAfter, latency }: SelfOrganising,
 ): InstanceUsage {
   const reported = new Map(before?.users.map((users) => [users.network, users]));
@@ -41,6 +42,7 @@ export function nextUsage(
   const next: InstanceUsage = { users, resources: machine.resources };
   if (machine.overload !== undefined) next.overload = machine.overload;
   if (idleMs >= idleAfter) next.isIdle = true;
+  if (handover) next.handover = handover;
   return before !== undefined && isEqual(before, next) ? before : next;
 }
 

@@ -1,3 +1,4 @@
+import { type HandoverOrder, NO_HANDOVER } from '../../../core/model/messages/handover.ts';
 import type { CapacityGrid, UsersOfNetwork } from '../../../core/model/spec/self-organising.ts';
 import type { Position } from '../../../core/model/spec/service.ts';
 
@@ -9,6 +10,7 @@ export class UserContext {
    */
   readonly #unserved = new Map<string, Map<string | undefined, readonly UsersOfNetwork[]>>();
   readonly #siblings = new Map<string, CapacityGrid>();
+  readonly #handovers = new Map<string, HandoverOrder>();
 
   constructor(positionOf: (network: string) => Position | null = () => null) {
     this.positionOf = positionOf;
@@ -25,6 +27,15 @@ export class UserContext {
    */
   siblingsReceived(siblings: Readonly<Record<string, CapacityGrid>>): void {
     for (const [id, grid] of Object.entries(siblings)) this.#siblings.set(id, grid);
+  }
+
+  /** The parent's moves from and to the assignment. They remain valid while it is offline. */
+  handoverOf(assignment: string | undefined): HandoverOrder {
+    return this.#handovers.get(assignment ?? '') ?? NO_HANDOVER;
+  }
+
+  handoverReceived(assignment: string, order: HandoverOrder): void {
+    this.#handovers.set(assignment, order);
   }
 
   /** The users for whom nothing better was found. A cluster reports them to its parent. */
@@ -57,6 +68,7 @@ export class UserContext {
 
   forgetAssignment(id: string): void {
     this.#siblings.delete(id);
+    this.#handovers.delete(id);
     for (const service of this.#unserved.keys()) this.noteUnserved(service, null, id);
   }
 }

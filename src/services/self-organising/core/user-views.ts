@@ -1,10 +1,11 @@
 /** What the API shows of the users of a self-organising service. */
 
 import { mergeGrids } from '../../../core/capacity/grid.ts';
-import type { ServiceUsersView } from '../../../core/model/spec/self-organising.ts';
+import { MOVE_FAILURES, type ServiceUsersView } from '../../../core/model/spec/self-organising.ts';
 import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import { nodePath, type ViewContext } from '../../../core/orchestrator/views/views.ts';
 import { activeAssignments } from '../../reconcile/core/assignments.ts';
+import { isRetryPaused, isUnderWay, latestMoves, retryAtMs } from './arrivals.ts';
 import { measuredInstances, positionOfInstance } from './destinations.ts';
 import { groupUsers } from './groups.ts';
 import type { UserContext } from './user-context.ts';
@@ -20,6 +21,10 @@ export function serviceUsersView(
 ): ServiceUsersView | null {
   if (!service.specs.get(service.generation)?.selfOrganising) return null;
   const reported = measuredInstances(context.state.instancesOf(service.key), context);
+  const latest = latestMoves(service);
+  const failures = (service.failedMoves ?? []).filter(
+    (one) => isRetryPaused(one, context.nowMs) || latest.get(one.network)?.outcome === 'failed',
+  );
   return {
     instances: reported.map(({ instance, report, usage }) => ({
       id: instance.id,
@@ -40,7 +45,15 @@ export function serviceUsersView(
         instance: instance.id,
       }));
     }),
-    moves: (service.moves ?? []).slice(-MOVES_SHOWN),
+    moves: (service.moves ?? []).slice(-MOVES_SHOWN).map((move) => {
+      const { outcome, ...shown } = move;
+      const isMoving = latest.get(move.network) === move && isUnderWay(move, context.nowMs);
+      return { ...shown, state: outcome ?? (isMoving ? 'moving' : 'unconfirmed') };
+    }),
+    failedMoves: failures.slice(-MOVES_SHOWN).map((failed) => {
+      const { count, isPartial, ...shown } = failed;
+      return { ...shown, reason: MOVE_FAILURES[failed.cause], retryAtMs: retryAtMs(failed) };
+    }),
     grid: mergeGrids(reported.flatMap(({ grid }) => grid ?? [])),
     siblings: users.siblingsOf(activeAssignments(service)[0]?.id),
   };

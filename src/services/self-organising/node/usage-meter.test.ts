@@ -47,6 +47,9 @@ class MeasuredNode {
         }),
       ],
       loadUserSockets: async () => ({
+        findConnections: () => {
+          throw new Error('pidfd_getfd: EPERM');
+        },
         watchDatagrams: () => {
           if (this.senders === null) throw new Error('opening a packet socket: EPERM');
           return { takeSenders: () => this.senders ?? [], close: () => undefined };
@@ -124,6 +127,15 @@ test('an instance whose UDP traffic cannot be measured is never idle, and says w
   await node.pass(60);
   expect(node.report?.usage?.isIdle).toBeUndefined();
   expect(node.report?.reason).toMatch(/^never stops as idle, because UDP .* EPERM$/);
+  await node.driver.close();
+});
+
+test('a machine that cannot close connections says so before any user has moved', async () => {
+  const node = new MeasuredNode(service({ selfOrganising: { max: 3, handover: 'close' } }));
+  await node.driver.start();
+  await node.pass(2);
+  const problem = 'cannot close the connections of moved users: pidfd_getfd: EPERM';
+  expect(node.report?.reason).toBe(problem);
   await node.driver.close();
 });
 

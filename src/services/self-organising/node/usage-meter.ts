@@ -19,7 +19,9 @@ import type { ListeningProcess } from '../../../ports/runtime.ts';
 import type { UserSockets } from '../../../ports/user-sockets.ts';
 import { withRemoteUsers } from '../../connections/core/remote-users.ts';
 import type { ServiceProxySupport } from '../../connections/node/service-proxy.ts';
+import { ConnectionCloser } from './connection-closer.ts';
 import { DatagramUsers } from './datagram-users.ts';
+import type { MovedUsers } from './moved-users.ts';
 import { ProxiedProbe } from './proxied-probe.ts';
 
 /** If an instance cannot be watched, it is tried again after this time. */
@@ -35,6 +37,7 @@ export interface UsageMeterComponents {
   /** Rejects if users cannot be measured on this machine. */
   readonly openLatencyProbe: () => Promise<LatencyProbe>;
   readonly loadUserSockets: () => Promise<UserSockets>;
+  readonly movedUsers: MovedUsers;
 }
 
 interface Watch {
@@ -49,11 +52,13 @@ export class UsageMeter {
   readonly #queue = new SerialQueue();
   readonly #watches = new Map<string, Watch>();
   readonly #datagrams: DatagramUsers;
+  readonly #closer: ConnectionCloser;
   #probe: Promise<ProxiedProbe> | null = null;
 
   constructor(components: UsageMeterComponents) {
     this.#components = components;
     this.#datagrams = new DatagramUsers(components);
+    this.#closer = new ConnectionCloser(components);
   }
 
   /**
@@ -66,22 +71,25 @@ export class UsageMeter {
       for (const id of [...this.#watches.keys()]) if (!ids.has(id)) await this.#unwatch(id);
       this.#datagrams.keepOnly(ids);
       if (ids.size === 0) await this.#closeProbe();
+      this.#closer.keepOnly(new Set(assignments.filter(closesConnections).map(({ id }) => id)));
       const measured = await Promise.all(
-        assignments.map(async (one) => [one.id, await this.#usersOf(one)] as const),
+        assignments.map(async (one) => [one, await this.#usersOf(one)] as const),
       );
       const remote = await this.#components.services.readRemoteUsers();
-      const users = measured.map(
-        ([id, found]) =>
-          [id, found.ok ? ok(withRemoteUsers(found.value, remote.get(id))) : found] as const,
-      );
+      const users = new Map<string, Result<UserConnections, string>>();
+      for (const [one, found] of measured) {
+        const all = found.ok && withRemoteUsers(found.value, remote.get(one.id));
+        users.set(one.id, all ? ok(await this.#closeMoved(one, all)) : found);
+      }
       const resources = await this.#components.meter.resourceUse();
-      return { type: 'usageMeasured', resources, users: new Map(users) };
+      return { type: 'usageMeasured', resources, users };
     });
   }
 
   close(): Promise<void> {
     return this.#queue.run(() => {
       this.#datagrams.keepOnly(new Set());
+      this.#closer.keepOnly(new Set());
       return this.#closeProbe();
     });
   }
@@ -107,6 +115,15 @@ export class UsageMeter {
     } catch (error) {
       return { datagramProblem: error instanceof Error ? error.message : String(error) };
     }
+  }
+
+  async #closeMoved(assignment: Assignment, users: UserConnections): Promise<UserConnections> {
+    if (!closesConnections(assignment)) return users;
+    // The next measurement reports it if the process cannot be found any more.
+    const found = await this.#listenerOf(assignment, 'tcp').catch(() => null);
+    if (!found) return users;
+    const closeProblem = await this.#closer.update(assignment.id, found, users.connected);
+    return { ...users, closeProblem };
   }
 
   #listenerOf({ id, spec }: Assignment, protocol: 'tcp' | 'udp'): Promise<ListeningProcess | null> {
@@ -180,4 +197,8 @@ export class UsageMeter {
     if (!(error instanceof CodedError))
       logDefect(this.#components.logger, error, `measuring the users of ${what}`);
   }
+}
+
+function closesConnections({ spec }: Assignment): boolean {
+  return spec.selfOrganising?.handover === 'close';
 }

@@ -62,9 +62,10 @@ const GROUP_COLUMNS: readonly TableColumn<RowOf<'groups'>>[] = [
 
 const MOVE_COLUMNS: readonly TableColumn<RowOf<'moves'>>[] = [
   ageColumn(({ atMs }) => atMs),
-  { title: 'Users of', width: '36%', value: ({ network }) => network },
+  { title: 'Users of', width: '30%', value: ({ network }) => network },
   { title: 'From', value: ({ from }) => from },
   { title: 'To', value: ({ to }) => to },
+  { title: 'State', value: ({ state }) => state },
 ];
 
 interface ServiceUsersProps {
@@ -99,6 +100,17 @@ export function ServiceUsers({ service, instances }: ServiceUsersProps) {
               columns={GROUP_COLUMNS}
               keyOf={({ instance, networks }) => `${instance} ${networks[0]}`}
             />
+          </Section>
+        )}
+        {users.failedMoves.length > 0 && (
+          <Section title="Users who have not arrived">
+            <ul>
+              {users.failedMoves.toReversed().map(({ from, network, reason }) => (
+                <li key={network}>
+                  Users of {network} stay at {from}: {reason}.
+                </li>
+              ))}
+            </ul>
           </Section>
         )}
         <Section title="Migrations">
