@@ -73,13 +73,18 @@ const CLIENTS = {
 async function openPage() {
   const { chromium } = await import('playwright-core');
   const executablePath = join(import.meta.dirname, 'chromium.py');
-  const browser = await chromium.launch({ executablePath, args: ['--no-proxy-server'] });
-  process.on('SIGTERM', () => browser.close().finally(() => process.exit()));
+  const browser = await chromium.launch({
+    executablePath,
+    args: ['--no-proxy-server'],
+    handleSIGTERM: false,
+  });
   const page = await browser.newPage();
   await page.goto(url);
   return page;
 }
 
+// Playwright kills its browser when this process exits.
+process.on('SIGTERM', () => process.exit());
 const request = await CLIENTS[kind]();
 for (;;) {
   const next = delay(EACH_MS);
