@@ -7,7 +7,7 @@
 import type { ConnectionActivity } from '../core/model/spec/self-organising.ts';
 import type { WatchedInstance } from './latency-probe.ts';
 
-export type ListeningPorts = Omit<WatchedInstance, 'id'>;
+export type InstancePorts = Omit<WatchedInstance, 'id'>;
 
 export interface DatagramWatch {
   /**
@@ -39,7 +39,7 @@ export interface ConnectionFinder {
 /** Both methods throw if this machine does not allow them. */
 export interface UserSockets {
   /** Observes the datagrams to these UDP ports, without taking them from the instance. */
-  watchDatagrams(ports: ListeningPorts): DatagramWatch;
+  watchDatagrams(ports: InstancePorts): DatagramWatch;
   /** Gives access to the connections to these TCP ports. */
-  findConnections(ports: ListeningPorts): ConnectionFinder;
+  findConnections(ports: InstancePorts): ConnectionFinder;
 }

@@ -4,7 +4,7 @@
  */
 import { closeSync } from 'node:fs';
 import { addressText } from '../../core/base/networks.ts';
-import type { DatagramWatch, ListeningPorts } from '../../ports/user-sockets.ts';
+import type { DatagramWatch, InstancePorts } from '../../ports/user-sockets.ts';
 import { openPacketSocket, receiveWaiting } from './kernel.ts';
 
 /** Enough for the source address of both IP versions. The payload never leaves the kernel. */
@@ -22,7 +22,7 @@ const [FOR_THIS_HOST, IPV4, IPV6, UDP, LATER_FRAGMENT] = [0, 0x0800, 0x86dd, 17,
 /** A classic BPF instruction. A jump skips `ifTrue` or `ifFalse` instructions. */
 type FilterStep = readonly [code: number, value: number, ifTrue?: number, ifFalse?: number];
 
-export function watchDatagrams({ pid, ports }: ListeningPorts): DatagramWatch {
+export function watchDatagrams({ pid, ports }: InstancePorts): DatagramWatch {
   const fd = openPacketSocket(pid, filterFor(ports), QUEUE_BYTES);
   const header = Buffer.alloc(COPIED_BYTES);
   return {

@@ -7,7 +7,7 @@
 import { closeSync, fstatSync, readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { limits } from '../../core/base/limits/limits.ts';
 import type { ConnectionActivity } from '../../core/model/spec/self-organising.ts';
-import type { ConnectionFinder, ListeningPorts } from '../../ports/user-sockets.ts';
+import type { ConnectionFinder, InstancePorts } from '../../ports/user-sockets.ts';
 import {
   duplicateDescriptor,
   openDiagnosisSocket,
@@ -24,7 +24,7 @@ interface Holder {
   readonly fd: number;
 }
 
-export function findConnections({ pid, ports }: ListeningPorts): ConnectionFinder {
+export function findConnections({ pid, ports }: InstancePorts): ConnectionFinder {
   // Fails now, and not at the first move, if the kernel does not allow it.
   const trial = duplicateIfOpen({ pid, fd: 1 });
   if (trial !== null) closeSync(trial);
