@@ -19,6 +19,12 @@ const SPECS: Readonly<Record<string, object>> = {
 
 type Versions = Readonly<Record<string, string>>;
 
+interface Layout {
+  readonly clusters: number;
+  readonly nodes: number;
+  readonly replicas: number | string;
+}
+
 /** A root and its sites, with the application `shop`. The version `bad` crashes. */
 class Fleet {
   readonly scenario: Scenario;
@@ -39,7 +45,7 @@ class Fleet {
         });
   }
 
-  static async start({ clusters, nodes, replicas }: (typeof LAYOUTS)[number]): Promise<Fleet> {
+  static async start({ clusters, nodes, replicas }: Layout): Promise<Fleet> {
     const fleet = new Fleet(await Scenario.boot({ clusters }, nodes), { replicas });
     await fleet.apply(FIRST);
     await fleet.run(15 * SECOND);

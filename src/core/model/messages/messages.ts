@@ -215,7 +215,7 @@ export const assignmentSchema = z.strictObject({
   restart: z.optional(z.int()),
   /** For a cluster: the latest earlier version that had `update.rollback: manual`. */
   manualVersion: z.optional(version),
-  /** For a cluster: no user asked for this version; it is the automatic rollback of a failed one. */
+  /** For a cluster: this version is the automatic rollback of a failed one. */
   isFallback: z.optional(z.literal(true)),
   /** For a cluster: the version of the service. */
   version: z.optional(version),

@@ -48,8 +48,8 @@ export interface ObservedChild {
    */
   lastHeardMs: number;
   /**
-   * The latest time at which the reports are known to have been true. Unlike `lastHeardMs`, it never
-   * gives the child the benefit of the doubt.
+   * The latest time at which the reports are known to have been true. Unlike `lastHeardMs`, it
+   * never gives the child the benefit of the doubt.
    */
   confirmedMs: number;
   /**
