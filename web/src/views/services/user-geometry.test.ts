@@ -21,10 +21,10 @@ test('recent moves between the same two instances are one arrow', () => {
   const positions = new Map(Object.entries({ a: MUNICH, b: LIMA }));
   const hourMs = 3_600_000;
   const moves = [
-    { network: '10.0.0.0/24', from: 'b', to: 'a', atMs: 0 },
-    { network: '10.0.1.0/24', from: 'a', to: 'b', atMs: hourMs },
-    { network: '10.0.2.0/24', from: 'a', to: 'b', atMs: hourMs },
-    { network: '10.0.3.0/24', from: 'ended', to: 'b', atMs: hourMs },
+    { network: '10.0.0.0/24', from: 'b', to: 'a', atMs: 0, state: 'arrived' as const },
+    { network: '10.0.1.0/24', from: 'a', to: 'b', atMs: hourMs, state: 'arrived' as const },
+    { network: '10.0.2.0/24', from: 'a', to: 'b', atMs: hourMs, state: 'arrived' as const },
+    { network: '10.0.3.0/24', from: 'ended', to: 'b', atMs: hourMs, state: 'arrived' as const },
   ];
   expect(arrowsOf(moves, [], positions, hourMs)).toEqual([
     { key: 'a to b', from: MUNICH, to: LIMA },
