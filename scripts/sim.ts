@@ -18,6 +18,7 @@ const HELP = `npm run sim -- [WHAT] [--seed X] [--seeds N] [--trace] [--twice] [
 WHAT
   deployments  whole deployments: root, clusters, nodes, requests (the default)
   shops        a chain of shops with databases, tills, an operator and faults
+  shop-applications  the same shops, with releases of a per-site application
   tasks        tasks in whole deployments
   users        self-organising services and their users
   formations   clusters that are formed from free nodes, changed and dissolved
@@ -84,6 +85,15 @@ const shops: Simulation = {
   command: 'npm run sim -- shops',
   async run(seed, print) {
     const { knobs: _, digest, fired, ...figures } = await runShopSeed(seed, print);
+    return { digest, fired, figures };
+  },
+};
+
+const shopApplications: Simulation = {
+  command: 'npm run sim -- shop-applications',
+  async run(seed, print) {
+    const own = { rounds: 0, applicationRounds: 3 };
+    const { knobs: _, digest, fired, ...figures } = await runShopSeed(seed, print, own);
     return { digest, fired, figures };
   },
 };
@@ -197,6 +207,7 @@ function simulationsOf(what: string): readonly Simulation[] | null {
   if (what === 'deployments') return [deployments];
   if (what === 'users') return [users];
   if (what === 'shops') return [shops];
+  if (what === 'shop-applications') return [shopApplications];
   if (what === 'tasks') return [tasks];
   if (what === 'formations') return [formations];
   if (what === 'gossip') return [gossip];

@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest';
 import { Prng } from '../../src/core/base/prng.ts';
 import { runShopSeed } from '../../src/sim/shops/shop-run.ts';
-import { planRound, STEPS } from '../../src/sim/shops/steps.ts';
+import { planApplicationRound, planRound, STEPS } from '../../src/sim/shops/steps.ts';
 import { series } from '../rig/series.ts';
 import { knobsOfCase, SHOP_CASE_SEED, SHOP_CASES } from './shop-cases.ts';
 
@@ -22,7 +22,7 @@ it.each(SEEDS)(
 );
 
 it.each(Object.entries(SHOP_CASES))('%s', async (_, shopCase) => {
-  const { sales } = await runShopSeed(SHOP_CASE_SEED, null, knobsOfCase(shopCase));
+  const { sales } = await runShopSeed(shopCase.seed ?? SHOP_CASE_SEED, null, knobsOfCase(shopCase));
   expect(sales).toBeGreaterThan(0);
 });
 
@@ -37,9 +37,25 @@ it(
   DAYS_TIMEOUT_MS,
 );
 
+it('a site updates and rolls back its application as a whole', {
+  timeout: SEED_TIMEOUT_MS,
+}, async () => {
+  const rounds = [
+    { steps: ['addMember', 'cutUplink'], site: 'jena' },
+    { steps: ['crashingMember', 'powerCut'], site: 'ulm' },
+    { steps: ['removeMember', 'killBox'], site: 'graz' },
+    { steps: ['powerCutInRelease'], site: 'jena' },
+    { steps: ['rollbackApplication'], site: 'jena' },
+    { steps: ['rollbackApplicationWhileOffline'], site: 'graz' },
+  ] as const;
+  const { sales } = await runShopSeed(1, null, { rounds });
+  expect(sales).toBeGreaterThan(1_000);
+});
+
 it('random rounds use every step', () => {
   const random = new Prng(1);
-  const used = new Set(Array.from({ length: 500 }, () => planRound(random).steps).flat());
+  const plans = Array.from({ length: 500 }, () => [planRound, planApplicationRound]).flat();
+  const used = new Set(plans.flatMap((plan) => plan(random).steps));
   expect([...used].sort()).toEqual(Object.keys(STEPS).sort());
 });
 

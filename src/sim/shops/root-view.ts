@@ -12,6 +12,7 @@ import { TaskQueue } from '../../features/tasks/core/task-queue.ts';
 import { serviceView } from '../../services/reconcile/core/service-views.ts';
 import { siteView } from '../../services/sites/core/site-views.ts';
 import { volumeViews } from '../../services/volumes/core/volume-requests.ts';
+import { memberOf } from './shop-application.ts';
 import { SERVICES } from './shop-services.ts';
 import type { ShopWorld } from './shop-world.ts';
 import type { Site } from './site.ts';
@@ -32,7 +33,9 @@ export function findDifferences(world: ShopWorld): readonly string[] {
         .map((box) => `${box.name} is not connected to ${name}`),
     ),
     ...SERVICES.flatMap((name) => (services.has(name) ? [] : `the root lacks ${name}`)),
-    ...[...services.values()].flatMap((service) => compareService(world, root, service)),
+    ...[...services.values()]
+      .filter(({ key }) => !memberOf(key))
+      .flatMap((service) => compareService(world, root, service)),
     ...world.sites.flatMap((site) => compareSite(world, root, site)),
     ...hosts
       .flatMap((host) => host.programs())
@@ -51,10 +54,17 @@ export function findDifferences(world: ShopWorld): readonly string[] {
 /** Compares the site's row in `tendril get sites` with its boxes. */
 function compareSite(world: ShopWorld, root: ViewContext, site: Site): string[] {
   const { counts, health, reason, services, state } = must(siteView(site.name, root), 'a Site');
-  const shown = services.map(({ name, ready }) => `${ready} ${name}`).sort();
+  const shown = services
+    .filter(({ name, ready }) => ready > 0 || !memberOf(name))
+    .map(({ name, ready }) => `${ready} ${name}`)
+    .sort();
   const real = [...root.state.services.keys()]
     .filter((name) => sitesOf(world, name).includes(site))
-    .map((name) => `${world.programsAt(site, name).length} ${name}`)
+    .flatMap((name) => {
+      const member = memberOf(name);
+      if (!member) return `${world.programsAt(site, name).length} ${name}`;
+      return world.application.programsOf(site, member).map(() => `1 ${name}`);
+    })
     .sort();
   const isHealthy = health === 'healthy' || reason.includes('rolled back');
   const hasAllNodes = counts.onlineNodes === site.members.length;

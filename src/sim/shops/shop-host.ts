@@ -1,13 +1,18 @@
-/** The programs on a box. Unlike a plain `Host`, it knows volumes and crashes bad releases. */
+/**
+ * The programs on a box. Unlike a plain `Host`, it knows volumes, crashes bad releases and
+ * completes migrations.
+ */
 import type { Assignment, Endpoint } from '../../core/model/messages/messages.ts';
 import type { StartRequest } from '../../ports/runtime.ts';
 import { Host, type SimulatedRuntime } from '../runtime.ts';
 import type { Box } from './box.ts';
+import { memberOf } from './shop-application.ts';
 import { checkSettings } from './shop-settings.ts';
 import type { ShopWorld } from './shop-world.ts';
 
 const TOTAL = { cpuMilli: 4_000, memoryBytes: 2 ** 32, diskBytes: 2 ** 36 };
 const CRASHES_AFTER_MS = 1_000;
+const MIGRATION_MS = 4_000;
 
 export interface ShopProgram {
   readonly box: Box;
@@ -57,7 +62,8 @@ export class ShopHost extends Host {
 
   override stop(runtime: SimulatedRuntime, id: string, graceMs: number): Promise<void> {
     const program = this.programs().find(({ assignment }) => assignment.id === id);
-    if (program) this.#world.uptime.checkStop(program);
+    const { application, uptime } = this.#world;
+    if (program) (memberOf(program.assignment.service) ? application : uptime).checkStop(program);
     return super.stop(runtime, id, graceMs);
   }
 
@@ -66,6 +72,16 @@ export class ShopHost extends Host {
     if (!program) return;
     this.#world.sales.checkStart(program);
     checkSettings(this.#world, program);
+    const member = memberOf(program.assignment.service);
+    if (member) this.#world.application.checkStart(program);
     if (program.isCrashing) this.#world.clock.startTimer(CRASHES_AFTER_MS, () => this.crash(id));
+    else if (member === 'migrate')
+      this.#world.clock.startTimer(MIGRATION_MS, () => this.#completeMigration(program));
+  }
+
+  #completeMigration(program: ShopProgram): void {
+    if (!this.programs().includes(program)) return;
+    this.#world.application.noteMigration(program);
+    this.exit(program.assignment.id, 0);
   }
 }

@@ -13,6 +13,8 @@ export interface ShopKnobs extends NodeWorldKnobs {
   readonly areWorkersOnly: boolean;
   /** The number of random rounds, or the rounds themselves. */
   readonly rounds: number | readonly RoundPlan[];
+  /** The number of rounds with the application, which follow random rounds. */
+  readonly applicationRounds: number;
   /** Whether days pass tick by tick, which takes minutes. Otherwise all clocks skip the hours. */
   readonly ticksThroughDays: boolean;
 }
@@ -33,6 +35,7 @@ export function shopKnobsOf(seed: number): ShopKnobs {
     driftPpm: pick(random, [0, 50]),
     entriesPerSnapshot: pick(random, [16, 64, 4_096]),
     rounds: 8,
+    applicationRounds: 0,
     ticksThroughDays: false,
   };
 }

@@ -3,18 +3,26 @@
  * operator actions and faults overlap. shops/no-lost-sale (sales.ts), shops/no-needless-downtime
  * (uptime.ts) and shops/accurate-fleet-view (fleet-view.ts) hold all the time. After each round,
  * shops/accurate-root-view (root-view.ts) and shops/own-secrets-only (shop-settings.ts) hold too.
+ * Rounds can also change an application, whose invariants are in application-watch.ts.
  */
 import { Prng, type Random } from '../../core/base/prng.ts';
 import type { Print } from '../../core/raft/testing/digest.ts';
 import { SimulationFailure } from '../kernel/failure.ts';
 import type { RunSummary } from '../kernel/simulated-world.ts';
+import { install } from './application-steps.ts';
 import { findDifferences } from './root-view.ts';
 import { Round } from './round.ts';
 import { type ShopKnobs, shopKnobsOf } from './shop-knobs.ts';
 import { nightlyRequest, SERVICES } from './shop-services.ts';
 import { findForeignSettings, keyRequest, valueRequest } from './shop-settings.ts';
 import { ShopWorld } from './shop-world.ts';
-import { planRound, type RoundPlan, STEPS } from './steps.ts';
+import {
+  needsApplication,
+  planApplicationRound,
+  planRound,
+  type RoundPlan,
+  STEPS,
+} from './steps.ts';
 
 const SALE_EVERY_MS = 2_000;
 /** Steps begin within this time. It is about as long as an update of one site takes. */
@@ -47,24 +55,42 @@ async function play(world: ShopWorld): Promise<ShopResult> {
     600_000,
     'the shops open',
   );
-  await world.settle(() => findDifferences(world), SETTLING);
+  await settle(world);
   const tick = (): void => {
     sales.sell();
     uptime.checkServices();
     world.fleetView.check();
+    world.application.check();
     clock.startTimer(SALE_EVERY_MS, tick);
   };
   tick();
-  const rounds =
-    typeof knobs.rounds === 'number'
-      ? Array.from({ length: knobs.rounds }, () => planRound(random))
-      : knobs.rounds;
   const fired: Record<string, number> = {};
-  for (const plan of rounds) {
+  for (const plan of planRounds(knobs, random)) {
+    if (needsApplication(plan) && world.application.releases.length === 0) {
+      const round = new Round(world, random, plan);
+      world.uptime.allowed = round.allowed;
+      await world.complete(install(round), 600_000, 'the application is applied');
+      await settle(world);
+    }
     await playRound(world, random, plan);
     for (const name of plan.steps) fired[name] = (fired[name] ?? 0) + 1;
   }
   return { sales: sales.acknowledged, refusedSales: sales.refused, fired };
+}
+
+function planRounds(knobs: ShopKnobs, random: Random): readonly RoundPlan[] {
+  if (typeof knobs.rounds !== 'number') return knobs.rounds;
+  // With a generator of their own, the application's rounds do not affect the earlier ones.
+  const own = new Prng(knobs.seed ^ 0xa991);
+  return [
+    ...Array.from({ length: knobs.rounds }, () => planRound(random)),
+    ...Array.from({ length: knobs.applicationRounds }, () => planApplicationRound(own)),
+  ];
+}
+
+function settle(world: ShopWorld): Promise<void> {
+  const whyNot = () => [...world.application.findDifferences(), ...findDifferences(world)];
+  return world.settle(whyNot, SETTLING);
 }
 
 async function open(round: Round): Promise<void> {
@@ -92,7 +118,7 @@ async function playRound(world: ShopWorld, random: Random, plan: RoundPlan): Pro
   const withinMs = knobs.ticksThroughDays ? 3 * 86_400_000 : 3_600_000;
   try {
     await world.complete(Promise.all(played), withinMs, 'all steps are over');
-    await world.settle(() => findDifferences(world), SETTLING);
+    await settle(world);
     sales.checkDatabases();
     const before = sites.map((site) => sales.countAt(site));
     await world.run(2 * SALE_EVERY_MS);
@@ -103,6 +129,7 @@ async function playRound(world: ShopWorld, random: Random, plan: RoundPlan): Pro
           : [],
       ),
       ...findForeignSettings(world),
+      ...world.application.findLostVolumes(),
       ...round.checks.flatMap((check) => check() ?? []),
     ];
     if (problems.length > 0) throw new SimulationFailure(problems.join('\n'));

@@ -12,6 +12,7 @@ import type { ViewContext } from '../../core/orchestrator/views/views.ts';
 import type { Print } from '../../core/raft/testing/digest.ts';
 import { topologySpecSchema } from '../../features/micro-clouds/core/topology.ts';
 import { NodeWorld } from '../node-world.ts';
+import { ApplicationWatch } from './application-watch.ts';
 import { Box } from './box.ts';
 import { FleetView } from './fleet-view.ts';
 import { joinRequests } from './joining.ts';
@@ -29,13 +30,15 @@ export class ShopWorld extends NodeWorld<ShopKnobs> {
   readonly sales = new Sales(this);
   readonly uptime = new Uptime(this);
   readonly fleetView = new FleetView(this);
+  readonly application = new ApplicationWatch(this);
   readonly root: Box;
   readonly sites: readonly Site[];
-  protected readonly command = 'npm run sim -- shops';
+  protected readonly command: string;
   #ids = 0;
 
   constructor(knobs: ShopKnobs, print: Print) {
     super(knobs, print);
+    this.command = `npm run sim -- ${knobs.applicationRounds > 0 ? 'shop-applications' : 'shops'}`;
     const init = { name: ROOT, site: null, labels: {}, orchestrates: ROOT, parent: null };
     this.root = new Box(this, init);
     this.sites = [

@@ -9,7 +9,7 @@ import type { Site } from './site.ts';
 import { sitesOf } from './uptime.ts';
 
 /** A rollout reaches even the last site within this time, unless another step delays it. */
-const ROLLOUT_MS = 600_000;
+export const ROLLOUT_MS = 600_000;
 
 /** Any service, with the round's site if the service runs there. */
 function pickTarget(round: Round): { readonly service: ServiceName; readonly site: Site } {

@@ -3,6 +3,7 @@
  * or fault, add a row to `STEPS`.
  */
 import { integerBetween, pick, type Random } from '../../core/base/prng.ts';
+import * as application from './application-steps.ts';
 import * as faults from './fault-steps.ts';
 import * as operator from './operator-steps.ts';
 import type { Round } from './round.ts';
@@ -56,6 +57,24 @@ const OPERATOR_STEPS = {
   taskWhileOffline: step([], site.runTaskOffline),
 };
 
+const releasing = (edit: (round: Round) => application.ReleaseEdit) =>
+  step(RELEASE, async (r) => void (await application.release(r, edit(r))));
+
+const APPLICATION_STEPS = {
+  updateOneMember: releasing(() => application.changeOne),
+  updateSeveralMembers: releasing(() => application.changeSeveral),
+  addMember: releasing(() => application.addMember),
+  removeMember: releasing(() => application.removeMember),
+  crashingMember: releasing(() => application.withDefect({ crashesAt: 'everywhere' })),
+  memberCrashingAtOneSite: releasing((r) => application.withDefect({ crashesAt: r.site.name })),
+  memberWithMisspeltLabel: releasing(() => application.withDefect({ hasMisspeltLabel: true })),
+  memberWithoutArtifact: releasing(() => application.withDefect({ hasMissingArtifact: true })),
+  rollbackApplication: step(RELEASE, application.rollBack),
+  uplinkCutInRelease: step(RELEASE, (r) => application.interruptRelease(r, 'uplink')),
+  powerCutInRelease: step(RELEASE, (r) => application.interruptRelease(r, 'power')),
+  rollbackApplicationWhileOffline: step(RELEASE, application.rollBackOffline),
+};
+
 const FAULT_STEPS = {
   cutUplink: step([], (r) => faults.cutUplink(r, [5_000, 400_000])),
   slowUplink: step([], faults.slowUplink),
@@ -69,7 +88,7 @@ const FAULT_STEPS = {
   bootWithoutDisk: step([], faults.bootWithoutDisk),
 };
 
-export const STEPS = { ...OPERATOR_STEPS, ...FAULT_STEPS };
+export const STEPS = { ...OPERATOR_STEPS, ...APPLICATION_STEPS, ...FAULT_STEPS };
 export type StepName = keyof typeof STEPS;
 
 /** No round has both. Each names a step or a trait. */
@@ -94,6 +113,29 @@ export interface RoundPlan {
 
 /** One or two actions of the operator and up to two faults, which may all overlap. */
 export function planRound(random: Random): RoundPlan {
+  return planFrom(random, [
+    [OPERATOR_STEPS, 1, 2],
+    [FAULT_STEPS, 0, 2],
+  ]);
+}
+
+/** Like `planRound`, with one or two actions on the application and at most one other. */
+export function planApplicationRound(random: Random): RoundPlan {
+  return planFrom(random, [
+    [APPLICATION_STEPS, 1, 2],
+    [OPERATOR_STEPS, 0, 1],
+    [FAULT_STEPS, 0, 2],
+  ]);
+}
+
+export function needsApplication({ steps }: RoundPlan): boolean {
+  return steps.some((name) => name in APPLICATION_STEPS);
+}
+
+function planFrom(
+  random: Random,
+  tables: readonly (readonly [table: object, least: number, most: number])[],
+): RoundPlan {
   const names = Object.keys(STEPS).filter((name): name is StepName => name in STEPS);
   const picked: StepName[] = [];
   const add = (table: object, count: number): void => {
@@ -107,8 +149,7 @@ export function planRound(random: Random): RoundPlan {
       );
     }
   };
-  add(OPERATOR_STEPS, integerBetween(random, 1, 2));
-  add(FAULT_STEPS, integerBetween(random, 0, 2));
+  for (const [table, least, most] of tables) add(table, integerBetween(random, least, most));
   return { steps: picked, site: pick(random, SITE_NAMES) };
 }
 

@@ -7,6 +7,7 @@
 import { must } from '../../core/base/assert.ts';
 import { SimulationFailure } from '../kernel/failure.ts';
 import type { Box } from './box.ts';
+import type { MemberService } from './shop-application.ts';
 import type { ShopProgram } from './shop-host.ts';
 import { HEAD_OFFICE, SERVICES, type ServiceName } from './shop-services.ts';
 import type { ShopWorld } from './shop-world.ts';
@@ -31,7 +32,7 @@ export class Allowances {
   readonly #changes = new Set<string>();
 
   /** Allows the service's instances to be replaced at one site, or at all sites. */
-  change(service: ServiceName, site?: Site): void {
+  change(service: ServiceName | MemberService, site?: Site): void {
     this.#changes.add(site ? `${site.name}/${service}` : service);
   }
 
@@ -71,7 +72,7 @@ export class Uptime {
         const isUp = this.#world.programsAt(site, service).some(({ isCrashing }) => !isCrashing);
         const isWanted =
           !this.allowed.isStopped(service, site) && !this.allowed.deleted.has(service);
-        if (isUp || !isWanted || !this.#couldRun(site, service)) {
+        if (isUp || !isWanted || !this.couldRun(site, service)) {
           this.#downSinceMs.delete(key);
           continue;
         }
@@ -96,7 +97,7 @@ export class Uptime {
     return !isPerNode && site.boxes.some((other) => other !== box && isForShop(other));
   }
 
-  #couldRun(site: Site, service: string): boolean {
+  couldRun(site: Site, service: string): boolean {
     const children = this.#world.viewOf(site.leader)?.state.children;
     const keepers = site.boxes.filter(({ volumes }) => volumes.hasDataOf(service));
     return (keepers.length > 0 ? keepers : site.members.filter(isForShop)).some((box) => {
