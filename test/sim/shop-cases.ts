@@ -1,7 +1,7 @@
 /**
- * Rounds of the shop simulation that Tendril once failed, each with the edits that bring the bug
- * back. test/sim/shops.test.ts shows that the rounds pass, and test/broken/broken-shops.test.ts
- * that they fail with the edits.
+ * Rounds of the shop simulation, each with the edits that bring back a bug that Tendril once had,
+ * or that break an invariant of applications. test/sim/shops.test.ts shows that the rounds pass,
+ * and test/broken/broken-shops.test.ts that they fail with the edits.
  */
 import type { ShopKnobs } from '../../src/sim/shops/shop-knobs.ts';
 import type { RoundPlan } from '../../src/sim/shops/steps.ts';
@@ -101,8 +101,8 @@ export const SHOP_CASES: Readonly<Record<string, ShopCase>> = {
     round: { steps: ['misspeltLabel'], site: 'jena' },
     reverts: [
       {
-        file: 'src/services/rollouts/core/update-progress.ts',
-        find: "if (places.some((place) => place !== 'unknown')) return false;",
+        file: 'src/services/rollouts/core/site-updates.ts',
+        find: "return places.every((place) => place === 'unknown');",
         replace: 'return false;',
       },
     ],
@@ -135,5 +135,41 @@ export const SHOP_CASES: Readonly<Record<string, ShopCase>> = {
     ],
     caught: /shops\/accurate-root-view: /,
     seed: 3,
+  },
+  'no member of an application switches before all are staged': {
+    round: { steps: ['updateSeveralMembers'], site: 'jena' },
+    reverts: [
+      {
+        file: 'src/services/applications/core/switchover.ts',
+        find: '(!one.isStaging || observations.reportOf(one)?.isStaged === true);',
+        replace: 'true;',
+      },
+    ],
+    caught: /shops\/whole-application: /,
+  },
+  'a misspelt label in one member stops no member': {
+    round: { steps: ['memberWithMisspeltLabel'], site: 'jena' },
+    reverts: [
+      {
+        file: 'src/services/applications/core/site-releases.ts',
+        find: 'if (isPlaceless(plan) && lastWorking(plan.service)) return true;',
+        replace: '',
+      },
+    ],
+    caught: /shops\/unchanged-members-stay: /,
+    seed: 5,
+  },
+  'a release restarts only the members that it changes': {
+    round: { steps: ['updateOneMember'], site: 'jena' },
+    reverts: [
+      {
+        file: 'src/services/applications/core/store-members.ts',
+        find: 'const result = storeService(state, member, this.#changes, this.#atMs);',
+        replace: `const env = { ...spec.env, APPLIED_AT: String(this.#atMs) };
+          const stamped = { ...member, spec: { ...spec, env } };
+          const result = storeService(state, stamped, this.#changes, this.#atMs);`,
+      },
+    ],
+    caught: /shops\/unchanged-members-stay: /,
   },
 };

@@ -16,9 +16,13 @@ import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
 import { canProgress } from '../../rollouts/core/availability.ts';
 import { withoutHalted } from '../../rollouts/core/halts.ts';
-import { canClusterUpdate, isUpdatingCopies } from '../../rollouts/core/site-updates.ts';
+import {
+  canClusterUpdate,
+  isPlaceless,
+  isUpdatingCopies,
+} from '../../rollouts/core/site-updates.ts';
 import { stopOf } from '../../rollouts/core/stops.ts';
-import { currentVersion, isOnTrial } from '../../rollouts/core/versions.ts';
+import { currentVersion, isOnTrial, lastWorking } from '../../rollouts/core/versions.ts';
 import {
   isColocated,
   isOutdatedInstance,
@@ -30,7 +34,7 @@ import { isLocalPlace } from './switchover.ts';
 
 /**
  * Releases the current versions of the other members to the site. Returns false, and decides
- * nothing, if a halt or a canary holds one of them back.
+ * nothing, if a halt, a canary or a placement that selects no site holds one of them back.
  */
 export function releaseSiblings(plan: ServicePlan, site: string): boolean {
   const { state } = plan.context;
@@ -61,6 +65,8 @@ function isDue(plan: ServicePlan, instance: InstanceRecord): boolean {
 const unhaltedByPlan = new WeakMap<ServicePlan, ReadonlySet<InstanceRecord>>();
 
 function isHeldBack(plan: ServicePlan, due: readonly InstanceRecord[]): boolean {
+  // That version is about to fail, and the site would stop the member meanwhile.
+  if (isPlaceless(plan) && lastWorking(plan.service)) return true;
   if (plan.isCanaryWaiting && plan.kept.some((one) => plan.hasCurrentVersion(one))) return true;
   const unhalted = unhaltedByPlan.get(plan) ?? new Set(withoutHalted(plan, plan.kept));
   unhaltedByPlan.set(plan, unhalted);

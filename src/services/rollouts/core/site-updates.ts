@@ -14,9 +14,23 @@ import { needsNoMore } from '../../../core/placement/requirement.ts';
 import { isColocated } from '../../applications/core/members.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
 import { canProgress } from './availability.ts';
+import { currentVersion } from './versions.ts';
 
 export function isOnCluster({ context }: ServicePlan, { child }: InstanceRecord): boolean {
   return context.state.children.get(child ?? '')?.record.kind === 'cluster';
+}
+
+/** Whether the version on trial has a new `placement` that selects no known place. */
+export function isPlaceless(plan: ServicePlan): boolean {
+  const { context, kept, service, spec } = plan;
+  // A placement that selects no node at one site may well select nodes at the others.
+  if (service.owner === 'parent' || isAbsent(spec)) return false;
+  if (!isForEachPlace(spec) || currentVersion(service)?.outcome !== 'open') return false;
+  const isMoved = (one: InstanceRecord) =>
+    !plan.hasCurrentVersion(one) && !isSamePlace(context.state.specOf(one), spec);
+  if (!kept.some(isMoved)) return false;
+  const places = [...context.placesOf(spec).values()];
+  return places.every((place) => place === 'unknown');
 }
 
 /** Whether all placed instances of the service are at the same child. */

@@ -18,7 +18,7 @@ import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
 import { isUnaffected, keepsProgramAtSite } from '../../values/core/rollouts.ts';
 import { failureOf, rollbackAtSite } from './failures.ts';
 import { keepsRollback, withoutHalted } from './halts.ts';
-import { canClusterUpdate, isOnCluster, runsAtOneChild } from './site-updates.ts';
+import { canClusterUpdate, isOnCluster, isPlaceless, runsAtOneChild } from './site-updates.ts';
 import { isJudgedAtSite } from './site-versions.ts';
 import { stopOf } from './stops.ts';
 import { currentVersion, isOnTrial, isRollbackManual, lastWorking, versionOf } from './versions.ts';
@@ -115,19 +115,13 @@ function isAwaitedByTrial(plan: ServicePlan): boolean {
  * have to stay as they are.
  */
 export function refusePlacelessVersion(plan: ServicePlan): boolean {
-  const { context, decisions, kept, service, spec } = plan;
-  // A placement that selects no node at one site may well select nodes at the others.
-  if (service.owner === 'parent' || isAbsent(spec)) return false;
-  if (!isForEachPlace(spec) || currentVersion(service)?.outcome !== 'open') return false;
-  const isMoved = (one: InstanceRecord) =>
-    !plan.hasCurrentVersion(one) && !isSamePlace(context.state.specOf(one), spec);
+  const { context, decisions, service, spec } = plan;
+  if (!isPlaceless(plan)) return false;
   const to = returnTarget(plan);
-  if (to === undefined || !kept.some(isMoved)) return false;
-  const places = [...context.placesOf(spec).values()];
-  if (places.some((place) => place !== 'unknown')) return false;
+  if (to === undefined) return false;
   const { generation, key } = service;
   const reason = 'no node matches its placement';
-  if (places.length === 0)
+  if (context.placesOf(spec).size === 0)
     decisions.push({ do: 'failVersion', service: key, generation, reason, to });
   return true;
 }
