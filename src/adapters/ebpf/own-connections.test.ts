@@ -59,8 +59,8 @@ test('shows who has sent last, and closes only the chosen connection, with a FIN
 });
 
 test('handover/own-sockets-only: does not find the connections of another program', async () => {
-  const [instance, stranger] = [await startServer(), await startServer()];
-  await ping(stranger.port, '127.0.0.7');
-  expect(finderOf(instance.pid, stranger.port).list(() => true)).toEqual([]);
-  expect(finderOf(stranger.pid, stranger.port).list(() => true)).toHaveLength(1);
+  const [instance, unrelated] = [await startServer(), await startServer()];
+  await ping(unrelated.port, '127.0.0.7');
+  expect(finderOf(instance.pid, unrelated.port).list(() => true)).toEqual([]);
+  expect(finderOf(unrelated.pid, unrelated.port).list(() => true)).toHaveLength(1);
 });

@@ -76,7 +76,7 @@ function closeSocketIf(
   }
 }
 
-/** The offsets are those of `struct tcp_info`. */
+/** The offsets follow the layout of `struct tcp_info`. */
 function activityIn(info: Buffer, unreadBytes: number): ConnectionActivity {
   const [unacknowledged, unsent] = [info.readUInt32LE(24), info.readUInt32LE(144)];
   return {

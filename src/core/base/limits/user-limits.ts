@@ -38,7 +38,7 @@ export const userLimits = {
    */
   userMoves: 4_096,
   /**
-   * Moved networks that one instance is told about. Protects the size of messages and reports. The
+   * Moved networks that are sent to one instance. Protects the size of messages and reports. The
    * most recent moves are sent, and older ones apply only in DNS.
    */
   handoverNetworks: 256,
