@@ -97,12 +97,12 @@ class Fleet {
   }
 
   /** Cuts the site's uplink as soon as it has stored any part of a new version. */
-  async cutOnReceipt(site = 'c1'): Promise<void> {
+  async cutOnReceipt(site = 'c1', withinMs = 10 * SECOND): Promise<void> {
     const { world } = this.scenario;
     if (world.clusters.length === 0) return;
     const stored = () => world.orchestrator(site).driver?.core.state.upstream?.version;
     const before = stored();
-    await world.until(() => stored() !== before, 10 * SECOND, `${site} has it`);
+    await world.until(() => stored() !== before, withinMs, `${site} has it`);
     this.scenario.cutOff(site);
   }
 
@@ -129,6 +129,10 @@ class Fleet {
 }
 
 const FIRST = { db: '1', till: '1', web: '1' };
+const WITH_MIGRATION = {
+  job: { restart: { policy: 'never' } },
+  web: { dependsOn: [{ service: 'job', condition: 'completed' }] },
+};
 const RENAMED = expect.arrayContaining(['web', 'front']);
 const LAYOUTS = [
   { clusters: 0, nodes: 1, replicas: 1 },
@@ -215,16 +219,24 @@ describe.each(LAYOUTS)('with $clusters sites and replicas: $replicas', (layout) 
 
   it('restores the old version even if its migration now fails', async () => {
     const fleet = await Fleet.start(layout);
-    const more = {
-      job: { restart: { policy: 'never' } },
-      web: { dependsOn: [{ service: 'job', condition: 'completed' }] },
-    };
-    await fleet.apply({ job: '1', web: '2' }, more);
+    await fleet.apply({ job: '1', web: '2' }, WITH_MIGRATION);
     await fleet.run(25 * SECOND, () => fleet.exit('job', 0));
-    await fleet.apply({ job: '2', web: 'bad' }, more);
+    await fleet.apply({ job: '2', web: 'bad' }, WITH_MIGRATION);
     await fleet.cutOnReceipt();
     await fleet.run(30 * SECOND, () => fleet.exit('job', fleet.versions().job === '1' ? 1 : 0));
     expect(fleet.versions()).toEqual({ web: '2' });
+  });
+
+  it.each([
+    ['fails', { job: 'bad', till: '1', web: '3' }],
+    ['is abandoned', { job: '2', till: 'bad', web: '3' }],
+  ])('applications/no-start-without-migration: the migration %s', async (_, next) => {
+    const fleet = await Fleet.start(layout);
+    await fleet.apply({ job: '1', till: '1', web: '2' }, WITH_MIGRATION);
+    await fleet.run(25 * SECOND, () => fleet.exit('job', 0));
+    await fleet.apply(next, WITH_MIGRATION);
+    await fleet.run(30 * SECOND, () => expect(fleet.versions().web ?? '').not.toContain('3'));
+    expect(fleet.versions()).toEqual({ till: '1', web: '2' });
   });
 
   it('rolls back if an added member fits nowhere, and stops nothing meanwhile', async () => {
@@ -307,6 +319,19 @@ describe('with three sites', () => {
     await fleet.reconnect();
     expect(fleet.versions('c3')).toEqual(last);
     expect(fleet.view).toMatchObject(running('db', 'front', 'till'));
+  });
+
+  it('applications/release-together: a site that was lost gets all members at once', async () => {
+    const fleet = await start();
+    fleet.scenario.cutOff('c3');
+    await fleet.run(150 * SECOND);
+    const next = { db: '2', front: '2', till: '2' };
+    await fleet.apply(next);
+    await fleet.run(50 * SECOND);
+    fleet.scenario.reconnect('c3');
+    await fleet.cutOnReceipt('c3', 60 * SECOND);
+    await fleet.run(20 * SECOND);
+    expect(fleet.versions('c3')).toEqual(next);
   });
 
   it('an offline site rolls back on request, and a fix for one member updates all', async () => {

@@ -7,6 +7,7 @@ import { series } from '../rig/series.ts';
 import { knobsOfCase, SHOP_CASE_SEED, SHOP_CASES } from './shop-cases.ts';
 
 const SEEDS = Array.from({ length: series(2, 100) }, (_, at) => at + 1);
+const APPLICATION_SEEDS = Array.from({ length: series(0, 20) }, (_, at) => at + 1);
 /** A seed takes 20 s of CPU time, and shares two cores with the tests of real processes. */
 const SEED_TIMEOUT_MS = 300_000;
 /** Two days take minutes when no clock skips. */
@@ -18,6 +19,15 @@ it.each(SEEDS)(
   async (seed) => {
     const { sales } = await runShopSeed(seed);
     expect(sales).toBeGreaterThan(1_000);
+  },
+);
+
+it.each(APPLICATION_SEEDS)(
+  'the shops run whole releases of their application with seed %i',
+  { timeout: SEED_TIMEOUT_MS },
+  async (seed) => {
+    const { sales } = await runShopSeed(seed, null, { rounds: 0, applicationRounds: 3 });
+    expect(sales).toBeGreaterThan(0);
   },
 );
 

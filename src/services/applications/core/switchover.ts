@@ -7,14 +7,17 @@
  *    member has a staged instance, so a link that fails cannot leave a mix of versions.
  *  - applications/stop-before-start: A new instance starts only after the stopping members on its
  *    node are gone, because it may take over their ports and volumes.
+ *  - applications/no-start-without-migration: An instance that waits for a run to complete does not
+ *    start merely because that run is abandoned and an earlier one has completed.
  */
+import { shortName } from '../../../core/base/namespaces.ts';
 import { isForEachPlace, OWN_NODES } from '../../../core/model/spec/replica-count.ts';
 import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import type { ReconcileContext, ServicePlan } from '../../reconcile/core/service-plan.ts';
 import { isAvailable } from '../../rollouts/core/availability.ts';
 import { stopOf } from '../../rollouts/core/stops.ts';
-import { currentVersion } from '../../rollouts/core/versions.ts';
+import { currentVersion, versionOf } from '../../rollouts/core/versions.ts';
 import {
   currentSpecOf,
   isColocated,
@@ -153,4 +156,29 @@ export function stopRemovedMember(plan: ServicePlan): void {
   }
   if (hasWorked && service.owner === 'user' && group.instances.length === 0)
     decisions.push({ do: 'deleteRemoved', service: service.key, generation });
+}
+
+/**
+ * Stops the instances that are waiting for a run which this round abandons. Their node would
+ * otherwise accept the earlier, completed run (applications/no-start-without-migration).
+ */
+export function stopWaitingDependents(plan: ServicePlan): void {
+  const { context, kept, service, stopped } = plan;
+  if (service.application === undefined) return;
+  const { observations, state } = context;
+  const isWaiting = (sibling: ServicePlan, one: InstanceRecord) =>
+    versionOf(sibling.service, one.generation)?.outcome !== 'worked' &&
+    (observations.reportOf(one)?.state ?? 'SCHEDULED_NODE') === 'SCHEDULED_NODE' &&
+    (state.specOf(one).dependsOn ?? []).some(
+      ({ condition, service: name }) =>
+        condition === 'completed' && name === shortName(service.service),
+    );
+  for (const run of kept) {
+    const { child, id, replaces } = run;
+    if (!stopped.has(id) || child === null || !isLocalPlace(state, child)) continue;
+    if (observations.isCompleted(run) || !plan.find(replaces ?? '')) continue;
+    for (const sibling of plan.siblings)
+      for (const one of sibling.kept)
+        if (one.child === child && isWaiting(sibling, one)) sibling.stop(one, 'updating');
+  }
 }

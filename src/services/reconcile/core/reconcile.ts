@@ -46,7 +46,7 @@ import {
 } from '../../../core/orchestrator/state/records.ts';
 import { testAwayFromHome } from '../../applications/core/homes.ts';
 import { awaitsRelease } from '../../applications/core/site-releases.ts';
-import { stopRemovedMember } from '../../applications/core/switchover.ts';
+import { stopRemovedMember, stopWaitingDependents } from '../../applications/core/switchover.ts';
 import { advanceLiveMoves } from '../../live-migration/core/live-moves.ts';
 import { failureOf } from '../../rollouts/core/failures.ts';
 import { recordHalts } from '../../rollouts/core/halts.ts';
@@ -105,6 +105,7 @@ function reconcileGroup(plan: ServicePlan): void {
   for (const part of parts) (isForEachPlace(plan.spec) ? matchPlaces : matchCount)(part);
   updateOutdated(plan);
   advanceStaging(plan);
+  stopWaitingDependents(plan);
   placeWaiting(plan);
   if (!stopOf(plan.service)) for (const part of parts) organiseForUsers(part);
 }
