@@ -91,6 +91,19 @@ class Fleet {
     }
   }
 
+  /** Keeps stopping programs alive until the returned function is called. */
+  delayStops(): () => void {
+    let finish = () => {};
+    const finished = new Promise<void>((resolve) => {
+      finish = resolve;
+    });
+    for (const { host } of this.scenario.world.nodes) {
+      const stop = host.stop.bind(host);
+      host.stop = (...parameters) => finished.then(() => stop(...parameters));
+    }
+    return finish;
+  }
+
   exit(service: string, exitCode: number): void {
     for (const { host, id, name } of this.#programs(''))
       if (name === service) host.exit(id, exitCode);
@@ -192,6 +205,26 @@ describe.each(LAYOUTS)('with $clusters sites and replicas: $replicas', (layout) 
       expect(fleet.versions()).toEqual(FIRST);
     },
   );
+
+  it.each([
+    [{ front: '2' }, { front: '2' }],
+    [{ front: '2' }, { front: '3' }],
+    [{ front: '2' }, { web: '3' }],
+    [{ web: '2' }, { front: '3' }],
+  ])('applications/finish-switch: %j starts although %j follows at once', async (first, second) => {
+    const fleet = await Fleet.start(layout);
+    const finishStops = fleet.delayStops();
+    await fleet.apply({ db: '1', till: '1', ...first });
+    await fleet.run(5 * SECOND);
+    await fleet.apply({ db: 'slow', till: '1', ...second });
+    await fleet.run(2 * SECOND);
+    finishStops();
+    await fleet.run(10 * SECOND);
+    expect(fleet.versions()).toEqual({ db: '1', till: '1', ...first });
+    fleet.isLinkSlow = false;
+    await fleet.run(20 * SECOND);
+    expect(fleet.versions()).toEqual({ db: 'slow', till: '1', ...second });
+  });
 
   it('rolls nothing back if a changed member may have migrated its data', async () => {
     const fleet = await Fleet.start(layout);

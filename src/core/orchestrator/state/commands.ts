@@ -65,6 +65,8 @@ export type Decision =
     }
   /** Lets a staged instance start. */
   | { readonly do: 'activate'; readonly instance: string }
+  /** Lets a staged instance start after the stopping members, whatever is released meanwhile. */
+  | { readonly do: 'commitStart'; readonly instance: string }
   /** Takes the instance back from the child that has refused it. */
   | { readonly do: 'unplace'; readonly instance: string }
   | {

@@ -7,6 +7,8 @@
  *    member has a staged instance, so a link that fails cannot leave a mix of versions.
  *  - applications/stop-before-start: A new instance starts only after the stopping members on its
  *    node are gone, because it may take over their ports and volumes.
+ *  - applications/finish-switch: Once an old instance has stopped, the staged ones that take its
+ *    place start, even if a newer version arrives meanwhile, because that may download for hours.
  *  - applications/no-start-without-migration: An instance that waits for a run to complete does not
  *    start merely because that run is abandoned and an earlier one has completed.
  */
@@ -111,6 +113,11 @@ export function hasStoppingSibling(plan: ServicePlan, { child }: InstanceRecord)
 
 /** Whether a staged instance that has no predecessor to stop may start. */
 export function mayStartBeside(plan: ServicePlan, instance: InstanceRecord): boolean {
+  return hasSwitchBegun(plan, instance) && !hasStoppingSibling(plan, instance);
+}
+
+/** Whether all members are staged, and those that stop first on the instance's node were told to. */
+export function hasSwitchBegun(plan: ServicePlan, instance: InstanceRecord): boolean {
   const { state } = plan.context;
   const isAboutToStop = (one: InstanceRecord) => {
     const successor = state.successorOf(one.id);
@@ -121,7 +128,6 @@ export function mayStartBeside(plan: ServicePlan, instance: InstanceRecord): boo
   };
   return (
     areSiblingsStaged(plan) &&
-    !hasStoppingSibling(plan, instance) &&
     !siblingInstancesOn(state, plan.service, instance.child ?? '').some(isAboutToStop)
   );
 }
@@ -144,7 +150,8 @@ export function stopRemovedMember(plan: ServicePlan): void {
   let areStaged: boolean | undefined;
   for (const instance of plan.kept) {
     const { child } = instance;
-    if (child === null || instance.isStaging) plan.stop(instance, 'surplus');
+    if (child === null || (instance.isStaging && !isTakingOver(plan, instance)))
+      plan.stop(instance, 'surplus');
     else if (!isLocalPlace(context.state, child)) {
       const isConfirmed = plan.isProven(instance) && context.observations.isCompleted(instance);
       if (hasWorked && instance.generation === generation && isConfirmed)
@@ -156,6 +163,17 @@ export function stopRemovedMember(plan: ServicePlan): void {
   }
   if (hasWorked && service.owner === 'user' && group.instances.length === 0)
     decisions.push({ do: 'deleteRemoved', service: service.key, generation });
+}
+
+/** Whether the staging instance's predecessor has stopped (applications/finish-switch). */
+function isTakingOver(plan: ServicePlan, instance: InstanceRecord): boolean {
+  const { child, generation, replaces, startsBeside } = instance;
+  return (
+    !startsBeside &&
+    !plan.find(replaces ?? '') &&
+    isLocalPlace(plan.context.state, child) &&
+    versionOf(plan.service, generation)?.outcome !== 'failed'
+  );
 }
 
 /**

@@ -88,6 +88,7 @@ type InstanceDecision = Extract<
     do:
       | 'place'
       | 'activate'
+      | 'commitStart'
       | 'unplace'
       | 'stop'
       | 'forget'
@@ -126,6 +127,9 @@ function changeInstance(
       instance.isStaging = instance.startsBeside = undefined;
       noteStart(state, instance);
       reviseAssignment(state, instance, changes);
+      break;
+    case 'commitStart':
+      instance.startsBeside = undefined;
       break;
     case 'unplace':
       if (instance.leaving !== null || instance.child === null) return;

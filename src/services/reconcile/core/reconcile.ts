@@ -94,6 +94,7 @@ function reconcileGroup(plan: ServicePlan): void {
   if (isAbsent(plan.spec)) {
     stopRemovedMember(plan);
     updateOutdated(plan);
+    advanceStaging(plan);
     return;
   }
   advanceLiveMoves(plan);

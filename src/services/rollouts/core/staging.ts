@@ -15,6 +15,7 @@ import {
   findOutdatedSibling,
   hasMissedUpdate,
   hasStoppingSibling,
+  hasSwitchBegun,
   mayStartBeside,
 } from '../../applications/core/switchover.ts';
 import { placementHintsOf } from '../../reconcile/core/assignments.ts';
@@ -157,8 +158,12 @@ function takeOver(plan: ServicePlan, staged: InstanceRecord, old: InstanceRecord
 /** Starts the first instance of a service that was added to its application. */
 function startArrival(plan: ServicePlan, instance: InstanceRecord): void {
   if (!plan.hasCurrentVersion(instance)) plan.stop(instance, 'surplus');
-  else if (!stopOf(plan.service) && isStaged(plan, instance) && mayStartBeside(plan, instance))
-    plan.decisions.push({ do: 'activate', instance: instance.id });
+  else if (!stopOf(plan.service) && isStaged(plan, instance) && hasSwitchBegun(plan, instance))
+    plan.decisions.push({
+      // applications/finish-switch
+      do: hasStoppingSibling(plan, instance) ? 'commitStart' : 'activate',
+      instance: instance.id,
+    });
 }
 
 function isStaged(plan: ServicePlan, instance: InstanceRecord | undefined): boolean {
