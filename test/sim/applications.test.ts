@@ -226,6 +226,21 @@ describe.each(LAYOUTS)('with $clusters sites and replicas: $replicas', (layout) 
     expect(fleet.versions()).toEqual({ db: 'slow', till: '1', ...second });
   });
 
+  it('applications/finish-switch: a ready successor takes over first', async () => {
+    const fleet = await Fleet.start(layout);
+    const first = { db: '2', till: '2', web: '1' };
+    await fleet.apply(first, { till: { update: { provenAfter: '10s' } } });
+    await fleet.run(7 * SECOND);
+    expect(fleet.versions().till).toBe('1 2');
+    const second = { db: 'slow', till: '3', web: '1' };
+    await fleet.apply(second);
+    await fleet.run(15 * SECOND);
+    expect(fleet.versions()).toEqual(first);
+    fleet.isLinkSlow = false;
+    await fleet.run(20 * SECOND);
+    expect(fleet.versions()).toEqual(second);
+  });
+
   it('rolls nothing back if a changed member may have migrated its data', async () => {
     const fleet = await Fleet.start(layout);
     await fleet.apply(

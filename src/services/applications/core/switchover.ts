@@ -165,6 +165,21 @@ export function stopRemovedMember(plan: ServicePlan): void {
     decisions.push({ do: 'deleteRemoved', service: service.key, generation });
 }
 
+/**
+ * Whether the successor is ready with a version that the other members run too, so that it should
+ * take over although a newer version is due (applications/finish-switch).
+ */
+export function hasSwitched(plan: ServicePlan, successor: InstanceRecord): boolean {
+  const { context, service } = plan;
+  return (
+    plan.siblings.length > 0 &&
+    isLocalPlace(context.state, successor.child) &&
+    versionOf(service, successor.generation)?.outcome === 'open' &&
+    currentVersion(service)?.outcome === 'open' &&
+    plan.isReady(successor)
+  );
+}
+
 /** Whether the staging instance's predecessor has stopped (applications/finish-switch). */
 function isTakingOver(plan: ServicePlan, instance: InstanceRecord): boolean {
   const { child, generation, replaces, startsBeside } = instance;

@@ -14,6 +14,7 @@ import type {
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { isColocated } from '../../applications/core/members.ts';
 import { releaseSiblings } from '../../applications/core/site-releases.ts';
+import { hasSwitched } from '../../applications/core/switchover.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
 import { isUnaffected, keepsProgramAtSite } from '../../values/core/rollouts.ts';
 import { failureOf, rollbackAtSite } from './failures.ts';
@@ -204,7 +205,7 @@ export function finishReplacements(plan: ServicePlan): void {
     if (plan.lost.has(oldId)) continue;
     const isUpdate = old.generation !== successor.generation;
     // A newer version has been applied in the meantime, or the service was rolled back.
-    if (isUpdate && !plan.hasCurrentVersion(successor)) continue;
+    if (isUpdate && !plan.hasCurrentVersion(successor) && !hasSwitched(plan, successor)) continue;
     const hasToLeave = old.move !== null || plan.isDraining(old);
     if (isUpdate && plan.isCanaryWaiting && !hasToLeave) continue;
     // reconcile/prove-version-first
@@ -251,6 +252,7 @@ export function updateOutdated(plan: ServicePlan): void {
   const outdated = plan.kept
     .filter((one) => !plan.hasCurrentVersion(one) && plan.isUpdatable(one))
     .filter((one) => !one.isStaging && !isInLiveMove(plan, one))
+    .filter((one) => !(plan.isSuccessor(one) && hasSwitched(plan, one)))
     .toSorted((a, b) => turnOf(a) - turnOf(b));
   if (outdated.length === 0) return;
   const released = new Set(withoutHalted(plan, outdated));
@@ -276,7 +278,8 @@ export function updateOutdated(plan: ServicePlan): void {
     const successor = successors.get(instance.id);
     // While a canary is waiting, instances still move with the version that they have.
     const keepsSuccessor =
-      successor !== undefined && (plan.hasCurrentVersion(successor) || plan.isCanaryWaiting);
+      successor !== undefined &&
+      (plan.hasCurrentVersion(successor) || plan.isCanaryWaiting || hasSwitched(plan, successor));
     if (successor && !keepsSuccessor) plan.withdraw(successor, 'surplus');
     if (keepsSuccessor || plan.replacedNow.has(instance.id)) continue;
     if (slots <= 0 && (spec.update.strategy !== 'recreate' || released.size === 0)) continue;
