@@ -37,6 +37,7 @@ debootstrap:debootstrap
 systemd-nspawn:systemd-container
 qemu-system-aarch64:qemu-system-arm
 qemu-img:qemu-utils
+strace:strace
 "
 
 programs=''

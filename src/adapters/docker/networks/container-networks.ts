@@ -5,7 +5,7 @@
  *  - docker/no-shadowed-routes: A bridge network is never created with a subnet that overlaps a
  *    route of the node.
  *  - docker/update-keeps-network: An update does not remove a network that its new instances use.
- *    Some engines never start again if they lose power during a removal (moby/moby#45057).
+ *    Docker does not create a network atomically, so a power cut can leave its subnet blocked.
  */
 import { isIP } from 'node:net';
 import { SerialQueue } from '../../../async/serial-queue.ts';
@@ -57,7 +57,7 @@ export class ContainerNetworks {
 
   constructor(engine: EngineApi, node: string) {
     this.#engine = engine;
-    this.#networks = new EngineNetworks(engine.calls);
+    this.#networks = new EngineNetworks(engine);
     this.#node = node;
   }
 
@@ -205,7 +205,7 @@ export class ContainerNetworks {
       if (replaced.length > 0 && step === 'staging') continue;
       for (const old of replaced) await this.#removeReplaced(old, network);
       this.#mayHaveNetworks = true;
-      await this.#networks.create(network.name, networkConfig(this.#node, scope, network));
+      await this.#networks.create(network, networkConfig(this.#node, scope, network));
       all = await this.#networks.list();
     }
     return all;

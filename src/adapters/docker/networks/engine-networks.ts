@@ -1,6 +1,13 @@
-/** The network calls of the Docker Engine API. */
+/**
+ * The network calls of the Docker Engine API.
+ *
+ *  - docker/interruptible-removal: A network is created in such a way that the engine starts again
+ *    after a crash during its removal. See `address-plans.ts`.
+ */
 import * as z from 'zod/mini';
 import { CodedError } from '../../../core/model/errors.ts';
+import type { NetworkSpec } from '../../../core/model/spec/container-networks.ts';
+import type { EngineApi } from '../engine/engine-api.ts';
 import {
   type EngineCalls,
   type EngineReply,
@@ -9,6 +16,26 @@ import {
   succeeded,
 } from '../engine/engine-http.ts';
 import { networkSchema } from '../engine/engine-schemas.ts';
+import {
+  type AddressPool,
+  BUILT_IN_POOLS,
+  chooseMissingSubnets,
+  type SubnetSpec,
+  withGateway,
+} from './address-plans.ts';
+import { readNameServers, readNodeRoutes } from './node-routes.ts';
+
+/** The APIs of Docker 19.03, 20.10 and 23, which may lack the fix for moby/moby#45057. */
+const APIS_THAT_NEED_GATEWAYS = ['1.40', '1.41', '1.42'];
+/** Docker 19.03 does not report its pools, so a subnet chosen here might lie outside them. */
+const API_WITHOUT_POOLS = '1.40';
+/** Another client of the engine may take a subnet between its choice and the request. */
+const CREATION_ATTEMPTS = 8;
+
+/** GET /info */
+const poolsSchema = z.looseObject({
+  DefaultAddressPools: z.nullish(z.array(z.looseObject({ Base: z.string(), Size: z.int() }))),
+});
 
 const namedNetworkSchema = z.extend(networkSchema, {
   Id: z.string(),
@@ -23,10 +50,12 @@ export function subnetsOf({ IPAM }: EngineNetwork): string[] {
 }
 
 export class EngineNetworks {
+  readonly #engine: Pick<EngineApi, 'version'>;
   readonly #calls: EngineCalls;
 
-  constructor(calls: EngineCalls) {
-    this.#calls = calls;
+  constructor(engine: Pick<EngineApi, 'calls' | 'version'>) {
+    this.#engine = engine;
+    this.#calls = engine.calls;
   }
 
   /**
@@ -38,10 +67,40 @@ export class EngineNetworks {
     return parseReply(z.array(namedNetworkSchema), reply.text);
   }
 
-  /** `name` is the network's name in the spec, for error messages. */
-  async create(name: string, body: object): Promise<void> {
-    const reply = await this.#calls.call({ method: 'POST', path: '/networks/create', body });
-    if (reply.status >= 400) throw creationRefusal(name, reply);
+  /** `config` is the body of the request, without the subnets. */
+  async create(network: NetworkSpec, config: object): Promise<void> {
+    const { api, isPodman } = await this.#engine.version();
+    const needsGateways = !isPodman && APIS_THAT_NEED_GATEWAYS.includes(api);
+    const choosesSubnets = needsGateways && api !== API_WITHOUT_POOLS;
+    const refused: string[] = [];
+    for (let attempt = 1; ; attempt++) {
+      const chosen = choosesSubnets ? await this.#chooseSubnets(network, refused) : [];
+      const subnets = [...(network.subnets ?? []), ...chosen];
+      const body = { ...config, IPAM: ipamOf(needsGateways ? subnets.map(withGateway) : subnets) };
+      const reply = await this.#calls.call({ method: 'POST', path: '/networks/create', body });
+      if (reply.status < 400) return;
+      const mayBeTaken = chosen.length > 0 && /overlap/.test(refusalMessage(reply));
+      if (!mayBeTaken || attempt === CREATION_ATTEMPTS) throw creationRefusal(network.name, reply);
+      refused.push(...chosen.map(({ subnet }) => subnet));
+    }
+  }
+
+  /** Avoids what Docker avoids: its networks, and the node's routes and name servers. */
+  async #chooseSubnets(network: NetworkSpec, refused: readonly string[]): Promise<SubnetSpec[]> {
+    const chosen = chooseMissingSubnets(network, await this.#readPools(), [
+      ...refused,
+      ...(await this.list()).flatMap(subnetsOf),
+      ...(await readNodeRoutes()),
+      ...(await readNameServers()),
+    ]);
+    if (chosen === null) throw noFreeSubnet(network.name);
+    return chosen;
+  }
+
+  async #readPools(): Promise<readonly AddressPool[]> {
+    const reply = succeeded(await this.#calls.call({ method: 'GET', path: '/info' }));
+    const pools = parseReply(poolsSchema, reply.text).DefaultAddressPools ?? [];
+    return pools.length > 0 ? pools : BUILT_IN_POOLS;
   }
 
   /** Returns false if the engine keeps the network, usually because a container is on it. */
@@ -57,13 +116,26 @@ export class EngineNetworks {
   }
 }
 
+function ipamOf(subnets: readonly SubnetSpec[]): object | undefined {
+  const Config = subnets.map(({ gateway, range, subnet }) => ({
+    Subnet: subnet,
+    Gateway: gateway,
+    IPRange: range,
+  }));
+  return Config.length === 0 ? undefined : { Driver: 'default', Config };
+}
+
 /** Matches on text, because the engines have no error codes. */
 function creationRefusal(name: string, reply: EngineReply): CodedError {
   const message = refusalMessage(reply);
   if (/fully subnetted|non-overlapping IPv. address pool|could not find free subnet/.test(message))
-    return new CodedError(
-      'node_unsuitable',
-      `the engine has no free subnet for network ${name}; set its subnets, or enlarge the engine's default-address-pools`,
-    );
+    return noFreeSubnet(name);
   return new CodedError('runtime_failed', `cannot create network ${name}: ${message}`);
+}
+
+function noFreeSubnet(name: string): CodedError {
+  return new CodedError(
+    'node_unsuitable',
+    `the engine has no free subnet for network ${name}; set its subnets, or enlarge the engine's default-address-pools`,
+  );
 }

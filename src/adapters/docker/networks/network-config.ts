@@ -43,13 +43,8 @@ export function engineNameOf(node: string, scope: string, network: NetworkSpec):
   return containerName(node, `${network.name.slice(0, 32)}-${hash.digest('hex').slice(0, 24)}`);
 }
 
-/** The body of POST /networks/create. */
+/** The body of POST /networks/create, to which `EngineNetworks` adds the subnets. */
 export function networkConfig(node: string, scope: string, network: NetworkSpec): object {
-  const Config = (network.subnets ?? []).map(({ gateway, range, subnet }) => ({
-    Subnet: subnet,
-    Gateway: gateway,
-    IPRange: range,
-  }));
   return {
     Name: engineNameOf(node, scope, network),
     CheckDuplicate: true,
@@ -57,7 +52,6 @@ export function networkConfig(node: string, scope: string, network: NetworkSpec)
     Options: network.driverOptions ?? {},
     Internal: network.internal === true,
     EnableIPv6: network.enableIpv6 === true,
-    IPAM: Config.length === 0 ? undefined : { Driver: 'default', Config },
     Labels: { [NODE_LABEL]: node, [SCOPE_LABEL]: scope, [NETWORK_NAME_LABEL]: network.name },
   };
 }

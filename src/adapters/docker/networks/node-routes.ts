@@ -1,4 +1,4 @@
-/** The subnets to which this machine has routes. A container network must not overlap them. */
+/** The routes and name servers of this machine, which a container network must not overlap. */
 import { readFile } from 'node:fs/promises';
 import { networkInterfaces } from 'node:os';
 import { addressText } from '../../../core/base/networks.ts';
@@ -27,7 +27,12 @@ export async function readNodeRoutes(): Promise<string[]> {
   ];
 }
 
-/** The file is missing if the kernel lacks the protocol. */
+export async function readNameServers(): Promise<string[]> {
+  const rows = await readRows('/etc/resolv.conf');
+  return rows.flatMap(([keyword, address = '']) => (keyword === 'nameserver' ? [address] : []));
+}
+
+/** A file in /proc is missing if the kernel lacks the protocol. */
 async function readRows(path: string): Promise<string[][]> {
   const text = await readFile(path, 'utf8').catch(() => '');
   return text.split('\n').flatMap((line) => (line === '' ? [] : [line.split(/\s+/)]));
