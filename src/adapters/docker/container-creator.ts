@@ -10,10 +10,10 @@ import { type ContainerConfig, fingerprintOf, type ImageRequest } from './contai
 import type { ContainerInstance, ContainerInstances } from './container-instances.ts';
 import type { CreateOutcome } from './engine/engine-api.ts';
 import type { InspectedContainer, InspectedImage } from './engine/engine-schemas.ts';
-import type { ImageChecker } from './image-checker.ts';
-import { parseImageReference } from './image-reference.ts';
-import type { ImageTransfers, ImageTransfersComponents } from './image-transfers.ts';
 import type { ImageVolumes } from './image-volumes.ts';
+import type { ImageChecker } from './images/image-checker.ts';
+import { parseImageReference } from './images/image-reference.ts';
+import type { ImageTransfers, ImageTransfersComponents } from './images/image-transfers.ts';
 
 interface ContainerCreatorComponents extends ImageTransfersComponents {
   readonly imageVolumes: ImageVolumes;
@@ -238,14 +238,14 @@ export class ContainerCreator {
   }
 
   #openChecker(): Promise<ImageChecker> {
-    this.#checker ??= import('./image-checker.ts').then(
+    this.#checker ??= import('./images/image-checker.ts').then(
       ({ ImageChecker }) => new ImageChecker(this.#components.engine),
     );
     return this.#checker;
   }
 
   #openTransfers(): Promise<ImageTransfers> {
-    this.#transfers ??= import('./image-transfers.ts').then(
+    this.#transfers ??= import('./images/image-transfers.ts').then(
       ({ ImageTransfers }) => new ImageTransfers(this.#components),
     );
     return this.#transfers;

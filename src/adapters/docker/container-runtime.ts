@@ -71,11 +71,11 @@ import { EngineExecs } from './engine/engine-execs.ts';
 import { engineSocketPath } from './engine/engine-socket.ts';
 import { EngineWatch } from './engine/engine-watch.ts';
 import { ImageVolumes } from './image-volumes.ts';
+import type { PulledImages } from './images/pulled-images.ts';
 import { InstanceQueue } from './instance-queue.ts';
 import { ContainerNetworks } from './networks/container-networks.ts';
 import { NETWORKS_LABEL } from './networks/network-config.ts';
 import { SharedNetworks, sharingLabels } from './networks/shared-networks.ts';
-import type { PulledImages } from './pulled-images.ts';
 import { fileIn } from './tar.ts';
 
 export interface ContainerRuntimeComponents {

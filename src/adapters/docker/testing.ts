@@ -5,7 +5,7 @@ import { Listeners } from '../native/linux/listeners.ts';
 import { endProcesses } from '../native/linux/process-tree.ts';
 import { systemClock } from '../system-clock/clock.ts';
 import type { ContainerRuntimeComponents } from './container-runtime.ts';
-import { PulledImages } from './pulled-images.ts';
+import { PulledImages } from './images/pulled-images.ts';
 
 const listeners = new Listeners(systemClock);
 

@@ -3,8 +3,8 @@
 import { join } from 'node:path';
 import type { Duplex } from 'node:stream';
 import { ContainerRuntime } from '../../adapters/docker/container-runtime.ts';
-import { ImageCleaner } from '../../adapters/docker/image-cleaner.ts';
-import { PulledImages } from '../../adapters/docker/pulled-images.ts';
+import { ImageCleaner } from '../../adapters/docker/images/image-cleaner.ts';
+import { PulledImages } from '../../adapters/docker/images/pulled-images.ts';
 import { FileNodeFiles } from '../../adapters/file-store/node-files.ts';
 import { FileRemovedOutputs } from '../../adapters/file-store/removed-outputs.ts';
 import { FileStartNotes } from '../../adapters/file-store/start-notes.ts';

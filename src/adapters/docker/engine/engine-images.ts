@@ -3,7 +3,7 @@ import type { Readable } from 'node:stream';
 import { ok, type Result, refused } from '../../../core/base/result.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { ImageLogin } from '../../../core/model/spec/secrets.ts';
-import { parseImageReference } from '../image-reference.ts';
+import { parseImageReference } from '../images/image-reference.ts';
 import {
   type EngineCall,
   type EngineCalls,

@@ -4,7 +4,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import * as z from 'zod/mini';
 import { containerExit, startRefusal } from '../container-exit.ts';
-import { parseImageReference } from '../image-reference.ts';
+import { parseImageReference } from '../images/image-reference.ts';
 import { jsonLines } from './engine-http.ts';
 import { engineSocketPath } from './engine-socket.ts';
 import { LogFrames, timedPayloadOf, timedTerminalOutputOf } from './log-frames.ts';

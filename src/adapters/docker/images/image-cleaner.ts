@@ -5,11 +5,11 @@
  *    if no container of the engine uses it. Containers that have exited or that tendril did not
  *    start count as well.
  */
-import { ClockProbation } from '../../core/base/deadlines.ts';
-import type { Clock } from '../../ports/clock.ts';
-import type { Logger } from '../../ports/logger.ts';
-import { EngineApi } from './engine/engine-api.ts';
-import { engineSocketPath } from './engine/engine-socket.ts';
+import { ClockProbation } from '../../../core/base/deadlines.ts';
+import type { Clock } from '../../../ports/clock.ts';
+import type { Logger } from '../../../ports/logger.ts';
+import { EngineApi } from '../engine/engine-api.ts';
+import { engineSocketPath } from '../engine/engine-socket.ts';
 import type { PulledImage, PulledImages } from './pulled-images.ts';
 
 const CHECK_MS = 3_600_000;

@@ -3,7 +3,7 @@
  * that a user has pulled or built are not in it, so tendril never removes them.
  */
 import * as z from 'zod/mini';
-import type { Store } from '../../ports/store.ts';
+import type { Store } from '../../../ports/store.ts';
 import { UnsyncedImages } from './unsynced-images.ts';
 
 const DOCUMENT = 'pulled.json';

@@ -3,19 +3,19 @@
  * and a real registry.
  */
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from 'vitest';
-import { until } from '../../../test/conformance/runtime-node.ts';
-import { type DockerRig, startDockerRig } from '../../../test/rig/docker.ts';
-import { type RegistryRig, startRegistryRig } from '../../../test/rig/registry.ts';
-import { serviceSpecSchema } from '../../core/model/spec/service.ts';
-import { silentLogger } from '../../ports/logger.ts';
-import { VirtualClock } from '../memory/clock.ts';
-import { MemoryDisk } from '../memory/disk.ts';
-import { MemoryStore } from '../memory/store.ts';
-import { systemClock } from '../system-clock/clock.ts';
-import { ContainerRuntime } from './container-runtime.ts';
+import { until } from '../../../../test/conformance/runtime-node.ts';
+import { type DockerRig, startDockerRig } from '../../../../test/rig/docker.ts';
+import { type RegistryRig, startRegistryRig } from '../../../../test/rig/registry.ts';
+import { serviceSpecSchema } from '../../../core/model/spec/service.ts';
+import { silentLogger } from '../../../ports/logger.ts';
+import { VirtualClock } from '../../memory/clock.ts';
+import { MemoryDisk } from '../../memory/disk.ts';
+import { MemoryStore } from '../../memory/store.ts';
+import { systemClock } from '../../system-clock/clock.ts';
+import { ContainerRuntime } from '../container-runtime.ts';
+import { components } from '../testing.ts';
 import { ImageCleaner } from './image-cleaner.ts';
 import { PulledImages } from './pulled-images.ts';
-import { components } from './testing.ts';
 
 const HOUR_MS = 3_600_000;
 const OWN = 'built-here:1';

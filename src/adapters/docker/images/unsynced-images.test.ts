@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { limits } from '../../core/base/limits/limits.ts';
-import { MemoryDisk } from '../memory/disk.ts';
-import { MemoryStore } from '../memory/store.ts';
-import { systemClock } from '../system-clock/clock.ts';
+import { limits } from '../../../core/base/limits/limits.ts';
+import { MemoryDisk } from '../../memory/disk.ts';
+import { MemoryStore } from '../../memory/store.ts';
+import { systemClock } from '../../system-clock/clock.ts';
 import { UnsyncedImages } from './unsynced-images.ts';
 
 test('a transfer stays interrupted after a restart until it succeeds (docker/durable-images)', async () => {

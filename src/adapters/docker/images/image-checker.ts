@@ -6,14 +6,14 @@
  *  - docker/no-image-devices: A container starts only if its image has no device file besides the
  *    standard ones.
  */
-import { KeyedQueue } from '../../async/keyed-queue.ts';
-import { limits } from '../../core/base/limits/limits.ts';
-import { CodedError } from '../../core/model/errors.ts';
-import { readTar, segmentsOf, type TarHeader } from '../../formats/tar.ts';
-import { NODE_LABEL } from './container-config.ts';
-import type { EngineApi } from './engine/engine-api.ts';
-import { readRefusal, succeeded } from './engine/engine-http.ts';
-import type { InspectedContainer } from './engine/engine-schemas.ts';
+import { KeyedQueue } from '../../../async/keyed-queue.ts';
+import { limits } from '../../../core/base/limits/limits.ts';
+import { CodedError } from '../../../core/model/errors.ts';
+import { readTar, segmentsOf, type TarHeader } from '../../../formats/tar.ts';
+import { NODE_LABEL } from '../container-config.ts';
+import type { EngineApi } from '../engine/engine-api.ts';
+import { readRefusal, succeeded } from '../engine/engine-http.ts';
+import type { InspectedContainer } from '../engine/engine-schemas.ts';
 
 /**
  * Harmless devices that any user may open. Base images and chroots contain them in a `dev` folder.

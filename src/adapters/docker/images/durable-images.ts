@@ -6,11 +6,11 @@
  *  - docker/durable-images: A pulled or loaded image is synced to disk before an instance is staged
  *    or started with it. After an interrupted transfer, new images are verified first.
  */
-import { KeyedQueue } from '../../async/keyed-queue.ts';
-import { CodedError } from '../../core/model/errors.ts';
-import { syncFileSystem } from '../../io/sync-files.ts';
-import type { EngineApi } from './engine/engine-api.ts';
-import { UNREADABLE } from './engine/engine-images.ts';
+import { KeyedQueue } from '../../../async/keyed-queue.ts';
+import { CodedError } from '../../../core/model/errors.ts';
+import { syncFileSystem } from '../../../io/sync-files.ts';
+import type { EngineApi } from '../engine/engine-api.ts';
+import { UNREADABLE } from '../engine/engine-images.ts';
 import type { PulledImages } from './pulled-images.ts';
 
 export interface DurableImagesComponents {

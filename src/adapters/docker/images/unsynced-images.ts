@@ -3,9 +3,9 @@
  * restart, it lists the transfers that a power cut may have interrupted (docker/durable-images).
  */
 import * as z from 'zod/mini';
-import { limits } from '../../core/base/limits/limits.ts';
-import { parseJson } from '../../core/base/parse-json.ts';
-import type { Store } from '../../ports/store.ts';
+import { limits } from '../../../core/base/limits/limits.ts';
+import { parseJson } from '../../../core/base/parse-json.ts';
+import type { Store } from '../../../ports/store.ts';
 
 const DOCUMENT = 'unsynced.json';
 const documentSchema = z.array(z.object({ name: z.string(), formerId: z.nullable(z.string()) }));
