@@ -2,8 +2,13 @@
 import { constants } from 'node:fs';
 import { chmod, chown, copyFile, mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { type FolderFile, subfoldersOf, withoutFolders } from '../core/model/spec/artifact.ts';
-import type { FileAccess } from '../core/model/spec/fields.ts';
+import {
+  type FolderFile,
+  subfoldersOf,
+  TOP_FOLDER,
+  withoutFolders,
+} from '../core/model/spec/artifact.ts';
+import { type FileAccess, fileAccessOf } from '../core/model/spec/fields.ts';
 
 export interface CopyOptions {
   readonly sourceOf: (file: FolderFile) => string;
@@ -11,6 +16,8 @@ export interface CopyOptions {
   readonly fileMode: number;
   /** Applies to `target` and its subfolders. */
   readonly folders: FileAccess;
+  /** Whether the mode and the owner that `files` has for a folder override `folders`. */
+  readonly keepsFolderAccess?: boolean;
 }
 
 /**
@@ -20,7 +27,7 @@ export interface CopyOptions {
 export async function copyFiles(
   target: string,
   files: readonly FolderFile[],
-  { fileMode, folders, sourceOf }: CopyOptions,
+  { fileMode, folders, keepsFolderAccess, sourceOf }: CopyOptions,
 ): Promise<void> {
   const subfolders = [...subfoldersOf(files)].map((path) => join(target, path));
   for (const folder of subfolders) await mkdir(folder);
@@ -29,7 +36,11 @@ export async function copyFiles(
     await copyFile(sourceOf(file), path, constants.COPYFILE_FICLONE);
     await setAccess(path, { ...file, mode: file.mode ?? fileMode });
   }
-  for (const folder of [...subfolders, target]) await setAccess(folder, folders);
+  const listed = keepsFolderAccess ? files.filter(({ isFolder }) => isFolder) : [];
+  const own = new Map(listed.map((entry) => [join(target, entry.path), fileAccessOf(entry)]));
+  // Innermost first, so that no path leads through a folder that another user can change by now.
+  for (const folder of [...subfolders.toReversed(), join(target, TOP_FOLDER)])
+    await setAccess(folder, { ...folders, ...own.get(folder) });
 }
 
 async function setAccess(path: string, { gid, mode, uid }: FileAccess): Promise<void> {

@@ -1,5 +1,5 @@
 /** Compose files with Debian's Postgres, on two nodes of a site that share one Docker Engine. */
-import { mkdir, writeFile } from 'node:fs/promises';
+import { chmod, chown, mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { loadImage } from '../rig/debian-image.ts';
@@ -124,16 +124,31 @@ test("a service never inherits the VOLUME of another project's service of the sa
   expect(await query('first-db', findSales)).toBe('1');
 });
 
-test('a project can take over an existing Postgres folder, with its empty subfolders', async () => {
+test('a project can take over an existing Postgres folder, with its owners and modes', async () => {
   const folder = join(site.directory, 'moved', 'pgdata');
   const mount = ['-v', `${folder}:${POSTGRES_DATA}`, '-e', 'POSTGRES_HOST_AUTH_METHOD=trust'];
   const old = await engine.docker('run', '-d', ...mount, image);
   await site.until('Postgres answers', () => psql(old, 'select 1'), BOUND_MS);
   await psql(old, 'create table sales as select 7 as id');
   await engine.docker('stop', old);
-  const volumes = [`./pgdata:${POSTGRES_DATA}`];
-  expect(await compose('apply --yes', 'moved', 'db', { volumes })).toMatchObject({ exitCode: 0 });
+  await chmod(join(folder, 'base'), 0o3750);
+  await chmod(join(folder, 'PG_VERSION'), 0o6700);
+  const fields = { user: 'postgres', volumes: [`./pgdata:${POSTGRES_DATA}`] };
+  expect(await compose('apply --yes', 'moved', 'db', fields)).toMatchObject({ exitCode: 0 });
   expect(await query('moved-db', 'select id from sales')).toBe('7');
+  const [server = ''] = await containersOf('moved-db');
+  const paths = ['base', 'PG_VERSION'].map((name) => `${POSTGRES_DATA}/${name}`);
+  const access = await engine.docker('exec', server, 'stat', '-c', '%a %u', ...paths);
+  expect(access.split('\n')).toEqual(['750 999', '700 999']);
+});
+
+test('an empty folder of the project passes its owner on to the volume', async () => {
+  const folder = join(site.directory, 'owned', 'pgdata');
+  await mkdir(folder, { recursive: true });
+  await chown(folder, 999, 999);
+  const fields = { user: 'postgres', volumes: [`./pgdata:${POSTGRES_DATA}`] };
+  expect(await compose('apply', 'owned', 'db', fields)).toMatchObject({ exitCode: 0, stderr: '' });
+  expect(await query('owned-db', 'select 1')).toBe('1');
 });
 
 test('the file of another project neither replaces nor deletes a service', async () => {

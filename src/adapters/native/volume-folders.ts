@@ -131,7 +131,7 @@ export class FileVolumeFolders implements VolumeFolders {
         if (isShared(declared)) await this.#markShared(volume);
         await finishFill(source);
         const seed = seeds.find((one) => one.path === path);
-        if (seed) await this.#seed(volume, seed, isShared(declared));
+        if (seed) await this.#seed(volume, seed, isShared(declared), runtime === 'container');
       });
       const serviceFolder = join(this.#directory, service);
       placed.push(isShared(declared) ? { path, source, serviceFolder } : { path, source });
@@ -319,13 +319,20 @@ export class FileVolumeFolders implements VolumeFolders {
   }
 
   /** Enforces volumes/seed-once. A volume that replaces a lost one has a new id, and is seeded. */
-  async #seed(volume: string, { files, source }: PlacedSeed, mayBeMounted: boolean): Promise<void> {
+  async #seed(
+    volume: string,
+    { files, source }: PlacedSeed,
+    mayBeMounted: boolean,
+    isForContainer: boolean,
+  ): Promise<void> {
     const mark = basename(volume) + SEEDED_MARK;
     const id = await this.#readId(volume);
     if (id === (await this.#readId(volume, mark))) return;
     const write = async (draft: string) => {
       // The user of a container is unknown, so files without a mode are writable for all users.
-      const access = { fileMode: 0o777, folders: { mode: 0o777 } };
+      // Only root can give a folder away, and a process runs as a user that no seed can know.
+      const keepsFolderAccess = isForContainer && process.getuid?.() === 0;
+      const access = { fileMode: 0o777, folders: { mode: 0o777 }, keepsFolderAccess };
       await copyFiles(draft, files, { ...access, sourceOf: ({ path }) => join(source, path) });
       return files.length > 0;
     };

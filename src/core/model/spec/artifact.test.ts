@@ -34,6 +34,13 @@ test('an empty folder stays in its list, and counts as a subfolder', () => {
   expect(diskBytesOfFolder(files)).toBe(2 * limits.blockBytes);
 });
 
+test('a list can describe its own folder, but no setuid, setgid or sticky bit', () => {
+  const top = { ...file('.'), isFolder: true, mode: 0o700, uid: 999 } as const;
+  expect(readFolder(writeFolder([top]))).toEqual([top]);
+  expect(subfoldersOf([top]).size).toBe(0);
+  expect(() => readFolder(writeFolder([{ ...top, mode: 0o2700 }]))).toThrow('not valid');
+});
+
 test('subfolders are limited in depth and in number', () => {
   const nested = (depth: number) => [file(`${'a/'.repeat(depth)}f`)];
   expect(() => diskBytesOfFolder(nested(limits.artifactDepth))).not.toThrow();

@@ -55,19 +55,25 @@ export const instanceBlobSchema = z.strictObject({
 });
 export type InstanceBlob = z.output<typeof instanceBlobSchema>;
 
+/** The path of the entry that has the mode and the owner of the listed folder itself. */
+export const TOP_FOLDER = '.';
+
+const entrySchema = z
+  .object({
+    path: z.union([z.literal(TOP_FOLDER), pathSchema('entry')]),
+    sha256: hashSchema,
+    bytes: blobBytesSchema,
+    /**
+     * A folder that is empty, or has a mode or an owner. It names the empty blob, so that it is
+     * sent like an empty file.
+     */
+    isFolder: z.optional(z.literal(true)),
+    ...storedAccessFields,
+  })
+  .check(z.refine(({ isFolder, path }) => isFolder || path !== TOP_FOLDER));
+
 const folderSchema = z.object({
-  files: z
-    .array(
-      z.object({
-        path: pathSchema('entry'),
-        sha256: hashSchema,
-        bytes: blobBytesSchema,
-        /** An empty folder. It names the empty blob, so that it is sent like an empty file. */
-        isFolder: z.optional(z.literal(true)),
-        ...storedAccessFields,
-      }),
-    )
-    .check(maxItems(limits.artifactFiles)),
+  files: z.array(entrySchema).check(maxItems(limits.artifactFiles)),
 });
 export type FolderFile = z.output<typeof folderSchema>['files'][number];
 
@@ -90,7 +96,7 @@ export function readFolder(text: string): readonly FolderFile[] {
   return folder.data.files;
 }
 
-/** The entries of a list that are not empty folders. */
+/** The entries of a list that are not folders. */
 export function withoutFolders(files: readonly FolderFile[]): FolderFile[] {
   return files.filter(({ isFolder }) => !isFolder);
 }
@@ -99,6 +105,7 @@ export function withoutFolders(files: readonly FolderFile[]): FolderFile[] {
 export function subfoldersOf(files: readonly FolderFile[]): ReadonlySet<string> {
   const folders = new Set<string>();
   for (const file of files) {
+    if (file.path === TOP_FOLDER) continue;
     const path = file.isFolder ? `${file.path}/` : file.path;
     for (let at = path.indexOf('/'), depth = 1; at >= 0; at = path.indexOf('/', at + 1)) {
       if (depth++ > limits.artifactDepth)

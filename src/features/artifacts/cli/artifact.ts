@@ -38,7 +38,7 @@ function registerPut(group: Command, shell: Shell): void {
     .description('Creates or updates an artifact. Services that use it get new instances.')
     .argument('<name>', 'name of the artifact')
     .argument('<path>', 'file or folder')
-    .option('--preserve', 'keep the modes and owners of the files in a folder');
+    .option('--preserve', 'keep the modes and owners of a folder and its contents');
   addExamples(put, 'tendril artifact put model ./model.bin').action(
     (written: string, path: string, { preserve }: { readonly preserve?: true }, called: Command) =>
       withClient(shell, called, async (client) => {

@@ -11,6 +11,7 @@ import { CodedError } from '../../../core/model/errors.ts';
 import {
   type BlobReference,
   type FolderFile,
+  TOP_FOLDER,
   writeFolder,
 } from '../../../core/model/spec/artifact.ts';
 import type { FileAccess } from '../../../core/model/spec/fields.ts';
@@ -29,7 +30,7 @@ const EMPTY: BlobOrigin = {
 
 /**
  * Returns the blobs to upload for a path. For a folder, these are the blobs of its files, followed
- * by the blob with its file list, which has the files' modes and owners if `shouldPreserve` is set.
+ * by the blob with its file list, which has all modes and owners if `shouldPreserve` is set.
  */
 export async function originsOf(
   guard: UploadGuard,
@@ -47,7 +48,13 @@ export async function originsOf(
   if (!found.isDirectory()) return [await fileOrigin(guard, path)];
   const files: FolderFile[] = [];
   const origins: BlobOrigin[] = [];
-  for (const { isFolder, name } of await entriesIn(path)) {
+  // Docker Desktop lets every user of a container write to a shared folder, whatever its owner is.
+  const keepsFolders = shouldPreserve && process.platform === 'linux';
+  if (keepsFolders) {
+    origins.push(EMPTY);
+    files.push({ path: TOP_FOLDER, ...EMPTY.blob, isFolder: true, ...(await accessOf(path)) });
+  }
+  for (const { isFolder, name } of await entriesIn(path, keepsFolders)) {
     const problem = findPathProblem(name, 'entry');
     if (problem !== null)
       throw new CodedError(
@@ -56,10 +63,12 @@ export async function originsOf(
       );
     const origin = isFolder ? EMPTY : await fileOrigin(guard, await guard.admitFrom(path, name));
     origins.push(origin);
-    const access = shouldPreserve && !isFolder ? await accessOf(join(path, name)) : {};
+    const access = (isFolder ? keepsFolders : shouldPreserve)
+      ? await accessOf(join(path, name))
+      : {};
     files.push({ path: name, ...origin.blob, isFolder, ...access });
   }
-  return [...origins, folderOrigin(files)];
+  return [...new Set(origins), folderOrigin(files)];
 }
 
 async function accessOf(path: string): Promise<FileAccess> {
@@ -86,22 +95,26 @@ interface FolderEntry extends Pick<FolderFile, 'isFolder'> {
 }
 
 /**
- * The files and the empty folders below a folder. Programs such as Postgres do not start without
- * their empty folders. Links count as files, and are not followed.
+ * The files and the empty folders below a folder, and on request the other folders. Programs such
+ * as Postgres do not start without their empty folders. Links count as files, and are not followed.
  */
-async function entriesIn(folder: string): Promise<readonly FolderEntry[]> {
+async function entriesIn(folder: string, hasAllFolders: boolean): Promise<readonly FolderEntry[]> {
   const entries: FolderEntry[] = [];
   for (const entry of await readdir(folder, { withFileTypes: true })) {
     const { name } = entry;
     const path = join(folder, name);
     if (entry.isDirectory()) {
-      const inner = await entriesIn(path);
-      if (inner.length === 0) entries.push({ name, isFolder: true });
+      const inner = await entriesIn(path, hasAllFolders);
+      if (hasAllFolders || inner.length === 0) entries.push({ name, isFolder: true });
       entries.push(...inner.map((one) => ({ ...one, name: `${name}/${one.name}` })));
     } else if ((await stat(path).catch(() => null))?.isFile()) entries.push({ name });
     else throw new CodedError('invalid_request', `${path} is not a file`);
   }
-  if (entries.length > limits.artifactFiles)
-    throw new CodedError('too_large', `${folder} has more than ${limits.artifactFiles} files`);
+  const count = entries.length + (hasAllFolders ? 1 : 0); // the folder itself is an entry too
+  if (count > limits.artifactFiles)
+    throw new CodedError(
+      'too_large',
+      `${folder} has more than ${limits.artifactFiles} files and folders`,
+    );
   return entries;
 }

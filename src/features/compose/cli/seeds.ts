@@ -33,7 +33,7 @@ export async function addSeeds(
       const first = members.findDeployedArtifact(deployed.get(volume));
       // The folder of a database that has run on this machine may be unreadable.
       const own = first && (await folder.hash(contentsPath, true).catch(() => undefined));
-      if (first && first.sha256 === own?.sha256) continue;
+      if (seed.isEmpty || (first && first.sha256 === own?.sha256)) continue;
       const state = first ? 'differs from the first files of' : 'has files that are not sent to';
       writeNote(
         preparation,
@@ -58,7 +58,7 @@ function seedsByVolume(services: ReadonlyMap<string, ComposeServiceSpec>) {
 async function shouldSeed(preparation: Preparation, seed: VolumeSeed): Promise<boolean> {
   const { flags, shell } = preparation;
   if (flags.seed === false) return false;
-  if (flags.yes) return true;
+  if (flags.yes || seed.isEmpty) return true;
   const { path, volume } = seed;
   if (flags.dryRun) {
     writeNote(

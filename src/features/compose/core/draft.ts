@@ -86,12 +86,14 @@ export interface ProjectUpload {
   readonly place: ComposeField['place'];
 }
 
-/** A volume that stands for a writable folder of the project, which has files. */
+/** A volume that stands for a writable folder of the project, whose files or owner matter. */
 export interface VolumeSeed {
   readonly volume: string;
   readonly path: string;
   /** A free name for the artifact, to be set as `volumes[].seed` if the user wants the files. */
   readonly artifact: string;
+  /** The seed has only the owner and the mode of the folder, so the user is not asked. */
+  readonly isEmpty: boolean;
   readonly place: ComposeField['place'];
 }
 

@@ -206,9 +206,18 @@ function mountFolderVolume(
   // A bind mount hides the files of the image, so the volume must not copy them.
   const volume = { name, owner: application.name, path: target, subpath, noCopy: true };
   draft.add('volumes', { ...volume, readOnly: readOnly || undefined }, item);
-  if (root.facts === null || isEmptyFolder(root) || application.seeds.has(name)) return;
+  if (root.facts === null || application.seeds.has(name)) return;
+  const isEmpty = isEmptyFolder(root);
+  // A service with a `user` cannot take over its folder, and Postgres refuses one of another owner.
+  if (isEmpty && (readOnly || !draft.field.at('user').text())) return;
   const artifact = application.claimMember('artifact', `seed-${root.path}`, item);
-  application.seeds.set(name, { volume: name, path: root.path, artifact, place: item.place });
+  application.seeds.set(name, {
+    volume: name,
+    path: root.path,
+    artifact,
+    isEmpty,
+    place: item.place,
+  });
 }
 
 /** Delivers a file or a folder of the project, in the spec if it is a small text file. */
