@@ -1,6 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { VIEWER } from '../api/testing/memory-backend.ts';
-import { kindNames } from './kinds.ts';
 import { CliRig } from './testing/cli-rig.ts';
 import { assignedServiceView } from './testing/views.ts';
 
@@ -55,9 +54,9 @@ describe('exit codes and errors', () => {
       "error: unknown command 'ls'\n(Did you mean list?)\n  hint: tendril node --help\n",
     ],
     [
-      'get things',
+      'get things web',
       2,
-      `error: Unknown kind "things". Kinds: ${kindNames()}.\n  hint: tendril get --help\n`,
+      `error: Unknown kind "things". The help lists the kinds.\n  hint: tendril get --help\n`,
     ],
     ['delte svc web', 2, "error: unknown command 'delte'\n  hint: tendril --help\n"],
     [

@@ -78,6 +78,9 @@ export function kindNames(kinds: readonly KindName[] = KINDS): string {
   return kinds.map((kind) => [pluralOf(kind), ...(SHORT[kind] ?? [])].join(', ')).join('; ');
 }
 
+/** More kinds do not fit into the line of an error. */
+const KINDS_LISTED_MAX = 3;
+
 export function parseKind(text: string, kinds: readonly KindName[] = KINDS): KindName {
   const found = findKind(text, kinds);
   if (found) return found;
@@ -87,7 +90,9 @@ export function parseKind(text: string, kinds: readonly KindName[] = KINDS): Kin
     ? `Tendril calls them ${here}: tendril get ${here}`
     : near
       ? `Did you mean ${near}?`
-      : `Kinds: ${kindNames(kinds)}`;
+      : kinds.length > KINDS_LISTED_MAX
+        ? 'The help lists the kinds'
+        : `Kinds: ${kindNames(kinds)}`;
   throw new InvalidArgumentError(`Unknown kind "${text}". ${help}${help.endsWith('?') ? '' : '.'}`);
 }
 
@@ -115,10 +120,6 @@ export interface Reference {
 export function parseReferences(words: readonly string[], kinds: readonly KindName[]): Reference[] {
   const [first = '', ...rest] = words;
   if (!first.includes('/')) {
-    if (rest.length === 0 && kinds !== KINDS && findKind(first, KINDS) === undefined)
-      throw new InvalidArgumentError(
-        `"${first}" is not a kind. If it is a name, put the kind before it: service ${first}. Kinds: ${kindNames(kinds)}.`,
-      );
     const kind = parseKind(first, kinds);
     return rest.map((name) => ({ kind, name: nameOf(kind, name) }));
   }

@@ -267,17 +267,16 @@ describe('changes', () => {
     expect(rig.backend.submitted).toHaveLength(6);
   });
 
-  it.each([
-    ['ps -a', "error: unknown command 'ps'\n  hint: tendril get instances\n"],
-    ['describe web', 'If it is a name, put the kind before it: service web.'],
-    ['delete web', 'If it is a name, put the kind before it: service web.'],
-  ])('%s suggests the right command', async (words, said) => {
-    expect(await rig.run(words)).toMatchObject({
-      code: 2,
-      stdout: '',
-      stderr: expect.stringContaining(said),
-    });
-  });
+  it.each([['ps -a', "error: unknown command 'ps'\n  hint: tendril get instances\n"]])(
+    '%s suggests the right command',
+    async (words, said) => {
+      expect(await rig.run(words)).toMatchObject({
+        code: 2,
+        stdout: '',
+        stderr: expect.stringContaining(said),
+      });
+    },
+  );
 
   it('apply --wait returns when all instances run', async () => {
     const { spec } = serviceView();

@@ -4,7 +4,7 @@ import type { Command } from 'commander';
 import { KINDS as RESOURCE_KINDS } from '../../core/kinds/registry.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { HOST_FOLDERS } from '../../core/model/spec/volume.ts';
-import { withApplicationKind } from '../../services/applications/cli/find-target.ts';
+import { withKind } from '../../services/applications/cli/find-target.ts';
 import type { ApiClient } from '../api/api-client.ts';
 import { chooseNamespace, withClient } from '../connect.ts';
 import type { DeleteOptions, HookContext } from '../feature.ts';
@@ -108,7 +108,10 @@ async function referencesOf(
 ): Promise<readonly DeletedResource[]> {
   if (files === undefined) {
     checkDeletable(kind?.split('/')[0]);
-    const words = kind && (await withApplicationKind(shell, called, [kind, ...names]));
+    const words = kind && (await withKind(shell, called, [kind, ...names]));
+    // An application may have the same name, so a bare name never deletes a service.
+    if (names.length === 0 && words && words[0] === 'service' && words[1] !== undefined)
+      throw new CodedError('invalid_request', `write the kind too: delete service ${kind}`);
     const references = words ? parseReferences(words, DELETABLE) : [];
     if (references.length === 0)
       throw new CodedError(

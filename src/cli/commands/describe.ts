@@ -2,7 +2,7 @@
 
 import type { Command } from 'commander';
 import { CodedError } from '../../core/model/errors.ts';
-import { withApplicationKind } from '../../services/applications/cli/find-target.ts';
+import { withKind } from '../../services/applications/cli/find-target.ts';
 import type { ApiClient } from '../api/api-client.ts';
 import { announceSite, withClient } from '../connect.ts';
 import { describeChild, describeInstance, describeResource, describeService } from '../describe.ts';
@@ -33,7 +33,7 @@ export function register(program: Command, shell: Shell): void {
   addExamples(command, 'tendril describe service web', 'tendril describe node garching/n2').action(
     async (kind: string, names: string[], _flags: unknown, called: Command) => {
       const references = parseReferences(
-        await withApplicationKind(shell, called, [kind, ...names]),
+        await withKind(shell, called, [kind, ...names]),
         DESCRIBABLE,
       );
       if (references.length === 0)

@@ -7,7 +7,7 @@ import { INSTANCE_STATES } from '../../core/model/instance-state.ts';
 import type { Labels } from '../../core/model/labels.ts';
 import { matches as matchesLabels, type Selector } from '../../core/model/selector.ts';
 import { readApplication } from '../../services/applications/cli/application-client.ts';
-import { withApplicationKind } from '../../services/applications/cli/find-target.ts';
+import { withKind } from '../../services/applications/cli/find-target.ts';
 import type { ApiClient } from '../api/api-client.ts';
 import { follow } from '../api/follow.ts';
 import { withClient } from '../connect.ts';
@@ -72,10 +72,7 @@ export function register(program: Command, shell: Shell): void {
     "tendril get instances -o json | jq -r '.items[].node'",
   ).action(async (kind: string, names: string[], _flags: unknown, called: Command) => {
     const flags = called.optsWithGlobals<GetFlags>();
-    const references = parseReferences(
-      await withApplicationKind(shell, called, [kind, ...names]),
-      KINDS,
-    );
+    const references = parseReferences(await withKind(shell, called, [kind, ...names]), KINDS);
     const kinds = new Set(references.map((reference) => reference.kind));
     const chosen = references[0]?.kind ?? parseKind(kind);
     if (kinds.size > 1) throw new CodedError('invalid_request', 'use one kind at a time');

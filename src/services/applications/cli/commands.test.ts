@@ -66,6 +66,28 @@ test('a bare name means the application unless a service has it', async () => {
   expect(await outputOf('delete app shop --no-wait')).toBe('application/shop deleted\n');
 });
 
+test('describe says that a name is unknown, and finds one that resembles a kind', async () => {
+  expect((await rig.run('describe till')).stderr).toMatch(
+    /^error: Not found: no application, service or kind is called till\n/,
+  );
+  expect((await rig.run('describe notes')).stderr).toContain('Did you mean nodes?');
+  await apply(FIRST, '', {}, 'notes');
+  expect(await outputOf('describe notes')).toMatch(/^Name: +notes\n/);
+  expect((await rig.run('describe till --context gone')).stderr).toContain('gone');
+});
+
+test('get and delete take APPLICATION/MEMBER, but only for a member', async () => {
+  await apply(FIRST);
+  rig.backend.putService(serviceView({ name: 'shop-web', application: 'shop' }));
+  rig.backend.putService(serviceView({ name: 'shop-data' }));
+  expect(await outputOf('get shop/web -o name')).toBe('service/shop-web\n');
+  expect((await rig.run('delete shop/data')).stderr).toContain('shop-data in application shop');
+  expect((await rig.run('delete shop-data')).stderr).toContain('delete service shop-data');
+  expect(rig.backend.submitted).toHaveLength(1);
+  await rig.run('delete shop/web --no-wait');
+  expect(rig.backend.submitted.at(-1)).toMatchObject({ type: 'deleteService', name: 'shop-web' });
+});
+
 test('logs shows all members, or the one that follows a slash', async () => {
   await apply({ db: { image: 'db' }, my_web: { image: 'web' } });
   for (const service of ['shop-db', 'shop-my-web']) {

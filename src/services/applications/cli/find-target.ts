@@ -2,6 +2,7 @@
 import { type Command, InvalidArgumentError } from 'commander';
 import type { ApiClient } from '../../../cli/api/api-client.ts';
 import { withClient } from '../../../cli/connect.ts';
+import { HintedError } from '../../../cli/hinted-error.ts';
 import {
   expandMember,
   isKindWord,
@@ -15,6 +16,7 @@ import { shownServiceName } from '../../../cli/own-service.ts';
 import type { Shell } from '../../../cli/shell.ts';
 import { FULL_NAME_PATTERN } from '../../../core/base/namespaces.ts';
 import { nearest } from '../../../core/base/nearest.ts';
+import { splitServiceKey } from '../../../core/base/parent-key.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import { readApplication } from './application-client.ts';
 
@@ -60,21 +62,51 @@ async function findError(reading: Promise<unknown>): Promise<string | null> {
   }
 }
 
-/** For commands that take `KIND NAME`: adds the kind if the only word names an application. */
-export async function withApplicationKind(
+/**
+ * For commands that take `KIND NAME`: adds the kind if the only word is `NAME` or
+ * `APPLICATION/MEMBER`, and throws if nothing has that name.
+ */
+export async function withKind(
   shell: Shell,
   command: Command,
   words: readonly string[],
 ): Promise<readonly string[]> {
   const [word = ''] = words;
-  const isName = words.length === 1 && FULL_NAME_PATTERN.test(word) && !isKindWord(word);
-  // A misspelt kind gets its error without a connection.
-  if (!isName || nearest(word, KINDS.map(pluralOf)) !== undefined) return words;
-  const isFound = await withClient(shell, command, (client) =>
-    isApplication(client, fullNameIn(client, 'application', word)),
-  ).catch((error: unknown) => {
-    if (error instanceof CodedError) return false;
+  const [name = ''] = word.split('/');
+  const isMember = expandMember(word) !== word;
+  const isName = FULL_NAME_PATTERN.test(word) && !isKindWord(word);
+  if (words.length > 1 || !(isName || isMember)) return words;
+  try {
+    return await withClient(shell, command, (client) =>
+      isMember ? findMember(client, name, word) : findNamed(client, name),
+    );
+  } catch (error) {
+    // The caller reports a misspelt kind, even without a connection.
+    if (error instanceof CodedError && nearest(name, KINDS.map(pluralOf))) return words;
     throw error;
-  });
-  return isFound ? ['application', word] : words;
+  }
+}
+
+async function findNamed(client: ApiClient, written: string): Promise<string[]> {
+  const name = fullNameIn(client, 'service', written);
+  if (await isApplication(client, name)) return ['application', written];
+  if ((await findError(client.service(name))) !== 'not_found') return ['service', written];
+  const { program } = client.transport;
+  throw new HintedError(
+    'not_found',
+    `no application, service or kind is called ${name}`,
+    [],
+    `List the applications: ${program} get apps. For the kinds: tendril get --help`,
+  );
+}
+
+/** Checks the membership, because `db/data` may be meant as a volume, not as `db-data`. */
+async function findMember(client: ApiClient, application: string, word: string) {
+  const view = await readApplication(client, fullNameIn(client, 'application', application));
+  const { name } = await findTarget(client, [word]);
+  const isSame = (one: { readonly name: string }) =>
+    splitServiceKey(one.name).name === splitServiceKey(name).name;
+  if (view.services.some(isSame)) return [expandMember(word)];
+  const hint = `List its services: ${client.transport.program} describe app ${application}`;
+  throw new HintedError('not_found', `service ${name} in application ${application}`, [], hint);
 }
