@@ -66,7 +66,9 @@ const changeAnything: ReleaseEdit = (round, release) =>
 export function withDefect(defect: ReleaseDefect): ReleaseEdit {
   return (round, release) => {
     const next = changeAnything(round, release);
-    return withNew(round, next, [pick(round.random, membersOf(next))], defect);
+    // A new member that selects no site is no failure: it waits for one, as any new service does.
+    const fitting = membersOf(next).filter((one) => !defect.hasMisspeltLabel || release[one]);
+    return withNew(round, next, [pick(round.random, fitting)], defect);
   };
 }
 
@@ -171,6 +173,9 @@ export async function rollBackOffline(round: Round): Promise<void> {
   const repair = site.uplink.cut();
   await round.waitUntil(() => site.leader !== undefined);
   const [db] = world.viewOf(site.leader)?.state.servicesOfParent(serviceOf('db')) ?? [];
+  // If another step has kept the release from the site, the rollback goes further back.
+  if (application.releaseAt(site) !== next)
+    for (const one of application.releases) application.allowSwitch(one);
   await world.request(site, { type: 'rollbackApplication', name: db?.application ?? APPLICATION });
   await round.wait([70_000, 100_000]);
   const actual = application.describeSite(site);
