@@ -283,7 +283,10 @@ describe.each(LAYOUTS)('with $clusters sites and replicas: $replicas', (layout) 
     await fleet.apply({ job: '1', till: '1', web: '2' }, WITH_MIGRATION);
     await fleet.run(25 * SECOND, () => fleet.exit('job', 0));
     await fleet.apply(next, WITH_MIGRATION);
-    await fleet.run(30 * SECOND, () => expect(fleet.versions().web ?? '').not.toContain('3'));
+    await fleet.run(30 * SECOND, () => {
+      expect(fleet.versions().web ?? '').not.toContain('3');
+      if (fleet.versions().job === '1') fleet.exit('job', 0);
+    });
     expect(fleet.versions()).toEqual({ till: '1', web: '2' });
   });
 
@@ -300,6 +303,60 @@ describe.each(LAYOUTS)('with $clusters sites and replicas: $replicas', (layout) 
 });
 
 describe('at one site', () => {
+  it.each([
+    [
+      { db: '2', till: '2', web: 'bad' },
+      { db: 'slow', till: '2', web: '3' },
+    ],
+    [
+      { db: '2', till: '1', web: 'bad' },
+      { db: 'slow', till: '1', web: '1' },
+    ],
+    [
+      { db: '1', front: 'bad', till: '1' },
+      { db: '1', till: '1', web: 'slow' },
+    ],
+    [{ web: 'bad' }, { web: 'slow' }],
+  ])('postponement/no-wait-for-fix: %j fails while %j downloads', async (bad, fix) => {
+    const fleet = await Fleet.start({ clusters: 1, nodes: 1, replicas: 'per-site' });
+    const working = 'db' in bad ? FIRST : { web: '1' };
+    await fleet.apply(working);
+    await fleet.run(10 * SECOND);
+    await fleet.apply(bad as Versions);
+    await fleet.run(5 * SECOND);
+    expect(Object.values(fleet.versions())).not.toEqual(Object.values(working));
+    await fleet.apply(fix as Versions);
+    await fleet.run(40 * SECOND);
+    expect([fleet.versions(), fleet.view.phase]).toEqual([working, 'UPDATING']);
+    fleet.isLinkSlow = false;
+    await fleet.run(30 * SECOND);
+    expect([fleet.versions(), fleet.view.phase]).toEqual([fix, 'RUNNING']);
+  });
+
+  it('keeps a member that is being removed while the others download on a returning node', async () => {
+    const fleet = await Fleet.start({ clusters: 1, nodes: 1, replicas: 'per-site' });
+    const [node] = fleet.scenario.world.nodes;
+    fleet.scenario.cutOff(must(node, 'a node').name);
+    await fleet.run(40 * SECOND);
+    await fleet.apply({ web: 'slow' });
+    await fleet.run(5 * SECOND);
+    fleet.scenario.reconnect(must(node, 'a node').name);
+    await fleet.run(40 * SECOND, () => expect(fleet.versions()).toEqual(FIRST));
+  });
+
+  it('starts a member after its own migration while the next one downloads', async () => {
+    const fleet = await Fleet.start({ clusters: 1, nodes: 1, replicas: 'per-site' });
+    await fleet.apply({ job: '1', web: '2' }, WITH_MIGRATION);
+    await fleet.run(25 * SECOND, () => fleet.exit('job', 0));
+    await fleet.apply({ job: '2', web: '3' }, WITH_MIGRATION);
+    await fleet.run(5 * SECOND);
+    await fleet.apply({ job: 'slow', web: '3' }, WITH_MIGRATION);
+    await fleet.run(5 * SECOND);
+    expect(fleet.versions()).toEqual({ job: '2' });
+    await fleet.run(5 * SECOND, () => fleet.exit('job', 0));
+    expect(fleet.versions()).toEqual({ web: '3' });
+  });
+
   it('removes no member from a drained node while the others cannot be updated', async () => {
     const fleet = await Fleet.start({ clusters: 1, nodes: 1, replicas: 1 });
     const { world } = fleet.scenario;

@@ -119,7 +119,10 @@ export class InstanceDependencies {
     const all = this.#instancesOf(dependency, instance);
     const active = all.filter(({ assignment }) => !assignment.isStaging);
     // A download may take hours, so only a migration that has yet to run is worth waiting for.
-    const countsStaging = active.length === 0 || dependency.condition === 'completed';
+    // The members of an application switch together, so that one is from a later release.
+    const hasSwitched = instance.wasStaged && instance.assignment.spec.application !== undefined;
+    const countsStaging =
+      active.length === 0 || (dependency.condition === 'completed' && !hasSwitched);
     const counted = countsStaging && !isResuming ? all : active;
     const found =
       counted.length > 0 ? counted.map((one) => findObstacle(dependency, one)) : [ABSENT];

@@ -82,6 +82,8 @@ export class InstanceOnNode {
   /** Set once the program has exited and its policy does not restart it. */
   finalExit: FinalExit | null = null;
   dependencyRule: DependencyRule;
+  /** Whether an earlier assignment had `isStaging`, since tendril started. */
+  wasStaged = false;
   /** Whether another instance waits for this one to complete. It is not ready before that. */
   isAwaited = false;
   /** For each dependency with `restart`: the instances that the running program started with. */
@@ -114,6 +116,7 @@ export class InstanceOnNode {
   }
 
   set assignment(assignment: Assignment) {
+    this.wasStaged ||= this.#assignment.isStaging === true;
     this.#assignment = assignment;
     this.#compare();
     if (this.stage && !isSameProgram(this.stage.assignment.spec, assignment.spec)) {

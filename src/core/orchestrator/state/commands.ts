@@ -161,6 +161,15 @@ export type Decision =
     }
   /** Deletes a service that was removed from its application, once no site runs it. */
   | { readonly do: 'deleteRemoved'; readonly service: string; readonly generation: number }
+  /** Restores the last version that worked, because an earlier one than the current has failed. */
+  | {
+      readonly do: 'postponeVersion';
+      readonly service: string;
+      readonly generation: number;
+      readonly reason: string;
+    }
+  /** Continues with the postponed version. */
+  | { readonly do: 'resumeVersion'; readonly service: string; readonly generation: number }
   /** Rolls the service back to the last version that worked. */
   | {
       readonly do: 'failVersion';
@@ -171,7 +180,13 @@ export type Decision =
       readonly to?: number | undefined;
     };
 
-const VERSION_DECISIONS = ['completeVersion', 'failVersion', 'deleteRemoved'] as const;
+const VERSION_DECISIONS = [
+  'completeVersion',
+  'failVersion',
+  'postponeVersion',
+  'resumeVersion',
+  'deleteRemoved',
+] as const;
 
 /** A decision about a service's version as a whole, which may concern its application too. */
 export type VersionDecision = Extract<Decision, { do: (typeof VERSION_DECISIONS)[number] }>;

@@ -117,7 +117,14 @@ export interface ServiceRecord {
   /** For a service of the parent: the highest version among its assignments. */
   parentVersion?: number | undefined;
   /** Set while this site has rolled back from the generation that the parent has assigned. */
-  rejected?: { readonly generation: number; readonly reason: string } | undefined;
+  rejected?:
+    | {
+        readonly generation: number;
+        readonly reason: string;
+        /** That generation has not failed, and the site returns to it (postponement.ts). */
+        readonly isPostponed?: true;
+      }
+    | undefined;
   /**
    * For a service of the parent: the volumes that the parent has recorded for this cluster (see
    * `SentAssignment.knownVolumes`).

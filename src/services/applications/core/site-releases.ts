@@ -34,14 +34,11 @@ import { isLocalPlace } from './switchover.ts';
 
 /**
  * Releases the current versions of the other members to the site. Returns false, and decides
- * nothing, if a halt, a canary or a placement that selects no site holds one of them back, or if
- * the site has just returned.
+ * nothing, if a halt, a canary or a placement that selects no site holds one of them back.
  */
 export function releaseSiblings(plan: ServicePlan, site: string): boolean {
   const { state } = plan.context;
   const there = siblingInstancesOn(state, plan.service, site).filter((one) => one.leaving === null);
-  // The members are regained one by one, and one that is still lost would miss this release.
-  if (there.some((one) => one.lost && isOutdatedInstance(state, one))) return false;
   const releases = plan.siblings.map((sibling) => {
     const own = there.filter(({ service }) => service === sibling.service.key);
     return { sibling, own, due: own.filter((one) => isDue(sibling, one)) };

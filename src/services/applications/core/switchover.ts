@@ -14,6 +14,7 @@
  */
 import { shortName } from '../../../core/base/namespaces.ts';
 import { isForEachPlace, OWN_NODES } from '../../../core/model/spec/replica-count.ts';
+import { isSilent } from '../../../core/orchestrator/children/failure-detection.ts';
 import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import type { ReconcileContext, ServicePlan } from '../../reconcile/core/service-plan.ts';
@@ -192,26 +193,28 @@ function isTakingOver(plan: ServicePlan, instance: InstanceRecord): boolean {
 }
 
 /**
- * Stops the instances that are waiting for a run which this round abandons. Their node would
- * otherwise accept the earlier, completed run (applications/no-start-without-migration).
+ * Whether another member waits for this one to complete. Its old run then has to go first, or the
+ * node would accept that run if the new one is abandoned (applications/no-start-without-migration).
  */
-export function stopWaitingDependents(plan: ServicePlan): void {
-  const { context, kept, service, stopped } = plan;
-  if (service.application === undefined) return;
-  const { observations, state } = context;
-  const isWaiting = (sibling: ServicePlan, one: InstanceRecord) =>
-    versionOf(sibling.service, one.generation)?.outcome !== 'worked' &&
-    (observations.reportOf(one)?.state ?? 'SCHEDULED_NODE') === 'SCHEDULED_NODE' &&
-    (state.specOf(one).dependsOn ?? []).some(
-      ({ condition, service: name }) =>
-        condition === 'completed' && name === shortName(service.service),
-    );
-  for (const run of kept) {
-    const { child, id, replaces } = run;
-    if (!stopped.has(id) || child === null || !isLocalPlace(state, child)) continue;
-    if (observations.isCompleted(run) || !plan.find(replaces ?? '')) continue;
-    for (const sibling of plan.siblings)
-      for (const one of sibling.kept)
-        if (one.child === child && isWaiting(sibling, one)) sibling.stop(one, 'updating');
-  }
+export function isAwaitedRun({ context, service, spec }: ServicePlan): boolean {
+  if (spec.restart.policy === 'always') return false;
+  const name = shortName(service.service);
+  return siblingsOf(context.state, service).some((sibling) =>
+    currentSpecOf(sibling).dependsOn?.some(
+      (one) => one.service === name && one.condition === 'completed',
+    ),
+  );
+}
+
+/**
+ * Whether a child has returned, and another member is still lost there. The members are regained one
+ * by one, and an update that went ahead now would leave that member out.
+ */
+export function isRegainingSiblings({ context, service }: ServicePlan): boolean {
+  const { nowMs, observations, state } = context;
+  const isReturning = ({ child, leaving, lost }: InstanceRecord) => {
+    const link = lost && leaving === null && observations.children.get(child ?? '');
+    return !!link && link.session !== null && !isSilent(link, nowMs);
+  };
+  return siblingsOf(state, service).some(({ key }) => state.instancesOf(key).some(isReturning));
 }

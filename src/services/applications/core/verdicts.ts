@@ -6,6 +6,7 @@ import type { Decision, VersionDecision } from '../../../core/orchestrator/state
 import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { deleteService } from '../../reconcile/core/service-requests.ts';
+import { postponeTrial, resumeTrial } from '../../rollouts/core/postponement.ts';
 import { applyVerdict, currentVersion, lastWorking } from '../../rollouts/core/versions.ts';
 import { hasOpenVersions } from './application-requests.ts';
 import { checkMembers } from './check-members.ts';
@@ -31,7 +32,10 @@ export function applyVersionDecision(
   if (decision.do === 'deleteRemoved') {
     if (isRemoved(service))
       deleteService(state, { type: 'deleteService', name: key }, changes, atMs);
-  } else if (application === undefined || currentVersion(service)?.outcome !== 'open')
+  } else if (decision.do === 'postponeVersion')
+    postponeTrial(state, service, decision.reason, atMs, changes);
+  else if (decision.do === 'resumeVersion') resumeTrial(state, service, atMs, changes);
+  else if (application === undefined || currentVersion(service)?.outcome !== 'open')
     applyVerdict(state, decision, atMs, changes);
   else if (decision.do === 'failVersion') failTrial(state, service, decision, atMs, changes);
   else completeTrial(state, service, decision, atMs, changes);

@@ -46,16 +46,18 @@ import {
 } from '../../../core/orchestrator/state/records.ts';
 import { testAwayFromHome } from '../../applications/core/homes.ts';
 import { awaitsRelease } from '../../applications/core/site-releases.ts';
-import { stopRemovedMember, stopWaitingDependents } from '../../applications/core/switchover.ts';
+import { isRegainingSiblings, stopRemovedMember } from '../../applications/core/switchover.ts';
 import { advanceLiveMoves } from '../../live-migration/core/live-moves.ts';
 import { failureOf } from '../../rollouts/core/failures.ts';
 import { recordHalts } from '../../rollouts/core/halts.ts';
+import { decidePostponement } from '../../rollouts/core/postponement.ts';
 import { advanceStaging, placeInstance } from '../../rollouts/core/staging.ts';
 import { stopOf } from '../../rollouts/core/stops.ts';
 import {
   adoptSameProgram,
   finishReplacements,
   isRecreating,
+  isUpdating,
   judgeVersion,
   refusePlacelessVersion,
   updateOutdated,
@@ -86,9 +88,10 @@ function reconcileGroup(plan: ServicePlan): void {
   markLost(plan);
   unplaceRefused(plan);
   keepUsedVolumes(plan);
+  if (isRegainingSiblings(plan) && isUpdating(plan.context.state, plan.service)) return;
   // A failed version changes the desired state of every instance, so all other decisions wait for
   // it.
-  if (judgeVersion(plan) || refusePlacelessVersion(plan)) return;
+  if (judgeVersion(plan) || decidePostponement(plan) || refusePlacelessVersion(plan)) return;
   recordHalts(plan);
   adoptSameProgram(plan);
   if (isAbsent(plan.spec)) {
@@ -106,7 +109,6 @@ function reconcileGroup(plan: ServicePlan): void {
   for (const part of parts) (isForEachPlace(plan.spec) ? matchPlaces : matchCount)(part);
   updateOutdated(plan);
   advanceStaging(plan);
-  stopWaitingDependents(plan);
   placeWaiting(plan);
   if (!stopOf(plan.service)) for (const part of parts) organiseForUsers(part);
 }

@@ -27,7 +27,7 @@ import type {
 } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { siblingsOf } from '../../applications/core/members.ts';
-import { isJointUpdate, isLocalPlace } from '../../applications/core/switchover.ts';
+import { isAwaitedRun, isJointUpdate, isLocalPlace } from '../../applications/core/switchover.ts';
 import { canProgress } from '../../rollouts/core/availability.ts';
 import { isUpdatingCopies } from '../../rollouts/core/site-updates.ts';
 import { findResumedGeneration } from '../../rollouts/core/site-versions.ts';
@@ -250,7 +250,8 @@ export class ServicePlan {
     const { order, strategy } = this.spec.update;
     // A canary starts beside the old instances, unless it needs their data.
     const isOrdered = order === 'stop-first' && !this.isCanaryWaiting;
-    return isOrdered || strategy === 'recreate' || this.isStateful || this.#needsOldAddresses;
+    if (isOrdered || strategy === 'recreate' || this.isStateful) return true;
+    return this.#needsOldAddresses || isAwaitedRun(this);
   }
 
   /** Whether an old instance holds a fixed address or a subnet that its successor needs. */

@@ -240,7 +240,7 @@ export function forgetUndoneRollback(service: ServiceRecord): void {
 /** The rollback that this cluster holds, in the parent's version numbers. */
 export function ownRollbackOf(service: ServiceRecord): SiteRollback | undefined {
   const { generation, parentVersion: version = 0, rejected } = service;
-  if (!rejected) return undefined;
+  if (!rejected || rejected.isPostponed) return undefined;
   const to = parentVersionOf(service, generation) ?? undefined;
   return { version, to, reason: reportedReason(rejected.reason) };
 }
@@ -253,8 +253,9 @@ export function reportRollback(
   service: ServiceRecord,
   { generation, id, version }: AssignmentRecord,
   context: Pick<ViewContext, 'observations' | 'state'>,
-): Pick<InstanceReport, 'rolledBack'> {
+): Pick<InstanceReport, 'rolledBack' | 'updateFailures' | 'isQueued'> {
   if (generation !== undefined) return {};
+  if (service.rejected?.isPostponed) return { updateFailures: 0, isQueued: true };
   const own = ownRollbackOf(service);
   if (own) return { rolledBack: { ...own, version } };
   for (const copy of context.state.instancesOfAssignment(id)) {

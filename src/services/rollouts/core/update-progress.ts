@@ -158,7 +158,9 @@ export function isUpdating(state: OrchestratorState, service: ServiceRecord): bo
   const isPending = ({ generation, isStaging }: InstanceRecord) =>
     generation !== service.generation || (isStaging && service.application !== undefined);
   return (
-    currentVersion(service)?.outcome === 'open' || state.instancesOf(service.key).some(isPending)
+    currentVersion(service)?.outcome === 'open' ||
+    service.rejected?.isPostponed === true ||
+    state.instancesOf(service.key).some(isPending)
   );
 }
 

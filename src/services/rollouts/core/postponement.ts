@@ -1,0 +1,116 @@
+/**
+ * What a site does if a version fails after a newer one has arrived (ADR 0066). The newer one may
+ * download for hours, so the site first restores the version that worked, and then continues.
+ *
+ * Invariant:
+ *  - postponement/no-wait-for-fix: A site does not stay on a failing version merely because the
+ *    next version has yet to be downloaded.
+ */
+import { must } from '../../../core/base/assert.ts';
+import { isAbsent } from '../../../core/model/spec/membership.ts';
+import type { Changes } from '../../../core/orchestrator/state/changes.ts';
+import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
+import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { siblingsOf } from '../../applications/core/members.ts';
+import { areSiblingsStaged } from '../../applications/core/switchover.ts';
+import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
+import { failureOf } from './failures.ts';
+import { isOnCluster } from './site-updates.ts';
+import { isJudgedAtSite, retryRejected } from './site-versions.ts';
+import { isOnTrial, isRollbackManual, lastWorking, returnTo, versionOf } from './versions.ts';
+
+/** Postpones or resumes the current version if that is due, and returns true if so. */
+export function decidePostponement(plan: ServicePlan): boolean {
+  const { decisions, generation, service } = plan;
+  if (service.owner !== 'parent' || generation !== service.generation) return false;
+  const version = { service: service.key, generation };
+  if (service.rejected?.isPostponed) {
+    if (![plan, ...plan.siblings].every(isRestored) && !isOverdue(plan)) return false;
+    decisions.push({ do: 'resumeVersion', ...version });
+    return true;
+  }
+  for (const instance of plan.kept) {
+    const reason = isSuperseded(plan, instance) ? failureOf(plan, instance) : null;
+    if (reason === null || isReplacedSoon(plan, instance) || !mayPostpone(plan, instance)) continue;
+    decisions.push({ do: 'postponeVersion', ...version, reason });
+    return true;
+  }
+  return false;
+}
+
+/** Whether the instance has taken over with a version on trial that is no longer the current one. */
+function isSuperseded(plan: ServicePlan, instance: InstanceRecord): boolean {
+  return (
+    !plan.hasCurrentVersion(instance) &&
+    versionOf(plan.service, instance.generation)?.outcome === 'open' &&
+    plan.mayReport(instance) &&
+    !isOnCluster(plan, instance) &&
+    !plan.isSuccessor(instance) &&
+    !plan.isStoppedByOperator(instance) &&
+    isJudgedAtSite(plan, instance)
+  );
+}
+
+/** Whether nothing is left to download for the current version. */
+function isReplacedSoon(plan: ServicePlan, { id }: InstanceRecord): boolean {
+  const successor = plan.successors.get(id);
+  const { hasRun, isStaged } = (successor && plan.context.observations.reportOf(successor)) ?? {};
+  const isDownloaded = !!successor && (!!isStaged || !!hasRun || plan.isReady(successor));
+  return (isDownloaded || isAbsent(plan.spec)) && areSiblingsStaged(plan);
+}
+
+function mayPostpone({ context, service }: ServicePlan, failed: InstanceRecord): boolean {
+  const trial = withSiblings(context.state, service).filter(isOnTrial);
+  // The site has tried already, so the newer version is its only chance.
+  const hasTried = (one: ServiceRecord) => {
+    const { cause, createdAtMs } = must(lastWorking(one), 'a working version');
+    return cause === 'rollback' && createdAtMs > failed.createdAtMs;
+  };
+  return trial.length > 0 && !trial.some((one) => isRollbackManual(one) || hasTried(one));
+}
+
+function isRestored(plan: ServicePlan): boolean {
+  const { group, kept, spec } = plan;
+  if (isAbsent(spec)) return kept.length === 0;
+  const isBack = (one: InstanceRecord) => plan.hasCurrentVersion(one) && plan.isReady(one);
+  return kept.length >= Math.min(1, group.replicas) && kept.every(isBack);
+}
+
+function isOverdue({ context, service, spec }: ServicePlan): boolean {
+  return context.nowMs - service.updatedAtMs > spec.update.deadline;
+}
+
+function withSiblings(state: OrchestratorState, service: ServiceRecord): ServiceRecord[] {
+  return [service, ...siblingsOf(state, service)];
+}
+
+/** Returns the service, and the other members on trial, to their last working versions for now. */
+export function postponeTrial(
+  state: OrchestratorState,
+  service: ServiceRecord,
+  reason: string,
+  atMs: number,
+  changes: Changes,
+): void {
+  for (const one of withSiblings(state, service).filter(isOnTrial)) {
+    const target = must(lastWorking(one), 'a working version');
+    one.rejected = { generation: one.generation, reason, isPostponed: true };
+    returnTo(state, one, { target, cause: 'rollback', reason, atMs }, changes);
+  }
+  changes.event(
+    `service/${service.key}`,
+    `${reason}; restoring the last working version while the next one downloads`,
+    'warning',
+  );
+}
+
+/** Undoes `postponeTrial`. */
+export function resumeTrial(
+  state: OrchestratorState,
+  service: ServiceRecord,
+  atMs: number,
+  changes: Changes,
+): void {
+  for (const one of withSiblings(state, service))
+    if (one.rejected?.isPostponed) retryRejected(one, atMs, changes);
+}
