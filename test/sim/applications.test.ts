@@ -5,6 +5,7 @@ import { must } from '../../src/core/base/assert.ts';
 import { chance, integerBetween, Prng, pick, type Random } from '../../src/core/base/prng.ts';
 import { applicationKind } from '../../src/services/applications/core/kind.ts';
 import { applicationRequest } from '../../src/services/applications/core/testing/manifests.ts';
+import { siteKind } from '../../src/services/sites/core/kind.ts';
 import { series } from '../rig/series.ts';
 import { Scenario } from './scenario.ts';
 
@@ -525,5 +526,28 @@ describe.each([
     if (till === 'bad') expect(bySite()).toEqual(before);
     else expect(used).toEqual(Array(count).fill(next));
     expect(fleet.view.phase).toBe('RUNNING');
+  });
+});
+
+describe('with values of sites', () => {
+  const value = (key: string) => `\${site.values.${key}}`;
+  const start = () => Fleet.start({ clusters: 1, nodes: 1, replicas: 'per-site' });
+
+  async function setValues(fleet: Fleet, values: Versions): Promise<void> {
+    const { root, world } = fleet.scenario;
+    const request = siteKind.applyRequest({ name: 'c1', labels: {}, spec: { values } });
+    expect(await world.submit(root, request)).toMatchObject({ ok: true });
+  }
+
+  it('rolls nothing back if a changed value may have migrated data', async () => {
+    const fleet = await start();
+    await setValues(fleet, { TAG: '2' });
+    const versions = { db: `db-${value('TAG')}`, web: value('TAG') };
+    await fleet.apply(versions, { db: { update: { rollback: 'manual' } } });
+    await fleet.run(25 * SECOND);
+    await setValues(fleet, { TAG: 'bad' });
+    await fleet.run(30 * SECOND);
+    expect(fleet.versions()).toEqual({ db: 'db-bad' });
+    expect(fleet.view.halted).toContain('shop-web');
   });
 });

@@ -5,6 +5,7 @@
  */
 
 import { type FeatureCommand, ORCHESTRATOR_FEATURES } from '../../../features/orchestrator.ts';
+import { shareManualRollback } from '../../../services/applications/core/trials.ts';
 import { applyVersionDecision } from '../../../services/applications/core/verdicts.ts';
 import { applyDecision } from '../../../services/reconcile/core/apply-decision.ts';
 import { applyParentDesired } from '../../../services/reconcile/core/parent-desired.ts';
@@ -30,6 +31,7 @@ export function apply(state: OrchestratorState, { command, atMs }: LoggedCommand
   const actor = command.type === 'request' ? command.actor : undefined;
   const changes = new Changes(actor);
   applyCommand(state, command, atMs, changes);
+  shareManualRollback(state, changes.changedServices);
   for (const child of changes.reassignedChildren) {
     const member = state.children.get(child);
     if (member) stampVersions(member, atMs);

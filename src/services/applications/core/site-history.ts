@@ -41,7 +41,7 @@ import {
   removeHistory,
   storeHistory,
 } from './records.ts';
-import { hasWorked, shareManualRollback } from './trials.ts';
+import { hasWorked } from './trials.ts';
 
 export function isOfParent(key: string): boolean {
   return splitServiceKey(key).level > 0;
@@ -83,7 +83,6 @@ export function followParentApplication(
   // A fix may change only one of the members that this site has rolled back together.
   if (updated.some((one) => isOnTrial(one) && currentVersion(one)?.cause === 'apply'))
     for (const service of services) retryRejected(service, atMs, changes);
-  shareManualRollback(state, key);
 }
 
 /** Records that the current versions of all members have worked together. */

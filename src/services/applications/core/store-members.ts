@@ -18,7 +18,7 @@ import { findUnlisted } from './check-members.ts';
 import { idOfMember, isResourceMember, isServiceMember } from './member-requests.ts';
 import { absentSpecOf, currentSpecOf, inheritStop, isRemoved } from './members.ts';
 import { isSameResource } from './records.ts';
-import { hasWorked, shareManualRollback } from './trials.ts';
+import { hasWorked } from './trials.ts';
 
 /** The kinds whose contents are copied into the specs of services. */
 const CONTENTS: readonly string[] = ['Config', 'Secret', 'Artifact'];
@@ -80,7 +80,6 @@ export class ApplicationUpdate {
       if (!services.some(({ name }) => name === service.key)) this.#removeService(service);
     for (const member of unlisted) this.#removeResource(member);
     this.#storeTasks();
-    shareManualRollback(state, this.#name);
   }
 
   #storeResource(member: ResourceRequest): void {

@@ -19,10 +19,22 @@ export function hasWorked({ versions = [] }: ServiceRecord): boolean {
   return versions.some(({ outcome }) => outcome === 'worked');
 }
 
-/** If one member on trial may have migrated its data, none of them rolls back automatically. */
-export function shareManualRollback(state: OrchestratorState, application: string): void {
-  const trial = state.servicesOfApplication(application).filter(isOnTrial);
-  if (!trial.some(isRollbackManual)) return;
-  for (const service of trial)
-    if (!isRollbackManual(service)) service.manualGeneration = service.generation;
+/**
+ * If one member on trial may have migrated its data, none of them rolls back automatically. This
+ * follows every log entry, because values, secrets and restarts make versions too. The result is
+ * stored, because a site may get a member without the one that migrates, or after the trial.
+ */
+export function shareManualRollback(state: OrchestratorState, changed: Iterable<string>): void {
+  const applications = new Set<string>();
+  for (const key of changed) {
+    const service = state.services.get(key);
+    if (service?.application !== undefined && isOnTrial(service))
+      applications.add(service.application);
+  }
+  for (const application of applications) {
+    const trial = state.servicesOfApplication(application).filter(isOnTrial);
+    if (!trial.some(isRollbackManual)) continue;
+    for (const service of trial)
+      if (!isRollbackManual(service)) service.manualGeneration = service.generation;
+  }
 }
