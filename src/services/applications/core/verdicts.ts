@@ -38,10 +38,10 @@ export function applyVersionDecision(
   else if (application === undefined || currentVersion(service)?.outcome !== 'open')
     applyVerdict(state, decision, atMs, changes);
   else if (decision.do === 'failVersion') failTrial(state, service, decision, atMs, changes);
-  else completeTrial(state, service, decision, atMs, changes);
+  else applyCompletion(state, service, decision, atMs, changes);
 }
 
-function completeTrial(
+function applyCompletion(
   state: OrchestratorState,
   { application = '', owner }: ServiceRecord,
   decision: Extract<Decision, { do: 'completeVersion' }>,
