@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { convert } from './testing/convert.ts';
+import { convert, type ProjectEntries } from './testing/convert.ts';
 
 const WORDPRESS = `version: "3.8"
 services:
@@ -179,6 +179,40 @@ describe('services that connect to each other', () => {
     expect(application).toMatchObject({
       uploads: [],
       seeds: [{ volume: 'folder-data', path: 'data' }],
+    });
+  });
+
+  describe('with a read-only folder around the data of another service', () => {
+    const db = 'volumes: ["./data/pg:/pg", "./data/pg/wal:/wal"]';
+    const backup = 'volumes: ["./data:/backup:ro"]';
+
+    it.each<ProjectEntries>([{}, { 'data/': '' }, { 'data/README': '', 'data/pg/': '' }])(
+      'see that data, which stays in its volume: %j',
+      (entries) => {
+        const { notes, specs } = convert(services({ db, backup }), entries);
+        expect(specs['shop-backup']?.volumes).toEqual([
+          {
+            name: 'folder-data-pg',
+            owner: 'shop',
+            path: '/backup/pg',
+            noCopy: true,
+            readOnly: true,
+          },
+        ]);
+        expect(specs['shop-db']).toEqual(convert(services({ db }), entries).specs['shop-db']);
+        expect(notes).toEqual([]);
+      },
+    );
+
+    it('get a note if the files that are sent have no mount point for it', () => {
+      const { notes } = convert(services({ db, backup }), { 'data/README': '' });
+      expect(notes).toEqual([expect.stringContaining('what services write to ./data/pg;')]);
+    });
+
+    it('keep a mount of their own that covers it', () => {
+      const own = 'volumes: ["./data:/backup:ro", "/srv/pg:/backup/pg"]';
+      const { specs } = convert(services({ db, backup: own }));
+      expect(specs['shop-backup']?.volumes).toMatchObject([{ path: '/backup' }]);
     });
   });
 });

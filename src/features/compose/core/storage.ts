@@ -20,8 +20,10 @@ interface MountRequest {
   readonly readOnly: boolean;
 }
 
+type ProjectMount = readonly [MountRequest, ProjectPath];
+
 export function convertStorage(application: ApplicationDraft): void {
-  const inProject: [MountRequest, ProjectPath][] = [];
+  const inProject: ProjectMount[] = [];
   const known = new Map<ManifestDraft, MountRequest[]>();
   for (const draft of application.services.values()) {
     for (const item of draft.field.at('tmpfs').items()) convertShortTmpfs(draft, item);
@@ -35,24 +37,60 @@ export function convertStorage(application: ApplicationDraft): void {
       .filter(([{ readOnly }, { facts }]) => !readOnly && facts?.type !== 'file')
       .map(([, found]) => [found.path, found]),
   );
-  const writtenBelow = new Map(
-    [...written.keys()].flatMap((path) => ancestorsOf(path).map((folder) => [folder, path])),
-  );
+  // Services that mount the same data, or a part of it, must see each other's changes.
+  const findOutermost = ({ path }: ProjectPath) =>
+    ancestorsOf(path).flatMap((folder) => written.get(folder) ?? [])[0];
+  const roots = [...written.values()].filter((one) => findOutermost(one) === one);
   for (const [request, found] of inProject) {
-    // Services that mount the same data, or a part of it, must see each other's changes.
-    const [outermost] = ancestorsOf(found.path).flatMap((folder) => written.get(folder) ?? []);
+    const outermost = findOutermost(found);
     if (found.facts?.type === 'file') {
       if (!request.readOnly)
         request.item.note('is sent with the application, so changes to the file do not last');
       sendAlong(request, found, application);
-    } else if (outermost || found.facts === null || isEmptyFolder(found))
-      mountFolderVolume(request, found, outermost ?? found, application);
+    } else if (outermost) mountFolderVolume(request, found, outermost, application);
     else {
-      const inner = writtenBelow.get(found.path);
-      if (inner) request.item.note(`does not show what services write to ./${inner}`);
-      sendAlong(request, found, application);
+      const inner = findInnerMounts(request, found, roots, known.get(request.draft) ?? []);
+      mountUnwrittenFolder(request, found, inner, application);
     }
   }
+}
+
+/** The mounts for those `roots` inside `found` that none of the service's `own` mounts covers. */
+function findInnerMounts(
+  request: MountRequest,
+  found: ProjectPath,
+  roots: readonly ProjectPath[],
+  own: readonly MountRequest[],
+): ProjectMount[] {
+  const prefix = found.path === '' ? '' : `${found.path}/`;
+  return roots.flatMap((root): ProjectMount[] => {
+    if (!root.path.startsWith(prefix)) return [];
+    request.item.count();
+    const target = cleanPath(`${request.target}/${root.path.slice(prefix.length)}`);
+    const covers = (other: MountRequest) =>
+      other.target.length > request.target.length && `${target}/`.startsWith(`${other.target}/`);
+    return own.some(covers) ? [] : [[{ ...request, target }, root]];
+  });
+}
+
+/**
+ * Mounts a folder that no service writes to, with the volumes of the folders in it that one does.
+ * These keep their names, so that adding a backup service moves no data. An engine cannot create a
+ * mount point in a read-only mount, so an empty folder consists of the inner volumes alone.
+ */
+function mountUnwrittenFolder(
+  request: MountRequest,
+  found: ProjectPath,
+  inner: readonly ProjectMount[],
+  application: ApplicationDraft,
+): void {
+  const hasFiles = found.facts !== null && !isEmptyFolder(found);
+  if (hasFiles) sendAlong(request, found, application);
+  else if (inner.length === 0) mountFolderVolume(request, found, found, application);
+  for (const [mount, root] of inner)
+    if (hasFiles && root.facts === null)
+      request.item.note(`does not show what services write to ./${root.path}; create that folder`);
+    else mountFolderVolume(mount, root, root, application);
 }
 
 /** The folders from the project's own one down to `path`, including both. */
