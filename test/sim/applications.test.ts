@@ -533,9 +533,9 @@ describe('with values of sites', () => {
   const value = (key: string) => `\${site.values.${key}}`;
   const start = () => Fleet.start({ clusters: 1, nodes: 1, replicas: 'per-site' });
 
-  async function setValues(fleet: Fleet, values: Versions): Promise<void> {
+  async function setValues(fleet: Fleet, values: Versions, name = 'c1'): Promise<void> {
     const { root, world } = fleet.scenario;
-    const request = siteKind.applyRequest({ name: 'c1', labels: {}, spec: { values } });
+    const request = siteKind.applyRequest({ name, labels: {}, spec: { values } });
     expect(await world.submit(root, request)).toMatchObject({ ok: true });
   }
 
@@ -549,5 +549,81 @@ describe('with values of sites', () => {
     await fleet.run(30 * SECOND);
     expect(fleet.versions()).toEqual({ db: 'db-bad' });
     expect(fleet.view.halted).toContain('shop-web');
+  });
+
+  describe('after the site has rolled back till and web', () => {
+    const OLD = { db: value('DB'), till: '1', web: '1' };
+    const NEW = { db: value('DB'), till: '2', web: `2${value('WEB')}` };
+    const restart = ({ scenario: { root, world } }: Fleet, name: string) =>
+      world.submit(root, { type: 'restartService', name });
+
+    async function rollBack(): Promise<Fleet> {
+      const fleet = await start();
+      await setValues(fleet, { DB: 'a', WEB: 'a' });
+      for (const versions of [OLD, NEW]) {
+        await fleet.apply(versions);
+        await fleet.run(35 * SECOND);
+      }
+      expect(fleet.view.versions.at(-1)?.outcome).toBe('worked');
+      const { world } = fleet.scenario;
+      const request = { type: 'rollbackApplication', name: 'parent:shop' } as const;
+      await world.submit(world.orchestrator('c1'), request);
+      await fleet.run(5 * SECOND);
+      expect(fleet.versions()).toEqual({ db: 'a', till: '1', web: '1' });
+      return fleet;
+    }
+
+    it.each<[string, (fleet: Fleet) => Promise<unknown>, Versions]>([
+      ['a restart of web', (fleet) => restart(fleet, 'shop-web'), { web: '2a' }],
+      ['a value of web', (fleet) => setValues(fleet, { DB: 'a', WEB: 'b' }), { web: '2b' }],
+      ['a version with the old web', (fleet) => fleet.apply({ ...NEW, web: '1' }), { web: '1' }],
+    ])('applications/retry-together: %s updates till too', async (_, change, expected) => {
+      const fleet = await rollBack();
+      await change(fleet);
+      await fleet.run(20 * SECOND);
+      expect(fleet.versions()).toEqual({ db: 'a', till: '2', ...expected });
+    });
+
+    it('a restart or a value of db, good or bad, updates only db', async () => {
+      const fleet = await rollBack();
+      const holds = () => expect(fleet.versions()).toMatchObject({ till: '1', web: '1' });
+      await restart(fleet, 'shop-db');
+      await fleet.run(15 * SECOND, holds);
+      for (const DB of ['bad', 'b']) {
+        await setValues(fleet, { DB, WEB: 'a' });
+        await fleet.run(20 * SECOND, holds);
+      }
+      expect(fleet.versions().db).toBe('b');
+    });
+
+    it('a version of db updates all, even if it arrives together with a value', async () => {
+      const fleet = await rollBack();
+      fleet.scenario.cutOff('c1');
+      await fleet.apply({ ...NEW, db: `2${value('DB')}` });
+      await fleet.run(2 * SECOND);
+      await setValues(fleet, { DB: 'b', WEB: 'a' });
+      await fleet.reconnect();
+      expect(fleet.versions()).toEqual({ db: '2b', till: '2', web: '2a' });
+    });
+  });
+
+  it('tries a version that has failed at one site again with a value of any member', async () => {
+    const fleet = await Fleet.start({ clusters: 2, nodes: 1, replicas: 'per-site' });
+    for (const site of ['c1', 'c2']) await setValues(fleet, { DB: 'a' }, site);
+    await fleet.apply({ db: value('DB'), web: '1' });
+    await fleet.run(40 * SECOND);
+    fleet.scenario.cutOff('c1');
+    await fleet.apply({ db: value('DB'), web: '2' });
+    await fleet.run(60 * SECOND);
+    fleet.scenario.reconnect('c1');
+    await fleet.run(60 * SECOND, () => {
+      for (const { host, name } of fleet.scenario.world.nodes)
+        for (const id of name.startsWith('c1') ? host.running() : [])
+          if (host.instances.get(id)?.assignment.spec.env.VERSION === '2') host.crash(id);
+    });
+    expect([fleet.versions('c1').web, fleet.versions('c2').web]).toEqual(['1', '2']);
+    await setValues(fleet, { DB: 'b' });
+    await fleet.run(20 * SECOND);
+    expect(fleet.versions('c1')).toEqual({ db: 'b', web: '2' });
   });
 });

@@ -215,6 +215,8 @@ export const assignmentSchema = z.strictObject({
   restart: z.optional(z.int()),
   /** For a cluster: the latest earlier version that had `update.rollback: manual`. */
   manualVersion: z.optional(version),
+  /** For a cluster: no version of the application has changed the member since this version. */
+  sameReleaseSince: z.optional(version),
   /** For a cluster: this version is the automatic rollback of a failed one. */
   isFallback: z.optional(z.literal(true)),
   /** For a cluster: the version of the service. */

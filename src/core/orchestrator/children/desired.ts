@@ -81,6 +81,7 @@ function fieldsForCluster(
   const { share = 1 } = instance;
   const version = sentGenerationOf(instance);
   const { manualGeneration, restartedAt: restart = Number.POSITIVE_INFINITY } = service;
+  const { application, sameReleaseSince = version } = service;
   const { addition, target } = placementHintsOf(state, instance);
   const { selfOrganising } = state.specOf(instance);
   return {
@@ -88,6 +89,7 @@ function fieldsForCluster(
     // Pass a restart on only once the rollout has reached this instance.
     ...(version >= restart && { restart }),
     ...(manualGeneration && manualGeneration <= version && { manualVersion: manualGeneration }),
+    ...(application !== undefined && sameReleaseSince < version && { sameReleaseSince }),
     ...(isFallback(versionOf(service, version)) && { isFallback: true as const }),
     ...(target?.node && { node: target.node }),
     ...(selfOrganising && addition?.near && { near: addition.near }),

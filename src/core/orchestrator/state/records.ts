@@ -94,6 +94,8 @@ export interface ServiceRecord {
    * `update.rollback: manual`. At a site, the generation that has skipped such a version.
    */
   manualGeneration?: number | undefined;
+  /** Only restarts and changes of values, secrets or configs have followed this generation. */
+  sameReleaseSince?: number | undefined;
   /** The Secrets, ValueSets and Sites whose last change a rollback has undone for this service. */
   revertedSources?: readonly string[] | undefined;
   /**
@@ -123,6 +125,8 @@ export interface ServiceRecord {
         readonly reason: string;
         /** That generation has not failed, and the site returns to it (postponement.ts). */
         readonly isPostponed?: true;
+        /** An operator has rolled the service's application back since. */
+        readonly isRequested?: true;
       }
     | undefined;
   /**

@@ -1,6 +1,10 @@
 /**
  * The applications of the parent at a site. A site receives only their services, and records which
  * versions of them have worked together, so that it can roll back without its uplink.
+ *
+ * Invariant:
+ *  - applications/retry-together: The members that a site has rolled back together leave that
+ *    rollback together, so the site never mixes two versions of the application.
  */
 import { must } from '../../../core/base/assert.ts';
 import { isEqual } from '../../../core/base/equal.ts';
@@ -20,6 +24,7 @@ import { forgetUndoneRollback, retryRejected } from '../../rollouts/core/site-ve
 import {
   addVersion,
   currentVersion,
+  isFallback,
   isOnTrial,
   returnTo,
   specOf,
@@ -64,12 +69,16 @@ export function startFromAbsence(
   inheritStop(state, service);
 }
 
-/**
- * Completes the parent's change to an application. `updated` are the members with a new version.
- */
+/** A member for which the parent has sent an assignment. */
+export interface MemberUpdate {
+  readonly service: ServiceRecord;
+  readonly before: Pick<ServiceRecord, 'generation' | 'rejected'>;
+}
+
+/** Completes the parent's change to an application. */
 export function followParentApplication(
   state: OrchestratorState,
-  { key, updated }: { readonly key: string; readonly updated: readonly ServiceRecord[] },
+  { key, updates }: { readonly key: string; readonly updates: readonly MemberUpdate[] },
   atMs: number,
   changes: Changes,
 ): void {
@@ -80,9 +89,22 @@ export function followParentApplication(
   }
   if (!state.resource(APPLICATION_KIND, key))
     storeHistory(state, { key, versions: [], atMs }, changes);
-  // A fix may change only one of the members that this site has rolled back together.
-  if (updated.some((one) => isOnTrial(one) && currentVersion(one)?.cause === 'apply'))
-    for (const service of services) retryRejected(service, atMs, changes);
+  const ended = updates.map(findEndedRollbacks);
+  for (const service of services)
+    if (ended.includes('all') || (ended.includes('automatic') && !service.rejected?.isRequested))
+      retryRejected(service, atMs, changes);
+}
+
+/** Which of this site's rollbacks end with the update (applications/retry-together). */
+function findEndedRollbacks({ before, service }: MemberUpdate): 'all' | 'automatic' | 'none' {
+  const current = currentVersion(service);
+  const isTried = service.generation !== before.generation && isOnTrial(service);
+  const isChanged = isTried && current?.cause === 'apply';
+  if (isChanged && service.sameReleaseSince === undefined) return 'all';
+  if (before.rejected && !service.rejected && (isTried || !isFallback(current)))
+    return before.rejected.isRequested ? 'all' : 'automatic';
+  // The value of one member may be the fix for the failure of another.
+  return isChanged ? 'automatic' : 'none';
 }
 
 /** Records that the current versions of all members have worked together. */
@@ -143,7 +165,7 @@ function findReturns(
   return returns;
 }
 
-/** The rollback holds until the parent sends another version (site-versions/rollback-holds). */
+/** The rollback holds (site-versions/rollback-holds) until `findEndedRollbacks` ends it. */
 export const rollBackAtSite: RequestHandler<'rollbackApplication'> = (
   state,
   request,
@@ -162,6 +184,9 @@ export const rollBackAtSite: RequestHandler<'rollbackApplication'> = (
     returnTo(state, service, { target, cause: 'rollback', reason, atMs }, changes);
     forgetUndoneRollback(service);
   }
+  // Members that had rolled back by themselves must not return to a later version alone.
+  for (const service of returns.length > 0 ? state.servicesOfApplication(name) : [])
+    service.rejected &&= { ...service.rejected, isRequested: true };
   if (returns.length > 0) changes.event(`application/${name}`, 'rolling back');
   return ok({ effect: returns.length > 0 ? 'changed' : 'unchanged', name });
 };

@@ -137,6 +137,7 @@ export class ApplicationUpdate {
       const hasNewContents = resourcesUsedBy(spec).some((id) => this.changed.has(id));
       if (!hasNewContents || !service.declared) return;
       this.#refresh(service);
+      service.sameReleaseSince = undefined; // these contents are part of the release
     }
     this.changed.add(idOfMember(member));
   }

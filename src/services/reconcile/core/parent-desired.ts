@@ -9,7 +9,11 @@ import type { Changes } from '../../../core/orchestrator/state/changes.ts';
 import type { Command } from '../../../core/orchestrator/state/commands.ts';
 import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
-import { followParentApplication, startFromAbsence } from '../../applications/core/site-history.ts';
+import {
+  followParentApplication,
+  type MemberUpdate,
+  startFromAbsence,
+} from '../../applications/core/site-history.ts';
 import { applyVersionDecision } from '../../applications/core/verdicts.ts';
 import { passOrderOn } from '../../live-migration/core/live-move-requests.ts';
 import { findRejectedFallback, followParentVersions } from '../../rollouts/core/site-versions.ts';
@@ -85,21 +89,21 @@ function followAssignments(
   }
   for (const [service, assignments] of received)
     endWithdrawnTrial(state, service, assignments, atMs, changes);
-  const updated: ServiceRecord[] = [];
+  const updates: MemberUpdate[] = [];
   for (const [service, assignments] of received) {
-    const { generation } = service;
+    const { generation, rejected } = service;
     changes.changedServices.add(service.key);
     const [sent] = assignments;
     if (sent)
       startFromAbsence(state, service, { spec: specOfAssignment(sent.spec), atMs }, changes);
     if (!service.deleting) followParentVersions(state, service, assignments, atMs, changes);
-    if (service.generation !== generation) updated.push(service);
+    updates.push({ service, before: { generation, rejected } });
     recountReplicas(service);
     finishService(state, service.key, changes);
   }
   for (const key of applications) {
-    const members = updated.filter(({ application }) => application === key);
-    if (key !== undefined) followParentApplication(state, { key, updated: members }, atMs, changes);
+    const members = updates.filter(({ service }) => service.application === key);
+    if (key !== undefined) followParentApplication(state, { key, updates: members }, atMs, changes);
   }
 }
 

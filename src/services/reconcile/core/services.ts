@@ -108,7 +108,8 @@ export function changeService(
   // The change may be the remedy, so users whose move has failed get another attempt.
   if (change !== 'none') service.failedMoves = undefined;
   if (change === 'instances') {
-    addVersion(service, { spec, declared, cause: 'apply', atMs }, changes);
+    const isSameRelease = declaredSpec === service.declared;
+    addVersion(service, { spec, declared, cause: 'apply', isSameRelease, atMs }, changes);
     changes.event(`service/${service.key}`, `changed: version ${service.generation}`);
   } else {
     service.declared = declared;

@@ -66,7 +66,7 @@ export const restartService: RequestHandler<'restartService'> = (
   const sameAs = service.owner === 'parent' ? service.generation : undefined;
   addVersion(
     service,
-    { spec, declared: service.declared, cause: 'restart', sameAs, atMs },
+    { spec, declared: service.declared, cause: 'restart', sameAs, isSameRelease: true, atMs },
     changes,
   );
   service.restartedAt = service.generation;

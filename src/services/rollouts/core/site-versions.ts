@@ -50,7 +50,7 @@ import {
 
 type AssignedVersion = Pick<
   SentAssignment,
-  'spec' | 'version' | 'restart' | 'manualVersion' | 'isFallback'
+  'spec' | 'version' | 'restart' | 'manualVersion' | 'sameReleaseSince' | 'isFallback'
 >;
 
 /**
@@ -101,6 +101,7 @@ function acceptVersion(
 ): void {
   const { manualVersion = 0, restart, version = 0 } = assigned;
   const hasSkippedManual = manualVersion > (service.parentVersion ?? 0);
+  const isSameRelease = (assigned.sameReleaseSince ?? Infinity) <= (service.parentVersion ?? 0);
   // Compare the program too, because a parent that was restored from a backup reuses its numbers.
   if (service.rejected && version === service.parentVersion && isAssignedProgram(service, assigned))
     return; // site-versions/rollback-holds
@@ -124,7 +125,7 @@ function acceptVersion(
     const isReturn = working && !isRestart && isSameProgram(specOf(service, working), spec);
     const sameAs = isReturn ? working.generation : undefined;
     const cause = isRestart ? 'restart' : 'apply';
-    addVersion(service, { spec, declared: undefined, cause, sameAs, atMs }, changes);
+    addVersion(service, { spec, declared: undefined, cause, sameAs, isSameRelease, atMs }, changes);
     service.updatedAtMs = atMs;
     if (isRestart) service.restartedAt = service.generation;
     if (hasSkippedManual) service.manualGeneration = service.generation;

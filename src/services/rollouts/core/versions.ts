@@ -34,6 +34,8 @@ interface NewVersion {
   readonly declared: ServiceSpec | undefined;
   readonly cause: VersionCause;
   readonly sameAs?: number | undefined;
+  /** The version is a restart, or only has other values, secrets or configs. */
+  readonly isSameRelease?: boolean;
   readonly atMs: number;
 }
 
@@ -44,6 +46,9 @@ interface NewVersion {
 export function addVersion(service: ServiceRecord, version: NewVersion, changes: Changes): void {
   if (service.specs.get(service.generation)?.update.rollback === 'manual')
     service.manualGeneration = service.generation;
+  const since = service.sameReleaseSince ?? service.generation;
+  const isSameRelease = version.isSameRelease || (version.sameAs ?? 0) >= since;
+  service.sameReleaseSince = isSameRelease ? since : undefined;
   const wasAbsent = service.isArriving || isAbsent(service.specs.get(service.generation));
   service.isArriving = (wasAbsent && !isAbsent(version.spec)) || undefined;
   service.generation = unusedGeneration(service);

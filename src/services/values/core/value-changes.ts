@@ -201,7 +201,8 @@ export function changeSiteTable(
     }
     service.specs.set(generation, spec);
   } else {
-    addVersion(service, { spec, declared: service.declared, cause: 'apply', atMs }, changes);
+    const { declared } = service;
+    addVersion(service, { spec, declared, cause: 'apply', isSameRelease: true, atMs }, changes);
     changes.event(`service/${key}`, `changed: version ${service.generation}`);
     dropUnusedSpecs(state, service);
   }
