@@ -607,6 +607,18 @@ describe('with values of sites', () => {
     });
   });
 
+  it('leaves no member waiting for one that a rollback has removed', async () => {
+    const fleet = await start();
+    await fleet.apply({ ...FIRST, cache: '1' }, { web: { dependsOn: [{ service: 'cache' }] } });
+    await fleet.run(40 * SECOND);
+    const { world } = fleet.scenario;
+    for (const type of ['rollbackApplication', 'stopApplication', 'startApplication'] as const) {
+      await world.submit(world.orchestrator('c1'), { type, name: 'parent:shop' });
+      await fleet.run(8 * SECOND);
+    }
+    expect(fleet.versions()).toEqual(FIRST);
+  });
+
   it('tries a version that has failed at one site again with a value of any member', async () => {
     const fleet = await Fleet.start({ clusters: 2, nodes: 1, replicas: 'per-site' });
     for (const site of ['c1', 'c2']) await setValues(fleet, { DB: 'a' }, site);

@@ -80,6 +80,9 @@ function programOf({
 }: ServiceSpec): unknown {
   return {
     ...program,
+    // A setting reaches all sites at once and outlasts their rollbacks, so a member could be left
+    // waiting for another one that its site does not have.
+    dependsOn: application && dependsOn,
     // Any change of the table makes a new version. `changeAtChild` decides which sites restart.
     siteTable: comparableTable(siteTable),
     files: files.filter(({ onChange }) => onChange === 'restart'),
