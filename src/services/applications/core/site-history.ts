@@ -70,7 +70,7 @@ export function startFromAbsence(
 }
 
 /** A member for which the parent has sent an assignment. */
-export interface MemberUpdate {
+export interface AssignedMember {
   readonly service: ServiceRecord;
   readonly before: Pick<ServiceRecord, 'generation' | 'rejected'>;
 }
@@ -78,7 +78,7 @@ export interface MemberUpdate {
 /** Completes the parent's change to an application. */
 export function followParentApplication(
   state: OrchestratorState,
-  { key, updates }: { readonly key: string; readonly updates: readonly MemberUpdate[] },
+  { key, updates }: { readonly key: string; readonly updates: readonly AssignedMember[] },
   atMs: number,
   changes: Changes,
 ): void {
@@ -96,7 +96,7 @@ export function followParentApplication(
 }
 
 /** Which of this site's rollbacks end with the update (applications/retry-together). */
-function findEndedRollbacks({ before, service }: MemberUpdate): 'all' | 'automatic' | 'none' {
+function findEndedRollbacks({ before, service }: AssignedMember): 'all' | 'automatic' | 'none' {
   const current = currentVersion(service);
   const isTried = service.generation !== before.generation && isOnTrial(service);
   const isChanged = isTried && current?.cause === 'apply';

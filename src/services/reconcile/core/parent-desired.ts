@@ -10,8 +10,8 @@ import type { Command } from '../../../core/orchestrator/state/commands.ts';
 import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import {
+  type AssignedMember,
   followParentApplication,
-  type MemberUpdate,
   startFromAbsence,
 } from '../../applications/core/site-history.ts';
 import { applyVersionDecision } from '../../applications/core/verdicts.ts';
@@ -89,7 +89,7 @@ function followAssignments(
   }
   for (const [service, assignments] of received)
     endWithdrawnTrial(state, service, assignments, atMs, changes);
-  const updates: MemberUpdate[] = [];
+  const updates: AssignedMember[] = [];
   for (const [service, assignments] of received) {
     const { generation, rejected } = service;
     changes.changedServices.add(service.key);
