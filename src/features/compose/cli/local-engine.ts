@@ -67,11 +67,7 @@ export class LocalEngine {
     inspection.child.stderr.pipe(this.#shell.stderr, { end: false });
     const json = await text(inspection.child.stdout);
     if (!(await inspection.succeeded)) return null;
-    const [{ Architecture, Config, Id, RootFS }] = inspectionSchema.parse(JSON.parse(json));
-    // Docker's legacy builder stores the id of the parent image there, which depends on its time.
-    const config = { ...Config, Image: undefined };
-    const digest = createHash('sha256').update(JSON.stringify([Architecture, config, RootFS]));
-    return { id: Id, architecture: Architecture, digest: digest.digest('hex') };
+    return parseImageFacts(json);
   }
 
   /** Writes a compressed archive. Throws if it contains one of the user's tokens. */
@@ -102,6 +98,15 @@ export class LocalEngine {
     succeeded.catch(() => undefined); // the caller may still be reading the output
     return { child, succeeded };
   }
+}
+
+/** Reads the output of `docker image inspect`. */
+export function parseImageFacts(json: string): ImageFacts {
+  const [{ Architecture, Config, Id, RootFS }] = inspectionSchema.parse(JSON.parse(json));
+  // Docker's legacy builder stores the id of the parent image there, which depends on its time.
+  const config = { ...Config, Image: undefined };
+  const digest = createHash('sha256').update(JSON.stringify([Architecture, config, RootFS]));
+  return { id: Id, architecture: Architecture, digest: digest.digest('hex') };
 }
 
 function wordsOf(build: ImageBuild, { folder, name, platform }: BuildTarget): string[] {
