@@ -134,7 +134,8 @@ test('a project can take over an existing Postgres folder, with its owners and m
   await chmod(join(folder, 'base'), 0o3750);
   await chmod(join(folder, 'PG_VERSION'), 0o6700);
   const fields = { user: 'postgres', volumes: [`./pgdata:${POSTGRES_DATA}`] };
-  expect(await compose('apply --yes', 'moved', 'db', fields)).toMatchObject({ exitCode: 0 });
+  const { exitCode, stderr } = await compose('apply --yes', 'moved', 'db', fields);
+  expect(exitCode, stderr).toBe(0);
   expect(await query('moved-db', 'select id from sales')).toBe('7');
   const [server = ''] = await containersOf('moved-db');
   const paths = ['base', 'PG_VERSION'].map((name) => `${POSTGRES_DATA}/${name}`);
