@@ -99,7 +99,7 @@ export interface ResourceHooks {
   waitUntilApplied?(
     context: HookContext,
     names: readonly string[],
-    timeoutMs: number,
+    timeoutMs: number | undefined,
   ): Promise<readonly string[]>;
   /** Throws `invalid_request` if the options conflict. Called before the command connects. */
   checkDeleteOptions?(options: DeleteOptions): void;

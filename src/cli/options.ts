@@ -91,10 +91,28 @@ export function addWaitOptions(command: Command, condition: string): Command {
     .addOption(timeoutOption('with --wait: stop waiting after this time'));
 }
 
+/** Like `addWaitOptions`, for a command that starts an update. `WaitLimit` has the default. */
+export function addUpdateWaitOptions(command: Command, condition: string): Command {
+  return command
+    .option('--wait', `wait until ${condition}`)
+    .option(
+      '--timeout <duration>',
+      'with --wait: stop waiting after this time (default: after update.deadline plus 1m without progress)',
+      durationOption,
+    );
+}
+
+export interface UpdateWaitFlags {
+  readonly wait?: boolean;
+  readonly timeout?: number;
+}
+
+export const DEFAULT_TIMEOUT_MS = 60_000;
+
 export function timeoutOption(description: string): Option {
   return new Option('--timeout <duration>', description)
     .argParser(durationOption)
-    .default(60_000, '1m');
+    .default(DEFAULT_TIMEOUT_MS, '1m');
 }
 
 export interface WaitFlags {

@@ -39,6 +39,13 @@ test('scale --wait writes each reason once to a log', async () => {
   expect({ code, stdout }).toEqual({ code: 0, stdout: 'service/web scaled to 1\n' });
 });
 
+test('rollback needs --to after an automatic rollback', async () => {
+  rig.backend.putService(serviceView({ failedUpdate: { generation: 3, reason: 'it exited' } }));
+  expect((await rig.run('rollback web')).stderr).toContain('already been rolled back');
+  expect(rig.backend.submitted).toEqual([]);
+  expect((await rig.run('rollback web --to 1')).code).toBe(0);
+});
+
 test('--wait succeeds without an offline site, and names it', async () => {
   const skipped = { count: 1, reasons: ['ulm has been offline for 3h'] };
   rig.backend.putService(serviceView({ phase: 'DEGRADED', wanted: 2, running: 1, skipped }));

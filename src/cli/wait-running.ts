@@ -11,9 +11,13 @@ import { follow } from './api/follow.ts';
 import { HintedError } from './hinted-error.ts';
 import { showProgress, type WaitStatus } from './output/progress.ts';
 import { printable, type Shell } from './shell.ts';
+import { WaitLimit } from './wait-limit.ts';
 
 /** How long an instance has to run without a crash. */
 const STABLE_AFTER_MS = 2_000;
+
+/** Node fires a longer timer at once. */
+const TIMER_MAX_MS = 2 ** 31 - 1;
 
 /** The maximum number of services in a progress line, and of warnings about a service. */
 const SHOWN_MAX = 8;
@@ -82,7 +86,7 @@ export async function waitForServices(
   client: ApiClient,
   shell: Shell,
   names: readonly string[],
-  timeoutMs: number,
+  timeoutMs: number | undefined,
   removed: readonly string[] = [],
 ): Promise<void> {
   const services = new Map<string, ServiceView>();
@@ -103,17 +107,14 @@ export async function waitForServices(
   };
   const openNames = () => names.filter((name) => remainingMs(name) > 0);
   const messages = follow(client, ['service', 'instance'], { lost: () => {} });
-  let timer: NodeJS.Timeout | undefined;
-  const timeout = new Promise<'timeout'>((resolve) => {
-    timer = setTimeout(() => resolve('timeout'), timeoutMs);
-  });
+  const limit = new WaitLimit(timeoutMs, performance.now());
   let synced = false;
   const progress = showProgress(shell.stderr, () => {
     if (synced) return waitingFor(openNames(), services, instances);
     const unanswered = 'the orchestrator has not responded yet';
     return { outline: unanswered, summary: unanswered, obstacles: [] };
   });
-  let proven: NodeJS.Timeout | undefined;
+  let timer: NodeJS.Timeout | undefined;
   let arriving = messages.next();
   try {
     for (;;) {
@@ -125,30 +126,35 @@ export async function waitForServices(
       if (synced) throwGivenUp(names, services);
       if (synced && openMs.length === 0) return;
       if (synced) progress.changed();
-      const proving = new Promise<'proven'>((resolve) => {
-        clearTimeout(proven);
-        const nextMs = Math.min(...openMs);
-        if (synced && Number.isFinite(nextMs)) proven = setTimeout(() => resolve('proven'), nextMs);
+      const leftMs = limit.remainingMs(performance.now());
+      if (leftMs === 0)
+        throw timedOut(openNames(), services, instances, limit.totalMs, client.transport.program);
+      const due = new Promise<'due'>((resolve) => {
+        clearTimeout(timer);
+        const nextMs = Math.min(leftMs, TIMER_MAX_MS, ...(synced ? openMs : []));
+        timer = setTimeout(() => resolve('due'), nextMs);
       });
-      const next = await Promise.race([arriving, proving, timeout]);
-      if (next === 'timeout')
-        throw timedOut(openNames(), services, instances, timeoutMs, client.transport.program);
-      if (next === 'proven') continue;
+      const next = await Promise.race([arriving, due]);
+      if (next === 'due') continue;
       arriving = messages.next();
       const message = next.value;
       if (message?.kind === 'synced') {
         synced = true;
         for (const [name, { failedUpdate }] of services)
           if (!failedBefore.has(name)) failedBefore.set(name, failedUpdate?.generation);
-      } else if (message?.kind === 'service') set(services, message.name, message.view);
-      else if (message?.kind === 'instance') {
-        set(instances, message.name, message.view);
-        proof.see(message.name, message.view, synced);
+      } else if (message?.kind === 'service') {
+        set(services, message.name, message.view);
+        if (message.view && names.includes(message.name)) limit.seeService(message.view);
+      } else if (message?.kind === 'instance') {
+        const { name, view } = message;
+        set(instances, name, view);
+        proof.see(name, view, synced);
+        if (view && isReady(view) && names.includes(view.service))
+          limit.seeReady(view, performance.now());
       }
     }
   } finally {
     clearTimeout(timer);
-    clearTimeout(proven);
     progress.end();
     // Do not await this, because the generator may be blocked on the network. It ends when the
     // client closes.

@@ -102,6 +102,9 @@ application/shop is running
   const failed = await site.cli('--context', 'root', ...APPLY);
   expect(failed.exitCode).not.toBe(0);
   expect(failed.stderr).toMatch(/shop-migrate.*exit/);
+  await run('root', 'restart', 'shop/web', ...WAIT);
+  const again = await site.cli('--context', 'root', 'rollback', 'shop');
+  expect(again.stderr).toContain('application/shop has already been rolled back automatically');
 
   await site.root.kill();
   expect(await run('ulm', 'get', 'apps', '-o', 'name')).toBe('application/shop\n');

@@ -15,16 +15,16 @@ import {
   addExamples,
   addOutputOption,
   addProjectOptions,
-  addWaitOptions,
+  addUpdateWaitOptions,
   FILES,
   fileOption,
-  type WaitFlags,
+  type UpdateWaitFlags,
 } from '../options.ts';
 import { painter } from '../output/painter.ts';
 import { printable, type Shell, wantsColour } from '../shell.ts';
 import { consequenceOf } from '../texts/consequence.ts';
 
-interface ApplyFlags extends WaitFlags, PreparationFlags {
+interface ApplyFlags extends UpdateWaitFlags, PreparationFlags {
   readonly filename: readonly string[];
   readonly output: 'text' | 'json' | 'name';
 }
@@ -43,7 +43,11 @@ export function register(program: Command, shell: Shell): void {
     .option('--no-build', 'Compose: pull named images, and keep the others as they are')
     .option('--no-seed', "Compose: start new volumes without the files of the project's folders")
     .option('-y, --yes', 'answer yes to all questions about volumes');
-  addOutputOption(addWaitOptions(command, 'all services are running'), ['text', 'json', 'name']);
+  addOutputOption(addUpdateWaitOptions(command, 'all services are running'), [
+    'text',
+    'json',
+    'name',
+  ]);
   addExamples(
     command,
     'tendril apply -f web.yaml',

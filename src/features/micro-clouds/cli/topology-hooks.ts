@@ -1,6 +1,7 @@
 /** What `tendril apply`, `delete` and `describe` do for topologies. */
 
 import type { ResourceHooks } from '../../../cli/feature.ts';
+import { DEFAULT_TIMEOUT_MS } from '../../../cli/options.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import { MicroCloudClient } from './micro-cloud-client.ts';
 import { formedMessage, waitForTopologies } from './wait-topologies.ts';
@@ -11,7 +12,7 @@ export const hooks: ResourceHooks = {
     return describeTopology(client, name, context);
   },
 
-  async waitUntilApplied({ client, shell }, names, timeoutMs) {
+  async waitUntilApplied({ client, shell }, names, timeoutMs = DEFAULT_TIMEOUT_MS) {
     await waitForTopologies(client, shell, names, { timeoutMs, until: 'running' });
     const lines: string[] = [];
     for (const name of names) lines.push(await formedMessage(client, name));

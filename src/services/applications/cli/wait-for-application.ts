@@ -15,7 +15,7 @@ export async function waitForApplication(
   client: ApiClient,
   shell: Shell,
   name: string,
-  timeoutMs: number,
+  timeoutMs: number | undefined,
   knownFailure?: number,
 ): Promise<string> {
   const read = async () => {

@@ -1,7 +1,7 @@
 /** `tendril promote SERVICE` */
 import type { Command } from 'commander';
 import { checkPrefix, expandMember, nameOf } from '../../../cli/kinds.ts';
-import { addExamples, addWaitOptions, type WaitFlags } from '../../../cli/options.ts';
+import { addExamples, addUpdateWaitOptions, type UpdateWaitFlags } from '../../../cli/options.ts';
 import type { Shell } from '../../../cli/shell.ts';
 import { updateService } from './update-service.ts';
 
@@ -13,9 +13,9 @@ export function register(program: Command, shell: Shell): void {
         'To abort the rollout instead: tendril rollback SERVICE.',
     )
     .argument('<service>', 'name of the service');
-  addWaitOptions(command, 'all instances have the new version');
+  addUpdateWaitOptions(command, 'all instances have the new version');
   addExamples(command, 'tendril promote web --wait').action(
-    (service: string, flags: WaitFlags, called: Command) =>
+    (service: string, flags: UpdateWaitFlags, called: Command) =>
       updateService(
         { shell, command: called },
         [asService(service)],

@@ -1,6 +1,6 @@
 /** `tendril start SERVICE | APPLICATION` */
 import type { Command } from 'commander';
-import { addExamples, addWaitOptions, type WaitFlags } from '../../../cli/options.ts';
+import { addExamples, addUpdateWaitOptions, type UpdateWaitFlags } from '../../../cli/options.ts';
 import { printable, type Shell } from '../../../cli/shell.ts';
 import { changeApplication, listServices } from '../../applications/cli/application-client.ts';
 import { addTargetArgument } from '../../applications/cli/find-target.ts';
@@ -12,9 +12,9 @@ export function register(program: Command, shell: Shell): void {
       'A site that was stopped with --site stays stopped until you start it with --site. ' +
       'To deploy a service, use `tendril apply`; to start a node, `tendril up`.',
   );
-  addWaitOptions(command, 'the instances are ready');
+  addUpdateWaitOptions(command, 'the instances are ready');
   addExamples(command, 'tendril start web', 'tendril start db --site ulm --wait').action(
-    (words: string[], flags: WaitFlags, called: Command) =>
+    (words: string[], flags: UpdateWaitFlags, called: Command) =>
       updateService(
         { shell, command: called },
         words,

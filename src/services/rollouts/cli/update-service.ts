@@ -8,7 +8,7 @@ import type { ApplyOutcome } from '../../../api/schemas.ts';
 import type { ApiClient } from '../../../cli/api/api-client.ts';
 import { announceSite, withClient } from '../../../cli/connect.ts';
 import type { Reference } from '../../../cli/kinds.ts';
-import type { WaitFlags } from '../../../cli/options.ts';
+import type { UpdateWaitFlags } from '../../../cli/options.ts';
 import type { Shell } from '../../../cli/shell.ts';
 import { readApplication } from '../../applications/cli/application-client.ts';
 import { findTarget } from '../../applications/cli/find-target.ts';
@@ -20,7 +20,7 @@ import { findTarget } from '../../applications/cli/find-target.ts';
 export async function updateService(
   { shell, command }: { readonly shell: Shell; readonly command: Command },
   words: readonly string[],
-  flags: WaitFlags,
+  flags: UpdateWaitFlags,
   changed: string | ((client: ApiClient, target: Reference) => Promise<string>),
   send: (client: ApiClient, target: Reference) => Promise<ApplyOutcome>,
 ): Promise<void> {

@@ -1,0 +1,43 @@
+/**
+ * Decides when `--wait` gives up. Without `--timeout`, the command waits for as long as an update
+ * may take, so that it reports the outcome instead of a timeout shortly before it.
+ */
+import type { InstanceView, ServiceView } from '../core/model/views/views.ts';
+
+/** The time for a rollback, and for its report to arrive, once a deadline has passed. */
+const AFTER_DEADLINE_MS = 60_000;
+
+export class WaitLimit {
+  readonly #timeoutMs: number | undefined;
+  readonly #startedMs: number;
+  readonly #ready = new Set<string>();
+  #progressedMs: number;
+  #updateMs = 0;
+
+  constructor(timeoutMs: number | undefined, nowMs: number) {
+    this.#timeoutMs = timeoutMs;
+    this.#startedMs = nowMs;
+    this.#progressedMs = nowMs;
+  }
+
+  seeService({ spec: { update } }: ServiceView): void {
+    this.#updateMs = Math.max(this.#updateMs, update.deadline);
+  }
+
+  /** Sites and dependent services take turns, and each has the whole deadline for itself. */
+  seeReady({ generation, id }: InstanceView, nowMs: number): void {
+    const key = `${id} ${generation}`;
+    if (!this.#ready.has(key)) this.#progressedMs = nowMs;
+    this.#ready.add(key);
+  }
+
+  /** The time from the start of the wait to its end. */
+  get totalMs(): number {
+    const beforeMs = Math.floor((this.#progressedMs - this.#startedMs) / 1000) * 1000;
+    return this.#timeoutMs ?? beforeMs + this.#updateMs + AFTER_DEADLINE_MS;
+  }
+
+  remainingMs(nowMs: number): number {
+    return Math.max(0, this.#startedMs + this.totalMs - nowMs);
+  }
+}
