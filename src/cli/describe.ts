@@ -52,6 +52,7 @@ export async function describeService(
       ['Name', service.name],
       ['State', `${state(service.phase, context)}, ${service.running} of ${service.wanted} ready`],
       ...optional('Reason', service.reason),
+      ...optional('Priority', String(service.spec.priority ?? '')),
       ...optional('Labels', formatLabels(service.labels)),
       ...(service.owner === 'parent'
         ? [['From', `the ${describeOrigin(service)}; change or delete the service there`] as const]

@@ -35,6 +35,7 @@ const BY_ERROR: Partial<Record<ErrorCode, ExitName>> = {
   namespace_not_empty: 'refused',
   unauthenticated: 'refused',
   forbidden: 'refused',
+  priority_not_allowed: 'refused',
   login_refused: 'refused',
   token_unknown: 'refused',
   token_expired: 'refused',

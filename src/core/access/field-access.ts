@@ -227,6 +227,7 @@ const FIELD_ACCESS: FieldTable<PlainSpec> = {
   sealed: 'harmless',
   secrets: 'harmless',
   selfOrganising: 'harmless',
+  priority: 'harmless',
   sharedWith: 'harmless',
   // `hostAccessOf` classifies the spec that each patch produces.
   sitePatches: 'harmless',

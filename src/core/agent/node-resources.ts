@@ -119,7 +119,7 @@ export class NodeResources {
   lackFor(assignment: Assignment): string | null {
     if (!this.#runtimes.includes(assignment.spec.runtime))
       return `the node lacks the runtime ${assignment.spec.runtime}`;
-    const kind = findScarceKind(this.#needOf(assignment).devices, this.#free().devices);
+    const kind = findScarceKind(this.#needOf(assignment).devices, this.#free(assignment).devices);
     if (kind !== undefined) return `the node has no free ${kind} device`;
     return this.lackOfCapacityFor(assignment);
   }
@@ -134,7 +134,7 @@ export class NodeResources {
     // The orchestrator knows which members of an application will stop to make room.
     const free = [...this.#instances.values()]
       .filter((one) => one.reservesResources && isStagedWith(assignment, one.assignment))
-      .reduce((sum, one) => add(sum, requirementOf(one.assignment.spec)), this.#free());
+      .reduce((sum, one) => add(sum, requirementOf(one.assignment.spec)), this.#free(assignment));
     if (need.cpuMilli > free.cpuMilli)
       return `needs ${need.cpuMilli}m CPU, ${free.cpuMilli}m are free`;
     if (!fits(need, free))
@@ -209,6 +209,7 @@ export class NodeResources {
       (instance) =>
         instance.reservesResources &&
         !sharePlace(instance.assignment, asking) &&
+        !asking.displaces?.includes(instance.id) &&
         !isStagedWith(asking, instance.assignment) &&
         !isStagedWith(instance.assignment, asking) &&
         instance.assignment.spec.ports.some(
@@ -217,14 +218,19 @@ export class NodeResources {
     );
   }
 
-  #free(): ResourceVector {
-    return subtract(this.freeForTasks(), this.taskRoom);
+  /** The free resources. For `asking`, they include those of the instances that it displaces. */
+  #free(asking?: Assignment): ResourceVector {
+    return subtract(this.#freeWithout(asking?.displaces), this.taskRoom);
   }
 
   freeForTasks(): ResourceVector {
+    return this.#freeWithout(undefined);
+  }
+
+  #freeWithout(displaced: readonly string[] | undefined): ResourceVector {
     let reserved = ZERO;
     for (const { assignment, reservesResources } of this.#instances.values()) {
-      if (!reservesResources) continue;
+      if (!reservesResources || displaced?.includes(assignment.id)) continue;
       const need = assignment.isStaging ? this.#needOf(assignment) : requirementOf(assignment.spec);
       reserved = add(reserved, need);
     }
@@ -238,9 +244,10 @@ export class NodeResources {
  * replaces, because the two never run at the same time.
  */
 function sharePlace(a: Assignment, b: Assignment): boolean {
-  return (
-    (a.isStaging === true && a.replaces === b.id) || (b.isStaging === true && b.replaces === a.id)
-  );
+  // An instance that waits for its victims has nothing to hand over.
+  const takesOver = (staged: Assignment, old: Assignment) =>
+    staged.isStaging === true && staged.replaces === old.id && !old.displaces;
+  return takesOver(a, b) || takesOver(b, a);
 }
 
 /** Whether `staged` waits for an update of the application in which `other` is running. */

@@ -29,7 +29,8 @@ export class InstanceStaging {
     instance.stage = { assignment, isDone: false };
     const hasFailed = instance.state === 'FAILED' && !instance.isVolumeMissing;
     const restarts = report.restarts + (hasFailed ? 1 : 0);
-    instance.setState('SCHEDULED_NODE', nowMs, { reason: report.reason || DOWNLOADING, restarts });
+    const reason = report.reason || (assignment.displaces ? DOWNLOADING_TO_PREEMPT : DOWNLOADING);
+    instance.setState('SCHEDULED_NODE', nowMs, { reason, restarts });
     this.#components.emit({ type: 'stageInstance', assignment });
   }
 
@@ -75,4 +76,5 @@ export class InstanceStaging {
 }
 
 const DOWNLOADING = 'downloading while the old instance keeps running';
+const DOWNLOADING_TO_PREEMPT = 'downloading before it preempts other instances';
 const STAGED = 'staged; starts when the old instance has stopped';

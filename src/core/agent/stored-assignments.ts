@@ -50,6 +50,7 @@ const storedAssignmentsList = z.array(
     migration: z.optional(migrationOrderSchema),
     replaces: z.optional(z.string()),
     isStaging: z.optional(z.literal(true)),
+    displaces: z.optional(z.array(z.string())),
     isRollback: z.optional(z.literal(true)),
     knownVolumes: z.optional(knownVolumesSchema),
     stop: z.optional(serviceStopSchema),
@@ -76,6 +77,7 @@ const storedAssignmentsSchema = z.object({
 
 export function writeStoredAssignments(stored: StoredAssignments): string {
   const write = ({
+    displaces,
     id,
     isRollback,
     isStaging,
@@ -92,6 +94,7 @@ export function writeStoredAssignments(stored: StoredAssignments): string {
     migration,
     replaces,
     isStaging,
+    displaces,
     isRollback,
     knownVolumes,
     stop,

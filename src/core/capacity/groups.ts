@@ -16,6 +16,7 @@ import { must } from '../base/assert.ts';
 import { limits } from '../base/limits/limits.ts';
 import { type SummaryGroup, UNCLEAR } from '../model/messages/summary.ts';
 import { cellOf, enclose } from './geo.ts';
+import { mergeLevels } from './reclaimable.ts';
 import { largestOf, ZERO } from './vectors.ts';
 
 /**
@@ -190,8 +191,10 @@ function combine(members: readonly Member[]): Member {
   const circles = members.flatMap(({ group: { position, radiusKm }, nodes }) =>
     position ? [{ position, radiusKm, weight: nodes }] : [],
   );
+  const levels = members.flatMap(({ group }) => group.reclaimable ?? []);
   const group = {
     ...first.group,
+    ...(levels.length > 0 ? { reclaimable: mergeLevels(levels) } : {}),
     ...(circles.length > 0 ? enclose(circles) : {}),
     largest: members.reduce((largest, { group }) => largestOf(largest, group.largest), ZERO),
     points: members.flatMap(({ group }) => group.points),

@@ -112,6 +112,9 @@ export function mergeSummaries(summaries: readonly Summary[]): Summary {
     groups: groups.map((group) => ({
       ...group,
       largest: limited(group.largest),
+      ...(group.reclaimable && {
+        reclaimable: group.reclaimable.map((level) => ({ ...level, free: limited(level.free) })),
+      }),
       points: limitPoints(mergePoints([group.points]), pointsPerGroup),
     })),
     ...mergeNames(summaries),
@@ -170,7 +173,7 @@ function mergeUnavailable(parts: readonly UnavailableNodes[]): UnavailableNodes 
   };
 }
 
-function withoutCapacity(group: SummaryGroup): SummaryGroup {
+function withoutCapacity({ reclaimable: _, ...group }: SummaryGroup): SummaryGroup {
   const nodes = group.points.reduce((sum, { count }) => sum + count, 0);
   const points = [{ free: ZERO, count: Math.min(nodes, SUMMARY_MAX.nodes) }];
   return { ...group, largest: limited(group.largest), points };

@@ -214,6 +214,11 @@ const table = {
     message: 'Quota exceeded',
     hint: 'Free up resources, or ask an administrator to raise the quota. See current usage: tendril quota.',
   },
+  priority_not_allowed: {
+    status: 403,
+    message: 'Priority not allowed',
+    hint: 'Lower spec.priority, or ask an administrator to raise spec.maxPriority of the namespace.',
+  },
   rate_limited: {
     status: 429,
     message: 'Too many requests',

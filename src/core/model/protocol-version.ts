@@ -75,6 +75,7 @@ const FIELD_SINCE: Readonly<Record<KeysOf<ServiceSpec>, number | ((spec: Service
     placement: 1,
     plainEnvironment: 1,
     ports: 1,
+    priority: 1,
     privileged: 1,
     publish: 1,
     readOnlyRoot: 1,

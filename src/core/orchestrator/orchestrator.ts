@@ -463,7 +463,7 @@ export class Orchestrator {
 
   #statusForParent() {
     const { areChildrenKnown, nowMs } = this.#context;
-    const candidates = () => this.#placer.candidatesAt(nowMs);
+    const candidates = () => this.#placer.reportedCandidatesAt(nowMs);
     return this.#parentReport.status(this.viewContext(nowMs), areChildrenKnown, candidates);
   }
 }

@@ -128,7 +128,7 @@ function runtimeOf(spec: ServiceSpec): Demand['runtime'] {
   return spec.variants.map(({ architecture, runtime }) => ({ architecture, runtime }));
 }
 
-function hostPortsOf({ ports }: ServiceSpec): readonly string[] {
+export function hostPortsOf({ ports }: ServiceSpec): readonly string[] {
   return ports.flatMap(({ protocol, hostPort }) =>
     hostPort === undefined ? [] : [`${protocol}/${hostPort}`],
   );

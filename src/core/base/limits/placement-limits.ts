@@ -31,6 +31,14 @@ export const placementLimits = {
   policyModuleOutputBytes: 1024 * 1024,
   /** Responses of a policy module that an orchestrator caches. Protects its memory. */
   policyModuleResponses: 128,
+  /** The highest priority of a service. */
+  priority: 1_000,
+  /** Instances that one instance may displace. Protects the size of an assignment. */
+  preemptionVictims: 256,
+  /** Sets of victims that are compared on one node. Protects the orchestrator's CPU. */
+  preemptionSearchSteps: 2_000,
+  /** Priorities for which a group of nodes reports its reclaimable capacity. Protects the uplink. */
+  reclaimableLevels: 3,
   /** Moves of one `tendril rebalance`. Protects the nodes from too many starts at once. */
   rebalanceMoves: 1_000,
   /** Candidates that one plan of `tendril rebalance` compares. Protects the orchestrator's CPU. */

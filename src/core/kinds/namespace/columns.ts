@@ -19,6 +19,7 @@ export const namespaceColumns: readonly KindColumn<NamespaceView>[] = [
   { head: 'DISK', wide: true, value: useOf('disk') },
   { head: 'TASKS', value: useOf('tasks') },
   { head: 'NODES', wide: true, value: useOf('nodes') },
+  { head: 'MAX PRIORITY', wide: true, value: ({ spec }) => String(spec.maxPriority ?? '') },
   { head: 'LABELS', wide: true, value: ({ labels }) => formatLabels(labels) },
   { head: 'AGE', value: ({ createdAtMs }) => ({ sinceMs: createdAtMs }) },
 ];

@@ -5,6 +5,7 @@
  *    always exists.
  */
 
+import { warnOfKeptPriorities } from '../../../services/preemption/core/admission.ts';
 import type { Scope } from '../../access/principal.ts';
 import { scopeOfName, scopeOfObject, scopeOfVolume } from '../../access/scopes.ts';
 import { limits } from '../../base/limits/limits.ts';
@@ -40,6 +41,7 @@ export const namespaceRules: ResourceRules<NamespaceSpec> = {
     const early = records.check(state, declaration, present);
     if (early) return early;
     warnOfKeptAccess(state, name, spec, changes);
+    warnOfKeptPriorities(state, name, spec, changes);
     const answer = records.store(state, declaration, atMs, changes, present);
     state.access.changed();
     const excess = explainExcess(state, name, spec.quota);

@@ -5,11 +5,13 @@ import { hostAllowanceSchema } from '../../model/host-allowance.ts';
 import { labelsSchema } from '../../model/labels.ts';
 import { namespaceNameSchema } from '../../model/names.ts';
 import { quotaSchema, quotaUseSchema, rateLimitSchema } from '../../model/quota.ts';
-import { API_VERSION } from '../../model/spec/service.ts';
+import { API_VERSION, prioritySchema } from '../../model/spec/service.ts';
 
 const namespaceSpecSchema = z.strictObject({
   quota: z.optional(quotaSchema),
   rateLimit: z.optional(rateLimitSchema),
+  /** The highest `priority` that the namespace's services may have. The default is 0. */
+  maxPriority: z.optional(prioritySchema),
   /** The host access that the namespace's services and tasks may have (ADR 0044). */
   allow: z.optional(hostAllowanceSchema),
 });

@@ -35,7 +35,7 @@ import {
 } from '../spec/publish.ts';
 import { capacityGridSchema, instanceUsageSchema } from '../spec/self-organising.ts';
 import type { PlainSpec, PortSpec } from '../spec/service.ts';
-import { nameSchema, positionSchema } from '../spec/service.ts';
+import { nameSchema, positionSchema, prioritySchema } from '../spec/service.ts';
 import { storedSpecSchema, writeSpec } from '../spec/stored-spec.ts';
 import { variantNameSchema } from '../spec/variant-schema.ts';
 import { diskQuotasSchema } from './disk-quotas.ts';
@@ -87,6 +87,15 @@ const stopId = z.int().check(z.minimum(0));
 export const serviceStopSchema = z.strictObject({ id: stopId, by: reason });
 export type ServiceStop = z.output<typeof serviceStopSchema>;
 
+/** That an instance was preempted, and when, by the clock of the orchestrator that decided it. */
+const preemptionSchema = z.strictObject({
+  /** The urgent instance. Absent if its service was declared further down. */
+  by: z.optional(instanceId),
+  priority: prioritySchema,
+  atMs: z.number().check(z.minimum(0)),
+});
+export type Preemption = z.output<typeof preemptionSchema>;
+
 /** The observed state of an instance, from the child that runs it. */
 export const instanceReportSchema = z.strictObject({
   id: instanceId,
@@ -113,6 +122,8 @@ export const instanceReportSchema = z.strictObject({
   ready: z.optional(z.literal(false)),
   /** The reply to `isStaging`: the node has everything that the instance needs to start. */
   isStaged: z.optional(z.literal(true)),
+  /** Set by a cluster from a preemption until the victim's replacement has a place. */
+  preemption: z.optional(preemptionSchema),
   /** Set by a node while an instance is not ready, if its program has been started before. */
   hasRun: z.optional(z.literal(true)),
   /**
@@ -232,6 +243,8 @@ export const assignmentSchema = z.strictObject({
   replaces: z.optional(instanceId),
   /** The node downloads the image and the artifacts, but does not start the instance yet. */
   isStaging: z.optional(z.literal(true)),
+  /** With `isStaging`, for a node: the instances that stop before this one starts (ADR 0075). */
+  displaces: z.optional(z.array(instanceId).check(maxItems(limits.preemptionVictims))),
   /** The program ran before a failed update, so a failed dependency must not keep it down. */
   isRollback: z.optional(z.literal(true)),
   /**

@@ -10,7 +10,7 @@ import { boundedString, maxItems } from '../../base/length-checks.ts';
 import { limits } from '../../base/limits/limits.ts';
 import { labelsSchema } from '../labels.ts';
 import { deviceCountsSchema, deviceReportSchema } from '../spec/devices.ts';
-import { nameSchema, positionSchema } from '../spec/service.ts';
+import { nameSchema, positionSchema, prioritySchema } from '../spec/service.ts';
 
 /**
  * A placeholder for a property that differs between the nodes of a group. It is not a valid label,
@@ -48,6 +48,16 @@ const pointSchema = z.strictObject({
 export type FreePoint = z.output<typeof pointSchema>;
 
 /**
+ * For each resource, the most that one node would have free if its instances with at most this
+ * priority were preempted (ADR 0075).
+ */
+const reclaimableLevelSchema = z.strictObject({
+  priority: prioritySchema,
+  free: resourceVectorSchema,
+});
+export type ReclaimableLevel = z.output<typeof reclaimableLevelSchema>;
+
+/**
  * Nodes with equal properties, and a histogram of their free resources. In a large cluster, some
  * properties can differ between the nodes of a group: they are `UNCLEAR`.
  */
@@ -70,6 +80,10 @@ const groupSchema = z.strictObject({
   /** For each resource, the largest total amount of any node. */
   largest: resourceVectorSchema,
   points: z.array(pointSchema).check(z.minLength(1), maxItems(limits.summaryPoints)),
+  /** Reported by a cluster, lowest priority first. Absent if nothing can be preempted. */
+  reclaimable: z.optional(
+    z.array(reclaimableLevelSchema).check(maxItems(limits.reclaimableLevels)),
+  ),
 });
 export type SummaryGroup = z.output<typeof groupSchema>;
 

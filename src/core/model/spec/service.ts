@@ -327,6 +327,8 @@ const replicas = z.union(
   REPLICAS_HINT,
 );
 
+export const prioritySchema = z.int().check(z.minimum(0), z.maximum(limits.priority));
+
 const common = {
   replicas: z._default(replicas, 1),
   env: z._default(env, {}),
@@ -346,6 +348,11 @@ const common = {
   publish: z._default(publishSchema, []),
   resources: z.prefault(resourcesSchema, {}),
   placement: z.prefault(placementSchema, {}),
+  /**
+   * If an instance fits nowhere, it preempts instances with a lower priority (ADR 0075). The
+   * default is 0, and the namespace's `maxPriority` is the maximum.
+   */
+  priority: z.optional(prioritySchema),
   disconnect: z.prefault(disconnectSchema, {}),
   update: z.prefault(updateSchema, {}),
   ...lifecycleFields,

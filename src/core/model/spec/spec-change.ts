@@ -70,6 +70,7 @@ function programOf({
   stopGrace,
   disconnect,
   placement,
+  priority,
   files,
   sealed,
   selfOrganising,

@@ -56,7 +56,8 @@ export function assignmentFor(
     ...(old && (isNear || (instance.isStaging && !instance.startsBeside))
       ? { replaces: old.id }
       : {}),
-    ...(instance.isStaging && { isStaging: true as const }),
+    ...((instance.isStaging || instance.displaces) && { isStaging: true as const }),
+    ...(instance.displaces && { displaces: [...instance.displaces] }),
     ...(!isCluster &&
       spec.dependsOn &&
       isRollback(service, instance) && { isRollback: true as const }),

@@ -1,5 +1,10 @@
 /** Creates the events of an instance: that it runs, has failed or has to stop, and why. */
 
+import {
+  describePreemption,
+  eventsOfPreemption,
+  preemptionOf,
+} from '../../../services/preemption/core/displaced.ts';
 import { describeRollback } from '../../../services/rollouts/core/describe-rollback.ts';
 import { currentVersion } from '../../../services/rollouts/core/versions.ts';
 import { must, unreachable } from '../../base/assert.ts';
@@ -26,7 +31,8 @@ export function noteStop(
   const cause = stopCause(state, instance, leaving);
   const successor = state.successorOf(instance.id);
   const takeover = successor && leaving !== 'deleting' ? `; ${successor.id} replaces it` : '';
-  changes.event(`instance/${instance.id}`, `${STOP_EVENT}${cause}${takeover}`);
+  const level = leaving === 'preempted' ? 'warning' : 'info';
+  changes.event(`instance/${instance.id}`, `${STOP_EVENT}${cause}${takeover}`, level);
 }
 
 function stopCause(
@@ -58,6 +64,8 @@ function stopCause(
       return NOT_NEEDED;
     case 'deleting':
       return NOT_NEEDED;
+    case 'preempted':
+      return describePreemption(instance.id, must(preemptionOf(state, instance), 'a preemption'));
     default:
       return unreachable(leaving);
   }
@@ -101,6 +109,7 @@ export function noteReport(
     reason !== '' &&
     reason !== before?.reason &&
     !context.hasEvent({ subject, message }, context.nowMs - SAME_WARNING_MS);
+  notePreemptionBelow(context, child, report, before);
   const { rolledBack } = report;
   if (rolledBack && rolledBack.version !== before?.rolledBack?.version) {
     const event = { subject: `cluster/${child}`, message: `${id} ${describeRollback(rolledBack)}` };
@@ -116,6 +125,23 @@ export function noteReport(
     context.addEvent({ level: 'info', subject, message: `completed on ${where}` });
   if (state === 'REFUSED' || (state === 'FAILED' && !hasFailed))
     context.addEvent({ level: 'warning', subject, message: `${state} on ${where}: ${reason}` });
+}
+
+/** Repeats the events of a preemption in a cluster, with the ids that this orchestrator uses. */
+function notePreemptionBelow(
+  context: OrchestratorContext,
+  child: string,
+  { id, preemption: reported }: InstanceReport,
+  before: InstanceReport | undefined,
+): void {
+  if (!reported || reported.atMs === before?.preemption?.atMs) return;
+  // A child must not add events to the instances of other children.
+  const isKnown = context.state.instances.get(reported.by ?? '')?.child === child;
+  const preemption = isKnown ? reported : { ...reported, by: undefined };
+  const message = `${describePreemption(id, preemption)} on ${child}`;
+  context.addEvent({ level: 'warning', subject: `instance/${id}`, message });
+  for (const event of eventsOfPreemption(id, preemption, `cluster/${child}`))
+    context.addEvent(event);
 }
 
 function pathOf(child: string, node: string): string {

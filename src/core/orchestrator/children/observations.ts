@@ -169,8 +169,9 @@ export class Observations {
     }
     link.instances.set(report.id, report);
     // The deadline of an update begins anew when a stopped instance starts (stops/keep-place), and
-    // when a deferred one can continue.
-    if (report.state === 'STOPPED' || report.isDeferred) this.#unproven.delete(report.id);
+    // when a deferred or preempted one can continue.
+    if (report.state === 'STOPPED' || report.isDeferred || report.preemption)
+      this.#unproven.delete(report.id);
     // Count the instance as ready only once a cluster has finished updating all of its instances,
     // so that `provenAfter` starts from then.
     if (!isReadyIn(report) || report.updateFailures !== undefined) link.runs.delete(report.id);

@@ -7,6 +7,7 @@
 import type { FeatureStatus } from '../../../features/messages.ts';
 import { reportTrial } from '../../../services/applications/core/site-releases.ts';
 import { copiesForParent } from '../../../services/connections/core/used-services.ts';
+import { reportPreemption } from '../../../services/preemption/core/displaced.ts';
 import { wantedGeneration, wantedSpec } from '../../../services/reconcile/core/assignments.ts';
 import { explainNoPlace } from '../../../services/reconcile/core/places.ts';
 import { reportProblem } from '../../../services/reconcile/core/service-health.ts';
@@ -254,6 +255,7 @@ export class ClusterStatus {
       ...reportProblem(context.state.instancesOfAssignment(id), context),
       ...reportTrial(service, assignment, report, context),
       ...reportRollback(service, assignment, context),
+      ...reportPreemption(assignment, context),
       ...(!assignment.removal &&
         reportStop(service, context.state.instancesOfAssignment(id), context)),
       ...(usage ? { usage } : {}),

@@ -7,7 +7,7 @@ import { type FeatureCommand, ORCHESTRATOR_FEATURES } from '../../../features/or
 import type { MoveVerdict } from '../../../services/self-organising/core/arrivals.ts';
 import { must } from '../../base/assert.ts';
 import type { AccessOrders } from '../../model/access.ts';
-import type { SentAssignment } from '../../model/messages/messages.ts';
+import type { Preemption, SentAssignment } from '../../model/messages/messages.ts';
 import type { ContentsOrders } from '../../model/messages/node-contents.ts';
 import type { VolumeReport } from '../../model/messages/volume-ids.ts';
 import type { ClientRequest } from '../../model/requests.ts';
@@ -52,6 +52,8 @@ export type Decision =
       readonly isStaging?: true | undefined;
       readonly startsBeside?: true | undefined;
       readonly child: string | null;
+      /** The instances that have to stop before this one fits. */
+      readonly displaces?: readonly string[] | undefined;
       /** Why the child was chosen. */
       readonly seen?: PlacementFacts | undefined;
     }
@@ -60,6 +62,7 @@ export type Decision =
       readonly instance: string;
       readonly child: string;
       readonly seen?: PlacementFacts | undefined;
+      readonly displaces?: readonly string[] | undefined;
       /** The instance fits only once the one that it replaces has stopped. */
       readonly isStaging?: true | undefined;
     }
@@ -68,7 +71,20 @@ export type Decision =
   /** Lets a staged instance start after the stopping members, whatever is released meanwhile. */
   | { readonly do: 'commitStart'; readonly instance: string }
   /** Takes the instance back from the child that has refused it. */
-  | { readonly do: 'unplace'; readonly instance: string }
+  | {
+      readonly do: 'unplace';
+      readonly instance: string;
+      /** Set if the child has refused the instance after preempting it. */
+      readonly preemption?: Preemption | undefined;
+    }
+  /** Stops the instances that a staged instance displaces. */
+  | { readonly do: 'evict'; readonly instance: string }
+  /** Records that the service, or one of its assignments, has recovered from a preemption. */
+  | {
+      readonly do: 'endPreemption';
+      readonly service: string;
+      readonly assignment?: string | undefined;
+    }
   | {
       readonly do: 'stop';
       readonly instance: string;

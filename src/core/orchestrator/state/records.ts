@@ -7,7 +7,7 @@ import type { SiteStatus } from '../../../services/sites/core/overview.ts';
 import type { LabelChanges } from '../../model/labels.ts';
 import type { MigrationOrder, MigrationReport } from '../../model/messages/live-migration.ts';
 import type { ChildRecord } from '../../model/messages/membership.ts';
-import type { ServiceStop } from '../../model/messages/messages.ts';
+import type { Preemption, ServiceStop } from '../../model/messages/messages.ts';
 import type { KnownVolume } from '../../model/messages/volume-ids.ts';
 import type { RequestOutcome, RequestRefusal } from '../../model/requests.ts';
 import type { MoveFailureCause } from '../../model/spec/self-organising.ts';
@@ -155,6 +155,8 @@ export interface ServiceRecord {
   additions?: PlaceOfAdditions[] | undefined;
   /** Set if a user has requested the service while it had no instance. */
   awaited?: Addition | undefined;
+  /** Set from the preemption of an instance until all instances have places again. */
+  preemption?: Preemption | undefined;
 }
 
 /** One of the parent's instances that this cluster runs (ADR 0003). */
@@ -188,6 +190,8 @@ export interface AssignmentRecord {
    * with `unused` they stop because they have no users.
    */
   removal?: 'deleted' | 'withdrawn' | 'unused' | undefined;
+  /** As `ServiceRecord.preemption`, for the instances of this assignment. */
+  preemption?: Preemption | undefined;
 }
 
 /** For this long, users are not moved back to an instance that could not serve them. */
@@ -251,6 +255,7 @@ export const STOP_REASONS = [
   'replaced',
   'surplus',
   'idle',
+  'preempted',
 ] as const;
 export type StopReason = (typeof STOP_REASONS)[number];
 
@@ -300,6 +305,10 @@ export interface InstanceRecord {
   isStaging?: true | undefined;
   /** With `isStaging`: it waits only for its application, and starts beside its predecessor. */
   startsBeside?: true | undefined;
+  /** The instances on its node that have to be gone before it starts (evictions.ts). */
+  displaces?: readonly string[] | undefined;
+  /** Set if another instance may list this one in `displaces`. */
+  isAwaited?: true | undefined;
   target: MigrationTarget | null;
   /** The child that the instance moves away from, and must not be placed on. */
   avoid: string | null;

@@ -1,6 +1,10 @@
 /** What the API shows of the state and the observations. Nothing here changes anything. */
 
 import type { PublishedPorts } from '../../../services/connections/core/published-ports.ts';
+import {
+  describeAwaitedVictims,
+  explainDisplaced,
+} from '../../../services/preemption/core/displaced.ts';
 import { describeRollback } from '../../../services/rollouts/core/describe-rollback.ts';
 import { isBoundToData } from '../../../services/volumes/core/shared-folders.ts';
 import { describeVolumes, WAITS_FOR_VOLUMES } from '../../../services/volumes/core/volumes.ts';
@@ -50,6 +54,7 @@ const LEAVING_REASON = {
   replaced: 'it was replaced while its node was offline',
   surplus: 'it is no longer needed',
   idle: 'it had no users',
+  preempted: 'it was preempted by a service with a higher priority',
 } as const;
 
 /**
@@ -94,7 +99,10 @@ export function stateOf(
     return { state: untold && instance.leaving === 'scaling' ? 'SCALING' : 'STOPPING', reason };
   }
   if (instance.child === null)
-    return { state: 'REQUESTED', reason: waitingReason(instance, context) };
+    return {
+      state: 'REQUESTED',
+      reason: explainDisplaced(state, instance, waitingReason(instance, context)),
+    };
   const link = observations.children.get(instance.child);
   if (instance.lost) {
     const silent = describeSilence(instance.child, context);
@@ -114,6 +122,8 @@ export function stateOf(
       reason: link?.session ? '' : `${instance.child} is not connected`,
     };
   }
+  if (instance.displaces && report.isStaged)
+    return { state: report.state, reason: describeAwaitedVictims(instance.displaces) };
   const own = report.state === 'REQUESTED' ? 'SCHEDULED_CLUSTER' : report.state;
   const successor = own === 'RUNNING' ? state.successorOf(instance.id) : null;
   if (successor === null) return { state: own, reason: report.reason };

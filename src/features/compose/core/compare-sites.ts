@@ -50,6 +50,7 @@ const FIXED_FIELDS = [
   'networkOf',
   'objects',
   'placement',
+  'priority',
   'publish',
   'replicas',
   'secrets',

@@ -34,6 +34,7 @@ const OF_SERVICES = {
   replicas: true,
   ports: true,
   uses: true,
+  priority: true,
   sharedWith: true,
   placement: true,
   disconnect: true,

@@ -127,6 +127,11 @@ export class NearPlaces {
     }
   }
 
+  /** Makes `find` search again for the groups that have found no places in this round. */
+  forgetRefusals(): void {
+    for (const [group, places] of this.#places) if (!places.ok) this.#places.delete(group);
+  }
+
   /** Where an instance of the service may run, or why it has to wait. */
   find(
     spec: ServiceSpec,

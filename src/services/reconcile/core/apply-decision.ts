@@ -27,6 +27,14 @@ import {
   endLiveMove,
   switchOver,
 } from '../../live-migration/core/live-move-requests.ts';
+import { eventsOfPreemption, notePreemption } from '../../preemption/core/displaced.ts';
+import {
+  awaitVictims,
+  endPreemption,
+  findVictims,
+  releaseWaiting,
+} from '../../preemption/core/evictions.ts';
+import { isStaying, priorityOf } from '../../preemption/core/occupants.ts';
 import {
   applyUserDecision,
   countAddition,
@@ -70,6 +78,12 @@ export function applyDecision(
       return;
     case 'setHalt':
       applyHalt(state, decision, changes);
+      return;
+    case 'endPreemption':
+      endPreemption(state, decision, changes);
+      return;
+    case 'evict':
+      evictVictims(state, decision, atMs, changes);
       return;
     case 'moveUsers':
     case 'settleMoves':
@@ -133,6 +147,7 @@ function changeInstance(
       break;
     case 'unplace':
       if (instance.leaving !== null || instance.child === null) return;
+      if (decision.preemption) notePreemption(state, instance, decision.preemption);
       unplaceInstance(state, instance, changes);
       break;
     case 'stop':
@@ -217,6 +232,31 @@ function noteStart(state: OrchestratorState, instance: InstanceRecord): void {
   if (assignment) assignment.startedGeneration = instance.generation;
 }
 
+/** Stops the victims of a staged instance, or unplaces it if it may no longer preempt them. */
+function evictVictims(
+  state: OrchestratorState,
+  decision: Extract<Decision, { do: 'evict' }>,
+  atMs: number,
+  changes: Changes,
+): void {
+  const instance = state.instances.get(decision.instance);
+  if (!instance?.displaces || instance.leaving !== null || instance.child === null) return;
+  const { child, displaces, id } = instance;
+  const victims = findVictims(state, instance, child, displaces)?.filter(isStaying);
+  if (!victims) unplaceInstance(state, instance, changes);
+  const preemption = { by: id, priority: priorityOf(state, instance), atMs };
+  for (const victim of victims ?? []) {
+    notePreemption(state, victim, preemption);
+    stopInstance(state, victim, { do: 'stop', instance: victim.id, leaving: 'preempted' }, changes);
+    changes.events.push(...eventsOfPreemption(victim.id, preemption, `node/${child}`));
+  }
+  for (const one of [instance, ...(victims ?? [])]) {
+    one.changedAtMs = atMs;
+    changes.changedServices.add(one.service);
+    changes.changedInstances.add(one.id);
+  }
+}
+
 /** Unplaces an instance that its child has refused. */
 function unplaceInstance(
   state: OrchestratorState,
@@ -229,6 +269,8 @@ function unplaceInstance(
     assignment.startedGeneration = undefined;
   leaveVolumes(state, instance, true);
   removeFromDesiredState(state, instance, changes);
+  releaseWaiting(state, instance, changes);
+  instance.displaces = undefined;
   state.assign(instance, null);
   forgetFinishedMove(state, instance);
   state.setMove(instance, null); // it has no place that it could leave
@@ -319,6 +361,7 @@ function forgetInstance(
   if (instance.child !== null) changes.changedChildren.add(instance.child);
   changes.capacityFreed = true;
   const successors = state.successorsOf(instance.id);
+  releaseWaiting(state, instance, changes);
   state.removeInstance(instance);
   changes.removedInstances.push(instance.id);
   for (const other of successors)
@@ -393,7 +436,7 @@ function createInstance(
     addToDesiredState(
       state,
       instance,
-      { child: decision.child, seen: decision.seen },
+      { child: decision.child, seen: decision.seen, displaces: decision.displaces },
       decider,
       changes,
     );
@@ -402,6 +445,7 @@ function createInstance(
 interface ChosenPlace {
   readonly child: string;
   readonly seen?: PlacementFacts | undefined;
+  readonly displaces?: readonly string[] | undefined;
 }
 
 /**
@@ -415,15 +459,18 @@ function addToDesiredState(
   decider: DecisionAuthor,
   changes: Changes,
 ): void {
-  const { child, seen = null } = placed;
+  const { child, displaces, seen = null } = placed;
   const { atMs, term, leader, votes } = decider;
   const member = state.children.get(child);
   if (!member) return;
-  // Enforces state/exclusive-volumes, even if the state has changed since the decision.
-  if (findVolumeConflict(state, instance, member.record) !== null) {
+  // Enforces state/exclusive-volumes and the rules of preemption, even if the state has changed
+  // since the decision.
+  const victims = displaces && findVictims(state, instance, child, displaces);
+  if (victims === null || findVolumeConflict(state, instance, member.record) !== null) {
     changes.capacityFreed = true;
     return;
   }
+  if (victims) awaitVictims(instance, victims);
   const cause = causeOf(state, instance);
   const { id, service, replaces } = instance;
   const request = requestBehind(state, instance, cause);

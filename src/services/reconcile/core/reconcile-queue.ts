@@ -17,6 +17,7 @@ import type { OrchestratorState } from '../../../core/orchestrator/state/state.t
 import type { StepBudget } from '../../../core/orchestrator/step-budget.ts';
 import { stateOf } from '../../../core/orchestrator/views/views.ts';
 import { waitingPlacesKey } from '../../../core/quotas/allowed-copies.ts';
+import { stopOf } from '../../rollouts/core/stops.ts';
 import { isUpdating } from '../../rollouts/core/update-progress.ts';
 import { EXCLUDED_BY_MODULE } from '../../scheduling/core/module-placer.ts';
 import type { ModuleScores } from '../../scheduling/core/module-scores.ts';
@@ -65,6 +66,8 @@ export class ReconcileQueue {
   readonly #forEachPlace = new Set<string>();
   /** Services with an unplaced instance. */
   readonly #waiting = new Set<string>();
+  /** The priorities of the services that have one. */
+  readonly #priorities = new Map<string, number>();
   /** When each large service last needed no decision. */
   readonly #settledAtMs = new Map<string, number>();
   /**
@@ -88,6 +91,7 @@ export class ReconcileQueue {
       serviceChanged: (key) => {
         this.#dirty.add(key);
         this.#updating.add(key);
+        this.#notePriority(key);
       },
       serviceDue: (key) => this.#dirty.add(key),
       serviceRemoved: (key) => this.#forget(key),
@@ -99,11 +103,19 @@ export class ReconcileQueue {
     });
   }
 
+  #notePriority(key: string): void {
+    const service = this.#state.services.get(key);
+    const { priority = 0 } = service?.specs.get(service.generation) ?? {};
+    if (priority > 0) this.#priorities.set(key, priority);
+    else this.#priorities.delete(key);
+  }
+
   #reset(): void {
     this.#dirty.clear();
     this.#updating.clear();
     this.#forEachPlace.clear();
     this.#waiting.clear();
+    this.#priorities.clear();
     this.#settledAtMs.clear();
     this.#refusals.clear();
     this.#hasCapacityFreed = false;
@@ -114,6 +126,7 @@ export class ReconcileQueue {
     this.#updating.delete(service);
     this.#forEachPlace.delete(service);
     this.#waiting.delete(service);
+    this.#priorities.delete(service);
     this.#refusals.delete(waitingPlacesKey(service));
     this.#settledAtMs.delete(service);
   }
@@ -210,6 +223,7 @@ export class ReconcileQueue {
       nextNumber: round.nextNumber,
       placementBudget: round.placementBudget,
       findPlace: (spec, request) => this.#findPlace(key, spec, request),
+      findPreemption: (...asked) => this.#findPreemption(...asked),
       tryPlace: (spec, request) => {
         const found = this.#placer.findPlace(spec, request);
         return found.ok ? found.value : null;
@@ -267,8 +281,8 @@ export class ReconcileQueue {
 
   /**
    * Yields the services in processing order: those that waited for the policy module, then those
-   * missing only a few instances, then the large ones by increasing shortfall. Each is completed
-   * before the next, so that its cached ranking is reused.
+   * with a priority, then those missing only a few instances, then the large ones by increasing
+   * shortfall. Each is completed before the next, so that its cached ranking is reused.
    */
   *#turns(): Iterable<string> {
     for (const key of this.#scores?.turns() ?? []) {
@@ -276,7 +290,11 @@ export class ReconcileQueue {
       yield key;
     }
     const large: { readonly key: string; readonly missing: number }[] = [];
+    // Otherwise a lower priority would take free capacity, only to be preempted in the next round.
+    const urgent = [...this.#priorities].filter(([key]) => this.#dirty.has(key));
+    for (const [key] of urgent.sort(([, a], [, b]) => b - a)) yield key;
     for (const key of this.#dirty) {
+      if (this.#priorities.has(key)) continue;
       const missing = this.#state.missingOf(key);
       if (missing < limits.decisionsPerRound) yield key;
       else large.push({ key, missing });
@@ -296,6 +314,19 @@ export class ReconcileQueue {
     }
     if (!this.#isAwaitingScores(service)) this.#wait(service, request.instance, found.error);
     return null;
+  }
+
+  #findPreemption(
+    spec: ServiceSpec,
+    request: PlacementRequest,
+    vacated?: InstanceRecord,
+  ): PlacementResult | null {
+    const service = must(this.#state.services.get(request.service), 'a service');
+    if (this.#isAwaitingScores(service.key) || stopOf(service)) return null;
+    const refusals = this.#refusals.get(request.instance) ?? [];
+    const found = this.#placer.findPreemption(spec, request, refusals, vacated);
+    if (found) this.#refusals.delete(request.instance);
+    return found;
   }
 
   #wait(service: string, instance: string, refusals: readonly RefusalView[]): void {

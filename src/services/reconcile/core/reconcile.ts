@@ -48,6 +48,7 @@ import { testAwayFromHome } from '../../applications/core/homes.ts';
 import { awaitsRelease } from '../../applications/core/site-releases.ts';
 import { isRegainingSiblings, stopRemovedMember } from '../../applications/core/switchover.ts';
 import { advanceLiveMoves } from '../../live-migration/core/live-moves.ts';
+import { advancePreemptions } from '../../preemption/core/evictions.ts';
 import { failureOf } from '../../rollouts/core/failures.ts';
 import { recordHalts } from '../../rollouts/core/halts.ts';
 import { decidePostponement } from '../../rollouts/core/postponement.ts';
@@ -110,6 +111,7 @@ function reconcileGroup(plan: ServicePlan): void {
   updateOutdated(plan);
   advanceStaging(plan);
   placeWaiting(plan);
+  advancePreemptions(plan);
   if (!stopOf(plan.service)) for (const part of parts) organiseForUsers(part);
 }
 
@@ -205,7 +207,7 @@ function unplaceRefused(plan: ServicePlan): void {
     const { version = 0 } = observations.children.get(instance.child) ?? {};
     if (version < assignedVersion(instance)) continue;
     observations.refused(instance, instance.child, report.reason, nowMs);
-    plan.decisions.push({ do: 'unplace', instance: instance.id });
+    plan.decisions.push({ do: 'unplace', instance: instance.id, preemption: report.preemption });
     plan.unplaced.add(instance.id);
   }
 }

@@ -25,6 +25,7 @@ import {
   useOfService,
   useOfSpecs,
 } from '../../../core/quotas/namespace-use.ts';
+import { refusePriority } from '../../preemption/core/admission.ts';
 import {
   promoteService,
   restartService,
@@ -53,6 +54,7 @@ export const SERVICE_REQUESTS = {
     since: ({ spec }) => sinceOfResource('Service', spec),
     needs,
     audit: ofService,
+    refuse: (state, { name, spec }) => refusePriority(state, name, spec),
     quota: (state, request) =>
       checkGrowth(state, namespaceOf(request.name), () => growthOfApply(state, request)),
     createsIn: ({ name }) => [namespaceOf(name)],
@@ -88,6 +90,12 @@ export const SERVICE_REQUESTS = {
     since: 1,
     needs,
     audit: (request) => ({ ...ofService(request), action: 'rollback' }),
+    refuse(state, { name, to }) {
+      // A site may return to any version of its parent, which has admitted them all.
+      const service = findOwnService(state, name);
+      const target = service && rollbackTarget(service, to);
+      return target ? refusePriority(state, name, specOf(service, target)) : null;
+    },
     quota: (state, request) =>
       checkGrowth(state, namespaceOf(request.name), () => growthOfRollback(state, request)),
     createsIn: null,

@@ -54,6 +54,15 @@ export interface ReconcileContext {
    * reasons.
    */
   readonly findPlace: (spec: ServiceSpec, request: PlacementRequest) => PlacementResult | null;
+  /**
+   * After `findPlace` has failed: finds a child on which the instance fits by preempting others.
+   * With `vacated`, only the child of that instance is considered, which stops first.
+   */
+  readonly findPreemption: (
+    spec: ServiceSpec,
+    request: PlacementRequest,
+    vacated?: InstanceRecord,
+  ) => PlacementResult | null;
   /** Like `findPlace`, but a failure does not mark the instance as waiting for placement. */
   readonly tryPlace: (spec: ServiceSpec, request: PlacementRequest) => PlacementResult | null;
   /**
@@ -424,12 +433,24 @@ export class ServicePlan {
     // instance runs.
     const spec = must(specs.get(generation), 'spec');
     const hints = placementHintsOf(state, instance);
-    const found = isStaging ? null : this.context.findPlace(spec, { ...request, ...hints });
+    // An update first tries the place of the old instance, so `placeInstance` preempts for it.
+    const found = isStaging
+      ? null
+      : this.#findPlace(spec, { ...request, ...hints }, !isUpdate && !isLive);
     if (!found && this.context.isAwaitingScores()) return;
     const numbers = { number, generation, replaces: replaces?.id ?? null };
     this.#decideCreation(request, found, numbers, { isLive, isStaging, startsBeside });
     if (replaces) this.replacedNow.add(replaces.id);
     this.whole.created += 1;
+  }
+
+  #findPlace(
+    spec: ServiceSpec,
+    request: PlacementRequest,
+    mayPreempt: boolean,
+  ): PlacementResult | null {
+    const found = this.context.findPlace(spec, request);
+    return found ?? (mayPreempt ? this.context.findPreemption(spec, request) : null);
   }
 
   /**
@@ -486,7 +507,7 @@ export class ServicePlan {
     how: Pick<Creation, 'isLive' | 'isStaging' | 'startsBeside'> = {},
   ): void {
     const { addition, avoid, instance: id, place, service, target } = request;
-    const { child = null, facts: seen } = found ?? {};
+    const { child = null, displaces, facts: seen } = found ?? {};
     const { generation, number, replaces } = numbers;
     this.decisions.push({
       do: 'create',
@@ -501,6 +522,7 @@ export class ServicePlan {
       addition,
       ...how,
       child,
+      displaces,
       seen,
     });
   }

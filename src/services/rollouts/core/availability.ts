@@ -8,6 +8,7 @@ import { isForEachPlace, OWN_NODES } from '../../../core/model/spec/replica-coun
 import { mayHaveWork } from '../../../core/orchestrator/children/children.ts';
 import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
+import { isDisplaced } from '../../preemption/core/displaced.ts';
 import { wantedSpec } from '../../reconcile/core/assignments.ts';
 import { placeOfInstance } from '../../reconcile/core/instance-place.ts';
 import { explainSkippedSite } from '../../values/core/rollouts.ts';
@@ -29,8 +30,9 @@ export function explainUnavailable(context: AvailabilityContext, name: string): 
 }
 
 /**
- * Whether a rollout should wait for the instance. It skips an instance that is stopped, whose
- * volume is missing, or whose only place is offline or cordoned, at this level or further down.
+ * Whether a rollout should wait for the instance. It skips an instance that is stopped or
+ * preempted, whose volume is missing, or whose only place is offline or cordoned, at this level or
+ * further down.
  */
 export function canProgress(
   context: AvailabilityContext,
@@ -40,6 +42,7 @@ export function canProgress(
   const { observations, state } = context;
   const updated = hasCurrentVersion ? instance : state.successorOf(instance.id);
   if (updated && observations.reportOf(updated)?.isDeferred) return false;
+  if (updated && isDisplaced(state, updated)) return false;
   if (explainSkippedSite(state, instance) !== null) return false;
   const service = must(state.services.get(instance.service), 'service');
   const spec = wantedSpec(service, state.assignmentOf(instance));

@@ -9,8 +9,10 @@ import { hasReceivedUpdate } from './site-updates.ts';
 export function failureOf(plan: ServicePlan, instance: InstanceRecord): string | null {
   const { nowMs, observations, problemOf } = plan.context;
   const { deadline, maxFailures, provenAfter } = plan.spec.update;
-  // A staged member may be waiting for another one, which has a deadline of its own.
-  const isWaiting = !!plan.spec.application && observations.reportOf(instance)?.isStaged === true;
+  // A staged member may be waiting for another one, which has a deadline of its own. An urgent
+  // instance waits for its victims to stop.
+  const mayWait = !!(plan.spec.application ?? instance.displaces);
+  const isWaiting = mayWait && observations.reportOf(instance)?.isStaged === true;
   const waitsMs = nowMs - observations.unprovenSinceMs(instance, provenAfter, nowMs, isWaiting);
   // A program that alternates between ready and dead never proves itself.
   const limitMs = plan.isReady(instance) ? deadline + provenAfter : deadline;

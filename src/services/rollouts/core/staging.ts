@@ -20,6 +20,7 @@ import {
 } from '../../applications/core/switchover.ts';
 import { placementHintsOf } from '../../reconcile/core/assignments.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
+import type { PlacementResult } from '../../scheduling/core/placer.ts';
 import { isRestoredWithoutData } from '../../volumes/core/shared-folders.ts';
 import { isStateful } from '../../volumes/core/volumes.ts';
 import { mayStayAtCluster } from './site-updates.ts';
@@ -27,7 +28,10 @@ import { stopOf } from './stops.ts';
 import { isRecreating, recreatedInstances } from './update-progress.ts';
 import { replacedInstances } from './versions.ts';
 
-/** Places an unplaced instance, if necessary on the child of the instance that it replaces. */
+/**
+ * Places an unplaced instance: if necessary on the child of the instance that it replaces, and as
+ * a last resort by preempting others.
+ */
 export function placeInstance(plan: ServicePlan, instance: InstanceRecord): void {
   if (hasMissedUpdate(plan, instance)) {
     plan.stop(instance, 'surplus');
@@ -46,28 +50,38 @@ export function placeInstance(plan: ServicePlan, instance: InstanceRecord): void
     plan.isBound(old) &&
     !isRestoredWithoutData(context.state, old) &&
     isStateful(context.state, service, spec);
-  if (!isBound) {
-    const place = plan.placeOf(instance);
-    const request = { service, instance: id, replaces, target, avoid, place, addition };
-    const found = context.findPlace(spec, request);
-    if (found && old?.child === found.child && leaveToCluster(plan, instance, old)) return;
-    if (found) decisions.push({ do: 'place', instance: id, child: found.child, seen: found.facts });
-    if (found || !plan.mayPlaceMore) return;
-  }
-  if (!old) placeInsteadOfSibling(plan, instance);
+  const place = plan.placeOf(instance);
+  const request = { service, instance: id, replaces, target, avoid, place, addition };
+  const take = ({ child, displaces, facts: seen }: ChosenChild, isStaging?: true) => {
+    if (old?.child !== child || !leaveToCluster(plan, instance, old))
+      decisions.push({ do: 'place', instance: id, child, seen, displaces, isStaging });
+  };
+  const free = isBound ? null : context.findPlace(spec, request);
+  if (free) take(free);
+  if (free || (!isBound && !plan.mayPlaceMore)) return;
+  if (!old && placeInsteadOfSibling(plan, instance)) return;
   const isStopFirst = instance.isStaging && !instance.startsBeside;
-  if (!old?.child || !(isStopFirst || mayStopFirst(plan, instance, old))) return;
-  const { facts: seen, fits } = context.tryPlaceOf(instance, old, isBound === true);
-  if (!fits || leaveToCluster(plan, instance, old)) return;
-  decisions.push({ do: 'place', instance: id, child: old.child, seen, isStaging: true });
+  const vacated = old && (isStopFirst || mayStopFirst(plan, instance, old)) ? old : undefined;
+  const own = vacated && context.tryPlaceOf(instance, vacated, isBound === true);
+  if (vacated?.child && own?.fits) take({ child: vacated.child, facts: own.facts }, true);
+  if (own?.fits || instance.migration) return;
+  // preemption/last-resort
+  const instead = vacated && context.findPreemption(spec, request, vacated);
+  const taken = instead ?? (isBound ? null : context.findPreemption(spec, request));
+  if (taken) take(taken, instead ? true : undefined);
+}
+
+interface ChosenChild extends Omit<PlacementResult, 'facts'> {
+  readonly facts: PlacementResult['facts'] | undefined;
 }
 
 /** Stages a new member of an application where the update frees a port or capacity for it. */
-function placeInsteadOfSibling(plan: ServicePlan, instance: InstanceRecord): void {
+function placeInsteadOfSibling(plan: ServicePlan, instance: InstanceRecord): boolean {
   const sibling = instance.startsBeside && findOutdatedSibling(plan);
-  if (!sibling?.child) return;
+  if (!sibling?.child) return false;
   const { facts: seen, fits } = plan.context.tryPlaceOf(instance, sibling, false);
   if (fits) plan.decisions.push({ do: 'place', instance: instance.id, child: sibling.child, seen });
+  return fits;
 }
 
 /**

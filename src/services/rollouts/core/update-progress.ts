@@ -272,7 +272,8 @@ export function updateOutdated(plan: ServicePlan): void {
       continue;
     }
     if (isAbsent(spec)) continue; // it has no successor
-    if (instance.child === null && !plan.isCanaryWaiting) {
+    // An instance that waits for its victims has no place yet that a successor could take over.
+    if ((instance.child === null || instance.displaces) && !plan.isCanaryWaiting) {
       plan.stop(instance, 'updating'); // a new one is created for the place that is free then
       slots -= 1;
       continue;

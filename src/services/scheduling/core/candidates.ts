@@ -38,6 +38,7 @@ interface ChildCapacity {
 interface TentativePlacement {
   readonly instance: string;
   readonly demanded: PlacementDemand;
+  readonly displaces?: readonly string[] | undefined;
 }
 
 export class Candidates {
@@ -77,6 +78,11 @@ export class Candidates {
 
   all(): Iterable<Candidate> {
     return this.#candidates.values();
+  }
+
+  /** The placements of this round on the child. */
+  givenTo(child: string): readonly TentativePlacement[] {
+    return this.#given.get(child) ?? [];
   }
 
   names(): string[] {

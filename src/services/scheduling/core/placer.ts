@@ -29,15 +29,20 @@ import { POLICIES } from '../../../core/placement/policies.ts';
 import { type RankedChoice, Ranking } from '../../../core/placement/ranking.ts';
 import type { Candidate } from '../../../core/placement/requirement.ts';
 import { checkSatisfiable } from '../../../core/placement/satisfiable.ts';
-import { refusalsOf } from '../../../core/placement/scoring.ts';
+import { refusalsOf, reserveDemand } from '../../../core/placement/scoring.ts';
 import { ApplicationHomes } from '../../applications/core/homes.ts';
 import {
   isOutdatedInstance,
   isRemoved,
   siblingInstancesOn,
 } from '../../applications/core/members.ts';
-import { NearPlaces, type NearRequest } from '../../connections/core/near-places.ts';
+import {
+  type NearPlace,
+  NearPlaces,
+  type NearRequest,
+} from '../../connections/core/near-places.ts';
 import type { DistantChildren } from '../../connections/core/near-uses.ts';
+import { Preemptor, type UrgentInstance } from '../../preemption/core/preemptor.ts';
 import { placementHintsOf } from '../../reconcile/core/assignments.ts';
 import { PlaceFinder, type Places } from '../../reconcile/core/places.ts';
 import {
@@ -49,7 +54,7 @@ import { VolumePlacer } from '../../volumes/core/volume-placer.ts';
 import { findVolumeConflict } from '../../volumes/core/volumes.ts';
 import { Candidates } from './candidates.ts';
 import { DemandCache, type PlacementDemand } from './demands.ts';
-import type { ModulePlacer } from './module-placer.ts';
+import { EXCLUDED_BY_MODULE, type ModulePlacer } from './module-placer.ts';
 import { counted, RankingCache } from './ranking-cache.ts';
 
 /**
@@ -57,6 +62,8 @@ import { counted, RankingCache } from './ranking-cache.ts';
  * demands than there are cached rankings would never be ready.
  */
 const PREPARING_STEPS_MAX = 64;
+
+const NO_CHILDREN: DistantChildren = new Map();
 
 export interface PlacementRequest extends NearRequest {
   /** The place that the instance is bound to (see places.ts), or undefined if any child will do. */
@@ -67,6 +74,20 @@ export interface PlacementRequest extends NearRequest {
 export interface PlacementResult {
   readonly child: string;
   readonly facts: PlacementFacts;
+  /** The instances on the child that have to stop before the instance fits. */
+  readonly displaces?: readonly string[] | undefined;
+}
+
+type FindAmong = Parameters<VolumePlacer['find']>[3];
+type Found = Result<PlacementResult, readonly RefusalView[]>;
+
+/** What the search for one instance has in common with its second pass, which may preempt. */
+interface Search {
+  readonly spec: ServiceSpec;
+  readonly request: PlacementRequest;
+  readonly near: NearPlace;
+  /** Set in the second pass: the children that the policy module has excluded in the first. */
+  readonly preemptsExcept?: readonly RefusalView[] | undefined;
 }
 
 export class Placer {
@@ -83,6 +104,11 @@ export class Placer {
   readonly #places = new PlaceFinder();
   readonly #volumes: VolumePlacer;
   readonly #homes: ApplicationHomes;
+  readonly #preemptor: Preemptor;
+  /** The last search, if it has failed. Its second pass has to use the same `near` place. */
+  #failed: Search | null = null;
+  /** The services and places for which preemption has found nothing in this round. */
+  readonly #hopeless = new Set<string>();
   readonly #budget: StepBudget;
   #isPreparing = false;
   /** For how many rounds in a row this service has waited. */
@@ -105,6 +131,7 @@ export class Placer {
     this.#demands = new DemandCache(state, init.policy);
     this.#homes = new ApplicationHomes(state, this.#demands);
     this.#candidates = new Candidates(state, observed, this.#demands);
+    this.#preemptor = new Preemptor(state, this.#candidates);
     this.#rankings = new RankingCache(this.#candidates);
     this.#near = new NearPlaces(state, observed, this.#demands);
   }
@@ -145,6 +172,7 @@ export class Placer {
     if (!this.#isPreparing) this.#prepared.steps = 0;
     this.#isRefreshed = this.#isPreparing = false;
     this.#counts.clear();
+    this.#hopeless.clear();
     this.#rankings.beginRound(nowMs);
     this.#volumes.beginRound();
     this.#homes.beginRound();
@@ -177,56 +205,119 @@ export class Placer {
    * Finds a child for the instance, or the reasons why there is none. Each placement of a round
    * takes into account those before it.
    */
-  findPlace(
+  findPlace(spec: ServiceSpec, request: PlacementRequest): Found {
+    this.#failed = null;
+    if (this.#isPreparing) return refused([]);
+    const limit = this.#limitFor(request.service);
+    if (!this.#refresh(limit)) return this.#continueLater(request.service);
+    const near = this.#near.find(spec, request, this.#candidates.all());
+    if (!near.ok) return near;
+    const search = { spec, request, near: near.value };
+    const found = this.#search(search);
+    if (!found.ok) this.#failed = search;
+    return found;
+  }
+
+  /**
+   * Searches again after `findPlace` has failed with `refusals`, as if the instances with a lower
+   * priority were gone. With `vacated`, searches only the node of that instance, which stops first.
+   */
+  findPreemption(
     spec: ServiceSpec,
     request: PlacementRequest,
-  ): Result<PlacementResult, readonly RefusalView[]> {
-    const found = this.#find(spec, request);
+    refusals: readonly RefusalView[],
+    vacated?: InstanceRecord,
+  ): PlacementResult | null {
+    const { priority = 0 } = spec;
+    if (priority === 0 || this.#isPreparing) return null;
+    const preemptsExcept = refusals.filter(({ detail }) => detail === EXCLUDED_BY_MODULE);
+    if (vacated) return this.#preemptInstead(spec, request, vacated, preemptsExcept);
+    const { addition, instance, place, service, target } = request;
+    const isTypical = !addition && !target && this.#excludedFor(request, NO_CHILDREN).size === 0;
+    const key = `${service} ${place}`;
+    if (isTypical && this.#hopeless.has(key)) return null;
+    let near = this.#failed?.request.instance === instance ? this.#failed.near : undefined;
+    if (!near) {
+      this.#near.forgetRefusals();
+      const found = this.#near.find(spec, request, this.#preemptor.candidatesFor(priority));
+      if (found.ok) near = found.value;
+    }
+    const found = near && this.#search({ spec, request, near, preemptsExcept });
+    if (found?.ok) return found.value;
+    if (isTypical) this.#hopeless.add(key);
+    return null;
+  }
+
+  #preemptInstead(
+    spec: ServiceSpec,
+    request: PlacementRequest,
+    vacated: InstanceRecord,
+    excluded: readonly RefusalView[],
+  ): PlacementResult | null {
+    const own = this.findPlaceOf(
+      must(this.#state.instances.get(request.instance), 'a successor'),
+      vacated,
+    );
+    const node = this.#candidates.get(vacated.child ?? '');
+    if (own.ok || own.error.length === 0 || !own.error.every(isLackOfCapacity)) return null;
+    if (node?.kind !== 'node' || excluded.some(({ child }) => child === node.name)) return null;
+    const onNode = specForPlacement(spec, '');
+    const demanded = this.#demands.of(onNode, request);
+    const found = this.#preempt({ spec: onNode, vacated }, demanded, request, [node]);
+    return found.ok ? found.value : null;
+  }
+
+  #limitFor(key: string): number {
+    const { service, steps } = this.#prepared;
+    const isOverdue = service === key && steps >= PREPARING_STEPS_MAX;
+    return isOverdue ? Number.POSITIVE_INFINITY : this.#budget.records;
+  }
+
+  #search(search: Search): Found {
+    const { request, spec } = search;
+    const found = this.#find(search);
     if (found.ok && this.#volumes.handles(spec, request))
       this.#volumes.notePlace(spec, request, found.value.child);
     return found;
   }
 
-  #find(
-    spec: ServiceSpec,
-    request: PlacementRequest,
-  ): Result<PlacementResult, readonly RefusalView[]> {
-    if (this.#isPreparing) return refused([]);
-    const { service, steps } = this.#prepared;
-    const isOverdue = service === request.service && steps >= PREPARING_STEPS_MAX;
-    const limit = isOverdue ? Number.POSITIVE_INFINITY : this.#budget.records;
-    if (!this.#refresh(limit)) return this.#continueLater(request.service);
-    const near = this.#near.find(spec, request, this.#candidates.all());
-    if (!near.ok) return near;
-    const { child: place = request.place, distant, distantFromUsers } = near.value;
+  #find({ near, preemptsExcept, request, spec }: Search): Found {
+    const { child: place = request.place, distant, distantFromUsers } = near;
+    const all = () =>
+      preemptsExcept ? this.#preemptor.candidatesFor(spec.priority ?? 0) : this.#candidates.all();
     const lacking = excludeLackingChildren(
       this.#state,
       spec,
       place,
       this.#excludedFor(request, distant),
     );
-    const allowed = this.#homes.restrict(request, lacking, this.#candidates.all());
+    const allowed = this.#homes.restrict(request, lacking, all());
     if (!allowed.ok) return allowed;
     const exclude = allowed.value;
     const own = specForPlacement(spec, pathOfChild(this.#state, place));
     const demanded = this.#demands.of(own, request);
+    const findOnce: FindAmong = (asked, excluded, among) => {
+      const candidates = this.#candidatesFor(asked, among);
+      if (!preemptsExcept) return this.#findOnce(demanded, asked, excluded, candidates, among);
+      const isAllowed = ({ name }: Candidate) =>
+        !excluded.has(name) && !preemptsExcept.some(({ child }) => child === name);
+      return this.#preempt({ spec: own }, demanded, asked, candidates.filter(isAllowed));
+    };
     if (this.#volumes.handles(spec, request)) {
       const asked = { ...request, exclude, nearPlace: place, demand: demanded.demand };
-      const found = this.#volumes.find(spec, asked, this.#candidates.all(), (...among) =>
-        this.#findOnce(demanded, ...among),
-      );
+      const found = this.#volumes.find(spec, asked, all(), findOnce);
       if (found) return found;
     }
     if (distantFromUsers && distantFromUsers.size > 0) {
-      const found = this.#findOnce(demanded, request, new Map([...distantFromUsers, ...exclude]));
-      if (found.ok || near.value.waitsForCapacity) return found;
+      const found = findOnce(request, new Map([...distantFromUsers, ...exclude]), []);
+      if (found.ok || near.waitsForCapacity) return found;
     }
-    if (place !== undefined || request.addition?.near || this.module)
-      return this.#findOnce(demanded, { ...request, place }, exclude);
+    if (place !== undefined || request.addition?.near || this.module || preemptsExcept)
+      return findOnce({ ...request, place }, exclude, []);
     const counts = POLICIES[demanded.policy].countsInstances
       ? this.#countsOf(request.service)
       : undefined;
-    const ranking = this.#rankings.rankingFor(demanded, limit, counts);
+    const ranking = this.#rankings.rankingFor(demanded, this.#limitFor(request.service), counts);
     if (!ranking) return this.#continueLater(request.service);
     const found = ranking.best(exclude);
     if (!found)
@@ -236,27 +327,50 @@ export class Placer {
     return ok({ child: found.child, facts: found.facts });
   }
 
-  /**
-   * Places an instance without a cached ranking, for a demand that no other instance shares. If
-   * `among` is not empty, only those children are considered.
-   */
-  #findOnce(
-    demanded: PlacementDemand,
-    { instance, place, service }: PlacementRequest,
-    exclude: ReadonlyMap<string, string>,
-    among: readonly string[] = [],
-  ): Result<PlacementResult, readonly RefusalView[]> {
+  /** The children at the instance's place. If `among` is not empty, only those. */
+  #candidatesFor({ place }: PlacementRequest, among: readonly string[]): Candidate[] {
     const isAnywhere = place === undefined || place === OWN_NODES;
     const all = isAnywhere
       ? [...this.#candidates.all()]
       : [this.#candidates.get(place) ?? []].flat();
-    const candidates = all.filter(
+    return all.filter(
       ({ kind, name }) =>
         (place !== OWN_NODES || kind === 'node') && (among.length === 0 || among.includes(name)),
     );
+  }
+
+  /** Takes the cheapest preemption. Its refusals are empty, because the first pass has them. */
+  #preempt(
+    urgent: Pick<UrgentInstance, 'spec' | 'vacated'>,
+    demanded: PlacementDemand,
+    { instance, service }: PlacementRequest,
+    candidates: readonly Candidate[],
+  ): Found {
+    const { demand } = demanded;
+    const offers = this.#preemptor.findCheapest({ ...urgent, service, demand }, candidates);
+    const counts = this.#countsOf(service);
+    const cheapest = offers.map(({ candidate }) => counted(candidate, counts));
+    const { child, facts } = Ranking.of(demand, demanded.policy, cheapest).best() ?? {};
+    const offer = offers.find(({ candidate }) => candidate.name === child);
+    if (child === undefined || !facts || !offer) return refused([]);
+    const displaces = offer.displaces.length > 0 ? offer.displaces : undefined;
+    const left = reserveDemand(demand, must(this.#candidates.get(child), 'a candidate'));
+    this.#candidates.give(child, { instance, demanded, displaces }, left);
+    counts.set(child, (counts.get(child) ?? 0) + 1);
+    return ok({ child, facts, displaces });
+  }
+
+  /** Places an instance without a cached ranking, for a demand that no other instance shares. */
+  #findOnce(
+    demanded: PlacementDemand,
+    { instance, place, service }: PlacementRequest,
+    exclude: ReadonlyMap<string, string>,
+    candidates: readonly Candidate[],
+    among: readonly string[],
+  ): Found {
     // The policy module is not consulted if volumes, a `near` group or `per-node` already determine
     // the placement.
-    const isOpen = isAnywhere && among.length === 0;
+    const isOpen = (place === undefined || place === OWN_NODES) && among.length === 0;
     const found =
       this.module && isOpen
         ? this.#chooseByModule(this.module, service, demanded, candidates, exclude)
@@ -305,7 +419,7 @@ export class Placer {
   ): Result<PlacementFacts | undefined, readonly RefusalView[]> {
     this.#refresh();
     const candidate = this.#candidates.get(old.child ?? '');
-    if (!candidate) return refused([]);
+    if (!candidate || old.displaces) return refused([]);
     const { kind, name } = candidate;
     const exclude = new Map<string, string>();
     if (!this.#near.isNear(successor.service, candidate))
@@ -342,7 +456,7 @@ export class Placer {
     const service = must(state.services.get(successor.service), 'a service');
     const own = old.service === service.key ? [old] : [];
     const siblings = siblingInstancesOn(state, service, candidate.name).filter(
-      (one) => !one.isStaging && isOutdatedInstance(state, one),
+      (one) => !one.isStaging && !one.displaces && isOutdatedInstance(state, one),
     );
     const usedHostPorts = new Set(candidate.usedHostPorts);
     let { summary } = candidate;
@@ -363,6 +477,14 @@ export class Placer {
    */
   checkSatisfiable(spec: ServiceSpec, nowMs: number): Result<null, readonly RefusalView[]> {
     return checkSatisfiable(this.#demands.requirementOf(spec), this.candidatesAt(nowMs));
+  }
+
+  /** The current candidates with their reclaimable capacity, for the summary of this cluster. */
+  reportedCandidatesAt(nowMs: number): readonly Candidate[] {
+    return this.candidatesAt(nowMs).map((candidate) => {
+      const summary = this.#preemptor.summaryOf(candidate);
+      return summary === candidate.summary ? candidate : { ...candidate, summary };
+    });
   }
 
   /** The current candidates, for use outside a round. */

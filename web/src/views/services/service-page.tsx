@@ -131,6 +131,7 @@ function factsOf({
     Version: generation,
     Runtime: runtimesOf(spec),
     Image: spec.runtime === 'container' && spec.image,
+    Priority: spec.priority,
     'CPU per instance': readableCpu(cpu * 1000),
     'Memory per instance': memory !== undefined && readableBytes(memory),
     'Published at': openPorts?.map((port) => formatEndpoint(port)).join(', '),

@@ -1,0 +1,293 @@
+/** Priority and preemption in a tree (ADR 0075), in virtual time. */
+import { describe, expect, it } from 'vitest';
+import { must } from '../../src/core/base/assert.ts';
+import { chance, integerBetween, Prng, pick } from '../../src/core/base/prng.ts';
+import { CodedError } from '../../src/core/model/errors.ts';
+import type { ClientRequest } from '../../src/core/model/requests.ts';
+import { applicationRequest } from '../../src/services/applications/core/testing/manifests.ts';
+import { series } from '../rig/series.ts';
+import { PreemptionMonitor } from './preemption-monitor.ts';
+import { Scenario, specOf } from './scenario.ts';
+
+const SECOND = 1_000;
+const VOLUME = { volumes: [{ name: 'data', path: 'data' }] };
+const cpu = (cores: number, more: object = {}) => ({ resources: { cpu: cores }, ...more });
+
+/** Nodes of two cores. The namespaces `default` and `city` allow priorities up to 100. */
+class Tree extends Scenario {
+  readonly #monitor = new PreemptionMonitor(this.world);
+
+  static async start(clusters: number, nodes: number, seed = 7): Promise<Tree> {
+    const tree = new Tree((await Scenario.boot({ clusters, seed }, nodes)).world);
+    for (const name of ['default', 'city']) await tree.allow(name, 100);
+    return tree;
+  }
+
+  async allow(name: string, maxPriority: number): Promise<void> {
+    const spec = { maxPriority };
+    await this.submit({ type: 'applyResource', kind: 'Namespace', name, labels: {}, spec });
+  }
+
+  async submit(request: ClientRequest): Promise<void> {
+    const answer = await this.world.submit(this.root, request);
+    expect(answer.ok || answer.error).toBe(true);
+  }
+
+  async deploy(name: string, spec: object, seconds = 5): Promise<void> {
+    await this.submit({ type: 'applyService', name, labels: {}, spec: specOf(spec) });
+    await this.run(seconds);
+  }
+
+  async delete(name: string): Promise<void> {
+    await this.submit({ type: 'deleteService', name });
+    await this.run(15);
+  }
+
+  run(seconds: number): Promise<void> {
+    return this.#monitor.run(seconds * SECOND);
+  }
+
+  /** The services of the running programs, sorted. */
+  running(): string[] {
+    return this.#monitor
+      .programs()
+      .map(({ service }) => service)
+      .sort();
+  }
+
+  events(subject: RegExp): string[] {
+    const all = must(this.root.driver, 'the root').core.eventsAfter(0);
+    return all.filter((one) => subject.test(one.subject)).map(({ message }) => message);
+  }
+
+  outcomes(service: string) {
+    const { versions } = this.root.driver?.core.state.services.get(service) ?? {};
+    return versions?.map(({ outcome }) => outcome);
+  }
+
+  checkQuiet(): Promise<void> {
+    return this.#monitor.checkQuiet();
+  }
+}
+
+describe.each([
+  { where: 'on a worker', clusters: 0, replicas: 1 },
+  { where: 'at one site', clusters: 1, replicas: 1 },
+  { where: 'at every site', clusters: 1, replicas: 'per-site' },
+])('one box $where', ({ clusters, replicas }) => {
+  const sized = (cores: number, more: object = {}) => cpu(cores, { replicas, ...more });
+
+  it('takes the fewest victims, then the lowest priority, and they return (preemption/fewest-victims)', async () => {
+    const t = await Tree.start(clusters, 1);
+    await t.deploy('a', sized(0.25));
+    await t.deploy('b', sized(0.25));
+    await t.deploy('c', sized(0.75, { priority: 2 }));
+    await t.deploy('d', sized(0.75, { priority: 1 }));
+    await t.deploy('triage', sized(0.5, { priority: 10 }));
+    expect(t.running()).toEqual(['c', 'd', 'triage']);
+    expect(t.views('a')[0]?.reason).toMatch(/^preempted by d-[\d.]+ \(priority 1\); /);
+    expect(t.events(/^instance\/triage/).join()).toMatch(/preempts d-\d+ on /);
+    await t.checkQuiet();
+    await t.delete('triage');
+    expect(t.running()).toEqual(['a', 'b', 'c', 'd']);
+    expect(t.views('a')[0]?.reason).toBe('');
+  });
+
+  it('stops nothing for an equal priority, data, or an instance that still would not fit', async () => {
+    const t = await Tree.start(clusters, 1);
+    await t.deploy('db', sized(0.5, VOLUME));
+    await t.deploy('peer', sized(0.5, { priority: 10 }));
+    await t.deploy('web', sized(1));
+    await t.deploy('triage', sized(1.25, { priority: 10 }), 20);
+    expect([t.running(), t.starts()]).toEqual([['db', 'peer', 'web'], 3]);
+    await t.deploy('peer', sized(0.5, { priority: 9 }), 10);
+    expect(t.running()).toEqual(['db', 'triage']);
+  });
+
+  it('changes a priority without a restart', async () => {
+    const t = await Tree.start(clusters, 1);
+    await t.deploy('web', sized(2));
+    await t.deploy('web', sized(2, { priority: 10 }));
+    await t.deploy('triage', sized(1, { priority: 10 }));
+    expect([t.running(), t.starts()]).toEqual([['web'], 1]);
+  });
+
+  it('stops nothing for a program that cannot be downloaded (preemption/stage-before-evict)', async () => {
+    const t = await Tree.start(clusters, 1);
+    const { host } = must(t.world.nodes[0], 'a node');
+    host.download = async ({ spec }) => {
+      if (spec.env.IMAGE === 'typo') throw new CodedError('image_not_found', 'typo');
+    };
+    await t.deploy('web', sized(2));
+    await t.deploy('triage', sized(1, { priority: 10, env: { IMAGE: 'typo' } }), 30);
+    expect([t.running(), t.starts()]).toEqual([['web'], 1]);
+    await t.deploy('triage', sized(1, { priority: 10 }), 30);
+    expect(t.running()).toEqual(['triage']);
+  });
+
+  it('checks the priorities again before it evicts, also after a power cut', async () => {
+    const t = await Tree.start(clusters, 1);
+    const node = must(t.world.nodes[0], 'a node');
+    const { download } = node.host;
+    await t.deploy('web', sized(2));
+    node.host.download = () => new Promise(() => undefined);
+    await t.deploy('triage', sized(1, { priority: 10 }));
+    await t.deploy('web', sized(2, { priority: 10 }));
+    node.cutPower();
+    node.host.download = download;
+    node.start();
+    await t.run(30);
+    expect([t.running(), t.starts()]).toEqual([['web'], 2]);
+  });
+
+  it('takes a host port from its lower-priority user', async () => {
+    const t = await Tree.start(clusters, 1);
+    const port = { ports: [{ name: 'http', hostPort: 8080 }] };
+    await t.deploy('web', sized(0.25, port));
+    await t.deploy('other', sized(1));
+    await t.deploy('triage', sized(0.25, { priority: 10, ...port }), 10);
+    expect(t.running()).toEqual(['other', 'triage']);
+  });
+
+  it('preempts for the update of a database that has grown', async () => {
+    const t = await Tree.start(clusters, 1);
+    await t.deploy('db', sized(1, { priority: 10, ...VOLUME }));
+    await t.deploy('a', sized(0.5));
+    await t.deploy('b', sized(0.5, { priority: 1 }), 15);
+    await t.deploy('db', sized(1.5, { priority: 10, ...VOLUME }), 30);
+    expect([t.running(), t.outcomes('db')]).toEqual([
+      ['b', 'db'],
+      ['worked', 'worked'],
+    ]);
+  });
+
+  it('does not roll back a version whose instance is preempted (preemption/no-failed-rollout)', async () => {
+    const t = await Tree.start(clusters, 1);
+    const update = { provenAfter: '20s', deadline: '30s' };
+    await t.deploy('web', sized(1, { update }), 30);
+    await t.deploy('web', sized(1, { update, env: { VERSION: '2' } }), 8);
+    await t.deploy('triage', sized(2, { priority: 10 }), 120);
+    expect(t.running()).toEqual(['triage']);
+    await t.delete('triage');
+    await t.run(40);
+    expect([t.running(), t.outcomes('web')]).toEqual([['web'], ['worked', 'worked']]);
+  });
+
+  it('preempts an application as a whole, and for one (preemption/whole-applications)', async () => {
+    const t = await Tree.start(clusters, 1);
+    await t.submit(applicationRequest('ads', { web: sized(1), cache: sized(0.25) }));
+    await t.submit(applicationRequest('till', { db: sized(0.25, VOLUME), app: sized(0.5) }));
+    await t.run(10);
+    const urgent = sized(0.5, { priority: 10 });
+    await t.submit(applicationRequest('aid', { api: urgent, map: urgent }));
+    await t.run(15);
+    expect(t.running()).toEqual(['aid-api', 'aid-map', 'till-app', 'till-db']);
+    await t.checkQuiet();
+  });
+
+  it('names no instance of another namespace (preemption/names-stay-private)', async () => {
+    const t = await Tree.start(clusters, 1);
+    await t.deploy('web', sized(2));
+    await t.deploy('triage.city', sized(1, { priority: 10 }));
+    const ofVictim = [...t.events(/^instance\/web/), ...t.views('web').map((one) => one.reason)];
+    expect(ofVictim.join()).toContain('preempted by a service of another namespace (priority 10)');
+    expect(ofVictim.join()).not.toMatch(/triage|city_/);
+    expect(t.events(/^instance\/city_/).join()).toContain('preempts an instance of another');
+    expect(t.events(/^instance\/city_/).join()).not.toContain('web');
+    expect(t.events(/^(node|cluster)\//).join()).toMatch(/city_triage-\d+ .* preempts web-\d+/);
+  });
+});
+
+describe('a root with three sites', () => {
+  it('uses free capacity first, and places a victim elsewhere (preemption/last-resort)', async () => {
+    const t = await Tree.start(3, 1);
+    await t.deploy('web', cpu(1, { replicas: 2, placement: { policy: 'spread' } }));
+    await t.deploy('first', cpu(2, { priority: 10 }));
+    expect(t.starts()).toBe(3);
+    await t.deploy('second', cpu(2, { priority: 10 }), 15);
+    expect(t.running()).toEqual(['first', 'second', 'web', 'web']);
+  });
+
+  it('finds the site with the lowest priority from the summaries alone', async () => {
+    const t = await Tree.start(3, 1);
+    await t.deploy('db', cpu(2, { placement: { cluster: 'c1' }, ...VOLUME }));
+    await t.deploy('till', cpu(2, { placement: { cluster: 'c2' }, priority: 5 }));
+    await t.deploy('ads', cpu(2, { placement: { cluster: 'c3' }, priority: 1 }));
+    await t.deploy('triage', cpu(2, { priority: 10 }));
+    expect(t.running()).toEqual(['db', 'till', 'triage']);
+    expect(t.events(/^instance\/triage/).join()).not.toContain('REFUSED');
+  });
+
+  it('does not choose an offline site (preemption/same-constraints)', async () => {
+    const t = await Tree.start(2, 1);
+    await t.deploy('till', cpu(2, { placement: { cluster: 'c1' }, priority: 5 }));
+    await t.deploy('ads', cpu(2, { placement: { cluster: 'c2' } }));
+    t.cutOff('c2');
+    await t.run(20);
+    await t.deploy('triage', cpu(2, { priority: 10 }));
+    expect(t.places('triage')).toEqual(['c1/n1']);
+  });
+});
+
+it('an offline site preempts by itself when it loses a node', async () => {
+  const t = await Tree.start(1, 2);
+  await t.deploy('till', cpu(2, { priority: 10 }));
+  await t.deploy('ads', cpu(2));
+  t.cutOff('c1');
+  t.world.node(must(t.places('till')[0], 'a node')).cutPower();
+  await t.run(90);
+  expect(t.running()).toEqual(['till']);
+});
+
+it('refuses a priority above the maximum on every route (preemption/within-namespace-maximum)', async () => {
+  const t = await Tree.start(0, 1);
+  const [high, low] = [cpu(0.25, { priority: 50 }), cpu(0.25, { env: { VERSION: '2' } })];
+  for (const spec of [high, low]) {
+    await t.submit(applicationRequest('shop', { web: spec }));
+    await t.deploy('web', spec, 30);
+  }
+  await t.deploy('kept', high);
+  await t.allow('default', 49);
+  const requests: ClientRequest[] = [
+    { type: 'applyService', name: 'new', labels: {}, spec: specOf(high) },
+    { type: 'rollbackService', name: 'web' },
+    applicationRequest('other', { web: high }),
+    { type: 'rollbackApplication', name: 'shop' },
+  ];
+  for (const request of requests)
+    expect(await t.world.submit(t.root, request), request.type).toMatchObject({
+      error: { code: 'priority_not_allowed' },
+    });
+  expect(t.events(/^service\/kept/)).toContain('still has priority 50: no longer allowed');
+});
+
+const SEEDS = Array.from({ length: series(4, 150) }, (_, at) => at + 1);
+
+it.each(SEEDS)('random services and faults keep the invariants, seed %i', async (seed) => {
+  const random = new Prng(seed);
+  const t = await Tree.start(integerBetween(random, 0, 2), integerBetween(random, 1, 2), seed);
+  const specs = new Map<string, object>();
+  for (let step = 0; step < 16; step++) {
+    const name = `s${integerBetween(random, 1, 7)}`;
+    const fresh = cpu(integerBetween(random, 1, 6) / 4, {
+      replicas: pick(random, [1, 2, 3, 'per-site']),
+      ...(chance(random, 0.15) && { replicas: 1, ...VOLUME }),
+    });
+    const spec = { ...(specs.get(name) ?? fresh), priority: pick(random, [0, 0, 1, 5, 10]) };
+    if (specs.has(name) && chance(random, 0.3)) {
+      specs.delete(name);
+      await t.delete(name);
+    } else {
+      specs.set(name, spec);
+      await t.deploy(name, spec, pick(random, [0, 0.02, 0.1, 3]));
+    }
+    if (!chance(random, 0.3)) continue;
+    const machine = pick(random, t.world.machines());
+    machine.cutPower();
+    await t.run(pick(random, [1, 10]));
+    machine.start();
+    await t.run(5);
+  }
+  await t.run(120);
+  await t.checkQuiet();
+});
