@@ -1,30 +1,32 @@
 /** `--example federated`: three sites train one model (examples/federated/tasks.yaml). */
 
-import { execFile } from 'node:child_process';
-import { once } from 'node:events';
-import { dirname, join } from 'node:path';
-import { promisify } from 'node:util';
 import { ObjectClient } from '../features/artifacts/cli/object-client.ts';
 import { RunClient } from '../features/tasks/cli/run-client.ts';
 import { taskKind } from '../features/tasks/core/kinds/task/kind.ts';
 import type { TaskView } from '../features/tasks/core/kinds/task/schema.ts';
 import type { RunView } from '../features/tasks/core/run-view.ts';
-import { type Edge, environmentOf } from './edge.ts';
-import { BIN_DIRECTORY, EXAMPLES_DIRECTORY } from './plan.ts';
+import type { DemoExample, ExampleStage } from './example.ts';
 
 const ROUNDS = 8;
 const WAIT_MS = 20_000;
 
-const say = (text: string) => void process.stdout.write(`${text}\n`);
+export const federated: DemoExample = {
+  summary: 'three sites train one model without sharing their data',
+  // The scripts of the example contain these names.
+  sites: [
+    { cluster: 'oulu', position: '65.0593,25.4663', nodes: ['n1'] },
+    { cluster: 'munich', position: '48.1497,11.5679', nodes: ['n1'] },
+    { cluster: 'messina', position: '38.1897,15.5534', nodes: ['n1'] },
+  ],
+  run: trainTogether,
+  commands: [
+    'tendril task submit train --follow    # one more round',
+    'tendril object list    # the model and the updates',
+    'tendril get tasks',
+  ],
+};
 
-export async function trainTogether(edge: Edge, signal: AbortSignal): Promise<void> {
-  const { client, directory } = edge;
-  const tendril = async (...words: readonly string[]) => {
-    say(`$ tendril ${words.join(' ')}`);
-    const options = { cwd: dirname(EXAMPLES_DIRECTORY), env: environmentOf(directory), signal };
-    const program = join(BIN_DIRECTORY, 'tendril');
-    say((await promisify(execFile)(program, words, options)).stdout.trimEnd());
-  };
+async function trainTogether({ edge: { client }, say, tendril }: ExampleStage): Promise<void> {
   await tendril('apply', '-f', 'examples/federated/tasks.yaml');
   await tendril('object', 'set', 'model', 'examples/federated/model.json');
   say(`
@@ -54,16 +56,4 @@ async function untilSucceeded(runs: RunClient, id: string): Promise<RunView> {
   const failed = run.parts.find(({ state }) => state !== 'SUCCEEDED');
   if (failed) throw new Error(`${id} has failed: ${failed.output || failed.reason}`);
   return run;
-}
-
-/** Resolves when `signal` aborts. */
-export async function stayUp({ directory }: Edge, signal: AbortSignal): Promise<void> {
-  say(`
-The clusters run until Ctrl-C. In another terminal:
-  . ${directory}/env    # run this first
-  tendril task submit train --follow    # one more round
-  tendril object list    # the model and the updates
-  tendril get tasks
-  tendril dashboard    # open the dashboard in a browser`);
-  if (!signal.aborted) await once(signal, 'abort');
 }

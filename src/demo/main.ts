@@ -4,24 +4,26 @@
  *   npm start             runs until Ctrl-C
  *   npm start -- --once   checks that everything works, and ends with exit code 0 or an error
  *
- * `--example federated` shows this example instead, also with `--once`.
+ * `--example NAME` shows one of examples.ts instead, also with `--once`.
  */
 import { parseArgs } from 'node:util';
 import { painter } from '../cli/output/painter.ts';
 import { errorsLogged, makeDirectory, startClusters, startNodes, startRoot } from './edge.ts';
-import { stayUp, trainTogether } from './federated.ts';
+import { showExample } from './example.ts';
+import { DEMO_EXAMPLES } from './examples.ts';
 import { SWEEP, startGuard, sweep } from './guard.ts';
 import { showLive } from './live.ts';
 import { proveOnce } from './once.ts';
-import { FEDERATED_SITES, SITES } from './plan.ts';
+import { SITES } from './plan.ts';
 import { deploy } from './services.ts';
 import { Steps } from './steps.ts';
 
 const ONCE_BOUND_MS = 120_000;
 const HELP = `npm start             run the demo until Ctrl-C
 npm start -- --once   deploy services, kill a node, wait for recovery, and exit
-npm start -- --example federated [--once]
-                      three sites train one model without sharing their data
+npm start -- --example NAME [--once]
+                      run one of these examples instead:
+${[...DEMO_EXAMPLES].map(([name, { summary }]) => `  ${name.padEnd(12)}${summary}`).join('\n')}
 `;
 
 interface Arguments {
@@ -47,8 +49,8 @@ function readArguments(): Arguments | null {
   } as const;
   try {
     const given = parseArgs({ options }).values as Arguments;
-    if (given.example !== undefined && given.example !== 'federated')
-      throw new Error('--example accepts only federated');
+    if (given.example !== undefined && !DEMO_EXAMPLES.has(given.example))
+      throw new Error(`there is no example named ${given.example}`);
     return given;
   } catch (error) {
     process.stderr.write(`error: ${reasonOf(error)}\n\n${HELP}`);
@@ -113,7 +115,7 @@ async function demonstrate(choice: Arguments): Promise<number> {
 }
 
 async function run(
-  { example, once }: Arguments,
+  { example: name, once }: Arguments,
   directory: string,
   context: {
     readonly steps: Steps;
@@ -122,7 +124,8 @@ async function run(
   },
 ): Promise<void> {
   const { steps, paint, signal } = context;
-  const sites = example === undefined ? SITES : FEDERATED_SITES;
+  const example = DEMO_EXAMPLES.get(name ?? '');
+  const sites = example?.sites ?? SITES;
   const edge = await steps.result('starting the root', async () => {
     const started = await startRoot(directory, sites, signal);
     return [`root: ${started.url}`, started];
@@ -138,11 +141,7 @@ async function run(
       await startNodes(edge, (ready) => report(`${ready} of ${wanted} ready`), signal);
       return `${wanted} nodes: joined and ready`;
     });
-    if (example !== undefined) {
-      await trainTogether(edge, signal);
-      if (!once) await stayUp(edge, signal);
-      return;
-    }
+    if (example) return await showExample(example, edge, { once, signal });
     const { names: services, without } = await steps.result('deploying the examples', async () => {
       const deployed = await deploy(edge.client);
       return [`deployed: ${deployed.names.join(', ')}`, deployed];

@@ -16,13 +16,6 @@ export const SITES: readonly DemoSite[] = [
   { cluster: 'potsdam', position: '52.3906,13.0645', nodes: ['n1', 'n2', 'n3'] },
 ];
 
-/** For `--example federated`. The scripts of the example contain these names. */
-export const FEDERATED_SITES: readonly DemoSite[] = [
-  { cluster: 'oulu', position: '65.0593,25.4663', nodes: ['n1'] },
-  { cluster: 'munich', position: '48.1497,11.5679', nodes: ['n1'] },
-  { cluster: 'messina', position: '38.1897,15.5534', nodes: ['n1'] },
-];
-
 /** Resources of each node. They are small, because all nodes share one machine. */
 export const NODE_CPU = '1';
 export const NODE_MEMORY = '512Mi';
