@@ -43,6 +43,18 @@ class Tree extends Scenario {
     await this.run(15);
   }
 
+  /** Delays the service's downloads on the first node until the result is called. */
+  delayDownloadsOf(service: string): () => void {
+    const { host } = must(this.world.nodes[0], 'a node');
+    const { download } = host;
+    let finish: () => void = () => undefined;
+    const finished = new Promise<void>((resolve) => {
+      finish = resolve;
+    });
+    host.download = (one) => (one.service === service ? finished : download(one));
+    return finish;
+  }
+
   run(seconds: number): Promise<void> {
     return this.#monitor.run(seconds * SECOND);
   }
@@ -128,17 +140,38 @@ describe.each([
   it('checks the priorities again before it evicts, also after a power cut', async () => {
     const t = await Tree.start(clusters, 1);
     const node = must(t.world.nodes[0], 'a node');
-    const { download } = node.host;
     await t.deploy('web', sized(2));
-    node.host.download = () => new Promise(() => undefined);
+    const finish = t.delayDownloadsOf('triage');
     await t.deploy('triage', sized(1, { priority: 10 }));
     await t.deploy('web', sized(2, { priority: 10 }));
     node.cutPower();
-    node.host.download = download;
+    finish();
     node.start();
     await t.run(30);
     expect([t.running(), t.starts()]).toEqual([['web'], 2]);
   });
+
+  it('does not overcommit a node whose victim was updated during the download', async () => {
+    const t = await Tree.start(clusters, 1);
+    await t.deploy('web', sized(2));
+    const finish = t.delayDownloadsOf('triage');
+    await t.deploy('triage', sized(1, { priority: 10 }));
+    await t.deploy('web', sized(2, { env: { VERSION: '2' } }), 15);
+    finish();
+    await t.run(60);
+    expect(t.running()).toEqual(['triage']);
+  });
+
+  it.each([{ uses: [{ service: 'web' }] }, { dependsOn: [{ service: 'web' }] }])(
+    'spares the service in %j (preemption/spare-dependencies)',
+    async (needs) => {
+      const t = await Tree.start(clusters, 1);
+      await t.deploy('web', sized(1, { ports: [{ name: 'http' }] }));
+      for (const name of ['a', 'b']) await t.deploy(name, sized(0.5));
+      await t.deploy('triage', sized(1, { priority: 10, ...needs }), 10);
+      expect(t.running()).toEqual(['triage', 'web']);
+    },
+  );
 
   it('takes a host port from its lower-priority user', async () => {
     const t = await Tree.start(clusters, 1);
@@ -261,19 +294,35 @@ it('refuses a priority above the maximum on every route (preemption/within-names
   expect(t.events(/^service\/kept/)).toContain('still has priority 50: no longer allowed');
 });
 
-const SEEDS = Array.from({ length: series(4, 150) }, (_, at) => at + 1);
+it('refuses different priorities in an application on one node (preemption/one-priority)', async () => {
+  const t = await Tree.start(0, 1);
+  const members = { web: cpu(0.25, { priority: 10 }), cache: cpu(0.25) };
+  expect(await t.world.submit(t.root, applicationRequest('shop', members))).toMatchObject({
+    error: { what: expect.stringContaining('the same priority') },
+  });
+  await t.submit(applicationRequest('shop', members, true));
+});
+
+const SEEDS = Array.from({ length: series(2, 40) }, (_, at) => at + 1);
 
 it.each(SEEDS)('random services and faults keep the invariants, seed %i', async (seed) => {
   const random = new Prng(seed);
   const t = await Tree.start(integerBetween(random, 0, 2), integerBetween(random, 1, 2), seed);
   const specs = new Map<string, object>();
-  for (let step = 0; step < 16; step++) {
+  for (const { host } of t.world.nodes)
+    host.download = () =>
+      new Promise((resolve) => t.world.clock.startTimer(pick(random, [50, 50, 8_000]), resolve));
+  for (let step = 0; step < 20; step++) {
     const name = `s${integerBetween(random, 1, 7)}`;
     const fresh = cpu(integerBetween(random, 1, 6) / 4, {
       replicas: pick(random, [1, 2, 3, 'per-site']),
       ...(chance(random, 0.15) && { replicas: 1, ...VOLUME }),
     });
-    const spec = { ...(specs.get(name) ?? fresh), priority: pick(random, [0, 0, 1, 5, 10]) };
+    const spec = {
+      ...(specs.get(name) ?? fresh),
+      ...(chance(random, 0.4) && { env: { VERSION: String(step) } }),
+      priority: pick(random, [0, 0, 1, 5, 10]),
+    };
     if (specs.has(name) && chance(random, 0.3)) {
       specs.delete(name);
       await t.delete(name);

@@ -63,7 +63,9 @@ export class DesiredState {
     this.#version = saved.version;
     // These assignments were accepted before the restart, except possibly the latest. Check only
     // capacity, because a runtime or a device may become available later.
-    for (const assignment of saved.assignments)
+    // An instance that waits for its victims comes last, because it reserves more than is free.
+    const isWaiting = ({ displaces }: Assignment) => Number(displaces !== undefined);
+    for (const assignment of saved.assignments.toSorted((a, b) => isWaiting(a) - isWaiting(b)))
       if (!this.#instances.has(assignment.id))
         this.#add(assignment, this.#resources.lackOfCapacityFor(assignment), nowMs);
     this.#saveRefusals();
@@ -173,7 +175,11 @@ export class DesiredState {
       this.#add(assignment, this.#resources.lackFor(assignment), nowMs);
       return;
     }
+    const areVictimsGone = instance.assignment.displaces && !assignment.displaces;
     instance.assignment = assignment;
+    // An update of a victim may have taken over the victim's reservation in the meantime.
+    const lack = isAccepted && areVictimsGone ? this.#resources.lackToStart(assignment) : null;
+    if (lack !== null) this.refuse(instance, lack);
     if (isAccepted) return;
     instance.isWanted = true;
     instance.withdrawal = null;

@@ -124,6 +124,15 @@ export class NodeResources {
     return this.lackOfCapacityFor(assignment);
   }
 
+  /**
+   * Like `lackFor`, for an accepted instance whose victims are gone. Its own reservation does not
+   * count, nor do those of the instances that still wait for their victims.
+   */
+  lackToStart(assignment: Assignment): string | null {
+    const waiting = [...this.#instances.values()].filter((one) => one.assignment.displaces);
+    return this.lackFor({ ...assignment, displaces: [assignment, ...waiting].map(({ id }) => id) });
+  }
+
   /** Like `lackFor`, but ignores whether the runtime and the devices are available. */
   lackOfCapacityFor(assignment: Assignment): string | null {
     const { spec } = assignment;

@@ -225,3 +225,11 @@ it('starts the next suspect after a short time, even if the first one starts slo
   const wakeMs = node.core.nextWakeMs();
   expect(startsIn(node.step({ type: 'timePassed' }, wakeMs))).toEqual(['b-2']);
 });
+
+it('restores a running instance before one that waits for its victims (agent/no-overcommit)', () => {
+  const urgent = { ...assignment('b-2', 0.5), isStaging: true as const, displaces: ['a-1'] };
+  // The database was updated while the urgent instance was downloading.
+  const assignments = [assignment('a-1', 0.5), urgent, assignment('db-4', 0.5)];
+  const node = agent({ epoch: 'e', version: 3, assignments, refused: [], leaving: [] });
+  expect(startsIn(node.restored)).toEqual(['a-1', 'db-4']);
+});

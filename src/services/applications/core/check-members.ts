@@ -19,7 +19,7 @@ import type {
 } from '../../../core/model/requests.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { checkGrowth } from '../../../core/quotas/check-growth.ts';
-import { refusePriority } from '../../preemption/core/admission.ts';
+import { refuseMixedPriorities, refusePriority } from '../../preemption/core/admission.ts';
 import { providersOf, resourcesUsedBy } from '../../reconcile/core/contents.ts';
 import { growthOfApply } from '../../reconcile/core/requests.ts';
 import { checkServices } from '../../reconcile/core/service-requests.ts';
@@ -56,6 +56,7 @@ export function checkMembers(
       findFirst(resources, (resource) => checkResource(state, resource)) ??
       checkRemovals(state, name, members) ??
       findFirst(services, (one) => refusePriority(state, one.name, one.spec)) ??
+      refuseMixedPriorities(services) ??
       checkHostPorts(services) ??
       checkSpreadDependencies(services) ??
       checkServiceMembers(state, name, services)

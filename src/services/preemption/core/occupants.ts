@@ -7,10 +7,15 @@
  *  - preemption/never-data: An instance that is bound to data on its node is never a victim.
  *  - preemption/whole-applications: The members of an application that have to share a node are
  *    preempted together or not at all.
+ *  - preemption/spare-dependencies: An instance displaces no service that it uses or depends on,
+ *    and no member of its own application.
  */
+import { must } from '../../../core/base/assert.ts';
+import { fullName, namespaceOf } from '../../../core/base/namespaces.ts';
 import { mergeLevels } from '../../../core/capacity/reclaimable.ts';
 import { add, requirementOf, subtract, ZERO } from '../../../core/capacity/vectors.ts';
 import type { ResourceVector, Summary } from '../../../core/model/messages/summary.ts';
+import { startDependenciesOf } from '../../../core/model/spec/lifecycle.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
@@ -100,12 +105,18 @@ export function mayPreempt(
   { instances, priority }: Occupant,
 ): boolean {
   if (priority >= (spec.priority ?? 0)) return false;
-  const { application } = state.services.get(service) ?? {};
-  // The urgent instance may need the other services of its own application.
-  const isRelated = (one: InstanceRecord) =>
-    one.service === service ||
-    (application !== undefined && state.services.get(one.service)?.application === application);
-  return !instances.filter(isStaying).some(isRelated);
+  const urgent = must(state.services.get(service), `service ${service}`);
+  const namespace = namespaceOf(urgent.service);
+  const needed = [
+    ...spec.uses.map((use) => use.service),
+    ...startDependenciesOf(spec).map((dependency) => fullName(dependency.service, namespace)),
+  ];
+  const isNeeded = (one: InstanceRecord) => {
+    const other = must(state.services.get(one.service), `service ${one.service}`);
+    const isSibling = urgent.application !== undefined && other.application === urgent.application;
+    return other === urgent || isSibling || needed.includes(other.service);
+  };
+  return !instances.filter(isStaying).some(isNeeded);
 }
 
 /** The resources that these occupants and the node's tasks reserve. */
