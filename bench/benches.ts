@@ -25,6 +25,11 @@ export const benches: readonly BenchEntry[] = [
     load: async () => (await import('./deploy.ts')).deploy,
   },
   {
+    name: 'preemption',
+    summary: 'time until an urgent instance runs at a site whose only node is full',
+    load: async () => (await import('./preemption.ts')).preemption,
+  },
+  {
     name: 'fleet',
     summary: '250 real workers: joining, idle cost, 2,000 instances, the loss of a tenth of them',
     load: async () => (await import('./fleet/fleet.ts')).fleet,
