@@ -71,18 +71,19 @@ export class PreemptionMonitor {
     const programs = this.programs().filter(({ host }) => isThere(host.name));
     const wanted = typeof spec.replicas === 'number' ? spec.replicas : 1;
     if (programs.filter((one) => one.service === service).length >= wanted) return;
-    const { state } = must(this.#world.root.driver, 'the root').core;
     // A host knows only the spec with which a program was started.
-    const priorityOf = (name: string) => {
-      const { generation, specs } = must(state.services.get(name), name);
-      return specs.get(generation)?.priority ?? 0;
+    const states = this.#world.orchestrators.flatMap(({ driver }) => driver?.core.state ?? []);
+    const priorityOf = (id: string) => {
+      const state = must(
+        states.find(({ instances }) => instances.has(id)),
+        id,
+      );
+      return state.specOf(must(state.instances.get(id), id)).priority ?? 0;
     };
     for (const { host } of this.#world.nodes.filter(({ name }) => isThere(name))) {
       const fixedCores = programs
         .filter((one) => one.host === host)
-        .filter(
-          (one) => one.spec.volumes.length > 0 || priorityOf(one.service) >= (spec.priority ?? 0),
-        )
+        .filter((one) => one.spec.volumes.length > 0 || priorityOf(one.id) >= (spec.priority ?? 0))
         .reduce((sum, one) => sum + one.spec.resources.cpu, spec.resources.cpu);
       expect(fixedCores * 1000, `${service} waits, but fits on ${host.name}`).toBeGreaterThan(
         host.init.total.cpuMilli,

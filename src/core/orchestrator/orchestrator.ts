@@ -240,8 +240,8 @@ export class Orchestrator {
   }
 
   /** Why no child could run the spec, even if it ran nothing else. Empty if some child could. */
-  permanentShortfall(spec: ServiceSpec, nowMs: number): readonly RefusalView[] {
-    const possible = this.#placer.checkSatisfiable(spec, nowMs);
+  permanentShortfall(service: string, spec: ServiceSpec, nowMs: number): readonly RefusalView[] {
+    const possible = this.#placer.checkSatisfiable(service, spec, nowMs);
     return possible.ok ? [] : possible.error;
   }
 
@@ -251,7 +251,7 @@ export class Orchestrator {
    */
   refuseOutage(child: string, nowMs: number): RequestRefusal | null {
     this.#placer.beginRound(nowMs); // otherwise it uses the candidates of the last round
-    return refuseOutage(this.state, child, (spec, without) => this.#placer.placesOf(spec, without));
+    return refuseOutage(this.state, child, (...asked) => this.#placer.placesOf(...asked));
   }
 
   surveyForRebalance(request: RebalanceRequest, nowMs: number): RebalanceSurvey {

@@ -13,6 +13,7 @@ import { isTrustedLabel } from '../model/labels.ts';
 import { type SummaryGroup, UNCLEAR } from '../model/messages/summary.ts';
 import { nameOfVariant, type Variant } from '../model/spec/variant-schema.ts';
 import { distanceText } from './amounts.ts';
+import { admits } from './dedication.ts';
 import type { Candidate, Demand } from './requirement.ts';
 
 export const NO = 0;
@@ -26,6 +27,7 @@ export type PlacementRefusalKind =
   | 'excluded'
   | 'cluster'
   | 'node'
+  | 'dedicated'
   | 'no_nodes'
   | 'software'
   | 'host_port'
@@ -83,6 +85,12 @@ export const CANDIDATE_CONSTRAINTS: readonly CandidateConstraint[] = [
     isTemporary: false,
     isMet: (demand, candidate) => demand.node === null || hasNode(demand, candidate) !== NO,
     reason: ({ node }, { kind }) => `${kind === 'node' ? 'is not' : 'has no node'} ${node}`,
+  },
+  {
+    kind: 'dedicated',
+    isTemporary: false,
+    isMet: ({ namespace }, { dedication }) => admits(dedication, namespace),
+    reason: (_, { dedication }) => `is dedicated to namespace ${dedication?.namespace}`,
   },
   {
     kind: 'no_nodes',

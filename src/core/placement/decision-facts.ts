@@ -14,6 +14,7 @@ const REASONS: Readonly<Record<PlacementRefusalKind, RejectionReason>> = {
   excluded: 'excluded',
   cluster: 'not_named',
   node: 'not_named',
+  dedicated: 'unsuitable',
   no_nodes: 'no_nodes',
   software: 'unsuitable',
   host_port: 'host_port',

@@ -13,9 +13,12 @@ import type { RuntimeName, ServiceSpec } from '../model/spec/service.ts';
 import { isSamePlace } from '../model/spec/spec-change.ts';
 import type { Variant } from '../model/spec/variant-schema.ts';
 import { type GroupConstraint, groupConstraintsOf } from './constraints.ts';
+import type { Dedication } from './dedication.ts';
 
 export interface Requirement {
   readonly spec: ServiceSpec;
+  /** The service's namespace, unless it was declared further up. */
+  readonly namespace?: string | null | undefined;
   /**
    * Settles ties between equally good candidates, by a hash. It is not a random number, so the same
    * facts lead to the same choice after a crash, on another replica and in a replay.
@@ -44,6 +47,8 @@ export interface Candidate {
   readonly summary: Summary;
   readonly connected: boolean;
   readonly cordoned: boolean;
+  /** Set if the child runs only the work of one namespace. */
+  readonly dedication?: Dedication | undefined;
   /** How many instances of the same service the child has. */
   readonly instancesOfService: number;
   /** The child's protocol version. */
@@ -57,6 +62,8 @@ export interface Candidate {
  */
 export interface Demand {
   readonly need: ResourceVector;
+  /** Null if the service was declared further up. */
+  readonly namespace: string | null;
   /** The runtime, or the runtime and the architecture of each variant. */
   readonly runtime: RuntimeName | readonly Variant[];
   /** The acceptable architectures, by their canonical names. Empty if any architecture will do. */
@@ -90,6 +97,7 @@ export function demandOf(requirement: Requirement): Demand {
   const cluster = placement.cluster ?? null;
   const demand = {
     need: requirementOf(spec),
+    namespace: requirement.namespace ?? null,
     runtime: runtimeOf(spec),
     architectures: placement.architecture.map(canonicalArchitecture),
     labels: Object.entries(placement.labels),

@@ -34,6 +34,7 @@ export function reserveDemand(demand: Demand, candidate: Candidate): Summary {
     ...candidate,
     connected: true,
     cordoned: false,
+    dedication: undefined,
     usedHostPorts: undefined,
   };
   const fit = evaluate({ ...demand, exclude: new Map() }, open);

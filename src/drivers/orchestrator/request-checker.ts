@@ -105,6 +105,7 @@ export class RequestChecker {
     request: Pick<ServiceRequest, 'name' | 'spec'>,
   ): Result<RequestOutcome, RequestRefusal> | null {
     const shortfalls = this.#components.driver.core.permanentShortfall(
+      request.name,
       request.spec,
       this.#components.clock.nowMs(),
     );

@@ -37,7 +37,7 @@ export const placementLimits = {
   preemptionVictims: 256,
   /** Sets of victims that are compared on one node. Protects the orchestrator's CPU. */
   preemptionSearchSteps: 2_000,
-  /** Priorities for which a group of nodes reports its reclaimable capacity. Protects the uplink. */
+  /** Priorities for which a group reports its reclaimable capacity. Protects the uplink. */
   reclaimableLevels: 3,
   /** Moves of one `tendril rebalance`. Protects the nodes from too many starts at once. */
   rebalanceMoves: 1_000,

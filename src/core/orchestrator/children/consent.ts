@@ -41,7 +41,7 @@ export function refuseDataLoss(state: OrchestratorState, child: string): Request
 export function refuseOutage(
   state: OrchestratorState,
   child: string,
-  placesOf: (spec: ServiceSpec, without: string) => Places,
+  placesOf: (service: string, spec: ServiceSpec, without: string) => Places,
 ): RequestRefusal | null {
   const member = state.children.get(child);
   if (!member || member.draining) return null;
@@ -59,7 +59,7 @@ export function refuseOutage(
         : isOwnNodes(placeOfInstance(state, spec, instance) ?? '');
     });
     if (affected.length === 0) continue;
-    if (!isCluster && [...placesOf(spec, child).keys()].some(isOwnNodes)) continue;
+    if (!isCluster && [...placesOf(service.key, spec, child).keys()].some(isOwnNodes)) continue;
     const message = `${service.service} would stop, because no other node of its site can run it`;
     for (const { id } of affected) details.push({ field: `instance/${id}`, message });
   }

@@ -11,6 +11,7 @@ import { refused } from '../../base/result.ts';
 import { findNamespace } from '../../kinds/namespace/rules.ts';
 import type { ClientRequest, RequestRefusal } from '../../model/requests.ts';
 import { AUDIT_REQUESTS } from '../audit/requests.ts';
+import { refuseOtherNamespace } from '../children/dedication.ts';
 import type { Changes, RequestResult } from '../state/changes.ts';
 import type { OrchestratorState } from '../state/state.ts';
 import type { RequestDefinition, RequestDefinitions } from './definition.ts';
@@ -44,16 +45,17 @@ export function sinceOfRequest(request: ClientRequest): number {
 }
 
 /**
- * Returns why the request would break an application's ownership, its own rules or a quota, or
- * null.
+ * Returns why the request would break an application's ownership, a dedication, its own rules or
+ * a quota, or null.
  */
 export function findRefusal(
   state: OrchestratorState,
   request: ClientRequest,
 ): RequestRefusal | null {
-  const { quota, refuse } = definitionOf(request);
+  const { createsIn, quota, refuse } = definitionOf(request);
   return (
     refuseMemberRequest(state, request) ??
+    refuseOtherNamespace(state, createsIn?.(request) ?? []) ??
     refuse?.(state, request) ??
     quota?.(state, request) ??
     null

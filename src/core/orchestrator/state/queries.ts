@@ -27,6 +27,8 @@ export interface StateQueries {
   workIn?(state: OrchestratorState, namespace: string): readonly string[];
   /** Whether the feature is creating a cluster of this name, which may not have joined yet. */
   createsCluster?(state: OrchestratorState, name: string): boolean;
+  /** The namespace to which the feature has dedicated this child, if any. */
+  dedicatedTo?(state: OrchestratorState, child: string): string | undefined;
   /** Returns the feature's claim on a free node, or null if it has none. */
   claimOn?(state: OrchestratorState, node: string): NodeClaim | null;
   /**
@@ -94,6 +96,8 @@ export interface ManagedCluster {
   }[];
   /** How long the cluster keeps the usage history of its nodes, in milliseconds. */
   readonly retention?: number | undefined;
+  /** The only namespace whose work the cluster runs. */
+  readonly dedicatedTo?: string | undefined;
 }
 
 export function declaredPrograms(state: OrchestratorState): readonly DeclaredProgram[] {

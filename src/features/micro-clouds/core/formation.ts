@@ -10,6 +10,7 @@ import { limits } from '../../../core/base/limits/limits.ts';
 import { SERVER_ADDRESS_FORM } from '../../../core/base/urls.ts';
 import { tolerant } from '../../../core/model/compatibility.ts';
 import { labelsSchema } from '../../../core/model/labels.ts';
+import { namespaceNameSchema } from '../../../core/model/names.ts';
 import { nameSchema } from '../../../core/model/spec/service.ts';
 import { LEADERSHIP_MODES } from '../../../core/model/views/replicas.ts';
 import { formationLimits } from './limits.ts';
@@ -60,6 +61,8 @@ export const formationSchema = z.strictObject({
   leadership: z.enum(LEADERSHIP_MODES),
   /** How long the cluster keeps the resource usage history of its nodes. */
   retention: z.optional(z.int().check(z.minimum(0), z.maximum(limits.retentionMs))),
+  /** The only namespace whose work the cluster runs (ADR 0075). */
+  dedicatedTo: z.optional(namespaceNameSchema),
   /**
    * The cluster's nodes. Empty if the cluster is being dissolved and its nodes are returning home.
    */

@@ -9,7 +9,7 @@
  *    nodes in the spec.
  */
 
-import { idPrefixOf } from '../../../core/base/namespaces.ts';
+import { idPrefixOf, namespaceOf } from '../../../core/base/namespaces.ts';
 import { ok, type Result, refused } from '../../../core/base/result.ts';
 import { textHash } from '../../../core/base/text-hash.ts';
 import { lacksOf, matches, parseSelector, type Selector } from '../../../core/model/selector.ts';
@@ -27,6 +27,7 @@ export interface PlannedCluster {
   readonly cluster: string;
   readonly leadership: LeadershipMode;
   readonly retention?: number | undefined;
+  readonly dedicatedTo?: string | undefined;
   /** How many of its members vote. */
   readonly voters: number;
   readonly members: readonly PlannedMember[];
@@ -53,7 +54,7 @@ export interface Selection {
 
 export interface TopologyToPlan {
   readonly name: string;
-  readonly spec: Pick<TopologySpec, 'regions'>;
+  readonly spec: Pick<TopologySpec, 'regions' | 'dedicated'>;
   readonly present: readonly ExistingCluster[];
   /** The names of the clusters of other topologies. */
   readonly takenNames?: readonly string[];
@@ -115,7 +116,7 @@ export function planTopology(
   const planned = clusters.map((one, at) => {
     const members = [...(named[at] ?? []), ...(kept[at] ?? [])];
     const selected = planner.select(one, members, kept[at]?.length ?? 0);
-    return planCluster(topology.name, one, [...members, ...selected]);
+    return planCluster(topology, one, [...members, ...selected]);
   });
   const problems = [...planner.problems, ...planned.flatMap(findRepeatedNames)];
   return problems.length > 0 ? refused(problems) : ok(planned);
@@ -276,7 +277,7 @@ function isPreferred({ labels }: PoolMember, preferred: Selector): boolean {
 }
 
 function planCluster(
-  topology: string,
+  { name: topology, spec: { dedicated } }: TopologyToPlan,
   { cluster, name, region, spec }: ClusterToPlan,
   nodes: readonly PoolMember[],
 ): PlannedCluster {
@@ -296,6 +297,7 @@ function planCluster(
     cluster,
     leadership: spec.leadership,
     retention: spec.retention,
+    dedicatedTo: dedicated ? namespaceOf(topology) : undefined,
     count: spec.count,
     voters: Math.min(spec.voters ?? (nodes.length >= 3 ? 3 : 1), nodes.length),
     members: members.sort((a, b) => (a.node < b.node ? -1 : 1)),

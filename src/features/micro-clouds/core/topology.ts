@@ -80,6 +80,8 @@ export const topologySpecSchema = z
   .strictObject({
     /** The queue in which changes of this topology wait. */
     queue: z._default(fullNameSchema, DEFAULT_QUEUE),
+    /** Whether the clusters run only the services and tasks of the topology's namespace. */
+    dedicated: z.optional(z.boolean()),
     strategy: z.prefault(
       z
         .strictObject({

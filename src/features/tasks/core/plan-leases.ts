@@ -7,6 +7,7 @@ import { must } from '../../../core/base/assert.ts';
 import { add, fits, loadOf, subtract, ZERO } from '../../../core/capacity/vectors.ts';
 import { type ResourceVector, UNCLEAR } from '../../../core/model/messages/summary.ts';
 import { type LabelledChild, mayMatch } from '../../../core/orchestrator/children/child-labels.ts';
+import { admits, type Dedication } from '../../../core/placement/dedication.ts';
 import { FairShareQueue, type PartLine } from './fair-share.ts';
 import { attemptId, OWN_NODES } from './records.ts';
 import type { TaskStep } from './steps.ts';
@@ -23,6 +24,7 @@ export interface TaskChild extends LabelledChild {
    * quickly.
    */
   readonly ahead: number;
+  readonly dedication?: Dedication | undefined;
 }
 
 /** Once a part has waited this long, smaller parts may no longer overtake it. */
@@ -202,6 +204,7 @@ export function meetsDemand(child: TaskChild, demand: TaskDemand): boolean {
   const { need, runtime, select, since } = demand;
   return (
     since <= child.protocol &&
+    admits(child.dedication, demand.namespace) &&
     child.summary.groups.some(
       (group) =>
         (group.runtimes.includes(runtime) || group.runtimes.includes(UNCLEAR)) &&

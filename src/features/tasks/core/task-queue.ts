@@ -109,7 +109,7 @@ export class TaskQueue implements StatePart {
   }
 
   demandOf(one: PartOfRun): TaskDemand {
-    return demandOf(this.workOf(one.run), one.part);
+    return demandOf(one.run, this.workOf(one.run), one.part);
   }
 
   /**
@@ -430,7 +430,7 @@ export class TaskQueue implements StatePart {
   #queue(one: PartOfRun): void {
     const { index, part, run } = one;
     const work = this.workOf(run);
-    const demand = demandOf(work, part);
+    const demand = demandOf(run, work, part);
     const waiting = { run, index, part, demand, rank: this.#rankOf(run, work), at: -1 };
     this.#waitingParts.set(part, waiting);
     (part.wait ? this.parked : this.waiting).add(waiting);

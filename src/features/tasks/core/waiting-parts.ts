@@ -10,13 +10,15 @@ import type { ResourceVector } from '../../../core/model/messages/summary.ts';
 import { sinceOfSpec } from '../../../core/model/protocol-version.ts';
 import { parseSelector, type Selector } from '../../../core/model/selector.ts';
 import type { RuntimeName } from '../../../core/model/spec/service.ts';
-import type { PartOfRun, PartRecord } from './records.ts';
+import type { PartOfRun, PartRecord, TaskRun } from './records.ts';
 import type { TaskWork } from './task-messages.ts';
 import { quotaNamespaceOf } from './task-quotas.ts';
 
 /** What a part requires of a child. Parts with the same `key` have identical requirements. */
 export interface TaskDemand {
   readonly key: string;
+  /** Null for a run of the parent. */
+  readonly namespace: string | null;
   readonly need: ResourceVector;
   /** What the part counts against a quota. */
   readonly charge: ResourceVector;
@@ -38,23 +40,25 @@ export interface WaitingPart extends PartOfRun, HeapItem {
 const demands = new WeakMap<TaskWork, TaskDemand>();
 
 export function demandOf(
+  run: TaskRun,
   work: TaskWork,
   { place, refusals }: Pick<PartRecord, 'place' | 'refusals'>,
 ): TaskDemand {
-  const demand = demandOfWork(work);
+  const demand = demandOfWork(work, quotaNamespaceOf(run));
   if (place === undefined && refusals === undefined) return demand;
   const refusedBy = refusals && Object.keys(refusals).sort();
   const key = JSON.stringify([place, refusedBy, demand.key]);
   return { ...demand, place, refusedBy, key };
 }
 
-function demandOfWork(work: TaskWork): TaskDemand {
+function demandOfWork(work: TaskWork, namespace: string | null): TaskDemand {
   const known = demands.get(work);
-  if (known) return known;
+  if (known?.namespace === namespace) return known;
   const { program, rules } = work;
   // The selector was validated when the task was submitted.
   const select = parseSelector(rules.select ?? '');
   const demand = {
+    namespace,
     need: requirementOf(program),
     charge: chargeOf(program),
     runtime: program.runtime,

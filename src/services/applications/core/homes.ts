@@ -12,6 +12,7 @@ import { isSamePlace } from '../../../core/model/spec/spec-change.ts';
 import { ownerOfVolume } from '../../../core/model/spec/volume.ts';
 import type { RefusalView } from '../../../core/model/views/views.ts';
 import { mayHaveWork } from '../../../core/orchestrator/children/children.ts';
+import { isMisplaced } from '../../../core/orchestrator/children/dedication.ts';
 import {
   type InstanceRecord,
   nameWithOwner,
@@ -56,7 +57,8 @@ function findHome(state: OrchestratorState, members: readonly ServiceRecord[]): 
   });
   const stays = ({ instance, spec }: (typeof placed)[number]) => {
     const child = state.children.get(instance.child ?? '');
-    const isLeaving = (instance.lost && spec.disconnect.replace) || !child || !mayHaveWork(child);
+    const isLost = instance.lost && spec.disconnect.replace;
+    const isLeaving = isLost || !child || !mayHaveWork(child) || isMisplaced(state, instance);
     return !isLeaving && isSamePlace(state.specOf(instance), spec);
   };
   return (
@@ -151,7 +153,7 @@ export class ApplicationHomes {
     for (const member of members) {
       const spec = currentSpecOf(member);
       if (member !== service && (isRemoved(member) || spec.replicas === 0)) continue;
-      const { demand, policy } = this.#demands.of(spec);
+      const { demand, policy } = this.#demands.of(spec, { service: member.key });
       const name = nameWithOwner(member);
       const uses = name === own ? [] : [{ service: own, near: 'node' } as const];
       group.set(name, { service: name, demand: { ...demand, exclude }, policy, count: 1, uses });

@@ -238,6 +238,7 @@ export class NearPlaces {
         exclude.set(child, `refused it: ${reason}`);
     const { demand, policy } = this.#demands.of(
       must(first.specs.get(first.generation), 'present spec'),
+      { service: first.key },
     );
     return ok({
       service: name,

@@ -10,6 +10,7 @@ import type {
   DecisionCause,
   PlacementFacts,
 } from '../../../core/model/views/decisions.ts';
+import { dedicationOf } from '../../../core/orchestrator/children/dedication.ts';
 import { noteStop } from '../../../core/orchestrator/children/instance-events.ts';
 import type { Changes } from '../../../core/orchestrator/state/changes.ts';
 import type { Decision, VersionDecision } from '../../../core/orchestrator/state/commands.ts';
@@ -19,6 +20,7 @@ import {
   type MigrationTarget,
 } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { admits, ownNamespaceOf } from '../../../core/placement/dedication.ts';
 import { exceedsQuota, releasePlace, reservePlace } from '../../../core/quotas/allowed-copies.ts';
 import { isLocalPlace } from '../../applications/core/switchover.ts';
 import {
@@ -463,10 +465,15 @@ function addToDesiredState(
   const { atMs, term, leader, votes } = decider;
   const member = state.children.get(child);
   if (!member) return;
-  // Enforces state/exclusive-volumes and the rules of preemption, even if the state has changed
-  // since the decision.
+  // Enforces state/exclusive-volumes, topology/dedicated-to-namespace and the rules of preemption,
+  // even if the state has changed since the decision.
   const victims = displaces && findVictims(state, instance, child, displaces);
-  if (victims === null || findVolumeConflict(state, instance, member.record) !== null) {
+  const isAdmitted = admits(dedicationOf(state, child), ownNamespaceOf(instance.service));
+  if (
+    !isAdmitted ||
+    victims === null ||
+    findVolumeConflict(state, instance, member.record) !== null
+  ) {
     changes.capacityFreed = true;
     return;
   }

@@ -4,8 +4,8 @@
  *
  * Invariants:
  *  - places/one-instance-each: Each place has at most one instance, besides its successor.
- *  - places/withdraw-if-excluded: No instance stays at a child that does not meet `placement`, or
- *    that is being drained.
+ *  - places/withdraw-if-excluded: No instance stays at a child that does not meet `placement`,
+ *    that is being drained, or that is dedicated to another namespace.
  *  - places/otherwise-keep: Nothing else withdraws an instance from its place: no cordon, no
  *    offline node, and no lack of a runtime, a device or capacity (ADR 0048).
  */
@@ -18,6 +18,7 @@ import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import { nameOfVariant } from '../../../core/model/spec/variant-schema.ts';
 import { mayHaveWork } from '../../../core/orchestrator/children/children.ts';
 import type { ChildState } from '../../../core/orchestrator/state/records.ts';
+import { admits } from '../../../core/placement/dedication.ts';
 import { matchesPlacement, suitsAvailableNode } from '../../../core/placement/explain.ts';
 import type { Candidate, Demand } from '../../../core/placement/requirement.ts';
 import {
@@ -64,6 +65,8 @@ export class PlaceFinder {
       if (!mayHaveWork(child)) continue;
       if (isChildExcluded(spec, record.kind === 'cluster' ? record.name : '')) continue;
       const candidate = candidateOf(record.name);
+      // Checked first, because a dedication can change while the summary stays the same.
+      if (!admits(candidate?.dedication, demanded.demand.namespace)) continue;
       const found = candidate ? this.#stateOf(candidate, demanded) : 'unknown';
       if (found === null) continue;
       const state = found === 'open' && cordoned ? 'closed' : found;

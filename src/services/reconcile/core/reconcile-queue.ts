@@ -232,7 +232,7 @@ export class ReconcileQueue {
       isParentConnected: this.#components.isParentConnected,
       tryPlaceOf: (...pair) => this.#tryPlaceOf(...pair),
       isAwaitingScores: () => this.#isAwaitingScores(key),
-      placesOf: (spec) => this.#placer.placesOf(spec),
+      placesOf: (spec) => this.#placer.placesOf(key, spec),
       waitForQuota: (places) => this.#waitForQuota(key, places),
       problemOf: (instance) => stateOf(instance, viewed).reason,
     };

@@ -15,6 +15,7 @@ import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import { plainSpecsOf } from '../../../core/model/spec/variants.ts';
 import type { PlacementFacts } from '../../../core/model/views/decisions.ts';
 import { mayHaveWork } from '../../../core/orchestrator/children/children.ts';
+import { isMisplaced } from '../../../core/orchestrator/children/dedication.ts';
 import type { Observations } from '../../../core/orchestrator/children/observations.ts';
 import type { Decision } from '../../../core/orchestrator/state/commands.ts';
 import type {
@@ -380,9 +381,11 @@ export class ServicePlan {
     return true;
   }
 
-  isDraining({ child }: InstanceRecord): boolean {
-    const member = this.context.state.children.get(child ?? '');
-    return member !== undefined && !mayHaveWork(member);
+  /** Whether the instance has to leave its child, which is drained or dedicated to others. */
+  isDraining(instance: InstanceRecord): boolean {
+    const { state } = this.context;
+    const member = state.children.get(instance.child ?? '');
+    return member !== undefined && (!mayHaveWork(member) || isMisplaced(state, instance));
   }
 
   /** Whether the round has used up its budget of decisions (reconcile/bounded-round). */
@@ -432,25 +435,15 @@ export class ServicePlan {
     // A staging instance is created unplaced. The next round places it, possibly where the old
     // instance runs.
     const spec = must(specs.get(generation), 'spec');
-    const hints = placementHintsOf(state, instance);
+    const hinted = { ...request, ...placementHintsOf(state, instance) };
+    let found = isStaging ? null : this.context.findPlace(spec, hinted);
     // An update first tries the place of the old instance, so `placeInstance` preempts for it.
-    const found = isStaging
-      ? null
-      : this.#findPlace(spec, { ...request, ...hints }, !isUpdate && !isLive);
+    if (!isStaging && !isUpdate && !isLive) found ??= this.context.findPreemption(spec, hinted);
     if (!found && this.context.isAwaitingScores()) return;
     const numbers = { number, generation, replaces: replaces?.id ?? null };
     this.#decideCreation(request, found, numbers, { isLive, isStaging, startsBeside });
     if (replaces) this.replacedNow.add(replaces.id);
     this.whole.created += 1;
-  }
-
-  #findPlace(
-    spec: ServiceSpec,
-    request: PlacementRequest,
-    mayPreempt: boolean,
-  ): PlacementResult | null {
-    const found = this.context.findPlace(spec, request);
-    return found ?? (mayPreempt ? this.context.findPreemption(spec, request) : null);
   }
 
   /**

@@ -11,6 +11,7 @@
  */
 import { assert, must } from '../../../core/base/assert.ts';
 import type { Summary } from '../../../core/model/messages/summary.ts';
+import { dedicationOf } from '../../../core/orchestrator/children/dedication.ts';
 import { isSilent } from '../../../core/orchestrator/children/failure-detection.ts';
 import { summaryOf } from '../../../core/orchestrator/children/node-labels.ts';
 import type { Observations } from '../../../core/orchestrator/children/observations.ts';
@@ -172,8 +173,10 @@ export class Candidates {
       known.instances === this.#state.countOn(name);
     const connected = this.#isConnected(link);
     const cordoned = member.cordoned || member.draining;
+    const dedication = dedicationOf(this.#state, name);
     const same =
       before?.connected === connected &&
+      before.dedication?.namespace === dedication?.namespace &&
       before.cordoned === cordoned &&
       before.kind === member.record.kind;
     const given = this.#given.get(name);
@@ -185,7 +188,7 @@ export class Candidates {
     const { candidate } = isFresh ? known : this.#learn(member, link, summary);
     if (connected) this.#disconnected.delete(name);
     else this.#disconnected.add(name);
-    this.#changed({ ...candidate, connected, cordoned });
+    this.#changed({ ...candidate, connected, cordoned, dedication });
   }
 
   #isConnected(link: ObservedChild): boolean {
@@ -217,7 +220,10 @@ export class Candidates {
     if (added?.length !== given.length) return false;
     return given.every(({ instance, demanded }, at) => {
       const record = must(added[at], 'as many');
-      return record.id === instance && this.#demands.of(this.#state.specOf(record)) === demanded;
+      return (
+        record.id === instance &&
+        this.#demands.of(this.#state.specOf(record), { service: record.service }) === demanded
+      );
     });
   }
 
@@ -236,6 +242,7 @@ export class Candidates {
       summary,
       connected: true,
       cordoned: false,
+      dedication: undefined,
       instancesOfService: 0,
       protocol: link.protocol,
       usedHostPorts,
@@ -247,7 +254,11 @@ export class Candidates {
         if (kind === 'node' && port.hostPort !== undefined)
           usedHostPorts.add(`${port.protocol}/${port.hostPort}`);
       const shown = instance.leaving !== null || instance.since <= link.version;
-      if (!shown) left = reserveDemand(this.#demands.of(spec).demand, { ...blank, summary: left });
+      if (!shown)
+        left = reserveDemand(this.#demands.of(spec, { service: instance.service }).demand, {
+          ...blank,
+          summary: left,
+        });
     }
     return this.#know(member, link, summary, { ...blank, summary: left });
   }
@@ -300,6 +311,7 @@ function isSame(a: Candidate | undefined, b: Candidate | undefined): boolean {
     a.summary === b.summary &&
     a.connected === b.connected &&
     a.cordoned === b.cordoned &&
+    a.dedication?.namespace === b.dedication?.namespace &&
     a.kind === b.kind &&
     !hasPorts
   );

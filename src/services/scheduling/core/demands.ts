@@ -6,6 +6,7 @@ import type {
 } from '../../../core/model/spec/service.ts';
 import type { Addition, MigrationTarget } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { ownNamespaceOf } from '../../../core/placement/dedication.ts';
 import { type Demand, demandOf, type Requirement } from '../../../core/placement/requirement.ts';
 
 export interface PlacementDemand {
@@ -14,16 +15,14 @@ export interface PlacementDemand {
    * Whether the service or the instance requires this policy, as opposed to it being the default.
    */
   readonly isOwnPolicy: boolean;
-  /**
-   * Identical for all services with equal demands, and used to break ties
-   * (placer/deterministic-choice).
-   */
+  /** Identical for all services with equal demands. */
   readonly text: string;
   readonly demand: Demand;
 }
 
-/** Placement constraints that apply to a single instance rather than to its whole service. */
+/** The key of a service, and the constraints that apply to only one of its instances. */
 interface PlaceOfInstance {
+  readonly service: string;
   readonly target?: MigrationTarget | null;
   readonly addition?: Addition | undefined;
 }
@@ -31,7 +30,7 @@ interface PlaceOfInstance {
 export class DemandCache {
   readonly #state: OrchestratorState;
   readonly #defaultPolicy: PlacementPolicyName;
-  readonly #known = new WeakMap<ServiceSpec, PlacementDemand>();
+  readonly #known = new WeakMap<ServiceSpec, { service: string; demanded: PlacementDemand }>();
 
   /** `policy` is the default for services that name none. */
   constructor(state: OrchestratorState, policy: PlacementPolicyName) {
@@ -43,22 +42,25 @@ export class DemandCache {
    * Returns the placement demand for a spec. It is cached per spec, unless the spec names a node,
    * because nodes come and go.
    */
-  of(spec: ServiceSpec, place: PlaceOfInstance = {}): PlacementDemand {
+  of(spec: ServiceSpec, place: PlaceOfInstance): PlacementDemand {
     const near = place.addition?.near ?? null;
     const isLasting = !place.target && near === null && spec.placement.node === undefined;
     const known = isLasting ? this.#known.get(spec) : undefined;
-    if (known) return known;
+    if (known?.service === place.service) return known.demanded;
     const ownPolicy = near ? 'nearest' : spec.placement.policy;
     const policy = ownPolicy ?? this.#defaultPolicy;
     const demand = demandOf(this.requirementOf(spec, place));
-    const text = `${policy} ${JSON.stringify({ ...demand, exclude: undefined, constraints: undefined })}`;
+    const { constraints, exclude, namespace, ...compared } = demand;
+    // placer/deterministic-choice
+    const tieBreaker = `${policy} ${JSON.stringify(compared)}`;
+    const text = `${namespace ?? ''} ${tieBreaker}`;
     const isOwnPolicy = ownPolicy !== undefined;
-    const demanded = { policy, isOwnPolicy, text, demand: { ...demand, tieBreaker: text } };
-    if (isLasting) this.#known.set(spec, demanded);
+    const demanded = { policy, isOwnPolicy, text, demand: { ...demand, tieBreaker } };
+    if (isLasting) this.#known.set(spec, { service: place.service, demanded });
     return demanded;
   }
 
-  requirementOf(spec: ServiceSpec, { target, addition }: PlaceOfInstance = {}): Requirement {
+  requirementOf(spec: ServiceSpec, { addition, service, target }: PlaceOfInstance): Requirement {
     const placement = {
       ...spec.placement,
       ...(target?.cluster ? { cluster: target.cluster } : {}),
@@ -66,7 +68,13 @@ export class DemandCache {
       ...(addition?.near ? nearPlacement(spec, addition.near, addition.withinKm) : {}),
     };
     const isNodeHere = this.#state.children.get(placement.node ?? '')?.record.kind === 'node';
-    return { spec: { ...spec, placement }, tieBreaker: '', inside: [this.#state.name], isNodeHere };
+    return {
+      spec: { ...spec, placement },
+      namespace: ownNamespaceOf(service),
+      tieBreaker: '',
+      inside: [this.#state.name],
+      isNodeHere,
+    };
   }
 }
 

@@ -89,7 +89,7 @@ function movableInstancesOf(
   placer: Placer,
   service: ServiceRecord,
 ): MovableInstances {
-  const demanded = placer.demandOf(specOf(service));
+  const demanded = placer.demandOf(service.key, specOf(service));
   const { demand, policy } = demanded;
   const instances = presentInstances(context, service).map(({ id, child }) => ({
     id,

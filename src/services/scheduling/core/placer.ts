@@ -24,10 +24,11 @@ import type {
 } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { StepBudget } from '../../../core/orchestrator/step-budget.ts';
+import { admits } from '../../../core/placement/dedication.ts';
 import { isLackOfCapacity, suitsAvailableNode } from '../../../core/placement/explain.ts';
 import { POLICIES } from '../../../core/placement/policies.ts';
 import { type RankedChoice, Ranking } from '../../../core/placement/ranking.ts';
-import type { Candidate } from '../../../core/placement/requirement.ts';
+import { type Candidate, hostPortsOf } from '../../../core/placement/requirement.ts';
 import { checkSatisfiable } from '../../../core/placement/satisfiable.ts';
 import { refusalsOf, reserveDemand } from '../../../core/placement/scoring.ts';
 import { ApplicationHomes } from '../../applications/core/homes.ts';
@@ -399,11 +400,11 @@ export class Placer {
    * Returns the places of a per-node or per-site service. `without` names a child to exclude, as
    * if it were drained.
    */
-  placesOf(spec: ServiceSpec, without?: string): Places {
+  placesOf(service: string, spec: ServiceSpec, without?: string): Places {
     this.#refresh();
     const all = this.#state.children.values();
     const children = without ? [...all].filter(({ record }) => record.name !== without) : all;
-    return this.#places.placesOf(spec, this.#demands.of(spec), children, (child) =>
+    return this.#places.placesOf(spec, this.#demands.of(spec, { service }), children, (child) =>
       this.#candidates.get(child),
     );
   }
@@ -436,7 +437,7 @@ export class Placer {
     const vacated = this.#vacate(candidate, successor, old);
     const demanded = this.#demands.of(
       specForPlacement(this.#state.specOf(successor), pathOfChild(this.#state, name)),
-      placementHintsOf(this.#state, successor),
+      { ...placementHintsOf(this.#state, successor), service: successor.service },
     );
     const elsewhere = this.#volumes.findDataElsewhere(successor, old, demanded.demand);
     if (elsewhere.length > 0) return refused(elsewhere);
@@ -462,7 +463,7 @@ export class Placer {
     let { summary } = candidate;
     for (const instance of [...own, ...siblings]) {
       const spec = specForPlacement(state.specOf(instance), pathOfChild(state, candidate.name));
-      for (const port of this.#demands.of(spec).demand.hostPorts) usedHostPorts.delete(port);
+      for (const port of hostPortsOf(spec)) usedHostPorts.delete(port);
       const isFreed =
         own.includes(instance) ||
         isRemoved(must(state.services.get(instance.service), 'a service'));
@@ -475,13 +476,22 @@ export class Placer {
    * Whether any child could run the service if it were otherwise empty. If not, returns the
    * reasons.
    */
-  checkSatisfiable(spec: ServiceSpec, nowMs: number): Result<null, readonly RefusalView[]> {
-    return checkSatisfiable(this.#demands.requirementOf(spec), this.candidatesAt(nowMs));
+  checkSatisfiable(
+    service: string,
+    spec: ServiceSpec,
+    nowMs: number,
+  ): Result<null, readonly RefusalView[]> {
+    return checkSatisfiable(
+      this.#demands.requirementOf(spec, { service }),
+      this.candidatesAt(nowMs),
+    );
   }
 
   /** The current candidates with their reclaimable capacity, for the summary of this cluster. */
   reportedCandidatesAt(nowMs: number): readonly Candidate[] {
     return this.candidatesAt(nowMs).map((candidate) => {
+      // A dedicated cluster has no capacity for the work of this orchestrator's parent.
+      if (!admits(candidate.dedication, null)) return { ...candidate, cordoned: true };
       const summary = this.#preemptor.summaryOf(candidate);
       return summary === candidate.summary ? candidate : { ...candidate, summary };
     });
@@ -494,8 +504,8 @@ export class Placer {
     return [...this.#candidates.all()];
   }
 
-  demandOf(spec: ServiceSpec): PlacementDemand {
-    return this.#demands.of(spec);
+  demandOf(service: string, spec: ServiceSpec): PlacementDemand {
+    return this.#demands.of(spec, { service });
   }
 
   isBoundByNear(service: ServiceRecord): boolean {

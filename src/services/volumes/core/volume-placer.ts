@@ -37,8 +37,15 @@ interface VolumeRequest extends PlacementRequest {
   readonly demand: Demand;
 }
 
-/** The kinds of refusal that result from the service's own placement constraints. */
-const BY_PLACEMENT: readonly string[] = ['cluster', 'node', 'labels', 'location', 'area'];
+/** The kinds of refusal that result from the service's own placement constraints and namespace. */
+const BY_PLACEMENT: readonly string[] = [
+  'cluster',
+  'node',
+  'dedicated',
+  'labels',
+  'location',
+  'area',
+];
 
 export class VolumePlacer {
   readonly #state: OrchestratorState;

@@ -57,6 +57,9 @@ export function TopologyPage({ name }: { readonly name: string }) {
   return (
     <Page title={name} badge={<Badge {...condition} />}>
       {topology.reason !== '' && <Notice health={condition.health} title={topology.reason} />}
+      {topology.spec.dedicated && (
+        <p>Dedicated: its clusters run only the services and tasks of its own namespace.</p>
+      )}
       <Section title="Clusters">
         <Table
           label="nodes"

@@ -8,6 +8,7 @@
  */
 import { isEqual } from '../../../../core/base/equal.ts';
 import { drainChild, removeChild } from '../../../../core/orchestrator/children/child-requests.ts';
+import { noteDedication } from '../../../../core/orchestrator/children/dedication.ts';
 import {
   removeReplica,
   setReplicaRole,
@@ -59,7 +60,7 @@ const HANDLERS: { readonly [T in FormationStep['do']]: StepHandler<T> } = {
   found(context, { cluster: head, founder, members, topology }) {
     const { atMs, state } = context;
     const formations = state.part(Formations);
-    const { cluster, leadership, name, region, retention } = head;
+    const { cluster, dedicatedTo, leadership, name, region, retention } = head;
     if (!areFreeFor(state, name, members)) return;
     const before = formations.clusters.get(name);
     const number = formations.takeNumber();
@@ -70,6 +71,7 @@ const HANDLERS: { readonly [T in FormationStep['do']]: StepHandler<T> } = {
       founder,
       leadership,
       retention,
+      dedicatedTo,
       members: [...members],
     };
     formations.putCluster({
@@ -90,14 +92,18 @@ const HANDLERS: { readonly [T in FormationStep['do']]: StepHandler<T> } = {
   },
 
   changeMembers(context, { cluster: head, members, seenNumber, url }) {
-    const { cluster, name, region, retention } = head;
+    const { cluster, dedicatedTo, name, region, retention } = head;
     const formations = context.state.part(Formations);
     const before = formations.clusters.get(name);
     if (!before || !areFreeFor(context.state, name, members)) return;
     formations.nextNumber = Math.max(formations.nextNumber, seenNumber + 1);
     const { meetingPoint } = before.formation;
+    const isRededicated = dedicatedTo !== before.formation.dedicatedTo;
+    if (isRededicated) noteDedication(context.state, name, context.changes);
     const isSame =
-      isEqual(members, before.formation.members) && retention === before.formation.retention;
+      isEqual(members, before.formation.members) &&
+      retention === before.formation.retention &&
+      !isRededicated;
     change(context, before, {
       region,
       cluster,
@@ -106,6 +112,7 @@ const HANDLERS: { readonly [T in FormationStep['do']]: StepHandler<T> } = {
         ...before.formation,
         members: [...members],
         retention,
+        dedicatedTo,
         ...(meetingPoint && url ? { meetingPoint: { ...meetingPoint, url } } : {}),
       },
     });

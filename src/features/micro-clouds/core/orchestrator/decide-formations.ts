@@ -453,8 +453,15 @@ function canBecome(formation: Formation, planned: PlannedCluster): boolean {
   );
 }
 
-function isAsPlanned({ members, retention }: Formation, target: Target | null): target is Target {
-  return target?.planned.retention === retention && isEqual(target?.members, members);
+function isAsPlanned(
+  { dedicatedTo, members, retention }: Formation,
+  target: Target | null,
+): target is Target {
+  return (
+    target?.planned.retention === retention &&
+    target?.planned.dedicatedTo === dedicatedTo &&
+    isEqual(target?.members, members)
+  );
 }
 
 function losesNodes({ formation }: FormedCluster, { members }: Target): boolean {

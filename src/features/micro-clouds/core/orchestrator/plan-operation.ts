@@ -46,7 +46,7 @@ export function planOperation(
   const canaries = planTopology(
     {
       name: topology,
-      spec: { regions: canariesOf(spec) },
+      spec: { regions: canariesOf(spec), dedicated: spec.dedicated },
       areCanaries: true,
       present: existingClusters(before.clusters),
       takenNames: namesOfOthers(context, topology),

@@ -7,6 +7,7 @@ import { Formations } from './formations.ts';
 export const formationQueries: StateQueries = {
   useIn: (state, namespace) => ({ ...NO_USE, nodes: countNodes(state, namespace) }),
   createsCluster: (state, name) => state.part(Formations).clusters.has(name),
+  dedicatedTo: (state, child) => state.part(Formations).clusters.get(child)?.formation.dedicatedTo,
   claimOn(state, node) {
     const formations = state.part(Formations);
     const isReserved = formations.holderOf(node) !== null;

@@ -91,7 +91,7 @@ class WaitPlanner {
 
   #canMoveFrom(child: KnownChild, { part, run }: PartOfRun): boolean {
     if (part.place) return false;
-    const demand = demandOf(this.#queue.workOf(run), part);
+    const demand = demandOf(run, this.#queue.workOf(run), part);
     const key = `${child.name} ${demand.key}`;
     const canMove =
       this.#canMove.get(key) ??

@@ -11,10 +11,12 @@ import {
 import type { Labels } from '../../../../core/model/labels.ts';
 import { reportedReason } from '../../../../core/model/messages/messages.ts';
 import { matches } from '../../../../core/model/selector.ts';
+import { dedicationOf } from '../../../../core/orchestrator/children/dedication.ts';
 import { isSilent, lostAfterMs } from '../../../../core/orchestrator/children/failure-detection.ts';
 import { summaryOf } from '../../../../core/orchestrator/children/node-labels.ts';
 import type { OrchestratorContext } from '../../../../core/orchestrator/context.ts';
 import type { ViewContext } from '../../../../core/orchestrator/views/views.ts';
+import { admits } from '../../../../core/placement/dedication.ts';
 import { quotaOf } from '../../../../core/quotas/namespace-use.ts';
 import { taskLimits } from '../limits.ts';
 import { meetsDemand, type TaskChild } from '../plan-leases.ts';
@@ -57,6 +59,7 @@ export function taskChildren(
       protocol: link?.protocol ?? 0,
       ahead: aheadOf(name),
       cluster: kind === 'cluster' ? name : state.name,
+      dedication: dedicationOf(state, name),
       isCordoned: member.cordoned || member.draining,
       isConnected: !!link && !!summary && link.session !== null && !isSilent(link, nowMs),
       isLost:
@@ -75,7 +78,7 @@ export function taskChildren(
 export function belongsAt(child: TaskChild, demand: TaskDemand): 'yes' | 'no' | 'unknown' {
   const { cluster, kind, name, summary } = child;
   if (meetsDemand({ ...child, summary: includeUnavailable(summary) }, demand)) return 'yes';
-  if (!hasUnknownNodes(summary)) return 'no';
+  if (!hasUnknownNodes(summary) || !admits(child.dedication, demand.namespace)) return 'no';
   const names: Labels = kind === 'node' ? { cluster, node: name } : { cluster };
   const byName = demand.select.filter(({ key }) => Object.hasOwn(names, key));
   return matches(byName, names) ? 'unknown' : 'no';
@@ -97,10 +100,13 @@ function reasonToWait(context: ViewContext, run: TaskRun): string | null {
   const waiting = run.parts.find(({ child, end, wait }) => child === undefined && !end && !wait);
   if (!waiting) return null;
   const { rules } = context.state.part(TaskQueue).workOf(run);
-  const demand = demandOf(context.state.part(TaskQueue).workOf(run), waiting);
+  const demand = demandOf(run, context.state.part(TaskQueue).workOf(run), waiting);
   const one = { run, part: waiting, index: run.parts.indexOf(waiting) };
-  if (taskChildren(context, () => 0).some((child) => isCandidate(child, demand)))
+  const children = taskChildren(context, () => 0);
+  if (children.some((child) => isCandidate(child, demand)))
     return explainQuotaWait(quotaLookup(context.state), one, demand.charge);
+  const barred = children.find((child) => isCandidate({ ...child, dedication: undefined }, demand));
+  if (barred) return `${barred.name} is dedicated to namespace ${barred.dedication?.namespace}`;
   const needs = [...(rules.select ? [rules.select] : []), ...devicesOf(demand)];
   return `no connected node has ${[...needs, `the runtime ${demand.runtime}`].join(' and ')}`;
 }
@@ -116,7 +122,7 @@ export function placesOfRun(
   children: readonly TaskChild[],
 ): RunPlaces {
   const work = state.part(TaskQueue).workOf(run);
-  const demand = demandOf(work, {});
+  const demand = demandOf(run, work, {});
   const able = children.filter((child) => belongsAt(child, demand) !== 'no');
   const unsure = able.filter((child) => belongsAt(child, demand) === 'unknown');
   const namesOf = (kind: TaskChild['kind'], among = able) =>

@@ -13,6 +13,7 @@ export const topologyColumns: readonly KindColumn<TopologyView>[] = [
     head: 'NODES',
     value: ({ clusters }) => String(clusters.reduce((sum, { nodes }) => sum + nodes.length, 0)),
   },
+  { head: 'DEDICATED', wide: true, value: ({ spec }) => (spec.dedicated ? 'yes' : '') },
   { head: 'REASON', value: ({ reason }) => ({ reason }) },
   { head: 'LABELS', wide: true, value: ({ labels }) => formatLabels(labels) },
   { head: 'OPERATION', wide: true, value: ({ operation }) => operation },
