@@ -20,6 +20,7 @@ const CHECK_MS = 20;
 const ERRORS_SHOWN = 10;
 /** The first port to try for the APIs, different from Tendril's default port. */
 const FIRST_PORT = 17_443;
+const NODE_LIMITS = ['--cpu', NODE_CPU, '--memory', NODE_MEMORY, '--address', '127.0.0.1'];
 
 export interface Edge {
   /** Contains all files of the demo. */
@@ -118,8 +119,13 @@ export async function startNodes(
           '--label',
           `site=${cluster}`,
         ];
-        const limits = ['--cpu', NODE_CPU, '--memory', NODE_MEMORY, '--address', '127.0.0.1'];
-        await startNode(edge.directory, `${cluster}/${node}`, [...args, ...limits], token, signal);
+        await startNode(
+          edge.directory,
+          `${cluster}/${node}`,
+          [...args, ...NODE_LIMITS],
+          token,
+          signal,
+        );
       }
     }),
   );
@@ -128,6 +134,22 @@ export async function startNodes(
     ready = (await edge.client.nodes()).items.filter(({ state }) => state === 'ready').length;
     report(ready);
   }
+}
+
+/** Adds nodes to the root's pool. Each has a port, in case it has to lead a cluster. */
+export async function startFreeNodes(
+  { client, directory, url }: Edge,
+  names: readonly string[],
+  signal: AbortSignal,
+): Promise<void> {
+  const { token } = await client.createToken({ role: 'free', uses: names.length, ttl: '10m' });
+  const ports = await freePorts(Number(new URL(url).port) + 1, names.length);
+  await Promise.all(
+    names.map((name, index) => {
+      const args = ['--name', name, '--join', url, '--listen', `127.0.0.1:${ports[index]}`];
+      return startNode(directory, name, [...args, ...NODE_LIMITS], token, signal);
+    }),
+  );
 }
 
 interface OrchestratorStart {

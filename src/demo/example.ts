@@ -21,7 +21,7 @@ export interface DemoExample {
 export interface ExampleStage {
   readonly edge: Edge;
   readonly signal: AbortSignal;
-  /** True with `--once`: nobody is watching, so the example need not pause between its steps. */
+  /** True with `--once`, in which case the example does not pause between its steps. */
   readonly once: boolean;
   say(text: string): void;
   /** Prints a command, runs it in the checkout, and prints and returns its output. */

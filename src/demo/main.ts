@@ -132,14 +132,16 @@ async function run(
   });
   try {
     const names = new Intl.ListFormat('en-GB').format(sites.map(({ cluster }) => cluster));
-    await steps.step(`starting the clusters ${names}`, async () => {
+    const clusters = `${sites.length === 1 ? 'cluster' : 'clusters'} ${names}`;
+    await steps.step(`starting the ${clusters}`, async () => {
       await startClusters(edge, signal);
-      return `clusters ${names}: joined`;
+      return `${clusters}: joined`;
     });
     const wanted = sites.flatMap(({ nodes }) => nodes).length;
-    await steps.step(`starting ${wanted} nodes`, async (report) => {
+    const nodes = wanted === 1 ? '1 node' : `${wanted} nodes`;
+    await steps.step(`starting ${nodes}`, async (report) => {
       await startNodes(edge, (ready) => report(`${ready} of ${wanted} ready`), signal);
-      return `${wanted} nodes: joined and ready`;
+      return `${nodes}: joined and ready`;
     });
     if (example) return await showExample(example, edge, { once, signal });
     const { names: services, without } = await steps.result('deploying the examples', async () => {

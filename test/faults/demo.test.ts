@@ -125,6 +125,19 @@ test(
 );
 
 test(
+  '--example ambulance: an emergency preempts one instance, and has a cluster to itself',
+  async () => {
+    const [exitCode] = await once(npmStart('--example', 'ambulance', '--once'), 'close');
+    expect(exitCode, output).toBe(0);
+    expect(output).toMatch(/statistics waits: preempted by city_triage-\d+ \(priority 100\)/);
+    expect(output).toMatch(/The ambulance responds: pulse \d+/);
+    expect(output).toMatch(/adverts waits:\n.* is dedicated to namespace city/);
+    await expectNothingLeft();
+  },
+  BOUND_MS,
+);
+
+test(
   'SIGTERM while the nodes start leaves nothing behind',
   async () => {
     // A node that is stopped during its search for Python has to end that search.
