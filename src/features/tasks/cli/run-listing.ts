@@ -10,7 +10,7 @@ import { printable } from '../../../cli/shell.ts';
 import { namespaceOfId } from '../../../core/base/namespaces.ts';
 import type { PartView, RunView } from '../core/run-view.ts';
 import { RunClient } from './run-client.ts';
-import { explainRun, listMissing, resultOf } from './run-texts.ts';
+import { explainRun, isExplainedByExitCode, listMissing, resultOf } from './run-texts.ts';
 
 export const listing: KindListing<RunView> = {
   columns: [
@@ -25,8 +25,8 @@ export const listing: KindListing<RunView> = {
     {
       head: 'EXIT CODE',
       value: ({ parts }) => {
-        const codes = parts.map(({ exitCode }) => String(exitCode ?? ''));
-        return codes.find((code) => code !== '' && code !== '0') ?? commonValue(codes);
+        const failed = parts.find(({ exitCode, state }) => exitCode && state !== 'SUCCEEDED');
+        return commonValue((failed ? [failed] : parts).map(({ exitCode }) => `${exitCode ?? ''}`));
       },
     },
     { head: 'REASON', value: (run) => ({ reason: explainRun(run) }) },
@@ -48,7 +48,8 @@ function commonValue(values: readonly string[]): string {
 
 /** A failure that the exit code does not explain is shown before the program's output. */
 function lastWordOf(part: PartView): string {
-  const isUnexplained = part.state !== 'SUCCEEDED' && !part.exitCode && part.reason !== '';
+  const isUnexplained =
+    part.state !== 'SUCCEEDED' && !isExplainedByExitCode(part) && part.reason !== '';
   return isUnexplained ? part.reason : resultOf(part);
 }
 

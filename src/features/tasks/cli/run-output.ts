@@ -12,7 +12,7 @@ import { limits } from '../../../core/base/limits/limits.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { PartView, RunView } from '../core/run-view.ts';
 import { RunClient } from './run-client.ts';
-import { explainRun, isMissing, listMissing } from './run-texts.ts';
+import { explainRun, isExplainedByExitCode, isMissing, listMissing } from './run-texts.ts';
 
 /**
  * A run that finishes within this time needs no output stream, because its result contains all of
@@ -144,7 +144,7 @@ export function endAs(shell: Shell, run: RunView): void {
     shell.stderr.write(
       `error: ${printable([explainRun(run), count].filter(Boolean).join('; '))}\n`,
     );
-  } else if (!first.exitCode || first.state !== 'FAILED')
+  } else if (!isExplainedByExitCode(first) || first.state !== 'FAILED')
     shell.stderr.write(`error: ${first.state}${textOf(first)}\n`);
   if (endedAtMs === null) {
     const id = printable(run.id);
@@ -163,8 +163,7 @@ function codeOf(part: PartView): number {
   const { exitCode, state } = part;
   if (isMissing(part)) return INCOMPLETE;
   if (state === 'TIMED_OUT') return TIMED_OUT;
-  // The program succeeded but the run failed, because its output files are missing, so do not exit
-  // with 0.
+  // The run has failed, because its output files are missing or 0 is not in `successExitCodes`.
   if (exitCode === 0) return 1;
   return exitCode ?? (state === 'CANCELLED' ? CANCELLED : NOT_STARTED);
 }

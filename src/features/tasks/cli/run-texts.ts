@@ -9,6 +9,14 @@ export function resultOf({ output, reason }: PartView): string {
   return output.trimEnd().split('\n').at(-1) || reason;
 }
 
+/**
+ * Whether the exit code says all that is known about a failure. It does not if the program has
+ * succeeded, but its output files could not be stored.
+ */
+export function isExplainedByExitCode({ exitCode, reason }: PartView): boolean {
+  return Boolean(exitCode) && reason === `exited with code ${exitCode}`;
+}
+
 /** Whether the run is waiting for the part's site or node, or has stopped waiting for it. */
 export function isMissing({ isWaiting, state }: PartView): boolean {
   return isWaiting === true || state === 'MISSED';

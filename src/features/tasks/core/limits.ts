@@ -19,6 +19,8 @@ export const taskLimits = {
   taskSubmissions: 1_000,
   /** How many times a failed task may be retried. Protects nodes from a typo. */
   taskRetries: 100,
+  /** Exit codes that count as the success of one task. Protects the size of a lease. */
+  taskExitCodes: 32,
   /** Attempts leased by one message or one log entry. Bounds the size of both. */
   taskLeases: 1_000,
   /**

@@ -125,7 +125,7 @@ describe('the tasks of a node', () => {
   it('finds its tasks after a restart', () => {
     const node = new Node();
     const need = { cpuMilli: 500, memoryBytes: 0, diskBytes: 0 };
-    const note = { need, graceMs: 1, startedMs: -1_000, timeoutMs: 3_000 };
+    const note = { need, graceMs: 1, startedMs: -1_000, timeoutMs: 3_000, successExitCodes: [0] };
     const found = { runtime: 'process', note, reason: '', output: '' } as const;
     node.take({
       type: 'restored',

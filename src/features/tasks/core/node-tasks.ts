@@ -19,7 +19,7 @@ import { type Assignment, reportedReason } from '../../../core/model/messages/me
 import type { ResourceVector } from '../../../core/model/messages/summary.ts';
 import type { FileBlob } from '../../../core/model/spec/artifact.ts';
 import type { PlainSpec, RuntimeName } from '../../../core/model/spec/service.ts';
-import type { TaskOrders, TaskReport } from './task-messages.ts';
+import type { TaskOrders, TaskReport, TaskRules } from './task-messages.ts';
 
 /** The data that a runtime stores with a task's processes, for recovery after a restart. */
 export interface TaskNote {
@@ -29,6 +29,11 @@ export interface TaskNote {
   readonly timeoutMs?: number | undefined;
   /** The paths of the task's output files. */
   readonly outputs?: readonly string[] | undefined;
+  readonly successExitCodes: readonly number[];
+}
+
+export function isSuccessfulExit({ successExitCodes }: TaskNote, exitCode: number | null): boolean {
+  return exitCode !== null && successExitCodes.includes(exitCode);
 }
 
 export interface FoundTask extends TaskExit {
@@ -94,8 +99,7 @@ const NO_TENANTS: readonly Tenant[] = [];
 interface WaitingTask {
   readonly assignment: Assignment;
   readonly need: ResourceVector;
-  readonly timeoutMs: number | undefined;
-  readonly outputs: readonly string[] | undefined;
+  readonly rules: TaskRules;
   readonly sinceMs: number;
 }
 
@@ -161,9 +165,10 @@ export class NodeTasks {
     return this.#active;
   }
 
-  /** The paths of the output files of an active task. */
-  outputsOf(id: string): readonly string[] | undefined {
-    return this.#active.get(id)?.note.outputs;
+  /** The paths of the files to store if an active task exits with this code. */
+  outputsOf(id: string, exitCode: number | null): readonly string[] | undefined {
+    const note = this.#active.get(id)?.note;
+    return note && isSuccessfulExit(note, exitCode) ? note.outputs : undefined;
   }
 
   get isAnyWaiting(): boolean {
@@ -262,8 +267,7 @@ export class NodeTasks {
       this.#waiting.set(id, {
         assignment: { id, service: name, spec: withEnv(program, env) },
         need: requirementOf(program),
-        timeoutMs: rules.timeout,
-        outputs: rules.outputs.length > 0 ? rules.outputs.map(({ path }) => path) : undefined,
+        rules,
         sinceMs: nowMs,
       });
     }
@@ -311,13 +315,15 @@ export class NodeTasks {
   #startWaiting(nowMs: number): void {
     if (this.#waiting.size === 0) return;
     let free = subtract(this.#init.free(), this.#used);
-    for (const [id, { assignment, need, outputs, timeoutMs }] of this.#waiting) {
+    for (const [id, { assignment, need, rules }] of this.#waiting) {
       if (!fits(need, free) || !this.#admit(assignment)) continue;
       free = subtract(free, need);
       this.#waiting.delete(id);
       this.#used = add(this.#used, need);
       const { runtime, stopGrace: graceMs } = assignment.spec;
-      const note = { need, graceMs, startedMs: nowMs, timeoutMs, outputs };
+      const { successExitCodes, timeout: timeoutMs } = rules;
+      const outputs = rules.outputs.length > 0 ? rules.outputs.map(({ path }) => path) : undefined;
+      const note = { need, graceMs, startedMs: nowMs, timeoutMs, outputs, successExitCodes };
       this.#active.set(id, { runtime, note, isStarting: true, stopping: null });
       this.#effects.push({ type: 'startTask', assignment, note });
     }
@@ -355,7 +361,7 @@ export class NodeTasks {
     if (!task) return;
     this.#keepOutput(id, task.runtime);
     if (task.stopping === 'cancelled') return;
-    const isComplete = exitCode === 0 && (outputs || !task.note.outputs);
+    const isComplete = isSuccessfulExit(task.note, exitCode) && (outputs || !task.note.outputs);
     const outcome = exitCode === null ? 'interrupted' : isComplete ? 'succeeded' : 'failed';
     const isForDisk = task.stopping === 'diskLow';
     if (isForDisk) this.#oversized.add(id);

@@ -81,6 +81,13 @@ export const taskRulesSchema = z.strictObject({
    * but the result of an attempt that has already started still counts.
    */
   offlineDeadline: z._default(durationSchema, 12 * 3_600_000),
+  /** The exit codes with which the program has succeeded. Any other code is a failure. */
+  successExitCodes: z._default(
+    z
+      .array(z.int().check(z.minimum(0), z.maximum(255)))
+      .check(z.minLength(1, 'specify at least one exit code'), maxItems(taskLimits.taskExitCodes)),
+    [0],
+  ),
   /** How many times a failed program is retried. */
   retries: z._default(z.int().check(z.minimum(0), z.maximum(taskLimits.taskRetries)), 0),
   /** The back-off before the first retry, which doubles each time. */

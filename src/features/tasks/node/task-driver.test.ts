@@ -57,9 +57,9 @@ function driverOf(
 }
 
 /** Starts a task, and returns what the runtime lists after a restart. */
-async function startTask(): Promise<FoundInstance> {
+async function startTask(fields: object = {}): Promise<FoundInstance> {
   const outputs = [{ path: 'o', object: 'o' }];
-  const spec = taskSpecSchema.parse({ runtime: 'process', command: ['x'], outputs });
+  const spec = taskSpecSchema.parse({ runtime: 'process', command: ['x'], outputs, ...fields });
   const { program, rules } = workOf(spec);
   const work = { number: 1, program: { ...program, sealed, blobs: [blob] }, rules };
   const note = await new Promise<string | undefined>((resolve) => {
@@ -108,6 +108,28 @@ test('a node does not wait for the output files of tasks that have ended meanwhi
   await driver.start();
   arrive();
   expect(await reported).toMatchObject({ outcome: 'succeeded', outputs: [file] });
+});
+
+test.each([
+  [41, true, { outcome: 'succeeded', outputs: [file] }],
+  [41, false, { outcome: 'succeeded', outputs: [file] }],
+  [0, true, { outcome: 'failed', outputs: undefined }],
+  [0, false, { outcome: 'failed', outputs: undefined }],
+])('successExitCodes decide about exit code %i (node is up: %s)', async (exitCode, isUp, end) => {
+  const found = await startTask({ successExitCodes: [2, 41] });
+  let listener: RuntimeListener = { exited: () => undefined };
+  const { driver, reported } = driverOf({
+    list: async () => [isUp ? found : { ...found, running: false, exitCode }],
+    open: async (newListener) => {
+      listener = newListener;
+    },
+    readFile: async function* () {
+      yield Buffer.from('sum');
+    },
+  });
+  await driver.start();
+  if (isUp) listener.exited(ID, { exitCode, reason: `exited with code ${exitCode}` });
+  expect(await reported).toMatchObject({ ...end, exitCode });
 });
 
 test('a failed start leaves no secret files', async () => {

@@ -34,6 +34,7 @@ import type { ArtifactLoader, ArtifactUser } from '../../artifacts/node/artifact
 import { taskLimits } from '../core/limits.ts';
 import {
   type FoundTask,
+  isSuccessfulExit,
   type NodeTaskEffect,
   type NodeTaskInput,
   NodeTasks,
@@ -297,7 +298,7 @@ export class TaskDriver {
       if (isRunning) {
         this.#active.set(id, new AbortController());
         found.push({ ...task, isRunning, note, output: '' });
-      } else if (exitCode === 0 && note.outputs !== undefined) {
+      } else if (isSuccessfulExit(note, exitCode) && note.outputs !== undefined) {
         unread.push({ id, runtime, exit });
         // The task has exited, so it needs no capacity and can no longer time out.
         const ended = { ...note, need: ZERO, timeoutMs: undefined };
@@ -396,11 +397,11 @@ export class TaskDriver {
     this.#active.delete(id);
     this.#take({ type: 'exited', id });
     await this.#hooks.release(id, 'stopped');
-    const paths = this.#core.outputsOf(id);
+    const paths = this.#core.outputsOf(id, exit.exitCode);
     return { type: 'ended', id, exit: await this.#withFiles(runtime, id, exit, paths) };
   }
 
-  /** Adds the tail of the task's output, and its output files if it succeeded. */
+  /** Adds the tail of the task's output, and the output files at `paths`. */
   async #withFiles(
     runtime: Runtime,
     id: string,
@@ -408,7 +409,7 @@ export class TaskDriver {
     paths: readonly string[] | undefined,
   ): Promise<TaskExit> {
     const output = await this.#readEnd(runtime, id);
-    if (exit.exitCode !== 0 || paths === undefined) return { ...exit, output };
+    if (paths === undefined) return { ...exit, output };
     const outputs: FileBlob[] = [];
     for (const path of paths) {
       try {
