@@ -51,6 +51,7 @@ async function startMachine(awaitsGuest: boolean): Promise<QemuMachine> {
     kernel: { isLinux: false, hasInitrd: false, commandLine: '' },
     disk: 'raw',
     firmware: null,
+    hasNetwork: true,
     ports: [],
     awaitsGuest,
   });

@@ -9,7 +9,16 @@ import { withQmp } from '../../src/adapters/native/vm/qmp.ts';
 import type { GuestArchitecture } from '../../src/adapters/native/vm/vm-runtime.ts';
 import { RuntimeNode, until } from '../conformance/runtime-node.ts';
 import { GuestFiles, vmFixture } from '../conformance/vm-fixture.ts';
-import { armUnikernel, countingDisk, crash, exit, powerOff, print } from '../rig/unikernels.ts';
+import {
+  armUnikernel,
+  countingDisk,
+  crash,
+  exit,
+  exitIfNetworkCard,
+  powerOff,
+  print,
+  unikernel,
+} from '../rig/unikernels.ts';
 
 let files: GuestFiles;
 let node: RuntimeNode;
@@ -99,6 +108,12 @@ test('a panic and a crash are failures, and do not count for the next run', asyn
     reason: 'the guest crashed, rebooted or cannot boot',
   });
   expect(await runToEnd(files.unikernel(powerOff))).toMatchObject({ exitCode: 0 });
+});
+
+test('with noNetwork, a guest has no network card', async () => {
+  const spec = { runtime: 'vm', kernel: files.add(unikernel(exitIfNetworkCard)) } as const;
+  expect(await runToEnd(spec)).toMatchObject({ reason: 'exited with code 1' });
+  expect(await runToEnd({ ...spec, noNetwork: true })).toMatchObject({ exitCode: 0 });
 });
 
 test('a guest that causes events without end does not fill the disk', async () => {

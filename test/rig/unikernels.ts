@@ -110,3 +110,16 @@ export function countingDisk(): Buffer {
   hex('55 aa 30').copy(disk, 510); // the signature of a boot sector, and the digit 0
   return disk;
 }
+
+/** Exits with code 1 if the first PCI bus has a network card, and with code 0 otherwise. */
+export const exitIfNetworkCard: Instructions = Buffer.concat([
+  ...Array.from({ length: 32 }, (_, device) =>
+    Buffer.concat([
+      ...[hex('b8'), words(0x8000_0008 + (device << 11))], // mov eax, the address of its class
+      hex('66 ba f80c ef 66 ba fc0c ed'), // out 0xcf8, eax; in eax, 0xcfc
+      hex('c1 e8 18 3c 02 75 04'), // shr eax, 24; cmp al, network; jne over the exit
+      exit(1),
+    ]),
+  ),
+  exit(0),
+]);

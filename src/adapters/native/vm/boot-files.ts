@@ -16,6 +16,7 @@ import { fileFailure } from '../io-errors.ts';
 import type { RunAs } from '../launcher.ts';
 import { withoutFiles } from '../linux/exec-chain.ts';
 import { type DiskFormat, OVERLAY } from './qemu-arguments.ts';
+import { isSolo5WithoutNetwork } from './solo5-manifest.ts';
 import { findOnNode, type GuestArchitecture } from './vm-runtime.ts';
 
 /**
@@ -43,6 +44,8 @@ export interface KernelImage {
    * without printing anything.
    */
   readonly neededBytes: number;
+  /** Set if the kernel does not boot on a machine with a network card. */
+  readonly refusesNetwork?: boolean;
 }
 
 export interface DiskImage {
@@ -60,7 +63,7 @@ export async function inspectKernel(
   path: string,
   architecture: GuestArchitecture,
 ): Promise<KernelImage> {
-  const { header } = await readHeader(path);
+  const { data: header } = await readPart(path);
   // For arm64, QEMU also loads compressed kernels and plain machine code.
   if (architecture === 'aarch64') {
     const isLinux = hasText(header, 0x38, 'ARM\x64') || hasText(header, 0, GZIP_MAGIC);
@@ -71,8 +74,15 @@ export async function inspectKernel(
     const end = header.readUInt32LE(LINUX.address) + header.readUInt32LE(LINUX.size);
     return { isLinux: true, neededBytes: hasSize ? end : 0 };
   }
-  if (hasText(header, 0, '\x7fELF') || header.includes(MULTIBOOT_MAGIC))
-    return { isLinux: false, neededBytes: 0 };
+  if (hasText(header, 0, '\x7fELF') || header.includes(MULTIBOOT_MAGIC)) {
+    const read = async (position: number, bytes: number) =>
+      (await readPart(path, position, bytes)).data;
+    return {
+      isLinux: false,
+      neededBytes: 0,
+      refusesNetwork: await isSolo5WithoutNetwork(header, read),
+    };
+  }
   throw new CodedError(
     'invalid_manifest',
     'spec.kernel: the file is not an x86-64 kernel; expected Linux, ELF or Multiboot',
@@ -84,7 +94,7 @@ export async function inspectKernel(
  * Rejects with `invalid_manifest`.
  */
 export async function inspectDisk(path: string): Promise<DiskImage> {
-  const { header, size } = await readHeader(path);
+  const { data: header, size } = await readPart(path);
   const isQcow2 = hasText(header, 0, QCOW2_MAGIC);
   const hasDataFile =
     header.readUInt32BE(QCOW2.version) >= 3 &&
@@ -131,12 +141,17 @@ async function createEmptyImage(path: string, bytes: number): Promise<void> {
   });
 }
 
-async function readHeader(path: string): Promise<{ header: Buffer; size: number }> {
+/** Returns a part of the file, padded with zeros, and the size of the whole file. */
+async function readPart(
+  path: string,
+  position = 0,
+  bytes = HEADER_BYTES,
+): Promise<{ data: Buffer; size: number }> {
   try {
     const file = await open(path);
     try {
-      const { buffer } = await file.read(Buffer.alloc(HEADER_BYTES), 0, HEADER_BYTES, 0);
-      return { header: buffer, size: (await file.stat()).size };
+      const { buffer } = await file.read(Buffer.alloc(bytes), 0, bytes, position);
+      return { data: buffer, size: (await file.stat()).size };
     } finally {
       await file.close();
     }

@@ -49,6 +49,7 @@ export interface VirtualMachine {
   readonly disk: DiskFormat | null;
   /** A path on the node, or null for QEMU's own firmware. */
   readonly firmware: string | null;
+  readonly hasNetwork: boolean;
   readonly ports: readonly ForwardedPort[];
   /** Whether the machine is the target of a live migration, and so does not boot. */
   readonly awaitsGuest?: boolean;
@@ -89,13 +90,13 @@ const EMULATION_EXTRA_KIB = 8;
 const SANDBOX = 'on,obsolete=deny,elevateprivileges=deny,spawn=deny,resourcecontrol=deny';
 
 export function qemuArguments(machine: VirtualMachine): string[] {
-  const { architecture, hasKvm, memoryBytes, processors, firmware, ports } = machine;
+  const { architecture, hasKvm, hasNetwork, memoryBytes, processors, firmware, ports } = machine;
   const board = BOARDS[architecture];
   const memoryKib = 1024 * Math.ceil(memoryBytes / 2 ** 20) + (hasKvm ? 0 : EMULATION_EXTRA_KIB);
   const devices = [
     ...board.devices,
     // The empty `romfile` disables the network boot ROM, which would only delay the start.
-    'virtio-net-pci,netdev=network,romfile=',
+    ...(hasNetwork ? ['virtio-net-pci,netdev=network,romfile='] : []),
     ...['virtio-rng-pci', 'virtio-serial-pci,max_ports=8', 'virtconsole,chardev=console'],
   ];
   return [
@@ -114,7 +115,7 @@ export function qemuArguments(machine: VirtualMachine): string[] {
     ...(machine.awaitsGuest ? ['-incoming', 'defer', '-S'] : []),
     ...['-chardev', `pipe,id=events,path=../${EVENTS_FILES}`, '-mon', 'events,mode=control'],
     ...['-fw_cfg', `name=opt/tendril/env,file=/proc/self/fd/${ENVIRONMENT_FD}`],
-    ...['-netdev', ['user,id=network', ...ports.map(forwardingOf)].join(',')],
+    ...(hasNetwork ? ['-netdev', ['user,id=network', ...ports.map(forwardingOf)].join(',')] : []),
     ...devices.flatMap((device) => ['-device', device]),
     ...(firmware === null ? [] : ['-bios', firmware]),
     ...kernelArguments(machine),

@@ -161,7 +161,7 @@ async function prepareBoot(
   { artifacts = [], assignment: { spec } }: StartRequest,
   architecture: GuestArchitecture,
   runAs: RunAs,
-): Promise<Pick<VirtualMachine, 'kernel' | 'disk' | 'firmware'>> {
+): Promise<Pick<VirtualMachine, 'kernel' | 'disk' | 'firmware' | 'hasNetwork'>> {
   assert(spec.runtime === 'vm', `${spec.runtime} at the vm runtime`);
   const sourceOf = (file: BootFile) => artifacts.find(({ path }) => path === file)?.source;
   const [kernel, initrd, disk] = [sourceOf('kernel'), sourceOf('initrd'), sourceOf('disk')];
@@ -171,15 +171,25 @@ async function prepareBoot(
   const image = disk === undefined ? null : await inspectDisk(disk);
   if (image !== null) await provideOverlay(image, runAs);
   const files = { firmware, disk: image?.format ?? null };
-  if (kernel === undefined) return { ...files, kernel: null };
-  const { isLinux, neededBytes } = await inspectKernel(kernel, architecture);
+  if (kernel === undefined) return { ...files, kernel: null, hasNetwork: !spec.noNetwork };
+  const { isLinux, neededBytes, refusesNetwork } = await inspectKernel(kernel, architecture);
   if ((spec.resources.memory ?? DEFAULT_MEMORY_BYTES) < neededBytes)
     throw new CodedError(
       'invalid_manifest',
       `spec.resources.memory: this kernel needs more than ${Math.floor(neededBytes / 2 ** 20)}Mi`,
     );
+  if (refusesNetwork && spec.ports.length > 0)
+    throw new CodedError(
+      'invalid_manifest',
+      'spec.ports: this Solo5 unikernel declares no network device; remove the ports',
+    );
   const { commandLine = '' } = spec;
-  return { ...files, kernel: { isLinux, hasInitrd: initrd !== undefined, commandLine } };
+  const hasNetwork = !spec.noNetwork && !refusesNetwork;
+  return {
+    ...files,
+    hasNetwork,
+    kernel: { isLinux, hasInitrd: initrd !== undefined, commandLine },
+  };
 }
 
 /** Creates the files that vm-exit.ts reads. */

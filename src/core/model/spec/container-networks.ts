@@ -165,7 +165,7 @@ export function checkContainerNetworks(
   else if (mode !== undefined && mode !== 'networkOf' && networks.length > 0)
     refuse('networks', `cannot be combined with ${mode}; remove one of them`);
   for (const field of (['ports', 'uses'] as const).filter((one) => spec[one].length > 0)) {
-    if (noNetwork) refuse(field, 'the container has no network; remove this field or noNetwork');
+    if (noNetwork) refuse(field, 'the instance has no network; remove this field or noNetwork');
     else if (networkOf !== undefined)
       refuse(field, `the container has the network of ${networkOf}; move this field there`);
   }

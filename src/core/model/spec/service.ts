@@ -458,6 +458,8 @@ const vmSpec = z.strictObject({
   initrd: bootFile,
   disk: bootFile,
   commandLine: z.optional(boundedString(limits.vmCommandLineLength)),
+  /** The guest has no network card. */
+  noNetwork: containerNetworkFields.noNetwork,
   ...native,
   ...common,
 });
