@@ -30,6 +30,7 @@ import {
 } from '../core/model/messages/join.ts';
 import { nodeUsageViewSchema } from '../core/model/messages/node-use.ts';
 import { fullNameSchema } from '../core/model/names.ts';
+import { durationSchema } from '../core/model/spec/fields.ts';
 import { serviceDirectorySchema } from '../core/model/spec/self-organising.ts';
 import {
   nameSchema,
@@ -152,6 +153,17 @@ export const migrateBodySchema = z.strictObject({
   live: z.optional(z.boolean()),
 });
 export const cordonBodySchema = z.strictObject({ cordoned: z.boolean() });
+export const reportIntervalBodySchema = z.strictObject({
+  /** Null restores the default. */
+  interval: z.nullable(
+    durationSchema.check(
+      z.refine(
+        (ms) => ms >= 1_000 && ms <= limits.reportIntervalMs,
+        `expected a duration from 1s to ${limits.reportIntervalMs / 1_000}s`,
+      ),
+    ),
+  ),
+});
 export const drainBodySchema = z.strictObject({
   draining: z.boolean(),
   /** Drain even if a per-site or per-node service has no other node at its site. */

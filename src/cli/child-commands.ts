@@ -1,5 +1,6 @@
 /** The commands that `tendril node`, `tendril site` and `tendril cluster` share. */
 import { type Command, InvalidArgumentError } from 'commander';
+import { limits } from '../core/base/limits/limits.ts';
 import type { ChildKind } from '../core/model/messages/membership.ts';
 import type { ApiClient } from './api/api-client.ts';
 import { inCluster } from './api/in-cluster.ts';
@@ -10,6 +11,7 @@ import {
   addExamples,
   addOutputOption,
   addWaitOptions,
+  durationOption,
   selectorOption,
   type WaitFlags,
 } from './options.ts';
@@ -69,6 +71,7 @@ export function registerChildCommands(program: Command, shell: Shell, init: Chil
   );
   registerDrain(group, shell, init);
   registerLabel(group, shell, init);
+  registerReportInterval(group, shell, init);
   if (kind === 'node') {
     verb(
       'promote',
@@ -163,6 +166,30 @@ function parseLabelChange(text: string): [key: string, value: string | null] {
   if (key !== undefined && value !== undefined) return [key, value];
   if (text.endsWith('-') && text.length > 1) return [text.slice(0, -1), null];
   throw new InvalidArgumentError(`"${text}" is not a label. Expected KEY=VALUE or KEY-.`);
+}
+
+function registerReportInterval(
+  group: Command,
+  shell: Shell,
+  { kind, word, example }: ChildCommands,
+): void {
+  const command = group
+    .command('report-interval')
+    .description(
+      `Sets how often the ${word} reports while nothing changes. A longer interval saves traffic, but its load is less current and its failure is noticed later.`,
+    )
+    .argument('<name>', `name of the ${word}`)
+    .argument('<interval>', `from 1s to ${limits.reportIntervalMs / 1_000}s, or default`);
+  addExamples(command, `tendril ${word} report-interval ${example} 15s`).action(
+    async (written: string, interval: string, _flags: unknown, called: Command) => {
+      const name = nameOf(word, written);
+      const intervalMs = interval === 'default' ? null : durationOption(interval);
+      const { effect } = await withClient(shell, called, (client) =>
+        client.setReportInterval(kind, name, intervalMs),
+      );
+      shell.stdout.write(`${word}/${name} ${effect}\n`);
+    },
+  );
 }
 
 function registerList(group: Command, shell: Shell, word: ChildCommands['word']): void {

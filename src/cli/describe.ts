@@ -1,5 +1,6 @@
 /** Formats the output of `tendril describe`. */
 
+import { formatDuration } from '../core/base/duration.ts';
 import { formatLabels, type ResourceKind } from '../core/kinds/kind.ts';
 import { describeOrigin } from '../core/kinds/service/columns.ts';
 import { CodedError } from '../core/model/errors.ts';
@@ -193,6 +194,10 @@ export async function describeChild(
     ['Name', child.name],
     ['Kind', child.kind],
     ['State', `${state(child.state, context)}, ${heard}`],
+    ...optional(
+      'Reports',
+      child.reportIntervalMs ? `every ${formatDuration(child.reportIntervalMs)}` : '',
+    ),
     ['Version', child.software || 'unknown'],
     ['Joined', timeAndAge(child.registeredAtMs, context)],
   ];

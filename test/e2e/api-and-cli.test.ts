@@ -407,3 +407,19 @@ test('/metrics is what Prometheus reads, and counts right', async () => {
     expect(values.get(name)).toBeGreaterThan(0);
   await site.remove('root', 'counted');
 });
+
+test('a node of a site reports at the interval that the root has set', async () => {
+  const node = 'garching/garching-1';
+  const tooLong = await root('node', 'report-interval', node, '5m');
+  expect(tooLong.stderr).toContain('expected a duration from 1s to 30s');
+  expect((await root('node', 'report-interval', node, '4s')).stdout).toBe(`node/${node} changed\n`);
+  await site.until(
+    'it has skipped heartbeats',
+    async () => {
+      const { lastHeardMs, state } = await site.api('root').child('node', node);
+      return state === 'ready' && Date.now() - (lastHeardMs ?? Infinity) > 3_000;
+    },
+    20_000,
+  );
+  expect((await root('describe', 'node', node)).stdout).toMatch(/Reports: +every 4s/);
+});

@@ -23,6 +23,7 @@ import {
   nodesQuerySchema,
   outcomeSchema,
   removeChildQuerySchema,
+  reportIntervalBodySchema,
 } from '../schemas.ts';
 
 type Kind = 'node' | 'cluster';
@@ -171,6 +172,7 @@ function oneChildRoutes(api: Api, context: RouteContext, kind: Kind): void {
   };
   writeRoutes(api, kind, parts, write);
   labelRoute(api, kind, parts, write);
+  reportIntervalRoute(api, kind, parts, write);
 }
 
 const config = {
@@ -286,6 +288,37 @@ function labelRoute(
       const { name } = request.params;
       const { labels } = request.body;
       return write(request, reply, '/labels', name, { type: 'labelNode', node: name, labels });
+    },
+  );
+}
+
+function reportIntervalRoute(
+  api: Api,
+  kind: Kind,
+  { path, tags, params, operation }: ChildRouteParts,
+  write: WriteChild,
+): void {
+  api.post(
+    `${path}/report-interval`,
+    {
+      schema: {
+        operationId: `set${operation}ReportInterval`,
+        summary: `Sets how often a ${kind} reports while nothing changes`,
+        tags,
+        params,
+        body: reportIntervalBodySchema,
+        response: { 200: outcomeSchema },
+      },
+      config,
+    },
+    (request, reply) => {
+      const { name } = request.params;
+      const own = {
+        type: 'setReportInterval',
+        child: name,
+        intervalMs: request.body.interval,
+      } as const;
+      return write(request, reply, '/report-interval', name, own);
     },
   );
 }

@@ -396,6 +396,10 @@ export class MemoryBackend implements Backend {
         );
         return changed(child.name);
       }
+      case 'setReportInterval':
+        return this.child(request.child)
+          ? changed(request.child)
+          : missing(`node ${request.child}`);
       case 'labelNode':
         return this.child(request.node) ? changed(request.node) : missing(`node ${request.node}`);
       case 'removeChild':

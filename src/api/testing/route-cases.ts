@@ -226,6 +226,7 @@ const SYSTEM_ROWS = [
     row(`GET /v1/${kind}s/:name`, BOUND, node),
     row(`GET /v1/readings/${kind}s/:name`, BOUND, node),
     row(`POST /v1/${kind}s/:name/cordon`, PROVIDERS, { body: { cordoned: true } }),
+    row(`POST /v1/${kind}s/:name/report-interval`, PROVIDERS, { body: { interval: '15s' } }),
     row(`POST /v1/${kind}s/:name/drain`, PROVIDERS, { body: { draining: true } }),
     row(`POST /v1/${kind}s/:name/labels`, PROVIDERS, { body: { labels: { a: 'b' } } }),
     row(`DELETE /v1/${kind}s/:name`, PROVIDERS),

@@ -241,6 +241,12 @@ export class ApiClient {
     return this.#write(outcomeSchema, 'POST', `${childPath(kind, name)}/cordon`, { cordoned });
   }
 
+  setReportInterval(kind: ChildKind, name: string, interval: number | null): Promise<ApplyOutcome> {
+    return this.#write(outcomeSchema, 'POST', `${childPath(kind, name)}/report-interval`, {
+      interval,
+    });
+  }
+
   drain(kind: ChildKind, name: string, draining: boolean, force = false): Promise<ApplyOutcome> {
     const body = force ? { draining, force } : { draining };
     return this.#write(outcomeSchema, 'POST', `${childPath(kind, name)}/drain`, body);

@@ -69,6 +69,12 @@ export type ClientRequest =
     }
   /** Excludes a node or cluster from new placements, or includes it again. */
   | { readonly type: 'cordonChild'; readonly child: string; readonly cordoned: boolean }
+  /** Sets the time between a child's heartbeats. Null restores the default. */
+  | {
+      readonly type: 'setReportInterval';
+      readonly child: string;
+      readonly intervalMs: number | null;
+    }
   /**
    * The child is about to restart. It may be offline for `limits.restartLeaseMs`, while its
    * instances keep running.

@@ -64,6 +64,11 @@ export const limits = {
    * has, the less often each of them sends a heartbeat.
    */
   heartbeatsPerSecond: 500,
+  /**
+   * The longest report interval of a child. Protects its usage history, which needs a reading each
+   * minute, and a cluster's instances, which count as lost after a minute of silence.
+   */
+  reportIntervalMs: 30_000,
   /** Replicas of one orchestrator. Protects the leader, which sends the log to every replica. */
   orchestratorReplicas: 32,
   /**

@@ -195,6 +195,8 @@ export const childViewSchema = z.strictObject({
   software: z.string(),
   registeredAtMs: z.number(),
   lastHeardMs: z.nullable(z.number()),
+  /** The time between the child's heartbeats, if an operator has set one. */
+  reportIntervalMs: z.optional(z.number()),
   /** The number of instances assigned to the child. */
   instances: z.int(),
   summary: z.nullable(summarySchema),

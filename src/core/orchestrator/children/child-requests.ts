@@ -6,6 +6,7 @@ import {
 } from '../../../services/values/core/reserved-names.ts';
 import { isBoundToData } from '../../../services/volumes/core/shared-folders.ts';
 import { forgetVolumesOf } from '../../../services/volumes/core/volume-requests.ts';
+import { formatDuration } from '../../base/duration.ts';
 import { isEqual } from '../../base/equal.ts';
 import { limits } from '../../base/limits/limits.ts';
 import { ok } from '../../base/result.ts';
@@ -68,6 +69,22 @@ export const cordonChild: RequestHandler<'cordonChild'> = (state, { child, cordo
   if (!cordoned) member.draining = false;
   changes.changedChildren.add(child);
   changes.event(subjectOf(member), cordoned ? 'cordoned' : 'uncordoned');
+  return ok({ effect: 'changed', name: child });
+};
+
+export const setReportInterval: RequestHandler<'setReportInterval'> = (
+  state,
+  { child, intervalMs },
+  changes,
+) => {
+  const member = state.children.get(child);
+  if (!member) return refuseRequest('not_found', `node or site ${child}`);
+  if ((member.reportIntervalMs ?? null) === intervalMs)
+    return ok({ effect: 'unchanged', name: child });
+  member.reportIntervalMs = intervalMs ?? undefined;
+  changes.changedChildren.add(child);
+  const interval = intervalMs === null ? 'the default' : formatDuration(intervalMs);
+  changes.event(subjectOf(member), `report interval set to ${interval}`);
   return ok({ effect: 'changed', name: child });
 };
 

@@ -27,7 +27,7 @@ import { type ChildSettingsUpdate, desiredSince, withoutChanges } from './desire
 import {
   HEARTBEAT_MS,
   heartbeatMsFor,
-  heartbeatMsWithin,
+  heartbeatMsOf,
   isLate,
   isSilent,
 } from './failure-detection.ts';
@@ -49,7 +49,7 @@ export class ChildSessions {
   readonly #late = new Map<string, number>();
   /** Whether the last tick detected an outage, so that each outage produces only one event. */
   #isOutageSpreading = false;
-  /** The heartbeat interval, except for children whose services need a shorter one. */
+  /** The default heartbeat interval, which depends on the number of children. */
   #heartbeatMs = HEARTBEAT_MS;
 
   constructor(
@@ -192,10 +192,7 @@ export class ChildSessions {
   #heartbeatMsOf(child: string): number {
     const { state } = this.#context;
     this.#heartbeatMs = heartbeatMsFor(state.children.size, this.#heartbeatMs);
-    let heartbeatMs = this.#heartbeatMs;
-    for (const instance of state.instancesOn(child))
-      heartbeatMs = Math.min(heartbeatMs, heartbeatMsWithin(state.specOf(instance).disconnect));
-    return heartbeatMs;
+    return heartbeatMsOf(state, child, this.#heartbeatMs);
   }
 
   /**

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { must } from '../../base/assert.ts';
 import { limits } from '../../base/limits/limits.ts';
+import { ALONE } from '../../model/messages/leadership.ts';
 import { reportOf, TestOrchestrator, web } from '../testing/site.ts';
 import { heartbeatMsFor, isSilent } from './failure-detection.ts';
 
@@ -51,6 +52,56 @@ function nodeOf(site: TestOrchestrator, instance: string): string {
 function isConnected(site: TestOrchestrator, name: string): boolean {
   return site.core.viewContext(site.nowMs).observations.hasSession(name);
 }
+
+describe('a child with its own report interval', () => {
+  function slowSite(): TestOrchestrator {
+    const site = new TestOrchestrator();
+    site.node('n1');
+    site.request({ type: 'setReportInterval', child: 'n1', intervalMs: 30_000 });
+    site.report('n1');
+    site.report('n1', [], [], { heartbeatMs: 30_000 });
+    return site;
+  }
+
+  it('is silent only after that interval, and the other children keep theirs', () => {
+    const site = slowSite();
+    expect(intervalsOf(site, () => site.node('n2'))).toEqual([1_000]);
+    site.pass(32_000);
+    expect([isConnected(site, 'n1'), isConnected(site, 'n2')]).toEqual([true, false]);
+    site.pass(1_500);
+    expect(isConnected(site, 'n1')).toBe(false);
+  });
+
+  it('returns to the default', () => {
+    const site = slowSite();
+    const reset = () => {
+      site.request({ type: 'setReportInterval', child: 'n1', intervalMs: null });
+      site.report('n1');
+    };
+    expect(intervalsOf(site, reset)).toEqual([1_000]);
+  });
+
+  it('reports more often while a service needs that', () => {
+    const site = slowSite();
+    const apply = () => site.request(web({ replicas: 1, disconnect: { lostAfter: '15s' } }));
+    expect(intervalsOf(site, apply)).toEqual([5_000]);
+  });
+
+  it('keeps the interval in a snapshot, and gets it as extra time to find a new leader', () => {
+    const before = slowSite();
+    before.request(web({ replicas: 1 }));
+    before.converge('n1');
+    const site = new TestOrchestrator();
+    site.step({ type: 'snapshotRestored', snapshot: JSON.stringify(before.core.state), index: 0 });
+    for (const leads of [false, true])
+      site.step({ type: 'leadershipChanged', leadership: { ...ALONE, leads, term: 2 } });
+    const isLost = () => site.core.state.instances.get('web-1')?.lost;
+    site.pass(55_000);
+    expect(isLost()).toBeFalsy();
+    site.pass(10_000);
+    expect(isLost()).toBeTruthy();
+  });
+});
 
 describe('an orchestrator with many children', () => {
   it('tells each of them a new interval once, with its next heartbeat', () => {

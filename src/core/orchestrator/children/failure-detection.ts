@@ -5,6 +5,7 @@
 import { limits } from '../../base/limits/limits.ts';
 import type { ChildKind } from '../../model/messages/membership.ts';
 import type { ServiceSpec } from '../../model/spec/service.ts';
+import type { OrchestratorState } from '../state/state.ts';
 
 /** The shortest heartbeat interval. */
 export const HEARTBEAT_MS = 1_000;
@@ -51,10 +52,22 @@ export function heartbeatMsFor(children: number, presentMs: number): number {
 }
 
 /**
+ * The heartbeat interval of one child: `defaultMs` or the longer one that an operator has set, but
+ * short enough for the child's services.
+ */
+export function heartbeatMsOf(state: OrchestratorState, child: string, defaultMs: number): number {
+  let heartbeatMs = Math.max(defaultMs, state.children.get(child)?.reportIntervalMs ?? 0);
+  if (heartbeatMs <= HEARTBEAT_MS) return HEARTBEAT_MS;
+  for (const instance of state.instancesOn(child))
+    heartbeatMs = Math.min(heartbeatMs, heartbeatMsWithin(state.specOf(instance).disconnect));
+  return heartbeatMs;
+}
+
+/**
  * The longest heartbeat interval at which both the child and its parent can honour the timeouts in
  * `disconnect`.
  */
-export function heartbeatMsWithin({ lostAfter, stopOnNodeAfter }: ServiceSpec['disconnect']) {
+function heartbeatMsWithin({ lostAfter, stopOnNodeAfter }: ServiceSpec['disconnect']) {
   const firstMs = Math.min(lostAfter ?? Infinity, stopOnNodeAfter ?? Infinity);
   return Math.max(HEARTBEAT_MS, firstMs - UNACKNOWLEDGED_MS);
 }

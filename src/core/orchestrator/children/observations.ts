@@ -25,7 +25,8 @@ import { observedFieldsOf } from '../../model/messages/feature-fields.ts';
 import type { Hello, InstanceReport, Report } from '../../model/messages/messages.ts';
 import type { PeerReport } from '../../model/messages/peer-report.ts';
 import type { InstanceRecord } from '../state/records.ts';
-import { HEARTBEAT_MS, heartbeatMsFor } from './failure-detection.ts';
+import type { OrchestratorState } from '../state/state.ts';
+import { HEARTBEAT_MS, heartbeatMsFor, heartbeatMsOf } from './failure-detection.ts';
 import { newObservedChild, type ObservedChild } from './observed-child.ts';
 
 /**
@@ -378,18 +379,13 @@ export class Observations {
 
   /**
    * Records a peer's report on its children (reports/via-other-replica), and returns whether
-   * anything was new. `isMember` tells whether a child with this name exists.
+   * anything was new.
    */
-  peerReported(
-    peer: string,
-    report: PeerReport,
-    nowMs: number,
-    isMember: (name: string) => boolean,
-  ): boolean {
+  peerReported(peer: string, report: PeerReport, nowMs: number, state: OrchestratorState): boolean {
     let isNews = false;
     const there = new Set<string>();
     for (const child of report.children) {
-      if (!isMember(child.name)) continue;
+      if (!state.children.has(child.name)) continue;
       there.add(child.name);
       const link = this.getOrCreate(child.name, nowMs);
       const heardMs = nowMs - child.heardAgoMs;
@@ -407,7 +403,10 @@ export class Observations {
       link.features = observedFieldsOf(child) ?? {};
       noteContents(link, child.contents);
       link.lastHeardMs = link.confirmedMs = heardMs;
-      link.heartbeatMs = heartbeatMsFor(this.children.size, link.heartbeatMs);
+      link.heartbeatMs = Math.max(
+        heartbeatMsFor(this.children.size, link.heartbeatMs),
+        heartbeatMsOf(state, child.name, HEARTBEAT_MS),
+      );
       link.hasConnected = true;
       link.instances.clear();
       link.runs.clear();

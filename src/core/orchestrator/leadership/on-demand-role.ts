@@ -113,7 +113,7 @@ export class OnDemandRole implements LeadershipRole {
     const isMember = (name: string): boolean => state.children.has(name);
     for (const child of report.children)
       if (isMember(child.name)) readings.reported(child.name, child, nowMs);
-    if (!observations.peerReported(peer, report, nowMs, isMember)) return;
+    if (!observations.peerReported(peer, report, nowMs, state)) return;
     feed.childrenChanged(nowMs);
     feed.nodeContentsChanged();
     feed.capacityFreed();

@@ -7,6 +7,7 @@ import { apply } from '../state/apply.ts';
 import type { Decision } from '../state/commands.ts';
 import { OrchestratorState } from '../state/state.ts';
 import { FOUNDED, JOINED, NOBODY, OnDemandReplica, request } from '../testing/on-demand-replica.ts';
+import { childState } from '../views/views.ts';
 
 const spec = serviceSpecSchema.parse({ runtime: 'process', command: ['serve'] });
 const WEB = request({ type: 'applyService', name: 'web', labels: {}, spec });
@@ -50,6 +51,14 @@ it('tells whoever leads at once of a child that comes, and of one that is gone',
   expect(told()).toBe(1);
   replica.take({ type: 'childLinkClosed', child: 'n' });
   expect(told()).toBe(1);
+});
+
+it('counts a child of another replica as connected between two slow heartbeats', () => {
+  const replica = new OnDemandReplica();
+  const slow = request({ type: 'setReportInterval', child: 'n', intervalMs: 30_000 });
+  replica.given(...FOUNDED, JOINED, slow);
+  replica.hears('n', undefined, 20_000);
+  expect(childState('n', replica.core.viewContext(replica.nowMs))).toBe('ready');
 });
 
 it('places what waits when the replica is back that has the children', () => {

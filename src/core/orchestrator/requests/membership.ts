@@ -10,6 +10,7 @@ import {
   labelNode,
   registerChild,
   removeChild,
+  setReportInterval,
 } from '../children/child-requests.ts';
 import { moveReplica, registerReplica, setReplicaRole } from '../state/apply-replicas.ts';
 import type { AuditedAction, RequestDefinitions, RequiredPermission } from './definition.ts';
@@ -30,6 +31,14 @@ export const MEMBERSHIP_REQUESTS = {
     quota: null,
     createsIn: null,
     apply: cordonChild,
+  },
+  setReportInterval: {
+    since: 1,
+    needs: needsNodesWrite,
+    audit: ({ child }) => ofChild(child, 'set-report-interval'),
+    quota: null,
+    createsIn: null,
+    apply: setReportInterval,
   },
   drainChild: {
     since: 1,

@@ -388,6 +388,8 @@ export interface ChildState {
   draining: boolean;
   /** The sender of the last request to drain the child. */
   drainedBy?: string | undefined;
+  /** The time between the child's heartbeats, if an operator has set one. */
+  reportIntervalMs?: number | undefined;
   /** The label changes that operators have made for this child (see node-labels.ts). */
   labels?: LabelChanges | undefined;
   /**

@@ -62,7 +62,7 @@ export class OnDemandReplica {
     this.take({ type: 'childMessageReceived', child, message });
   }
 
-  hears(child: string, features?: Record<string, unknown>): void {
+  hears(child: string, features?: Record<string, unknown>, heardAgoMs = 0): void {
     const summary = summaryOf(child);
     const one = {
       name: child,
@@ -73,7 +73,7 @@ export class OnDemandReplica {
       summary,
       instances: [],
       runningForMs: {},
-      heardAgoMs: 0,
+      heardAgoMs,
       ...(features && { features }),
     };
     this.take({ type: 'peerReported', peer: 'a', report: { load: 0, children: [one] } });

@@ -271,7 +271,7 @@ export function nodePath(
 export function childView(name: string, context: ViewContext): ChildView {
   const member = must(context.state.children.get(name), `child ${name}`);
   const link = context.observations.children.get(name);
-  const { record } = member;
+  const { record, reportIntervalMs } = member;
   const use = context.uses.of(name)?.latest(context.nowMs);
   return {
     name,
@@ -282,6 +282,7 @@ export function childView(name: string, context: ViewContext): ChildView {
     lastHeardMs: link?.hasConnected ? link.lastHeardMs : null,
     instances: context.state.countOn(name),
     summary: link ? summaryOf(member, link) : null,
+    ...(reportIntervalMs !== undefined && { reportIntervalMs }),
     ...(use && { use }),
   };
 }

@@ -34,7 +34,12 @@ import { must } from '../../../core/base/assert.ts';
 import { isAbsent } from '../../../core/model/spec/membership.ts';
 import { isForEachPlace, OWN_NODES } from '../../../core/model/spec/replica-count.ts';
 import { hasState } from '../../../core/model/spec/volume.ts';
-import { isSilent, lostAfterMs } from '../../../core/orchestrator/children/failure-detection.ts';
+import {
+  HEARTBEAT_MS,
+  heartbeatMsOf,
+  isSilent,
+  lostAfterMs,
+} from '../../../core/orchestrator/children/failure-detection.ts';
 import { outageGraceMs } from '../../../core/orchestrator/children/outages.ts';
 import type { Decision } from '../../../core/orchestrator/state/commands.ts';
 import {
@@ -165,7 +170,13 @@ function markLost(plan: ServicePlan): void {
     const kind = must(state.children.get(instance.child), 'child').record.kind;
     const spec = state.specOf(instance);
     const lostMs = spec.disconnect.lostAfter ?? lostAfterMs(kind, link) + outageGraceMs(link, spec);
-    const patienceMs = link.hasConnected ? lostMs : Math.max(lostMs, unseenLostAfterMs);
+    // A child notices that the previous leader has crashed only with its next heartbeat.
+    const patienceMs = link.hasConnected
+      ? lostMs
+      : Math.max(
+          lostMs,
+          unseenLostAfterMs + heartbeatMsOf(state, instance.child, HEARTBEAT_MS) - HEARTBEAT_MS,
+        );
     const silent = !heard && nowMs - link.lastHeardMs > patienceMs;
     if (silent && !instance.lost && !observations.isRestarting(instance.child, nowMs)) {
       plan.decisions.push({ do: 'lose', instance: instance.id });
