@@ -14,6 +14,7 @@ pg_ctlcluster:postgresql
 etcd:etcd-server
 etcdctl:etcd-client
 openssl:openssl
+curl:curl
 journalctl:systemd
 python3:python3
 redis-server:redis-server

@@ -167,7 +167,7 @@ describe('bodies', () => {
   test('another content type', async () => {
     rig = await startApi();
     for (const type of ['text/yaml', 'application/x-www-form-urlencoded', '///']) {
-      const { status, json } = await call(rig, '/v1/apply', {
+      const { status, json } = await call(rig, '/v1/tokens', {
         method: 'POST',
         body: 'a: b',
         headers: { 'content-type': type },

@@ -2,8 +2,10 @@
  * The public API and the command line over a deployment of three levels: real processes, each
  * command one of its own.
  */
+import { execFile } from 'node:child_process';
 import { chmod, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type Context, loadConfig } from '../../src/cli/context/config-file.ts';
 import { INSTANCE_STATES } from '../../src/core/model/instance-state.ts';
@@ -422,4 +424,25 @@ test('a node of a site reports at the interval that the root has set', async () 
     20_000,
   );
   expect((await root('describe', 'node', node)).stdout).toMatch(/Reports: +every 4s/);
+});
+
+test("curl posts edgeIO's file to the root and to a site", async () => {
+  const listing = join(import.meta.dirname, '../../examples/edgeio-listing-3-1.yaml');
+  const ca = join(site.directory, 'ca.pem');
+  await writeFile(ca, context.caPem ?? '');
+  const curl = async (path: string, ...words: readonly string[]) => {
+    const access = ['--cacert', ca, '-H', `Authorization: Bearer ${context.token}`];
+    const all = ['-sS', '--noproxy', '*', ...access, ...words, `${context.server}${path}`];
+    return JSON.parse((await promisify(execFile)('curl', all)).stdout);
+  };
+  const body = ['--data-binary', `@${listing}`];
+  const items = (effect: string) => ({ items: [{ name: 'image-detection', effect }] });
+  expect(await curl('/v1/apply', ...body)).toMatchObject(items('created'));
+  expect(await curl('/v1/apply', '-X', 'POST', '-T', listing)).toMatchObject(items('unchanged'));
+  expect((await root('apply', '-f', listing)).stdout).toContain('image-detection unchanged');
+  expect(await curl('/v1/clusters/garching/api/apply?dryRun=true', ...body)).toMatchObject(
+    items('created'),
+  );
+  const form = await curl('/v1/apply', '-F', `file=@${listing}`);
+  expect(form.error.details[0].message).toContain('--data-binary');
 });

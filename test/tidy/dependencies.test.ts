@@ -47,7 +47,11 @@ const rules: Readonly<Record<string, Rule>> = {
     node: false,
   },
   async: { modules: ['core/base', 'ports'], packages: [], node: false },
-  formats: { modules: ['core/base', 'core/model'], packages: ['zod/mini', 'ws'], node: true },
+  formats: {
+    modules: ['core/base', 'core/model'],
+    packages: ['zod/mini', 'ws', 'yaml'],
+    node: true,
+  },
   io: {
     modules: ['core/base', 'core/model', 'ports', 'async'],
     packages: ['zod/mini'],

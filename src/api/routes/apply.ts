@@ -15,6 +15,7 @@ import { CodedError, type ErrorDetail } from '../../core/model/errors.ts';
 import type { ServiceSpec } from '../../core/model/spec/service.ts';
 import { formatPath, validate } from '../../core/model/validation.ts';
 import type { UserBackend } from '../access/user-backend.ts';
+import { acceptFiles } from '../apply-body.ts';
 import { type Api, idempotencyKey } from '../context.ts';
 import { errorBody, refusalError } from '../errors.ts';
 import {
@@ -25,6 +26,14 @@ import {
 } from '../schemas.ts';
 
 export function applyRoutes(api: Api): void {
+  void api.register((scope: Api, _options, done) => {
+    acceptFiles(scope);
+    applyRoute(scope);
+    done();
+  });
+}
+
+function applyRoute(api: Api): void {
   api.post(
     '/v1/apply',
     {
@@ -33,6 +42,7 @@ export function applyRoutes(api: Api): void {
         summary: 'Creates or updates multiple resources',
         description:
           'If any resource is invalid, none are applied. The details name the field, for example `resources[2].spec.replicas`. ' +
+          'The body may also be one manifest or a deployment file of edgeIO or c12s, in JSON or in YAML. ' +
           'With dryRun=true nothing is applied. The response then contains each resource before and after the change.',
         tags: ['services'],
         querystring: applyQuerySchema,

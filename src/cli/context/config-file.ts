@@ -101,7 +101,7 @@ async function parseConfig(path: string, text: string): Promise<unknown> {
       // brace.
     }
   }
-  const { parseYamlDocuments } = await import('../manifest/yaml-documents.ts');
+  const { parseYamlDocuments } = await import('../../formats/yaml-documents.ts');
   const documents = parseYamlDocuments(path, text);
   if (!documents.ok) throw new CodedError('invalid_config', '', documents.error);
   return documents.value[0]?.value ?? {};

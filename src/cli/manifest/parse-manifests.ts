@@ -5,28 +5,26 @@
 import { limits } from '../../core/base/limits/limits.ts';
 import { DEFAULT_NAMESPACE } from '../../core/base/namespaces.ts';
 import { ok, type Result, refused } from '../../core/base/result.ts';
+import { convertForeign } from '../../core/kinds/convert-foreign.ts';
 import type { Resource } from '../../core/kinds/kind.ts';
 import { KINDS, kindNamed } from '../../core/kinds/registry.ts';
 import { serviceKind } from '../../core/kinds/service/kind.ts';
 import { CodedError, type ErrorDetail } from '../../core/model/errors.ts';
 import { fullNameOf } from '../../core/model/names.ts';
-import {
-  type EdgeIoFile,
-  edgeIoFileSchema,
-  isEdgeIoFile,
-  serviceFromEdgeIo,
-} from '../../core/model/spec/edgeio.ts';
 import { API_VERSION } from '../../core/model/spec/service.ts';
 import { type Finding, validate } from '../../core/model/validation.ts';
-import { FEATURE_FORMATS, PROJECT_FORMAT } from '../../features/manifest-formats.ts';
+import { PROJECT_FORMAT } from '../../features/manifest-formats.ts';
+import {
+  type DocumentPath,
+  parseYamlDocuments,
+  type YamlDocument,
+} from '../../formats/yaml-documents.ts';
 import { applicationKind } from '../../services/applications/core/kind.ts';
 import { gatherMembers, insertMembers } from './application-members.ts';
-import type { ForeignFormat } from './foreign-format.ts';
 import type { ManifestSource } from './manifest-source.ts';
 import { readModuleFile } from './module-file.ts';
 import type { PlacedResource, ProjectFlags } from './project-format.ts';
 import { findUnsupportedFormat } from './unsupported-formats.ts';
-import { type DocumentPath, parseYamlDocuments, type YamlDocument } from './yaml-documents.ts';
 
 export interface Manifest {
   readonly resource: Resource;
@@ -42,13 +40,6 @@ export interface Manifest {
 }
 
 const NAMES = KINDS.map(({ kind }) => kind);
-
-const edgeIoFormat: ForeignFormat<EdgeIoFile> = {
-  matches: isEdgeIoFile,
-  schema: edgeIoFileSchema,
-  convert: serviceFromEdgeIo,
-};
-const FORMATS: readonly ForeignFormat[] = [edgeIoFormat, ...FEATURE_FORMATS];
 
 /**
  * Parses and validates the manifests. Throws `invalid_manifest` with the errors of all files, or
@@ -161,6 +152,14 @@ async function readResources(
     place: at(source, document, ['metadata', 'name'], ''),
     locate: (finding: Finding) => placed(source, document, finding),
   };
+  const converted = convertForeign(value);
+  if (converted) {
+    if (!converted.ok) return refused(converted.error.map(where.locate));
+    const all = converted.value.map((manifest) => checked(source, document, manifest));
+    const problems = all.flatMap((read) => (read.ok ? [] : read.error));
+    if (problems.length > 0) return refused(problems);
+    return ok(all.flatMap((read) => (read.ok ? { resource: read.value, ...where } : [])));
+  }
   if (isObject(value) && value.kind === applicationKind.kind && isObject(value.spec)) {
     const { resources, ...spec } = value.spec;
     if (Array.isArray(resources)) {
@@ -223,12 +222,6 @@ async function readDocument(source: ManifestSource, document: YamlDocument): Pro
     return refused([
       at(source, document, [], 'expected a resource: apiVersion, kind, metadata and spec'),
     ]);
-  const format = FORMATS.find(({ matches }) => matches(document.value));
-  if (format) {
-    const file = validate(format.schema, document.value);
-    if (!file.ok) return refused(file.error.map((finding) => placed(source, document, finding)));
-    return checked(source, document, format.convert(file.value));
-  }
   const header = checkHeader(source, document, document.value);
   if (header.length > 0) return refused(header);
   const { kind } = document.value;

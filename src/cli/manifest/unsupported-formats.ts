@@ -3,7 +3,7 @@
  * error with a next step instead of a syntax error or an error for each of its objects.
  */
 import type { ErrorDetail } from '../../core/model/errors.ts';
-import type { YamlDocument } from './yaml-documents.ts';
+import type { YamlDocument } from '../../formats/yaml-documents.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
 

@@ -36,6 +36,11 @@ export const limits = {
   /** Size of an API request's body. Protects the memory of the API. */
   requestBodyBytes: 1024 * 1024,
   /**
+   * Size of a YAML file in an API request. Protects the heartbeats of the orchestrator, because
+   * hostile YAML takes about 25 ms per KiB to parse.
+   */
+  requestYamlBytes: 4 * 1024,
+  /**
    * Body of a request without a token, such as a request to join. Protects the memory of the API
    * from unauthenticated clients. A certificate request with the addresses of a machine is several
    * times smaller.

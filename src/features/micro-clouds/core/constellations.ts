@@ -6,6 +6,7 @@ import * as z from 'zod/mini';
 import { toName } from '../../../core/base/ids.ts';
 import { boundedString } from '../../../core/base/length-checks.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
+import type { ForeignFormat } from '../../../core/model/foreign-format.ts';
 import { labelsSchema } from '../../../core/model/labels.ts';
 import { durationSchema } from '../../../core/model/spec/fields.ts';
 import { API_VERSION } from '../../../core/model/spec/service.ts';
@@ -44,11 +45,13 @@ export const constellationsFileSchema = z.strictObject({
     }),
   }),
 });
-export type ConstellationsFile = z.output<typeof constellationsFileSchema>;
+type ConstellationsFile = z.output<typeof constellationsFileSchema>;
 
-export function isConstellationsFile(value: unknown): boolean {
-  return typeof value === 'object' && value !== null && 'constellations' in value;
-}
+export const constellationsFormat: ForeignFormat<ConstellationsFile> = {
+  matches: (value) => typeof value === 'object' && value !== null && 'constellations' in value,
+  schema: constellationsFileSchema,
+  convert: (file) => [topologyFromConstellations(file)],
+};
 
 /** Converts the file to a Topology manifest, which the caller still has to validate. */
 export function topologyFromConstellations({ constellations }: ConstellationsFile): unknown {

@@ -1,4 +1,4 @@
-/** The file format of another system, which `apply` converts into a manifest. */
+/** The file format of another system, which the CLI and the API convert into manifests. */
 import type * as z from 'zod/mini';
 
 // The members are methods rather than function fields, so that TypeScript lets one array hold
@@ -7,6 +7,6 @@ export interface ForeignFormat<File = unknown> {
   /** Whether a YAML document is meant to be in this format, even if it is not valid. */
   matches(document: unknown): boolean;
   readonly schema: z.ZodMiniType<File>;
-  /** Returns a manifest, which the caller validates. */
-  convert(file: File): unknown;
+  /** Returns manifests, which the caller validates. */
+  convert(file: File): readonly unknown[];
 }

@@ -3,11 +3,13 @@
  *
  * The number of documents, aliases (see "billion laughs") and levels is limited, so that a
  * malicious file cannot use much time or memory. This module finds duplicate keys itself, because
- * the library compares each key of a map with all others.
+ * the library compares each key of a map with all others. It also refuses keys that are maps or
+ * lists, because the library needs minutes to turn a few hundred nested ones into a string.
  */
 import {
   type Document,
   isAlias,
+  isCollection,
   isMap,
   isNode,
   isScalar,
@@ -17,9 +19,9 @@ import {
   parseAllDocuments,
   visit,
 } from 'yaml';
-import { limits } from '../../core/base/limits/limits.ts';
-import { ok, type Result, refused } from '../../core/base/result.ts';
-import type { ErrorDetail } from '../../core/model/errors.ts';
+import { limits } from '../core/base/limits/limits.ts';
+import { ok, type Result, refused } from '../core/base/result.ts';
+import type { ErrorDetail } from '../core/model/errors.ts';
 
 export type DocumentPath = readonly (string | number)[];
 
@@ -45,6 +47,7 @@ const ALIASES_MAX = 100;
 export function parseYamlDocuments(
   file: string,
   text: string,
+  aliasesMax = ALIASES_MAX,
 ): Result<YamlDocument[], readonly ErrorDetail[]> {
   const whole = (message: string) => refused([{ file, field: '', message }]);
   // `---` at the start of a line always separates documents (YAML 1.2, section 9.1.2).
@@ -76,33 +79,33 @@ export function parseYamlDocuments(
     // Report only the first error, because it usually causes the others.
     if (error) return refused([problem(error.pos[0], error.message)]);
     const problems = documents.flatMap((document) =>
-      duplicateKeys(document).map(({ key, offset, first }) =>
-        problem(offset, `duplicate key "${key}", first in line ${placeAt(first).line}`),
-      ),
+      findBadKeys(document, placeAt).map(({ message, offset }) => problem(offset, message)),
     );
     if (problems.length > 0) return refused(problems.slice(0, limits.errorDetails));
     return ok(
       documents
         .filter((document) => !isEmptyScalar(document.contents))
-        .map((document) => readable(document, placeAt)),
+        .map((document) => readable(document, placeAt, aliasesMax)),
     );
   } catch (error) {
     if (error instanceof RangeError) return whole('is nested too deeply');
     if (error instanceof ReferenceError)
-      return whole(`uses too many aliases; the maximum is ${ALIASES_MAX}`);
-    throw error;
+      return whole(`uses too many aliases; the maximum is ${aliasesMax}`);
+    // The library throws plain errors for other mistakes, such as `<<: 1`.
+    return whole(error instanceof Error ? error.message : 'is not valid YAML');
   }
 }
 
 function readable(
   document: Document.Parsed,
   placeAt: (offset: number) => TextPosition,
+  maxAliasCount: number,
 ): YamlDocument {
   const startOf = (node: unknown, otherwise: number) =>
     isNode(node) && node.range ? node.range[0] : otherwise;
   const start = startOf(document.contents, document.range[0]);
   return {
-    value: document.toJS({ maxAliasCount: ALIASES_MAX }) as unknown,
+    value: document.toJS({ maxAliasCount }) as unknown,
     start: placeAt(start),
     placeOf(path, ofKey) {
       let offset = start;
@@ -134,19 +137,29 @@ function isEmptyScalar(node: unknown): boolean {
   return node === null || (isScalar(node) && node.value === null && (node.source ?? '') === '');
 }
 
-function duplicateKeys(
+function findBadKeys(
   document: Document.Parsed,
-): { key: string; offset: number; first: number }[] {
-  const found: { key: string; offset: number; first: number }[] = [];
+  placeAt: (offset: number) => TextPosition,
+): { offset: number; message: string }[] {
+  const found: { offset: number; message: string }[] = [];
   visit(document, {
+    Pair(_, { key }) {
+      if (!isCollection(key)) return undefined;
+      found.push({ offset: key.range?.[0] ?? 0, message: 'a key must not be a map or a list' });
+      return visit.SKIP;
+    },
     Map(_, map) {
       const seen = new Map<string, number>();
       for (const { key } of map.items as { key: Node | null }[]) {
         if (!isScalar(key) || !key.range || key.value === '<<') continue;
         const name = String(key.value);
-        const first = seen.get(name);
-        if (first === undefined) seen.set(name, key.range[0]);
-        else found.push({ key: name, offset: key.range[0], first });
+        const [offset, first] = [key.range[0], seen.get(name)];
+        if (first === undefined) seen.set(name, offset);
+        else
+          found.push({
+            offset,
+            message: `duplicate key "${name}", first in line ${placeAt(first).line}`,
+          });
       }
     },
   });
