@@ -67,6 +67,7 @@ export interface ViewSource {
   readonly watchKind: string | null;
   /** Whether the entries can be filtered with `--service`. */
   readonly hasService: boolean;
+  readonly hasLabels: boolean;
   head(context: CellContext): Grid;
   /**
    * Loads all views, or those with these names. Throws `not_found`. Adds a warning to `notes` if
@@ -120,6 +121,7 @@ function sourceOf<V extends object>(definition: ViewDefinition<V>): ViewSource {
   return {
     watchKind: definition.watchKind,
     hasService: definition.service !== undefined,
+    hasLabels: definition.labels !== undefined,
     head: (context) => gridOf(definition.columns, [], context),
     load: async (client, names, service, notes, needsDetails = false) => {
       const views =

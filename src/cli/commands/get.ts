@@ -111,7 +111,7 @@ export async function show(
     flags.service === undefined ? undefined : await listedName(client, 'service', flags.service);
   if (service !== undefined && !source.hasService)
     throw new CodedError('invalid_request', '--service works only with `get instances`');
-  if (flags.selector && (kind === 'token' || kind === 'event'))
+  if (flags.selector && !source.hasLabels && kind !== 'instance')
     throw new CodedError('invalid_request', `a ${kind} has no labels`);
   const isEverywhere =
     flags.allNamespaces === true || (flags.allSites === true && flags.namespace === undefined);

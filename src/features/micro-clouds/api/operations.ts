@@ -1,9 +1,12 @@
 /** The routes for operations, which are requested changes to topologies, and for their steps. */
 
+import * as z from 'zod/mini';
 import type { UserBackend } from '../../../api/access/user-backend.ts';
 import { type Api, submit } from '../../../api/context.ts';
 import { dissolveBodySchema, list, nameParamsSchema, outcomeSchema } from '../../../api/schemas.ts';
 import { CodedError } from '../../../core/model/errors.ts';
+import { matches, parseSelector } from '../../../core/model/selector.ts';
+import { selectorSchema } from '../../../core/model/selector-schema.ts';
 import { type OperationView, operationViewSchema } from '../core/operation.ts';
 
 const tags = ['topologies'];
@@ -66,11 +69,16 @@ export function operationRoutes(
         operationId: 'listOperations',
         summary: 'Lists the changes of topologies, oldest first',
         tags,
+        querystring: z.strictObject({ selector: z.optional(selectorSchema) }),
         response: { 200: list(operationViewSchema) },
       },
       config: { permission: 'topologies.read' },
     },
-    ({ backend }) => ({ items: operationsOf(backend) }),
+    ({ backend, query }) => {
+      const selector = parseSelector(query.selector ?? '');
+      const all = operationsOf(backend);
+      return { items: all.filter(({ labels }) => selector.ok && matches(selector.value, labels)) };
+    },
   );
 
   api.get(

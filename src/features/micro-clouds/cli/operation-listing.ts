@@ -7,6 +7,7 @@ import { formatFields, section } from '../../../cli/output/fields.ts';
 import { toneOf } from '../../../cli/output/painter.ts';
 import { formatTable } from '../../../cli/output/table.ts';
 import { namespaceOf } from '../../../core/base/namespaces.ts';
+import { formatLabels } from '../../../core/kinds/kind.ts';
 import type { OperationView } from '../core/operation.ts';
 import { MicroCloudClient } from './micro-cloud-client.ts';
 
@@ -17,9 +18,11 @@ export const listing: KindListing<OperationView> = {
     { head: 'ACTION', value: ({ action }) => action },
     { head: 'STATE', value: ({ state }) => ({ state }) },
     { head: 'REASON', value: ({ reason }) => ({ reason }) },
+    { head: 'LABELS', wide: true, value: ({ labels }) => formatLabels(labels) },
     { head: 'AGE', value: ({ createdAtMs }) => ({ sinceMs: createdAtMs }) },
   ],
   name: ({ id }) => id,
+  labels: ({ labels }) => [labels],
   namespace: ({ topology }) => namespaceOf(topology),
   all: ({ transport }) => new MicroCloudClient(transport).operations(),
   one: ({ transport }, id) => new MicroCloudClient(transport).operation(id),
@@ -33,6 +36,7 @@ function describeOperation(operation: OperationView, { nowMs, paint }: CellConte
     formatFields([
       ['Name', id],
       ['Topology', topology],
+      ['Labels', formatLabels(operation.labels) || 'none'],
       ['Action', action],
       ['State', paint[toneOf(state)](state)],
       ...(reason === '' ? [] : [['Reason', reason] as const]),

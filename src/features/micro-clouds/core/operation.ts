@@ -1,5 +1,6 @@
 /** An operation: one requested change of a topology, as users see it. */
 import * as z from 'zod/mini';
+import { labelsSchema } from '../../../core/model/labels.ts';
 
 export const OPERATION_STATES = ['PENDING', 'IN_PROGRESS', 'CREATED', 'FAILED'] as const;
 export type OperationState = (typeof OPERATION_STATES)[number];
@@ -23,6 +24,8 @@ export type OperationAction = (typeof OPERATION_ACTIONS)[number];
 export const operationViewSchema = z.strictObject({
   id: z.string(),
   topology: z.string(),
+  /** The labels that the topology had when the operation began. */
+  labels: labelsSchema,
   action: z.enum(OPERATION_ACTIONS),
   state: z.enum(OPERATION_STATES),
   /** Why the operation failed. Empty unless it has failed. */

@@ -82,6 +82,9 @@ export function TopologyPage({ name }: { readonly name: string }) {
 
 function OperationSteps({ operation, isOpen }: { operation: OperationView; isOpen: boolean }) {
   const { id, action, createdAtMs, endedAtMs, reason, steps } = operation;
+  const labels = Object.entries(operation.labels)
+    .map(([key, value]) => `${key}=${value}`)
+    .join(', ');
   return (
     <details class="card operation" open={isOpen}>
       <summary>
@@ -95,6 +98,7 @@ function OperationSteps({ operation, isOpen }: { operation: OperationView; isOpe
         </span>
       </summary>
       {reason !== '' && <p>{reason}</p>}
+      {labels !== '' && <p class="muted">Labels: {labels}</p>}
       <ol class="steps" aria-label={`Steps of ${id}`}>
         {steps.map(({ atMs, subject, message }, at) => (
           <li key={at}>

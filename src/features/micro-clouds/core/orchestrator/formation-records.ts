@@ -66,6 +66,8 @@ export interface OperationRecord {
   readonly action: OperationAction;
   /** The cluster being scaled. Set only if the action is `scale`. */
   readonly scaled?: ScaledCluster | undefined;
+  /** The labels that the topology had when the operation began. */
+  readonly labels: ResourceRecord['labels'];
   readonly state: OperationState;
   /** Why the operation failed. */
   readonly reason: string;

@@ -6,6 +6,7 @@ export function operationView({
   createdAtMs,
   endedAtMs,
   id,
+  labels,
   reason,
   state,
   steps,
@@ -14,6 +15,7 @@ export function operationView({
   return {
     id,
     topology,
+    labels,
     action,
     state,
     reason,

@@ -26,13 +26,14 @@ export function beginOperation(
   const formations = state.part(Formations);
   const { beforeCanary, clusters } = formations.goals.get(topology) ?? NO_CLUSTERS;
   const id = `op-${formations.takeNumber()}`;
-  const { spec } = must(state.resource('Topology', topology), topology);
+  const { labels, spec } = must(state.resource('Topology', topology), topology);
   const { queue } = spec as TopologySpec; // parsed when it was applied
   formations.putOperation({
     id,
     topology,
     action,
     scaled,
+    labels,
     state: 'PENDING',
     reason: '',
     createdAtMs: atMs,
