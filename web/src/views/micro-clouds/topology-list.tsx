@@ -7,6 +7,10 @@ import {
   otherLabelsOf,
   readableAmount,
 } from '../../../../src/features/micro-clouds/cli/free-node-texts.ts';
+import {
+  percent,
+  reserved,
+} from '../../../../src/features/micro-clouds/core/kinds/topology/columns.ts';
 import type { TopologyView } from '../../../../src/features/micro-clouds/core/kinds/topology/schema.ts';
 import { ApplyButton } from '../../actions/apply-button.tsx';
 import { usePolling } from '../../api/use-polling.ts';
@@ -43,8 +47,18 @@ const TOPOLOGY_COLUMNS: readonly TableColumn<TopologyView>[] = [
     isOptional: true,
     value: ({ clusters }) => clusters.reduce((sum, { nodes }) => sum + nodes.length, 0),
   },
+  {
+    title: 'Usage',
+    isOptional: true,
+    wraps: true,
+    value: ({ usage }) => usage?.load ?? 0,
+    cell: ({ usage }) =>
+      usage
+        ? `${reserved(usage, 'cpuMilli')} CPU, ${reserved(usage, 'memoryBytes')} memory, ${percent(usage.load)} load`
+        : '',
+  },
   { ...ageColumn((one: TopologyView) => one.createdAtMs), isOptional: true },
-  { title: 'Reason', width: '38%', wraps: true, value: ({ reason }) => reason },
+  { title: 'Reason', width: '28%', wraps: true, value: ({ reason }) => reason },
 ];
 
 const POOL_COLUMNS: readonly TableColumn<FreeNodeView>[] = [

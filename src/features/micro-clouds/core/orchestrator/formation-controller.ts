@@ -51,7 +51,13 @@ export class FormationController implements FeatureController {
     this.#sessions = new FormationSessions(context);
     const touch = () => this.#touch();
     context.feed.subscribe({
-      childChanged: touch,
+      childChanged: (child) => {
+        touch();
+        // The view of a topology contains the usage of its clusters.
+        const { topology } = context.state.part(Formations).clusters.get(child) ?? {};
+        if (topology !== undefined)
+          context.emit({ type: 'changed', kind: 'resource', name: `Topology/${topology}` });
+      },
       sessionsChanged: touch,
       childrenChanged: touch,
       observationsReset: touch,

@@ -1,6 +1,7 @@
 /** Builds the views of formed clusters for users and for the nodes' home. */
 
 import { namespaceOf } from '../../../../core/base/namespaces.ts';
+import { add, ZERO } from '../../../../core/capacity/vectors.ts';
 import { withRelativeNames } from '../../../../core/kinds/references.ts';
 import type { ResourceRecord } from '../../../../core/orchestrator/state/records.ts';
 import type { ViewContext } from '../../../../core/orchestrator/views/views.ts';
@@ -41,9 +42,26 @@ export function topologyView(record: ResourceRecord, context: ViewContext): Topo
       ...planned.map((one) => plannedClusterView(one, context)),
       ...unplanned.map((cluster) => formedClusterView(cluster, context)),
     ],
+    ...usageOf(formed, context),
     // The cast is safe: the spec was parsed when it was applied.
     spec: withRelativeNames('Topology', spec as TopologySpec, namespaceOf(name)),
   };
+}
+
+function usageOf(
+  formed: readonly FormedCluster[],
+  { observations }: ViewContext,
+): Pick<TopologyView, 'usage'> {
+  let [total, free, nodes, loads] = [ZERO, ZERO, 0, 0];
+  for (const { formation } of formed) {
+    const summary = observations.children.get(formation.cluster)?.summary;
+    if (!summary || !observations.hasSession(formation.cluster)) continue;
+    total = add(total, summary.total);
+    free = add(free, summary.free);
+    nodes += summary.nodes;
+    loads += summary.load * summary.nodes;
+  }
+  return nodes === 0 ? {} : { usage: { total, free, load: loads / nodes } };
 }
 
 function phaseOf(

@@ -5,6 +5,7 @@ import { mergeSummaries } from '../../../../core/capacity/summaries.ts';
 import { summary, TestOrchestrator } from '../../../../core/orchestrator/testing/site.ts';
 import { scalingPolicyKind } from '../kinds/scaling-policy/kind.ts';
 import { scalingPolicySchema } from '../kinds/scaling-policy/schema.ts';
+import { topologyKind } from '../kinds/topology/kind.ts';
 import { topologySpecSchema } from '../topology.ts';
 import { Formations } from './formations.ts';
 
@@ -223,4 +224,15 @@ test('a topology whose change has failed is ready again when it is applied as be
   }
   expect(site.operations).toEqual(['form CREATED', 'change FAILED', 'change CREATED']);
   expect(site.members).toHaveLength(2);
+});
+
+test('a topology shows the usage of its clusters while they are connected', () => {
+  const site = new ScaledSite('a', 'b');
+  const usage = () => topologyKind.view('milan', site.core.viewContext(site.nowMs))?.usage;
+  site.applyTopology(2);
+  site.live(10_000);
+  const { free, total } = mergeSummaries([summary('a'), summary('b')]);
+  expect(usage()).toEqual({ total, free, load: 0.5 });
+  site.step({ type: 'childLinkClosed', child: CLUSTER });
+  expect(usage()).toBeUndefined();
 });

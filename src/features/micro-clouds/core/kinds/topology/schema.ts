@@ -1,6 +1,7 @@
 /** A Topology: regions with clusters that are formed from free nodes (ADR 0025). */
 import * as z from 'zod/mini';
 import { labelsSchema } from '../../../../../core/model/labels.ts';
+import { resourceVectorSchema } from '../../../../../core/model/messages/summary.ts';
 import { metadataSchema } from '../../../../../core/model/names.ts';
 import { parseSelector } from '../../../../../core/model/selector.ts';
 import { API_VERSION } from '../../../../../core/model/spec/service.ts';
@@ -67,6 +68,10 @@ export const topologyViewSchema = z.strictObject({
   /** The last operation. */
   operation: z.string(),
   clusters: z.array(clusterViewSchema),
+  /** The resources and the mean load of the connected clusters. Absent if none is connected. */
+  usage: z.optional(
+    z.strictObject({ total: resourceVectorSchema, free: resourceVectorSchema, load: z.number() }),
+  ),
   spec: topologySpecSchema,
 });
 export type TopologyView = z.output<typeof topologyViewSchema>;
