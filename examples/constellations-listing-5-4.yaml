@@ -15,7 +15,7 @@ constellations:
       region1:
         cluster1:
           retention:
-            period: 24h
+            period: 24 h
           machineid1:
             name: node1
           machineid2:
@@ -27,5 +27,5 @@ constellations:
                 os: linux
                 arch: arm
                 model: rpi
-                storage: 100GB
-                memory: 1GB
+                storage: 100 GB
+                memory: 1 GB

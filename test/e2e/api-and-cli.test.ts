@@ -446,3 +446,21 @@ test("curl posts edgeIO's file to the root and to a site", async () => {
   const form = await curl('/v1/apply', '-F', `file=@${listing}`);
   expect(form.error.details[0].message).toContain('--data-binary');
 });
+
+test('the listings of c12s apply, and the operation is found by its labels', async () => {
+  const example = (number: string) =>
+    join(import.meta.dirname, `../../examples/constellations-listing-${number}.yaml`);
+  const namespace = join(site.directory, 'namespace.yaml');
+  await writeFile(
+    namespace,
+    'apiVersion: tendril/v1\nkind: Namespace\nmetadata: { name: mynamespace }\nspec: {}',
+  );
+  const applied = await root('apply', '-f', namespace, '-f', example('5-5'), '-f', example('5-4'));
+  expect(applied).toMatchObject({ exitCode: 0 });
+  expect((await root('get', 'queues', '-n', 'mynamespace')).stdout).toContain('myqueue1');
+  expect((await root('get', 'operations', '-l', 'l1=v1')).stdout).toContain('mytopology');
+  expect((await root('get', 'operations', '-l', 'l1=v2')).stdout).not.toContain('mytopology');
+  expect(JSON.stringify(await get('/v1/operations?selector=l1%3Dv1'))).toContain('mytopology');
+  expect(JSON.stringify(await get('/v1/operations?selector=l1%3Dv2'))).not.toContain('mytopology');
+  expect((await root('get', 'runs', '-l', 'a=b')).stderr).toContain('a run has no labels');
+});

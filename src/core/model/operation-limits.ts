@@ -25,7 +25,7 @@ export const operationLimitsSchema = z.strictObject({
       delay: z._default(z.enum(['linear', 'exponential']), 'exponential'),
       first: z._default(durationSchema, 5_000),
       /** The maximum number of retries. */
-      limit: z._default(z.int().check(z.minimum(0), z.maximum(10_000)), 0),
+      limit: z._default(z.int().check(z.minimum(0), z.maximum(100_000)), 0),
     }),
     {},
   ),

@@ -1,6 +1,7 @@
 /**
- * Converts a constellations topology file (c12s, section 5.2.2, listing 5.4) to a Topology. The
- * payload's labels apply to every node, except that a node with its own labels gets only those.
+ * Converts the files of constellations (c12s). A topology file (listing 5.4) becomes a Topology: the
+ * payload's labels apply to every node, except that a node with its own labels gets only those. The
+ * configuration of the queue service, blackhole (listing 5.5), becomes Queues.
  */
 import * as z from 'zod/mini';
 import { toName } from '../../../core/base/ids.ts';
@@ -15,16 +16,30 @@ const text = boundedString(limits.labelValueLength).check(
   z.minLength(1),
   z.regex(/[A-Za-z0-9]/, 'must contain at least one letter or digit'),
 );
-const selector = z.optional(z.strictObject({ labels: labelsSchema }));
+
+/** The thesis prints `24 h` and `1 GB`, but durations and amounts have no space here. */
+function joinUnit(value: string): string {
+  return value.replace(/^(\d+(?:\.\d+)?) (ms|[smhd]|[kKMGT]i?B)$/, '$1$2');
+}
+const period = z.pipe(
+  z.transform((value: unknown) => (typeof value === 'string' ? joinUnit(value) : value)),
+  durationSchema,
+);
+const labelsWithUnits = labelsSchema.check(
+  z.overwrite((all) =>
+    Object.fromEntries(Object.entries(all).map(([key, value]) => [key, joinUnit(value)])),
+  ),
+);
+const selector = z.optional(z.strictObject({ labels: labelsWithUnits }));
 const machine = z.nullable(z.strictObject({ name: z.optional(text), selector }));
 
 /** Every key of a cluster but `retention` is the id of a machine. */
 const cluster = z.catchall(
-  z.object({ retention: z.optional(z.strictObject({ period: durationSchema })) }),
+  z.object({ retention: z.optional(z.strictObject({ period })) }),
   machine,
 );
 
-export const constellationsFileSchema = z.strictObject({
+const constellationsFileSchema = z.strictObject({
   constellations: z.strictObject({
     version: z.literal('v1', 'expected v1'),
     kind: z.literal('Topology', 'expected Topology'),
@@ -32,9 +47,8 @@ export const constellationsFileSchema = z.strictObject({
       z.strictObject({
         taskName: z.optional(z.string()),
         queue: z.optional(text),
-        // Accept these two fields because the authors' example files have them, although the
-        // format's namespaces do not exist here.
-        namespace: z.optional(z.string()),
+        namespace: z.optional(text),
+        // Has no effect, because a topology always uses a queue of its own namespace.
         forceNamespaceQueue: z.optional(z.boolean()),
       }),
     ),
@@ -54,7 +68,7 @@ export const constellationsFormat: ForeignFormat<ConstellationsFile> = {
 };
 
 /** Converts the file to a Topology manifest, which the caller still has to validate. */
-export function topologyFromConstellations({ constellations }: ConstellationsFile): unknown {
+function topologyFromConstellations({ constellations }: ConstellationsFile): unknown {
   const { metadata, payload } = constellations;
   const labels = payload.selector?.labels ?? {};
   const regions = mapNamed(payload.topology, (clusters) =>
@@ -70,8 +84,60 @@ export function topologyFromConstellations({ constellations }: ConstellationsFil
   return {
     apiVersion: API_VERSION,
     kind: 'Topology',
-    metadata: { name: toName(payload.name), labels },
+    metadata: {
+      name: toName(payload.name),
+      ...(metadata?.namespace !== undefined && { namespace: toName(metadata.namespace) }),
+      labels,
+    },
     spec: { regions, ...(metadata?.queue !== undefined && { queue: toName(metadata.queue) }) },
+  };
+}
+
+const queue = z.strictObject({
+  namespace: z.optional(text),
+  retry: z.optional(
+    z.strictObject({
+      delay: z.enum(['linear', 'exp']),
+      doubling: z.optional(z.number()),
+      limit: z.optional(z.int()),
+    }),
+  ),
+  maxWorkers: z.optional(z.int()),
+  capacity: z.optional(z.int()),
+  tokens: z.optional(z.int()),
+  fillInterval: z.optional(
+    z.strictObject({ interval: z.int(), rate: z.enum(['ms', 's', 'm', 'h']) }),
+  ),
+});
+
+/** `db` and `instrument` name other services of c12s, which Tendril does not need. */
+const queueFileSchema = z.strictObject({
+  blackhole: z.strictObject({
+    db: z.optional(z.unknown()),
+    queue: z.record(text, queue).check(z.refine((all) => Object.keys(all).length > 0, 'is empty')),
+    instrument: z.optional(z.unknown()),
+  }),
+});
+
+export const queueFileFormat: ForeignFormat<z.output<typeof queueFileSchema>> = {
+  matches: (value) => typeof value === 'object' && value !== null && 'blackhole' in value,
+  schema: queueFileSchema,
+  convert: ({ blackhole }) => Object.entries(blackhole.queue).map(convertQueue),
+};
+
+function convertQueue([name, fields]: [string, z.output<typeof queue>]): unknown {
+  const { capacity, fillInterval, maxWorkers, namespace, retry } = fields;
+  const operations = {
+    maxWorkers,
+    capacity,
+    fillInterval: fillInterval && `${fillInterval.interval}${fillInterval.rate}`,
+    retry: retry && { delay: retry.delay === 'exp' ? 'exponential' : 'linear', limit: retry.limit },
+  };
+  return {
+    apiVersion: API_VERSION,
+    kind: 'Queue',
+    metadata: { name: toName(name), ...(namespace && { namespace: toName(namespace) }) },
+    spec: { operations },
   };
 }
 

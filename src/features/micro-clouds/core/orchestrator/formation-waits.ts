@@ -57,7 +57,8 @@ function describeInstance(id: string, topology: string): string {
  * workloads can be stopped.
  */
 function hintToStop({ state }: FormationView, topology: string): string {
-  return state.part(Formations).operationOf(topology)?.action === 'dissolve'
+  const { action, stopsWork } = state.part(Formations).operationOf(topology) ?? {};
+  return action === 'dissolve' && !stopsWork
     ? `, or stop it: tendril delete topology ${topology} --stop`
     : '';
 }
