@@ -9,6 +9,7 @@ import type { NodeUsageView } from '../core/model/messages/node-use.ts';
 import { DOCKER_RULES_ADVICE, type Summary } from '../core/model/messages/summary.ts';
 import type { DeviceReport } from '../core/model/spec/devices.ts';
 import { type EventView, type InstanceView, STOP_EVENT } from '../core/model/views/views.ts';
+import { formatScaling } from '../services/autoscaling/cli/scaling-section.ts';
 import { connectionTable, openPortTable } from '../services/connections/cli/connection-table.ts';
 import { userSections } from '../services/self-organising/cli/user-sections.ts';
 import type { ApiClient } from './api/api-client.ts';
@@ -66,6 +67,14 @@ export async function describeService(
       ['Created', timeAndAge(service.createdAtMs, context)],
     ]),
     section('Instances', instances.length === 0 ? 'none\n' : instanceTable(instances, context)),
+    ...(service.spec.autoscale
+      ? [
+          section(
+            'Autoscaling',
+            formatScaling(service.spec.autoscale, service.scaling ?? [], nowMs),
+          ),
+        ]
+      : []),
     ...(service.openPorts ? [section('Published', openPortTable(service.openPorts))] : []),
     ...(service.spec.uses.length > 0
       ? [section('Connections', await connectionTable(client, instances))]

@@ -91,7 +91,7 @@ function writtenHealth(health: ServiceSpec['health']): object {
 export function writtenSpec(spec: ServiceSpec): Record<string, unknown> {
   const { resources, disconnect, restart, update, health, stopGrace, placement, uses, ...rest } =
     spec;
-  const { selfOrganising } = spec;
+  const { autoscale, selfOrganising } = spec;
   const { cluster, ...otherPlacement } = placement;
   const written = {
     ...rest,
@@ -133,6 +133,15 @@ export function writtenSpec(spec: ServiceSpec): Record<string, unknown> {
       }),
     },
     health: writtenHealth(health),
+    ...(autoscale && {
+      autoscale: {
+        ...autoscale,
+        ...(autoscale.cpu !== undefined && { cpu: `${autoscale.cpu}%` }),
+        tolerance: `${autoscale.tolerance}%`,
+        upAfter: writtenDuration(autoscale.upAfter),
+        downAfter: writtenDuration(autoscale.downAfter),
+      },
+    }),
     ...(selfOrganising && {
       selfOrganising: {
         ...selfOrganising,

@@ -64,6 +64,7 @@ export function testDriver(
         resourceUse: async () => ({ cpu: 0, memory: 0, disk: 0 }),
         nodeUse: () => ({ cpu: 0, memory: 0, disk: 0 }),
       },
+      countConnections: async () => 0,
       movedUsers: new MovedUsers(),
       loadUserSockets: () => Promise.reject(new Error('no sockets in this test')),
       openLatencyProbe: async () =>

@@ -149,6 +149,7 @@ export function newAgent(
         resourceUse: async () => host.use,
         nodeUse: () => host.use,
       },
+      countConnections: async ({ ports }) => host.usersOf(ports).connected.length,
       movedUsers: new MovedUsers(),
       loadUserSockets: () => Promise.reject(new Error('simulated nodes have no sockets')),
       openLatencyProbe: async () => new MemoryLatencyProbe(({ ports }) => host.usersOf(ports)),

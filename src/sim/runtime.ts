@@ -21,6 +21,7 @@ import type { UserConnections } from '../ports/latency-probe.ts';
 import type {
   CommandRequest,
   FoundInstance,
+  InstanceUse,
   ListeningProcess,
   RunningCommand,
   Runtime,
@@ -81,6 +82,8 @@ export class Host {
     connected: [],
     roundTrips: [],
   });
+  /** The CPU time that an instance has used so far, or null if it is not simulated. */
+  cpuMsOf: (id: string) => number | null = () => null;
   /** The download that staging an instance needs. Scenarios replace it to delay or fail it. */
   download: (assignment: Assignment) => Promise<void> = () =>
     new Promise((resolve) => this.#later(this.init.startMs, resolve));
@@ -378,8 +381,9 @@ export class SimulatedRuntime implements Runtime {
     return this.#host.remove(this, id);
   }
 
-  async measure(): Promise<null> {
-    return null;
+  async measure(id: string): Promise<InstanceUse | null> {
+    const cpuMs = this.#host.cpuMsOf(id);
+    return cpuMs === null ? null : { cpuMs, memoryBytes: 0 };
   }
 
   async *logs(): AsyncIterable<Uint8Array> {}

@@ -86,7 +86,8 @@ async function addShops(site: Deployment): Promise<void> {
   const shops = ['graz', 'ulm'];
   for (const shop of shops) await site.addOrchestrator(shop, 'root', true);
   const resources = { cpu: 0.05, memory: '32Mi' };
-  await site.apply('root', 'pos', { replicas: 'per-site', resources });
+  const autoscale = { max: 3, cpu: '70%' };
+  await site.apply('root', 'pos', { replicas: 'per-site', resources, autoscale });
   await site.until(
     'the shops run pos',
     async () => {

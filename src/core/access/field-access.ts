@@ -220,6 +220,7 @@ const FIELD_ACCESS: FieldTable<PlainSpec> = {
   plainEnvironment: 'harmless',
   readOnlyRoot: 'harmless',
   replicas: 'harmless',
+  autoscale: 'harmless',
   restart: 'harmless',
   runtime: 'harmless',
   script: 'harmless',

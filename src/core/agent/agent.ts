@@ -12,6 +12,7 @@
  *  - `node-resources.ts`: what the node has, and what is free,
  *  - `node-uplink.ts`: the reports to the parent,
  *  - `usage-monitor.ts`: how self-organising services are used,
+ *  - `load-monitor.ts`: the load of autoscaled services,
  *  - `parent-absence.ts`: the time without a parent,
  *  - `restore.ts`: the instances after a restart.
  *
@@ -44,6 +45,7 @@
  *    after a reboot without a parent.
  */
 
+import { LoadMonitor } from '../../services/autoscaling/core/load-monitor.ts';
 import { UsageMonitor } from '../../services/self-organising/core/usage-monitor.ts';
 import type { Tenant } from '../access/tenants.ts';
 import { unreachable } from '../base/assert.ts';
@@ -82,6 +84,7 @@ export class Agent {
   readonly #desired: DesiredState;
   readonly #lifecycle: InstanceLifecycle;
   readonly #usage: UsageMonitor;
+  readonly #loads: LoadMonitor;
   readonly #parent: NodeUplink;
   #effects: AgentEffect[] = [];
   #nowMs = 0;
@@ -104,6 +107,7 @@ export class Agent {
       hasVolume: (volume) => this.#parent.volumes?.some(({ name }) => name === volume) ?? false,
     });
     this.#usage = new UsageMonitor({ instances, emit }, init.overload);
+    this.#loads = new LoadMonitor(instances, emit);
     this.#parent = new NodeUplink({ instances, desired, resources, emit }, init);
   }
 
@@ -159,6 +163,7 @@ export class Agent {
     this.#handle(input, nowMs);
     for (const instance of [...this.#instances.values()]) this.#lifecycle.advance(instance, nowMs);
     this.#usage.measureWhenDue(nowMs);
+    this.#loads.measureWhenDue(nowMs);
     this.#parent.sendWhenDue(nowMs);
     return this.#effects;
   }
@@ -169,6 +174,7 @@ export class Agent {
       this.#parent.nextHeartbeatMs(),
       this.#lifecycle.nextWakeMs(this.#nowMs),
       this.#usage.nextMeasurementMs(),
+      this.#loads.nextMeasurementMs(),
     );
   }
 
@@ -189,6 +195,9 @@ export class Agent {
         return;
       case 'usageMeasured':
         this.#usage.measured(input, nowMs);
+        return;
+      case 'loadsSampled':
+        this.#loads.sampled(input);
         return;
       case 'featureStatusChanged':
         this.#resources.taskRoom = input.room;

@@ -4,6 +4,7 @@
  */
 
 import type { FeatureStatus } from '../../features/messages.ts';
+import type { LoadSample } from '../../services/autoscaling/core/load-monitor.ts';
 import type { Tenant } from '../access/tenants.ts';
 import type { Result } from '../base/result.ts';
 import type { DiskVerdict } from '../model/messages/disk-use.ts';
@@ -118,6 +119,8 @@ export type AgentInput =
   | { readonly type: 'migrationEnded'; readonly id: string; readonly isRunning: boolean }
   | { readonly type: 'instanceStopped'; readonly id: string }
   | { readonly type: 'instanceRemoved'; readonly id: string }
+  /** The result of `sampleLoads`, by instance. */
+  | { readonly type: 'loadsSampled'; readonly samples: ReadonlyMap<string, LoadSample> }
   /**
    * The result of `measureUsage`. `users`: the users by instance, or a human-readable reason why
    * they cannot be measured.
@@ -213,6 +216,8 @@ export type AgentEffect =
     }
   /** Measures the machine, and the users of exactly these instances. */
   | { readonly type: 'measureUsage'; readonly assignments: readonly Assignment[] }
+  /** Reads the metrics by which these instances are autoscaled. */
+  | { readonly type: 'sampleLoads'; readonly assignments: readonly Assignment[] }
   /** Replaces the list of the instance's users who should go to another instance. */
   | {
       readonly type: 'redirectUsers';

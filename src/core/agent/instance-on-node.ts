@@ -3,6 +3,7 @@
  * instance's state.
  */
 
+import type { LoadSample } from '../../services/autoscaling/core/load-monitor.ts';
 import type { InstanceMigration } from '../../services/live-migration/core/migration-orders.ts';
 import type { InstanceUsers } from '../../services/self-organising/core/instance-users.ts';
 import { assertFollows, type InstanceState } from '../model/instance-state.ts';
@@ -13,6 +14,7 @@ import {
   type InstanceReport,
   reportedReason,
 } from '../model/messages/messages.ts';
+import type { InstanceLoad } from '../model/spec/autoscale.ts';
 import type { InstanceUsage } from '../model/spec/self-organising.ts';
 import { isSameProgram } from '../model/spec/spec-change.ts';
 import type { DependencyRule, DependencyWait } from './dependencies.ts';
@@ -46,6 +48,8 @@ export class InstanceOnNode {
   health: InstanceHealth | null = null;
   /** The users of a self-organising service's instance, while it is running. */
   users: InstanceUsers | null = null;
+  /** The latest sample of an autoscaled instance, since it has been ready. */
+  loadSample: LoadSample | null = null;
   /** The reason for a restart, if a device has disappeared since the last start began. */
   lostDevice: string | null = null;
   /** Set while a live migration may have paused its guest. */
@@ -125,6 +129,10 @@ export class InstanceOnNode {
     }
     this.retryIfVolumeMissing();
     if (!assignment.spec.selfOrganising && this.#report.usage) this.reportUsage(undefined);
+    if (!assignment.spec.autoscale && this.loadSample) {
+      this.loadSample = null;
+      this.reportLoad(undefined);
+    }
   }
 
   /**
@@ -202,7 +210,7 @@ export class InstanceOnNode {
     if (state !== 'STARTING' && state !== 'RUNNING') this.health = null;
     const isUnready = state === 'STARTING' || state === 'FAILED' || changes.ready === false;
     const isSame = state === before.state && changes.ready === before.ready;
-    if (!isSame) this.users = null;
+    if (!isSame) this.users = this.loadSample = null;
     const reason = reportedReason(changes.reason ?? '');
     this.#report = {
       ...before,
@@ -218,6 +226,7 @@ export class InstanceOnNode {
       problem: undefined,
       hasRun: (isUnready && this.#hasRun) || undefined,
       usage: isSame ? before.usage : undefined,
+      load: isSame ? before.load : undefined,
       sinceMs: isSame ? before.sinceMs : nowMs,
     };
   }
@@ -249,6 +258,10 @@ export class InstanceOnNode {
     const reason = reportedReason(problem);
     if (usage === this.#report.usage && reason === this.#report.reason) return;
     this.#report = { ...this.#report, usage, reason };
+  }
+
+  reportLoad(load: InstanceLoad | undefined): void {
+    this.#report = { ...this.#report, load };
   }
 
   reportMigration(migration: MigrationReport | undefined): void {

@@ -28,6 +28,7 @@ const FIELD_SINCE: Readonly<Record<KeysOf<ServiceSpec>, number | ((spec: Service
     application: 1,
     args: 1,
     artifacts: 1,
+    autoscale: 1,
     blobs: 1,
     capabilities: 1,
     cgroupns: 1,

@@ -1,6 +1,7 @@
 /** What the parts of one orchestrator share: its state, its observations, and the current step. */
 
 import type { FeatureEffect } from '../../features/orchestrator.ts';
+import { Autoscaler } from '../../services/autoscaling/core/autoscaler.ts';
 import { PublishedPorts } from '../../services/connections/core/published-ports.ts';
 import { UserContext } from '../../services/self-organising/core/user-context.ts';
 import { LatestByOwner } from '../base/collections/latest-by-owner.ts';
@@ -44,6 +45,7 @@ export class OrchestratorContext {
   readonly diskQuotas = new DiskQuotaSender(this);
   readonly budget: StepBudget;
   readonly users: UserContext;
+  readonly autoscaler: Autoscaler;
   readonly uses: NodeUses;
   readonly readings: ReadingSums;
   readonly published: PublishedPorts;
@@ -75,6 +77,7 @@ export class OrchestratorContext {
     this.uses = new NodeUses(this.state, this.feed);
     this.observations = new Observations((id) => this.state.instances.has(id));
     this.readings = new ReadingSums(this);
+    this.autoscaler = this.local(Autoscaler);
     this.published = new PublishedPorts(this);
     for (const event of init.events ?? []) {
       this.#events.push(event.subject, event);

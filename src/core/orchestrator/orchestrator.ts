@@ -455,6 +455,7 @@ export class Orchestrator {
     this.#role.requestLeadForParent?.();
     if (this.#parent.isOpen && this.#context.protocol.hasChanged)
       this.#context.emit({ type: 'restartUplink', reason: 'the protocol version has changed' });
+    this.#context.autoscaler.timePassed();
     this.#queue.timePassed(nowMs);
     for (const feature of this.#features) feature.timePassed?.();
     if (!this.#context.areChildrenKnown || this.#queue.isAnyWaiting)

@@ -12,7 +12,7 @@ import { must } from '../base/assert.ts';
 import { namespaceOf } from '../base/namespaces.ts';
 import { countFitting, explainScarcity } from '../capacity/quota-use.ts';
 import type { InstanceReport } from '../model/messages/messages.ts';
-import { isForEachPlace } from '../model/spec/replica-count.ts';
+import { isForEachPlace, OWN_NODES } from '../model/spec/replica-count.ts';
 import type { Decision } from '../orchestrator/state/commands.ts';
 import type { InstanceRecord, ServiceRecord } from '../orchestrator/state/records.ts';
 import type { OrchestratorState } from '../orchestrator/state/state.ts';
@@ -21,6 +21,7 @@ import {
   countCopies,
   countedInstances,
   countReserved,
+  instancesAtOwnSite,
   predecessorOf,
   quotaOf,
   useOf,
@@ -52,7 +53,7 @@ export function countFreeCopies(state: OrchestratorState, service: ServiceRecord
 export function exceedsQuota(state: OrchestratorState, decision: Decision): boolean {
   if (decision.do === 'create') {
     const service = state.services.get(decision.service);
-    if (!service || predecessorOf(state, decision) || isReserved(service, decision.place))
+    if (!service || predecessorOf(state, decision) || isCounted(state, service, decision.place))
       return false;
     return countFreeCopies(state, service) < 1;
   }
@@ -63,7 +64,17 @@ export function exceedsQuota(state: OrchestratorState, decision: Decision): bool
   return (decision.share ?? 0) - mostCopiesOf(instance) > countFreeCopies(state, service);
 }
 
-export function isReserved({ reservedPlaces }: ServiceRecord, place: string | undefined): boolean {
+/** Whether the quota already counts the place, so that a new instance there needs no more. */
+export function isCounted(
+  state: OrchestratorState,
+  service: ServiceRecord,
+  place: string | undefined,
+): boolean {
+  if (isReserved(service, place)) return true;
+  return place === OWN_NODES && instancesAtOwnSite(state, service.key).length > 0;
+}
+
+function isReserved({ reservedPlaces }: ServiceRecord, place: string | undefined): boolean {
   return place !== undefined && reservedPlaces?.includes(place) === true;
 }
 
@@ -76,6 +87,7 @@ export function reservePlace(state: OrchestratorState, instance: InstanceRecord)
   const place = instance.place ?? instance.child;
   if (place === null || !hasLimitedCopies(state, service) || isReserved(service, place)) return;
   if (state.successorOf(instance.id) || predecessorOf(state, instance)) return;
+  if (place === OWN_NODES && instancesAtOwnSite(state, service.key).length > 1) return;
   service.reservedPlaces = [...(service.reservedPlaces ?? []), place];
 }
 

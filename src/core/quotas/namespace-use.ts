@@ -7,11 +7,13 @@
  *  - quota/stops-nothing: A quota stops nothing. An entry is refused only if it raises a usage
  *    beyond the quota.
  *  - quota/count-maximum-size: Whatever may grow without a request counts at its maximum size: a
- *    self-organising service, a scaling policy, and an update that may be rolled back.
+ *    self-organising or autoscaled service, a scaling policy, and an update that may be rolled
+ *    back.
  *  - quota/copies-need-allowance: A cluster creates no more per-place instances than its parent has
  *    allowed beforehand.
  */
 
+import { placeOfInstance } from '../../services/reconcile/core/instance-place.ts';
 import { currentVersion, lastWorking } from '../../services/rollouts/core/versions.ts';
 import { mostCopiesOf } from '../../services/self-organising/core/shares.ts';
 import { must } from '../base/assert.ts';
@@ -73,21 +75,31 @@ export function useOfSpecs(
   replicas: number,
   copies: () => number,
 ): QuotaUse {
-  const most = specs[0]?.selfOrganising?.max ?? replicas;
+  const maxOf = (spec?: ServiceSpec) => (spec?.selfOrganising ?? spec?.autoscale)?.max;
+  const most = maxOf(specs[0]) ?? replicas;
   const uses = specs.map((spec) => {
-    const count = spec.selfOrganising?.max ?? (isForEachPlace(spec) ? copies() : most);
+    const count = isForEachPlace(spec)
+      ? copies() * mostAtPlace(spec, specs)
+      : (maxOf(spec) ?? most);
     return addUse(NO_USE, useOfInstance(spec), count);
   });
   return uses.reduce(largestUse, NO_USE);
+}
+
+/** The current spec sets the count, also for the instances of an earlier one. */
+function mostAtPlace(spec: ServiceSpec, [current]: readonly ServiceSpec[]): number {
+  return Math.max(spec.autoscale?.max ?? 1, current?.autoscale?.max ?? 1);
 }
 
 function useOfInstance(spec: ServiceSpec): QuotaUse {
   return useOfOne('instances', chargeOf(spec));
 }
 
-/** The usage of one additional instance of a service with one instance per place. */
+/** The usage of a `per-node` or `per-site` service at one additional place. */
 export function useOfCopy(state: OrchestratorState, service: ServiceRecord): QuotaUse {
-  return specsThatMayRun(state, service).map(useOfInstance).reduce(largestUse, NO_USE);
+  const specs = specsThatMayRun(state, service);
+  const uses = specs.map((spec) => addUse(NO_USE, useOfInstance(spec), mostAtPlace(spec, specs)));
+  return uses.reduce(largestUse, NO_USE);
 }
 
 /**
@@ -122,12 +134,29 @@ export function countReserved(
 
 /**
  * Returns the instances that count towards the quota. During a replacement, the old instance is
- * counted instead of its successor until it is stopped.
+ * counted instead of its successor until it is stopped. One instance stands for all that a
+ * `per-site` service has on the own nodes, because each site counts at its maximum size.
  */
 export function countedInstances(state: OrchestratorState, service: string): InstanceRecord[] {
-  return state
+  const counted = state
     .instancesOf(service)
     .filter((one) => one.leaving === null && !predecessorOf(state, one));
+  const others = new Set(
+    instancesAtOwnSite(state, service)
+      .filter((one) => !predecessorOf(state, one))
+      .slice(1),
+  );
+  return others.size === 0 ? counted : counted.filter((one) => !others.has(one));
+}
+
+/** The instances that a `per-site` service keeps on the own nodes. Empty for other services. */
+export function instancesAtOwnSite(state: OrchestratorState, key: string): InstanceRecord[] {
+  const service = state.services.get(key);
+  const spec = service?.specs.get(service.generation);
+  if (spec?.replicas !== 'per-site') return [];
+  return state
+    .instancesOf(key)
+    .filter((one) => one.leaving === null && placeOfInstance(state, spec, one) === OWN_NODES);
 }
 
 export function predecessorOf(

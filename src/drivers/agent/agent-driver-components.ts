@@ -13,6 +13,7 @@ import type { StartNotes } from '../../ports/start-notes.ts';
 import type { Store } from '../../ports/store.ts';
 import type { UserSockets } from '../../ports/user-sockets.ts';
 import type { VolumeFolders } from '../../ports/volume-folders.ts';
+import type { LoadSamplerComponents } from '../../services/autoscaling/node/sample-loads.ts';
 import type { ServiceProxySupport } from '../../services/connections/node/service-proxy.ts';
 import type { MovedUsers } from '../../services/self-organising/node/moved-users.ts';
 import type { ParentLinkComponents } from '../parent-link.ts';
@@ -36,6 +37,7 @@ export interface AgentDriverComponents {
   readonly openLatencyProbe: () => Promise<LatencyProbe>;
   /** Called when an instance has UDP ports, or its users' connections have to be closed. */
   readonly loadUserSockets: () => Promise<UserSockets>;
+  readonly countConnections: LoadSamplerComponents['countConnections'];
   readonly movedUsers: MovedUsers;
   readonly startNotes: StartNotes;
   readonly removedOutputs: RemovedOutputs;

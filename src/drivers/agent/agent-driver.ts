@@ -21,6 +21,7 @@ import { unreachable } from '../../core/base/assert.ts';
 import type { LabelChanges } from '../../core/model/labels.ts';
 import type { RuntimeName } from '../../core/model/spec/service.ts';
 import type { Runtime, RuntimeExit } from '../../ports/runtime.ts';
+import { sampleLoads } from '../../services/autoscaling/node/sample-loads.ts';
 import { InstanceNetworks } from '../../services/connections/node/instance-networks.ts';
 import { createNetworkHook } from '../../services/connections/node/network-hook.ts';
 import { NeedLog } from '../../services/self-organising/node/need-log.ts';
@@ -375,6 +376,11 @@ export class AgentDriver {
         return;
       case 'measureUsage':
         this.#handleOutcome(this.#usage.measure(effect.assignments));
+        return;
+      case 'sampleLoads':
+        this.#handleOutcome(
+          sampleLoads({ ...this.#components, runtimes: this.#runtimes }, effect.assignments),
+        );
         return;
       case 'redirectUsers':
         this.#components.movedUsers.set(effect.id, effect.moves);

@@ -222,6 +222,10 @@ async function createDriver(
       onImageRetention: (retentionMs) => cleaner.keepFor(retentionMs),
       openLatencyProbe: () => openProbe(logger),
       loadUserSockets,
+      countConnections: async (listener) =>
+        (await import('../../adapters/native/linux/open-connections.ts')).countConnections(
+          listener,
+        ),
       movedUsers,
       removedOutputs,
       services,

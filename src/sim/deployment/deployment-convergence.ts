@@ -15,6 +15,8 @@ import type {
   ServiceRecord,
 } from '../../core/orchestrator/state/records.ts';
 import { instanceView, type ViewContext } from '../../core/orchestrator/views/views.ts';
+import { groupCountOf } from '../../services/autoscaling/core/scaling-groups.ts';
+import { activeAssignments } from '../../services/reconcile/core/assignments.ts';
 import { isUpdatingCopies } from '../../services/rollouts/core/site-updates.ts';
 import { currentVersion, lastWorking, versionOf } from '../../services/rollouts/core/versions.ts';
 import { SiteStore } from '../../services/sites/core/site-store.ts';
@@ -74,7 +76,8 @@ function checkService(
     instances.some(({ id }) => id === one.replaces),
   );
   const count = instances.length - successors.length;
-  if (isForEachPlace(spec)) problems.push(...checkPlaces(instances).map((what) => problem(what)));
+  if (isForEachPlace(spec))
+    problems.push(...checkPlaces(service, instances).map((what) => problem(what)));
   else if (count !== service.replicas)
     problems.push(problem(`has ${count} of ${service.replicas}`));
   if (isUpdateOpen(service, instances, context)) problems.push(problem('is being updated'));
@@ -105,11 +108,18 @@ function checkService(
 }
 
 /** places/one-instance-each. */
-function checkPlaces(instances: readonly InstanceRecord[]): string[] {
+function checkPlaces(service: ServiceRecord, instances: readonly InstanceRecord[]): string[] {
+  const ownCount = groupCountOf(service, activeAssignments(service)[0]);
   const ids = new Set(instances.map(({ id }) => id));
   const places = instances
     .filter(({ replaces }) => replaces === null || !ids.has(replaces))
     .map(({ child, place }) => place || child || 'own nodes');
+  const isScaled = service.specs.get(service.generation)?.autoscale !== undefined;
+  const own = instances.filter(
+    ({ place, replaces }) => place === OWN_NODES && !ids.has(replaces ?? ''),
+  );
+  if (isScaled && own.length > 0)
+    return own.length === ownCount ? [] : [`has ${own.length} of ${ownCount} on its own nodes`];
   return places
     .filter((place, at) => places.indexOf(place) < at)
     .map((place) => `is twice on ${place}`);
@@ -175,7 +185,8 @@ function checkNode(world: DeploymentWorld, node: NodeMachine): string[] {
     if (!id.includes('.')) return [];
     const instance = state.instances.get(id.slice(0, id.lastIndexOf('.')));
     // Such an instance stands for several in the cluster.
-    if (instance && isForEachPlace(state.specOf(instance))) return [];
+    const spec = instance && state.specOf(instance);
+    if (spec && (isForEachPlace(spec) || spec.autoscale)) return [];
     const view = instance && instanceView(instance, context);
     return view?.node === node.name
       ? []

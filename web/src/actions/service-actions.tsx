@@ -28,7 +28,7 @@ export function ServiceActions({ service, versions }: ServiceActionsProps) {
           <p>The rollout continues and replaces the remaining instances.</p>
         </ActionButton>
       )}
-      {typeof replicas === 'number' && (
+      {typeof replicas === 'number' && !spec.autoscale && (
         <DialogButton label="Scale">
           {(close) => <ScaleDialog name={name} replicas={replicas} onClose={close} />}
         </DialogButton>

@@ -5,6 +5,7 @@
  */
 
 import { accessLimits } from './access-limits.ts';
+import { autoscaleLimits } from './autoscale-limits.ts';
 import { blobLimits } from './blob-limits.ts';
 import { configLimits } from './config-limits.ts';
 import { connectionLimits } from './connection-limits.ts';
@@ -451,6 +452,7 @@ export const limits = {
   ...userLimits,
   ...gossipLimits,
   ...readingLimits,
+  ...autoscaleLimits,
   ...migrationLimits,
   ...quotaLimits,
   /** Problems listed in one error. Protects the reader, and the size of the response. */

@@ -28,6 +28,7 @@ import { INSTANCE_STATES } from '../instance-state.ts';
 import { labelChangesSchema } from '../labels.ts';
 import { fullNameSchema } from '../names.ts';
 import { protocolVersionSchema } from '../protocol-version.ts';
+import { groupReportsSchema, instanceLoadSchema } from '../spec/autoscale.ts';
 import {
   closedPortSchema,
   publishedAddressesSchema,
@@ -138,6 +139,10 @@ export const instanceReportSchema = z.strictObject({
   readyCopies: z.optional(z.array(instanceId).check(maxItems(limits.listedCopies))),
   /** The users and the load of the instance, if its service is self-organising. */
   usage: z.optional(instanceUsageSchema),
+  /** Set by a node for a ready instance of an autoscaled service. */
+  load: z.optional(instanceLoadSchema),
+  /** Set by a cluster for an autoscaled service: the count and the state at each of its sites. */
+  scaling: z.optional(groupReportsSchema),
   /**
    * Set while a cluster still runs an earlier version for this assignment: the number of times that
    * a new instance has failed.

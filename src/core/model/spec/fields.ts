@@ -53,16 +53,15 @@ export const durationSchema = quantity(
   365 * 86_400_000,
 );
 const PERCENT_PATTERN = /^(\d+(?:\.\d+)?)%$/;
-export const percentSchema = quantity(
-  (text) => {
+export function percentBetween(min: number, max: number) {
+  const parse = (text: string) => {
     const amount = PERCENT_PATTERN.exec(text)?.[1];
     return amount === undefined ? null : Number(amount);
-  },
-  PERCENT_PATTERN,
-  'a percentage such as 90%',
-  1,
-  99,
-);
+  };
+  const hint = max === 99 ? 'a percentage such as 90%' : `a percentage from ${min}% to ${max}%`;
+  return quantity(parse, PERCENT_PATTERN, hint, min, max);
+}
+export const percentSchema = percentBetween(1, 99);
 export const cpuSchema = quantity(
   parseCores,
   CORES_PATTERN,

@@ -16,6 +16,7 @@ import { valueNameSchema } from '../messages/node-contents.ts';
 import { fullNameSchema, metadataSchema, sharedWithSchema } from '../names.ts';
 import { objectUseSchema } from '../object.ts';
 import type { InstanceBlob } from './artifact.ts';
+import { autoscaleSchema } from './autoscale.ts';
 import { checkContainer, hostAccessFields, IMAGE_PULL_POLICIES, imageSchema } from './container.ts';
 import { containerNetworkFields, hostNameSchema } from './container-networks.ts';
 import { checkDeclaredSpec } from './declared-spec.ts';
@@ -331,6 +332,8 @@ export const prioritySchema = z.int().check(z.minimum(0), z.maximum(limits.prior
 
 const common = {
   replicas: z._default(replicas, 1),
+  /** Each site that runs the service adds and removes instances as their load changes. */
+  autoscale: z.optional(autoscaleSchema),
   env: z._default(env, {}),
   configs: z._default(z.array(configUseSchema).check(maxItems(limits.instanceFiles)), []),
   secrets: z._default(z.array(declaredSecretUseSchema).check(maxItems(limits.serviceSecrets)), []),

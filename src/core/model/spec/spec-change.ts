@@ -63,6 +63,7 @@ export function changedContents(
  */
 function programOf({
   application,
+  autoscale,
   replicas,
   update,
   restart,

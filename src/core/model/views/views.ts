@@ -10,6 +10,7 @@ import { migrationReportSchema } from '../messages/live-migration.ts';
 import { endpointSchema, failureSchema } from '../messages/messages.ts';
 import { nodeUseSchema } from '../messages/node-use.ts';
 import { summarySchema } from '../messages/summary.ts';
+import { scalingGroupViewSchema } from '../spec/autoscale.ts';
 import { openPortSchema } from '../spec/publish.ts';
 import { nameSchema, serviceSpecSchema, variantsSpecSchema } from '../spec/service.ts';
 import { TOKEN_ROLES } from '../token.ts';
@@ -73,6 +74,8 @@ export const serviceViewSchema = z.strictObject({
    * cordoned: the number of instances there, and the reasons for the first few.
    */
   skipped: z.optional(z.strictObject({ count: z.int(), reasons: z.array(z.string()) })),
+  /** With `spec.autoscale`: the scaling at each site, those that need attention first. */
+  scaling: z.optional(z.array(scalingGroupViewSchema)),
   /** Where orchestrators have opened the service's published ports. Absent if it publishes none. */
   openPorts: z.optional(z.array(openPortSchema)),
 });

@@ -6,11 +6,12 @@
 
 import type { FeatureStatus } from '../../../features/messages.ts';
 import { reportTrial } from '../../../services/applications/core/site-releases.ts';
+import { reportScaling } from '../../../services/autoscaling/core/scaling-views.ts';
 import { copiesForParent } from '../../../services/connections/core/used-services.ts';
 import { reportPreemption } from '../../../services/preemption/core/displaced.ts';
 import { wantedGeneration, wantedSpec } from '../../../services/reconcile/core/assignments.ts';
 import { explainNoPlace } from '../../../services/reconcile/core/places.ts';
-import { reportProblem } from '../../../services/reconcile/core/service-health.ts';
+import { findProblem, reportProblem } from '../../../services/reconcile/core/service-health.ts';
 import {
   canProgress,
   explainUnavailable,
@@ -32,7 +33,7 @@ import { limits } from '../../base/limits/limits.ts';
 import type { InstanceState } from '../../model/instance-state.ts';
 import { type InstanceReport, NO_CAPACITY, reportedReason } from '../../model/messages/messages.ts';
 import type { ContentsReport } from '../../model/messages/node-contents.ts';
-import { isForEachPlace } from '../../model/spec/replica-count.ts';
+import { isForEachPlace, OWN_NODES } from '../../model/spec/replica-count.ts';
 import type { ServiceSpec } from '../../model/spec/service.ts';
 import { isLackOfCapacity } from '../../placement/explain.ts';
 import type { Candidate } from '../../placement/requirement.ts';
@@ -258,6 +259,7 @@ export class ClusterStatus {
       ...reportPreemption(assignment, context),
       ...(!assignment.removal &&
         reportStop(service, context.state.instancesOfAssignment(id), context)),
+      ...reportScaling(service, assignment, context),
       ...(usage ? { usage } : {}),
       ...(readyCopies ? { readyCopies } : {}),
       ...(isUnheard(id, context) ? { isUnheard: true as const } : {}),
@@ -346,12 +348,21 @@ function stateOfPlaces(
   );
   const endpoints = here.flatMap((one) => endpointsOf(one, context)).slice(0, limits.ports);
   const active = here.filter((one) => canProgress(context, one, isPresent(one)));
-  const unready = active.filter((one) => !isDone(one));
+  // A site that is adding instances for its load still serves, and must not hold up a rollout.
+  const { min = Number.POSITIVE_INFINITY } = wantedSpec(service, assignment).autoscale ?? {};
+  const hasEnough = active.filter((one) => one.place === OWN_NODES && isDone(one)).length >= min;
+  const isAdded = (one: InstanceRecord) =>
+    hasEnough &&
+    one.place === OWN_NODES &&
+    one.replaces === null &&
+    isPresent(one) &&
+    findProblem(one, context)?.kind === 'starting';
+  const unready = active.filter((one) => !isDone(one) && !isAdded(one));
   // Prefer a successor, whose state is more informative than that of an instance waiting to be
   // replaced.
   const first = unready.find(isPresent) ?? unready[0];
   if (!first) {
-    const waiting = here.length === 0 ? kept : here.filter((one) => !isDone(one));
+    const waiting = here.length === 0 ? kept : here.filter((one) => !isDone(one) && !isAdded(one));
     const deferred = waiting.find((one) => observations.reportOf(one)?.isDeferred) ?? waiting[0];
     const reason = describeWarnings(here, context);
     const isCompleted = here.length > 0 && here.every((one) => observations.isCompleted(one));

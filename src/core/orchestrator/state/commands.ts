@@ -129,6 +129,17 @@ export type Decision =
     }
   /** Records why the instance halts the rollout, or without `reason` that it no longer does. */
   | { readonly do: 'setHalt'; readonly instance: string; readonly reason?: string | undefined }
+  /** Changes the count of an autoscaled service on this orchestrator's own nodes. */
+  | {
+      readonly do: 'scale';
+      readonly service: string;
+      readonly assignment?: string | undefined;
+      readonly from: number;
+      readonly to: number;
+      readonly reason: string;
+      /** Set if the load is the cause, rather than a change of the bounds or of the place. */
+      readonly isForLoad?: true | undefined;
+    }
   /** Sends the users of these networks to another instance. `why` is a human-readable reason. */
   | {
       readonly do: 'moveUsers';

@@ -10,6 +10,7 @@ import type { ChildRecord } from '../../model/messages/membership.ts';
 import type { Preemption, ServiceStop } from '../../model/messages/messages.ts';
 import type { KnownVolume } from '../../model/messages/volume-ids.ts';
 import type { RequestOutcome, RequestRefusal } from '../../model/requests.ts';
+import type { CountChange } from '../../model/spec/autoscale.ts';
 import type { MoveFailureCause } from '../../model/spec/self-organising.ts';
 import type { Position, ServiceSpec } from '../../model/spec/service.ts';
 
@@ -64,6 +65,10 @@ export interface ServiceRecord {
   readonly firstGeneration?: number | undefined;
   /** The desired number of instances, unrelated to the replicas of the orchestrator. */
   replicas: number;
+  /** For an autoscaled `per-site` service that was declared here: the count on the own nodes. */
+  copies?: number | undefined;
+  /** For an autoscaled service that was declared here: the last change of its count. */
+  lastCountChange?: CountChange | undefined;
   /** The current spec, and older ones that instances still use, by generation. */
   readonly specs: Map<number, ServiceSpec>;
   /**
@@ -171,8 +176,10 @@ export interface AssignmentRecord {
   generation?: number | undefined;
   /** The generation with which an instance was last started for it. */
   startedGeneration?: number | undefined;
-  /** How many instances run it. Only a self-organising service has more than one. */
+  /** How many instances run it. Only a service that scales itself has more than one. */
   copies: number;
+  /** For an autoscaled service: the last change of `copies`. */
+  lastCountChange?: CountChange | undefined;
   /** For a self-organising service: the most that `copies` may be. */
   allowedCopies?: number | undefined;
   /** The node to which a user of the parent is moving the instance. */

@@ -174,6 +174,8 @@ export function instanceView(instance: InstanceRecord, context: ViewContext): In
   const ready = context.observations.isReady(instance);
   const rollback =
     report?.rolledBack?.version === sentGenerationOf(instance) ? report.rolledBack : undefined;
+  const scaled = report?.scaling?.reduce((sum, { count }) => sum + count, 0);
+  const copies = Math.max(scaled ?? 0, report?.copies?.present ?? 0);
   return {
     id: instance.id,
     service: instance.service,
@@ -189,7 +191,7 @@ export function instanceView(instance: InstanceRecord, context: ViewContext): In
     exitCode: report?.exitCode ?? null,
     lastFailure: report?.lastFailure,
     variant: report?.variant,
-    copies: report?.copies && report.copies.present > 1 ? report.copies.present : undefined,
+    copies: copies > 1 ? copies : undefined,
     awaitedChild: findAwaitedChild(instance, context),
     isBound: isBoundToData(context.state, instance) || undefined,
     createdAtMs: instance.createdAtMs,

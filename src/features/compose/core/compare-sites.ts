@@ -42,6 +42,7 @@ type FieldPath = Parameters<ComposeManifest['placeOf']>[0];
 const FIXED_FIELDS = [
   'application',
   'artifacts',
+  'autoscale',
   'configs',
   'dependsOn',
   'disconnect',

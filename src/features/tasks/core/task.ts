@@ -32,6 +32,7 @@ export type EndState = Exclude<TaskState, 'QUEUED' | 'RUNNING'>;
 /** These fields only apply to long-running services. */
 const OF_SERVICES = {
   replicas: true,
+  autoscale: true,
   ports: true,
   uses: true,
   priority: true,

@@ -240,7 +240,8 @@ export function copiesForParent(
   assignment: string,
   spec: ServiceSpec,
 ): string[] | undefined {
-  if (!spec.ports.length || !(isForEachPlace(spec) || spec.selfOrganising)) return undefined;
+  if (!spec.ports.length || !(isForEachPlace(spec) || spec.selfOrganising || spec.autoscale))
+    return undefined;
   const copies = readyCopies(context, assignment).flatMap((one) => copiesOf(context, one));
   return copies.length > 1 ? copies.slice(0, limits.listedCopies) : undefined;
 }

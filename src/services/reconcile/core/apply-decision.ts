@@ -23,6 +23,7 @@ import type { OrchestratorState } from '../../../core/orchestrator/state/state.t
 import { admits, ownNamespaceOf } from '../../../core/placement/dedication.ts';
 import { exceedsQuota, releasePlace, reservePlace } from '../../../core/quotas/allowed-copies.ts';
 import { isLocalPlace } from '../../applications/core/switchover.ts';
+import { applyScale } from '../../autoscaling/core/scale-group.ts';
 import {
   awaitMachine,
   beginTransfer,
@@ -86,6 +87,9 @@ export function applyDecision(
       return;
     case 'evict':
       evictVictims(state, decision, atMs, changes);
+      return;
+    case 'scale':
+      applyScale(state, decision, atMs, changes);
       return;
     case 'moveUsers':
     case 'settleMoves':

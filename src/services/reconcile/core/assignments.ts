@@ -33,7 +33,8 @@ export function wantedSpec(service: ServiceRecord, assignment?: AssignmentRecord
 export function wantedCopies(service: ServiceRecord, assignment: AssignmentRecord): number {
   const spec = wantedSpec(service, assignment);
   if (spec.selfOrganising) return assignment.copies;
-  return isForEachPlace(spec) ? 0 : 1;
+  if (isForEachPlace(spec)) return 0;
+  return spec.autoscale ? assignment.copies : 1;
 }
 
 /** Derives the instance count of a parent's service from its assignments. */

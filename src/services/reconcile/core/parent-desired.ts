@@ -174,7 +174,10 @@ function storeAssignment(
   assignment.near = near;
   assignment.replaces = replaces ?? assignment.replaces;
   assignment.allowedCopies = spec.selfOrganising && allowedCopies;
-  assignment.copies = Math.max(1, Math.min(assignment.copies, assignment.allowedCopies ?? 1));
+  if (!spec.autoscale) {
+    assignment.copies = Math.max(1, Math.min(assignment.copies, assignment.allowedCopies ?? 1));
+    assignment.lastCountChange = undefined;
+  }
   service.allowedCopies = isForEachPlace(spec) ? allowedCopies : undefined;
   passOrderOn(state, assignment, sent.migration, changes);
   followParentStop(state, service, sent.stop, changes);

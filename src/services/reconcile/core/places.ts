@@ -3,7 +3,8 @@
  * place is a child of this orchestrator. With `per-site`, its own nodes together are one place.
  *
  * Invariants:
- *  - places/one-instance-each: Each place has at most one instance, besides its successor.
+ *  - places/one-instance-each: Each place has at most one instance, besides its successor. With
+ *    `autoscale`, the own nodes have as many as their scaling group's count.
  *  - places/withdraw-if-excluded: No instance stays at a child that does not meet `placement`,
  *    that is being drained, or that is dedicated to another namespace.
  *  - places/otherwise-keep: Nothing else withdraws an instance from its place: no cordon, no
@@ -24,9 +25,10 @@ import type { Candidate, Demand } from '../../../core/placement/requirement.ts';
 import {
   adjustAllowedCopies,
   countFreeCopies,
-  isReserved,
+  isCounted,
 } from '../../../core/quotas/allowed-copies.ts';
 import { awaitsRelease } from '../../applications/core/site-releases.ts';
+import { groupCountOf } from '../../autoscaling/core/scaling-groups.ts';
 import { isRecreating } from '../../rollouts/core/update-progress.ts';
 import type { PlacementDemand } from '../../scheduling/core/demands.ts';
 import { isChildExcluded } from '../../values/core/child-specs.ts';
@@ -100,24 +102,27 @@ function stateOfPlace(demand: Demand, candidate: Candidate): PlaceState | null {
 /** Creates missing instances, and stops those whose place does not need them. */
 export function matchPlaces(plan: ServicePlan): void {
   const places = plan.context.placesOf(plan.spec);
-  const covered = new Set<string>();
+  const covered = new Map<string, number>();
+  const ownCount = groupCountOf(plan.service, plan.assignment);
+  const missingAt = (place: string) =>
+    (place === OWN_NODES ? ownCount : 1) - (covered.get(place) ?? 0);
   for (const instance of plan.byUsefulness()) {
     if (plan.isSuccessor(instance) || plan.stopped.has(instance.id)) continue;
     const place = plan.placeOf(instance) ?? OWN_NODES;
     if (plan.isBeingReplaced(instance) && places.has(place)) continue; // by another own node
-    if (!places.has(place) || covered.has(place)) {
+    if (!places.has(place) || missingAt(place) <= 0) {
       plan.withdraw(instance, 'scaling');
       plan.dropSuccessorOf(instance);
-    } else covered.add(place);
+    } else covered.set(place, (covered.get(place) ?? 0) + 1);
   }
   if (isRecreating(plan)) return;
   let free = countFreeCopies(plan.context.state, plan.service);
   const waiting: string[] = [];
   for (const [place, need] of places) {
     if (!plan.mayPlaceMore) return;
-    if (need !== 'open' || covered.has(place) || awaitsRelease(plan, place)) continue;
+    if (need !== 'open' || missingAt(place) <= 0 || awaitsRelease(plan, place)) continue;
     const lost = place === OWN_NODES ? plan.lostWithoutSuccessor() : null;
-    const isNew = lost === null && !isReserved(plan.service, place);
+    const isNew = lost === null && !isCounted(plan.context.state, plan.service, place);
     if (isNew && free === 0) waiting.push(place);
     else plan.createMissing(lost, { place });
     if (isNew && free > 0) free -= 1;

@@ -18,6 +18,8 @@ import type { StepBudget } from '../../../core/orchestrator/step-budget.ts';
 import { stateOf } from '../../../core/orchestrator/views/views.ts';
 import { waitingPlacesKey } from '../../../core/quotas/allowed-copies.ts';
 import { stopOf } from '../../rollouts/core/stops.ts';
+import type { Autoscaler } from '../../autoscaling/core/autoscaler.ts';
+import { keepInGroup } from '../../autoscaling/core/scaling-groups.ts';
 import { isUpdating } from '../../rollouts/core/update-progress.ts';
 import { EXCLUDED_BY_MODULE } from '../../scheduling/core/module-placer.ts';
 import type { ModuleScores } from '../../scheduling/core/module-scores.ts';
@@ -41,6 +43,7 @@ export interface ReconcileQueueComponents {
   readonly feed: ChangeFeed;
   readonly budget: StepBudget;
   readonly users: UserContext;
+  readonly autoscaler: Autoscaler;
   /** Unlike the other fields, these two change over time. */
   readonly isParentConnected: boolean;
   readonly isOverloaded: boolean;
@@ -222,13 +225,14 @@ export class ReconcileQueue {
       unseenLostAfterMs: round.unseenLostAfterMs,
       nextNumber: round.nextNumber,
       placementBudget: round.placementBudget,
-      findPlace: (spec, request) => this.#findPlace(key, spec, request),
       findPreemption: (...asked) => this.#findPreemption(...asked),
+      findPlace: (spec, request) => this.#findPlace(key, spec, keepInGroup(state, request)),
       tryPlace: (spec, request) => {
-        const found = this.#placer.findPlace(spec, request);
+        const found = this.#placer.findPlace(spec, keepInGroup(state, request));
         return found.ok ? found.value : null;
       },
       users: this.#components.users,
+      autoscaler: this.#components.autoscaler,
       isParentConnected: this.#components.isParentConnected,
       tryPlaceOf: (...pair) => this.#tryPlaceOf(...pair),
       isAwaitingScores: () => this.#isAwaitingScores(key),

@@ -52,6 +52,7 @@ import {
 import { testAwayFromHome } from '../../applications/core/homes.ts';
 import { awaitsRelease } from '../../applications/core/site-releases.ts';
 import { isRegainingSiblings, stopRemovedMember } from '../../applications/core/switchover.ts';
+import { scaleGroup } from '../../autoscaling/core/scale-group.ts';
 import { advanceLiveMoves } from '../../live-migration/core/live-moves.ts';
 import { advancePreemptions } from '../../preemption/core/evictions.ts';
 import { failureOf } from '../../rollouts/core/failures.ts';
@@ -118,6 +119,7 @@ function reconcileGroup(plan: ServicePlan): void {
   placeWaiting(plan);
   advancePreemptions(plan);
   if (!stopOf(plan.service)) for (const part of parts) organiseForUsers(part);
+  for (const part of parts) scaleGroup(part);
 }
 
 function forgetStopped(plan: ServicePlan): void {

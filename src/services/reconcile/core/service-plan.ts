@@ -29,6 +29,7 @@ import type {
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { siblingsOf } from '../../applications/core/members.ts';
 import { isAwaitedRun, isJointUpdate, isLocalPlace } from '../../applications/core/switchover.ts';
+import type { Autoscaler } from '../../autoscaling/core/autoscaler.ts';
 import { canProgress } from '../../rollouts/core/availability.ts';
 import { isUpdatingCopies } from '../../rollouts/core/site-updates.ts';
 import { findResumedGeneration } from '../../rollouts/core/site-versions.ts';
@@ -88,6 +89,7 @@ export interface ReconcileContext {
   readonly waitForQuota: (places: readonly string[]) => void;
   /** What is known about the users of self-organising services. */
   readonly users: UserContext;
+  readonly autoscaler: Autoscaler;
   readonly isParentConnected: boolean;
   /** Returns a number that is unique within the round. */
   readonly nextNumber: () => number;
@@ -455,18 +457,20 @@ export class ServicePlan {
     options: Pick<NewInstance, 'addition' | 'place'>,
   ): void {
     const generation = findResumedGeneration(this);
-    if (generation !== undefined) {
-      const { key: service, specs } = this.service;
-      const { id, number } = this.#nextInstance(lost);
-      const request = { service, instance: id, target: null, avoid: null, place: options.place };
-      const found = this.context.tryPlace(must(specs.get(generation), 'spec'), request);
-      if (found) {
-        this.#decideCreation(request, found, { number, generation, replaces: lost?.id ?? null });
-        if (lost) this.replacedNow.add(lost.id);
-        return;
-      }
-    }
-    this.create(lost, options);
+    if (generation === undefined || !this.tryCreate(lost, generation, options.place))
+      this.create(lost, options);
+  }
+
+  /** Creates an instance only if it has a place right now, and returns whether it has. */
+  tryCreate(lost: InstanceRecord | null, generation: number, place: string | undefined): boolean {
+    const { key: service, specs } = this.service;
+    const { id, number } = this.#nextInstance(lost);
+    const request = { service, instance: id, target: null, avoid: null, place };
+    const found = this.context.tryPlace(must(specs.get(generation), 'spec'), request);
+    if (!found) return false;
+    this.#decideCreation(request, found, { number, generation, replaces: lost?.id ?? null });
+    if (lost) this.replacedNow.add(lost.id);
+    return true;
   }
 
   /** Creates an instance at a site without a search, because the site checks whether it fits. */

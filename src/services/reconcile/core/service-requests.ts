@@ -8,7 +8,11 @@ import { ok } from '../../../core/base/result.ts';
 import { CANCELLED } from '../../../core/model/messages/live-migration.ts';
 import type { ServiceRequest } from '../../../core/model/requests.ts';
 import { findDependencyCycle, startDependenciesOf } from '../../../core/model/spec/lifecycle.ts';
-import { clampReplicas, replicasOf } from '../../../core/model/spec/replica-count.ts';
+import {
+  clampReplicas,
+  isForEachPlace,
+  replicasOf,
+} from '../../../core/model/spec/replica-count.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import { describeStateKind, hasState } from '../../../core/model/spec/volume.ts';
 import {
@@ -178,11 +182,12 @@ export const deleteService: RequestHandler<'deleteService'> = (state, { name }, 
 };
 
 /**
- * Returns the service's instance count after `spec` is applied. A self-organising service keeps its
- * current count, within its bounds, so the spec only sets the initial count.
+ * Returns the service's instance count after `spec` is applied. A service that scales itself keeps
+ * its current count, within its bounds, so the spec only sets the initial count.
  */
 export function replicasAfter(service: ServiceRecord | undefined, spec: ServiceSpec): number {
-  const { selfOrganising } = spec;
+  const { autoscale, selfOrganising } = spec;
+  if (autoscale && !isForEachPlace(spec)) return Math.min(service?.replicas || 1, autoscale.max);
   if (!selfOrganising) return replicasOf(spec);
   const present = service?.specs.get(service.generation);
   const replicas = service && present?.selfOrganising ? service.replicas : replicasOf(spec);
@@ -205,10 +210,16 @@ export const scaleService: RequestHandler<'scaleService'> = (
 ) => {
   const service = findOwnService(state, name);
   if (!service) return refuseRequest('not_found', `service ${name}`);
-  const { replicas: declared, selfOrganising } = must(
-    service.specs.get(service.generation),
-    'present spec',
-  );
+  const {
+    autoscale,
+    replicas: declared,
+    selfOrganising,
+  } = must(service.specs.get(service.generation), 'present spec');
+  if (autoscale)
+    return refuseRequest(
+      'conflict',
+      `service ${name} scales with its load; change spec.autoscale.min or max and apply it`,
+    );
   if (selfOrganising && replicas !== clampReplicas(selfOrganising, replicas))
     return refuseRequest(
       'conflict',

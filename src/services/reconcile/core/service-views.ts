@@ -17,6 +17,7 @@ import type {
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
 import { explainWaitingCopies } from '../../../core/quotas/allowed-copies.ts';
 import { isRemoved } from '../../applications/core/members.ts';
+import { scalingView } from '../../autoscaling/core/scaling-views.ts';
 import { parentVersionOf } from '../../rollouts/core/site-versions.ts';
 import { currentVersion, specOf } from '../../rollouts/core/versions.ts';
 import { explainRevertedSources } from '../../values/core/rollouts.ts';
@@ -59,11 +60,15 @@ export function serviceView(service: ServiceRecord, context: ViewContext): Servi
     running,
     createdAtMs: service.createdAtMs,
     updatedAtMs: service.updatedAtMs,
-    spec: isForEachPlace(spec) ? spec : withShare(service, { ...spec, replicas: service.replicas }),
+    spec:
+      isForEachPlace(spec) || spec.autoscale
+        ? spec
+        : withShare(service, { ...spec, replicas: service.replicas }),
     failedUpdate: failedUpdateOf(service),
     isCanaryReady: phase === 'UPDATING' && reason !== '' && reason === canaryReason(service),
     hasGivenUp,
     isDeleted: service.deleting || undefined,
+    ...(spec.autoscale && { scaling: scalingView(service, context) }),
     ...(halted && { halted }),
     ...(skipped && { skipped }),
     ...(stoppedSites && { stoppedSites }),

@@ -102,6 +102,7 @@ export function changeService(
   const complete = withContents(state, declaredSpec, namespaceOf(service.service));
   const spec = withSharedTable(complete, present);
   if (!spec.selfOrganising) service.moves = service.additions = service.awaited = undefined;
+  if (!spec.autoscale) service.copies = service.lastCountChange = undefined;
   service.revertedSources = undefined;
   const declared = spec === declaredSpec ? undefined : declaredSpec;
   const change = changeOf(present, spec);

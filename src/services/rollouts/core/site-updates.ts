@@ -64,7 +64,8 @@ export function canClusterUpdate(plan: ServicePlan, instance: InstanceRecord): b
   const { facts, fits } = context.tryPlaceOf({ ...instance, generation }, instance, false);
   if (!fits || facts !== undefined) return fits;
   // The cluster only has room once an old copy has stopped, so another child may avoid downtime.
-  const copies = context.observations.reportOf(instance)?.usage?.copies ?? 1;
+  const { scaling, usage } = context.observations.reportOf(instance) ?? {};
+  const copies = usage?.copies ?? scaling?.[0]?.count ?? 1;
   return (plan.isStopFirst || copies > 1) && needsNoMore(spec, context.state.specOf(instance));
 }
 

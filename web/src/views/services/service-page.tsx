@@ -3,6 +3,7 @@
 import { namespaceOf } from '../../../../src/core/base/namespaces.ts';
 import { parentKey, splitServiceKey } from '../../../../src/core/base/parent-key.ts';
 import { runtimesOf } from '../../../../src/core/model/spec/runtime-names.ts';
+import { ServiceScaling } from './scaling.tsx';
 import './services.css';
 import { readableBytes, readableCpu } from '../../../../src/cli/output/amounts.ts';
 import { formatEndpoint, isOfService } from '../../../../src/cli/texts/services.ts';
@@ -57,6 +58,7 @@ export function ServicePage({ name }: { readonly name: string }) {
         }}
       />
       {service.spec.selfOrganising && <ServiceUsers service={service} instances={own} />}
+      <ServiceScaling service={service} />
       <Section title="Sites">
         <SiteTable service={service} instances={own} />
       </Section>
