@@ -53,3 +53,39 @@ test.each(SEEDS)('services run on while a cluster grows and shrinks, seed %i', a
     return {};
   });
 });
+
+test.each([
+  { unit: 'clusters', cluster: 'milan/north/m1', copies: ['milan-north-m1-2'] },
+  { unit: 'regions', region: 'milan/north', copies: ['milan-north-2-m1', 'milan-north-2-m2'] },
+])('a topology gets more $unit, and keeps those in use', async ({ copies, ...target }) => {
+  const world = new FormationWorld({ ...formationKnobsOf(1), nodes: 6, faults: [], lossRate: 0 });
+  const settledWith = async (added: readonly string[], free: number) => {
+    const times = { withinMs: 10 * MINUTE_MS, restMs: 5_000, everyMs: 1_000 };
+    await world.settle(() => whyNotFormed(world), times);
+    const { clusters } = must(world.home.process, 'a leader').core.state.part(Formations);
+    expect(new Set(clusters.keys())).toEqual(
+      new Set(['milan-north-m1', 'milan-north-m2', ...added]),
+    );
+    expect(world.freeNodes()).toHaveLength(free);
+  };
+  await world.play(async () => {
+    await world.boot();
+    const select = 'memory>=1Gi';
+    const north = { m1: { select, count: 2 }, m2: { select, count: 1 } };
+    const spec = topologySpecSchema.parse({ regions: { north } });
+    const ignore = () => undefined;
+    world.ask({ type: 'applyResource', kind: 'Topology', name: 'milan', labels: {}, spec }, ignore);
+    await world.run(5_000);
+    await settledWith([], 3);
+    world.load = 0.9;
+    const windows = { up: { for: '10s' }, down: { for: '20s' } };
+    world.ask(policyRequest('m1', { ...target, ...windows, min: 1, max: 2 }), ignore);
+    await world.run(MINUTE_MS);
+    await settledWith(copies, target.unit === 'regions' ? 0 : 1);
+    world.load = 0.1;
+    await world.run(MINUTE_MS);
+    // Each simulated cluster declares a service of its own (topology/copies-keep-data).
+    await settledWith(copies, target.unit === 'regions' ? 0 : 1);
+    return {};
+  });
+});

@@ -72,7 +72,7 @@ export const REFERENCE_FIELDS: Readonly<Record<string, ReferenceFields>> = {
     'outputs.*.object': 'output',
   },
   Topology: { queue: 'queue' },
-  ScalingPolicy: { cluster: 'cluster' },
+  ScalingPolicy: { cluster: 'cluster', region: 'cluster' },
   Application: {},
   Artifact: {},
   Config: {},

@@ -9,7 +9,8 @@ import type { ResourceRecord } from '../../../core/orchestrator/state/records.ts
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { checkGrowths } from '../../../core/quotas/check-growth.ts';
 import { resourcesIn } from '../../../core/quotas/namespace-use.ts';
-import type { ScalingPolicySpec } from './kinds/scaling-policy/schema.ts';
+import { scaledPathOf } from './kinds/scaling-policy/copies.ts';
+import type { ScalingPolicySpec, ScalingUnit } from './kinds/scaling-policy/schema.ts';
 import { isOpen } from './orchestrator/formation-records.ts';
 import { Formations } from './orchestrator/formations.ts';
 import { clustersOf, type TopologySpec } from './topology.ts';
@@ -45,13 +46,24 @@ export function countNodes(
     return new Map(all.flatMap((one) => (one.kind === kind ? [[one.name, one.spec as Spec]] : [])));
   };
   const policies = [...specsOf<ScalingPolicySpec>('ScalingPolicy').values()];
+  const maxOf = (path: string, unit: ScalingUnit) =>
+    Math.max(
+      0,
+      ...policies.flatMap((one) =>
+        one.unit === unit && scaledPathOf(one) === path ? one.max : [],
+      ),
+    );
+  const countCopies = (path: string, unit: ScalingUnit) =>
+    Math.max(1, maxOf(path, unit), formations.unitsAt(path).length) - 1;
   const countDeclared = (topology: string, declared: TopologySpec) =>
     clustersOf(declared).reduce((sum, { cluster, region, spec }) => {
       const path = `${topology}/${region}/${cluster}`;
       const { count: present = 0 } = formations.plannedAt(path) ?? {};
-      const scaled = policies.flatMap((policy) => (policy.cluster === path ? policy.max : []));
-      const selected = spec.count === undefined ? 0 : Math.max(spec.count, present, ...scaled);
-      return sum + Object.keys(spec.nodes).length + selected;
+      const selected =
+        spec.count === undefined ? 0 : Math.max(spec.count, present, maxOf(path, 'nodes'));
+      const copies =
+        countCopies(path, 'clusters') + countCopies(`${topology}/${region}`, 'regions');
+      return sum + Object.keys(spec.nodes).length + selected + copies * (spec.count ?? 0);
     }, 0);
   let nodes = 0;
   for (const [name, spec] of specsOf<TopologySpec>('Topology')) {

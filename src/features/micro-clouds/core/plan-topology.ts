@@ -33,6 +33,8 @@ export interface PlannedCluster {
   readonly members: readonly PlannedMember[];
   /** How many of the members are selected by their labels. */
   readonly count?: number | undefined;
+  /** Set if a ScalingPolicy has added the cluster: the path of the copied cluster or region. */
+  readonly copyOf?: string | undefined;
   /** The first formation number of a cluster with the same name, which must be dissolved first. */
   readonly replaces?: number | undefined;
 }

@@ -328,7 +328,7 @@ export class ReconcileQueue {
     const service = must(this.#state.services.get(request.service), 'a service');
     if (this.#isAwaitingScores(service.key) || stopOf(service)) return null;
     const refusals = this.#refusals.get(request.instance) ?? [];
-    const found = this.#placer.findPreemption(spec, request, refusals, vacated);
+    const found = this.#placer.findPreemption(spec, keepInGroup(this.#state, request), refusals, vacated);
     if (found) this.#refusals.delete(request.instance);
     return found;
   }

@@ -165,13 +165,13 @@ const HANDLERS: { readonly [T in FormationStep['do']]: StepHandler<T> } = {
     const { state } = context;
     const [topology = ''] = scaled.path.split('/');
     const last = state.part(Formations).operationOf(topology);
-    const before = state.part(Formations).plannedAt(scaled.path)?.count;
+    const before = state.part(Formations).countAt(scaled);
     const isOrphaned = state.part(Formations).goals.get(topology)?.orphanedAtMs !== undefined;
     if (!last || isOpen(last) || isOrphaned || before === undefined) return;
     if (!state.resource('ScalingPolicy', policy)) return;
     const resource = state.resource('Topology', topology);
     beginOperation(context, { action: 'scale', topology, scaled }, resource);
-    const message = `changes ${scaled.path} from ${before} to ${scaled.count} nodes: ${reason}`;
+    const message = `changes ${scaled.path} from ${before} to ${scaled.count} ${scaled.unit}: ${reason}`;
     note(context, topology, `scalingpolicy/${policy}`, message);
   },
 

@@ -5,6 +5,7 @@
 
 import type { ResourceRecord } from '../../../../core/orchestrator/state/records.ts';
 import type { Formation } from '../formation.ts';
+import type { ScalingUnit } from '../kinds/scaling-policy/schema.ts';
 import type { OperationAction, OperationState } from '../operation.ts';
 import type { PlannedCluster } from '../plan-topology.ts';
 
@@ -51,11 +52,12 @@ export interface TopologyGoal {
   readonly orphanedAtMs?: number | undefined;
 }
 
-/** The cluster whose node count changes. */
+/** The cluster or the region whose count changes. */
 export interface ScaledCluster {
-  /** The cluster's path, in the same format as in a ScalingPolicy, such as `milan/north/m1`. */
+  /** The path, in the same format as in a ScalingPolicy, such as `milan/north/m1`. */
   readonly path: string;
-  /** How many nodes the cluster should select. */
+  readonly unit: ScalingUnit;
+  /** How many nodes the cluster should select, or how often the cluster or region should exist. */
   readonly count: number;
 }
 

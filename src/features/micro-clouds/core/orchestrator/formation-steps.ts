@@ -45,7 +45,7 @@ export type FormationStep =
   | { readonly do: 'forgetCluster'; readonly cluster: string; readonly number: number }
   /** Starts an operation that replaces lost nodes with other free nodes. */
   | { readonly do: 'replaceNodes'; readonly topology: string; readonly nodes: readonly string[] }
-  /** Starts an operation that changes a cluster's node count. */
+  /** Starts an operation that changes the number of nodes, clusters or regions. */
   | {
       readonly do: 'scale';
       readonly policy: string;

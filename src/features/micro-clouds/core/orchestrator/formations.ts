@@ -9,12 +9,14 @@
 import { assert, must } from '../../../../core/base/assert.ts';
 import type { StatePart } from '../../../../core/orchestrator/state/state.ts';
 import type { Formation } from '../formation.ts';
+import { plannedUnits } from '../kinds/scaling-policy/copies.ts';
 import { formationLimits } from '../limits.ts';
 import type { PlannedCluster } from '../plan-topology.ts';
 import {
   type FormedCluster,
   isOpen,
   type OperationRecord,
+  type ScaledCluster,
   type TopologyGoal,
 } from './formation-records.ts';
 
@@ -130,6 +132,17 @@ export class Formations implements StatePart {
     return this.#goals
       .get(topology)
       ?.clusters.findLast((one) => one.region === region && one.cluster === cluster);
+  }
+
+  /** The planned clusters of the original at `path`, and of each of its copies. */
+  unitsAt(path: string): PlannedCluster[][] {
+    const [topology = ''] = path.split('/');
+    return plannedUnits(this.#goals.get(topology)?.clusters ?? [], path);
+  }
+
+  /** The count that a ScalingPolicy controls, or undefined if there is nothing to scale. */
+  countAt({ path, unit }: Omit<ScaledCluster, 'count'>): number | undefined {
+    return unit === 'nodes' ? this.plannedAt(path)?.count : this.unitsAt(path).length || undefined;
   }
 
   operationOf(topology: string): OperationRecord | undefined {

@@ -1,8 +1,16 @@
 /** Plans an operation on a topology: which nodes it reserves for which clusters (ADR 0025). */
+
 import { isEqual } from '../../../../core/base/equal.ts';
 import { ok, type Result, refused } from '../../../../core/base/result.ts';
 import type { OrchestratorState } from '../../../../core/orchestrator/state/state.ts';
 import { memberNamed } from '../formation.ts';
+import {
+  type CopiedCluster,
+  isAtPath,
+  listCopies,
+  scaledPathOf,
+  withCopies,
+} from '../kinds/scaling-policy/copies.ts';
 import type { ScalingPolicySpec } from '../kinds/scaling-policy/schema.ts';
 import {
   type ExistingCluster,
@@ -16,6 +24,7 @@ import type { OperationRecord } from './formation-records.ts';
 import type { FormationStepOf } from './formation-steps.ts';
 import { Formations, type NodeHolder } from './formations.ts';
 import { clustersMovedTo } from './moved-clusters.ts';
+import { chooseCopyCounts, findCopyProblems } from './plan-copies.ts';
 import { poolMembers } from './pool.ts';
 
 export interface PlanContext extends FormationView {
@@ -70,13 +79,14 @@ export function planWhole(
   const moved = clustersMovedTo(state, taken, operation);
   const own = state.part(Formations).goals.get(topology)?.clusters ?? [];
   const holders = new Set([...own, ...moved].flatMap(({ name }) => holdersIn(context, name)));
+  const copies = listCopies(spec, chooseCopyCounts(state, own, operation));
   const toPlan: TopologyToPlan = {
     name: topology,
-    spec,
+    spec: { ...spec, regions: withCopies(spec.regions, copies) },
     holders,
     present: [...existingClusters(own), ...existingClusters(moved)],
     takenNames: namesOfOthers(context, topology),
-    selectionOf: selectionIn(state, operation),
+    selectionOf: selectionIn(state, operation, copies),
     // Do not replace lost nodes while scaling, so that the other clusters stay unchanged.
     lost: action === 'scale' ? new Set() : lost,
   };
@@ -84,15 +94,25 @@ export function planWhole(
   const pool = poolMembers(context).map((member) =>
     nodes.has(member.name) ? { ...member, topology } : member,
   );
-  const planned = planTopology(toPlan, pool);
-  if (!planned.ok) return planned;
+  const found = planTopology(toPlan, pool);
+  if (!found.ok) return found;
+  const planned = found.value.map((one) => ({ ...one, copyOf: originalOf(copies, one) }));
+  const problems = findCopyProblems(context, own, planned);
+  if (problems.length > 0) return refused(problems);
   const isAutomatic = action === 'replace' || action === 'scale';
-  const dropped = isAutomatic ? findDropped(context, own, planned.value) : [];
+  const dropped = isAutomatic ? findDropped(context, own, planned) : [];
   if (dropped.length > 0) return refused(dropped);
   if (strategy.type === 'recreate' && !isAutomatic)
-    return ok(planned.value.map((cluster) => asNewCluster(state, cluster)));
-  const renamed = planned.value.flatMap((cluster) => findRenamed(state, cluster));
-  return renamed.length > 0 ? refused(renamed) : planned;
+    return ok(planned.map((cluster) => asNewCluster(state, cluster)));
+  const renamed = planned.flatMap((cluster) => findRenamed(state, cluster));
+  return renamed.length > 0 ? refused(renamed) : ok(planned);
+}
+
+function originalOf(
+  copies: readonly CopiedCluster[],
+  { cluster, region }: Pick<PlannedCluster, 'cluster' | 'region'>,
+): string | undefined {
+  return copies.find((one) => one.region === region && one.cluster === cluster)?.copyOf;
 }
 
 /** Describes each node that holds a volume and that the plan would remove from its cluster. */
@@ -136,25 +156,35 @@ function selectionIn(
     scaled,
     topology,
   }: Pick<OperationRecord, 'action' | 'topology'> & Partial<OperationRecord>,
+  copies: readonly CopiedCluster[] = [],
 ): NonNullable<TopologyToPlan['selectionOf']> {
   const policies = state.resourcesOf('ScalingPolicy').map(({ spec }) => spec as ScalingPolicySpec);
   return ({ cluster, region, spec }) => {
     if (spec.count === undefined) return null;
     const path = `${topology}/${region}/${cluster}`;
-    const policy = policies.find((one) => one.cluster === path);
-    const isKept = policy !== undefined || action === 'replace' || action === 'scale';
+    const original = originalOf(copies, { cluster, region });
+    const policy = policies.find((one) => {
+      const its = scaledPathOf(one);
+      if (original !== undefined) return its === original;
+      return its.startsWith(`${topology}/`) && isAtPath(its, { cluster, region });
+    });
+    const isKept = policy?.unit === 'nodes' || action === 'replace' || action === 'scale';
     const present = isKept ? state.part(Formations).plannedAt(path)?.count : undefined;
-    const count = scaled?.path === path ? scaled.count : (present ?? spec.count);
+    const isScaled = scaled?.unit === 'nodes' && scaled.path === path;
+    const count = isScaled ? scaled.count : (present ?? spec.count);
     return { count, prefer: policy?.prefer ?? '' };
   };
 }
 
 /**
  * Converts the current clusters into input for the planner. Canaries are listed first, because they
- * replace the clusters that they were formed alongside.
+ * replace the clusters that they were formed alongside. Copies are listed last, so that the original
+ * is the one that moves when its region is renamed.
  */
 function existingClusters(clusters: readonly PlannedCluster[]): readonly ExistingCluster[] {
-  return clusters.toReversed().map(({ cluster, members, name, region }) => {
+  const rankOf = ({ copyOf }: PlannedCluster) => Number(copyOf !== undefined);
+  const ordered = clusters.toReversed().sort((a, b) => rankOf(a) - rankOf(b));
+  return ordered.map(({ cluster, members, name, region }) => {
     return { name, region, cluster, nodes: members.map(({ node }) => node) };
   });
 }

@@ -3,9 +3,12 @@ import { describe, expect, test } from 'vitest';
 import { must } from '../../../../core/base/assert.ts';
 import { mergeSummaries } from '../../../../core/capacity/summaries.ts';
 import { summary, TestOrchestrator } from '../../../../core/orchestrator/testing/site.ts';
+import { siteKind } from '../../../../services/sites/core/kind.ts';
+import { siteSchema } from '../../../../services/sites/core/schema.ts';
 import { scalingPolicyKind } from '../kinds/scaling-policy/kind.ts';
 import { scalingPolicySchema } from '../kinds/scaling-policy/schema.ts';
 import { topologyKind } from '../kinds/topology/kind.ts';
+import { countNodes } from '../node-quota.ts';
 import { topologySpecSchema } from '../topology.ts';
 import { Formations } from './formations.ts';
 
@@ -16,6 +19,10 @@ const KEY = 'f'.repeat(64);
 class ScaledSite extends TestOrchestrator {
   readonly nodes: readonly string[];
   load = 0.5;
+  /** The services that the users of each formed cluster have declared there. */
+  ownServices = 0;
+  /** Whether each formed cluster has a volume. */
+  hasVolumes = false;
 
   constructor(...nodes: readonly string[]) {
     super();
@@ -39,37 +46,43 @@ class ScaledSite extends TestOrchestrator {
   /** The cluster does at once what its home wants. */
   live(ms: number): void {
     for (let passed = 0; passed < ms; passed += 1_000) {
-      const formed = this.core.state.part(Formations).clusters.get(CLUSTER)?.formation;
-      if (formed && !formed.meetingPoint) {
-        const { founder: node = '', number } = formed;
-        const found = { type: 'foundCluster', node, number, url: 'https://n:7443' } as const;
-        this.request({ ...found, caFingerprint: KEY, publicKeyFingerprint: KEY });
+      for (const { formation: formed } of this.core.state.part(Formations).clusters.values()) {
+        if (!formed.meetingPoint) {
+          const { founder: node = '', number } = formed;
+          const found = { type: 'foundCluster', node, number, url: 'https://n:7443' } as const;
+          this.request({ ...found, caFingerprint: KEY, publicKeyFingerprint: KEY });
+        }
+        if (this.core.state.children.has(formed.cluster)) this.#greetHome(formed.cluster);
       }
-      if (this.core.state.children.has(CLUSTER)) this.#greetHome();
       this.pass(1_000, ...this.nodes);
     }
   }
 
-  #greetHome(): void {
+  #greetHome(cluster: string): void {
     const { members, number } = must(
-      this.core.state.part(Formations).clusters.get(CLUSTER),
-      CLUSTER,
+      this.core.state.part(Formations).clusters.get(cluster),
+      cluster,
     ).formation;
     const all = mergeSummaries(members.map(({ node }) => summary(node)));
+    const holders = this.hasVolumes ? members.map(({ node }) => node) : [];
     const hello = { type: 'hello', protocol: 1, kind: 'cluster', epoch: 'e1' } as const;
     this.step({
       type: 'childMessageReceived',
-      child: CLUSTER,
+      child: cluster,
       message: {
         ...hello,
         session: `s${this.nowMs}`,
         software: this.software,
         instances: [],
-        version: this.versions.get(CLUSTER) ?? 0,
+        version: this.versions.get(cluster) ?? 0,
         summary: { ...all, load: this.load },
-        formation: { number, missing: [], ownServices: 0 },
+        formation: { number, missing: [], ownServices: this.ownServices, holders },
       },
     });
+  }
+
+  get clusters(): readonly string[] {
+    return [...this.core.state.part(Formations).clusters.keys()].sort();
   }
 
   get members(): readonly string[] {
@@ -108,7 +121,7 @@ describe('a cluster with a policy', () => {
     expect(site.members).toEqual(['a', 'b', 'c']);
     expect(site.operations).toEqual(['form CREATED', 'scale CREATED']);
     expect(site.policy).toMatchObject({
-      nodes: 3,
+      count: 3,
       load: { cpu: 90, memory: 0 },
       lastChange: {
         state: 'CREATED',
@@ -167,7 +180,7 @@ describe('a cluster with a policy', () => {
     site.live(300_000);
     expect(site.members).toEqual(['c']);
     expect(site.policy).toMatchObject({
-      nodes: null,
+      count: null,
       reason: 'there is no cluster milan/north/m1 that selects nodes',
     });
   });
@@ -235,4 +248,81 @@ test('a topology shows the usage of its clusters while they are connected', () =
   expect(usage()).toEqual({ total, free, load: 0.5 });
   site.step({ type: 'childLinkClosed', child: CLUSTER });
   expect(usage()).toBeUndefined();
+});
+
+describe.each([
+  ['clusters', { unit: 'clusters' }, 'milan-north-m1-2'],
+  ['regions', { unit: 'regions', cluster: undefined, region: 'milan/north' }, 'milan-north-2-m1'],
+])('a policy that scales %s', (unit, target, copy) => {
+  const policy = { ...target, max: 2, up: { for: '10s' }, down: { for: '20s' } };
+
+  function grownSite(): ScaledSite {
+    const site = siteWithPolicy(policy);
+    site.load = 0.9;
+    site.live(40_000);
+    return site;
+  }
+
+  test('adds a copy up to max, keeps it across a change, and removes it again', () => {
+    const site = grownSite();
+    expect(new Set(site.clusters)).toEqual(new Set([CLUSTER, copy]));
+    expect(site.policy).toMatchObject({
+      count: 2,
+      reason: 'cpu is at 90%, above 75%, but max is 2',
+      lastChange: { message: expect.stringContaining(`from 1 to 2 ${unit}`) },
+    });
+    site.applyTopology(2, { select: 'os!=x', count: 2, retention: '2h' });
+    site.live(10_000);
+    expect(site.clusters).toHaveLength(2);
+    site.load = 0.1;
+    site.live(40_000);
+    expect([site.clusters, site.members]).toEqual([[CLUSTER], ['a', 'b']]);
+    expect(site.core.state.part(Formations).holderOf('c')).toBeNull();
+  });
+
+  test('keeps a copy without which the others would be too busy', () => {
+    const site = grownSite();
+    site.applyPolicy({ ...policy, down: { cpu: '40%', for: '20s' } });
+    site.load = 0.35;
+    site.live(60_000);
+    expect(site.policy.reason).toBe('the load is low, but would be too high with fewer nodes');
+  });
+
+  test.each([
+    [{ hasVolumes: true }, 'holds a volume'],
+    [{ ownServices: 1 }, 'has services of its own'],
+  ])('keeps a copy with %j, even without the policy (topology/copies-keep-data)', (more, why) => {
+    const site = Object.assign(grownSite(), more, { load: 0.1 });
+    site.live(40_000);
+    expect(site.policy.reason).toBe(`the load is low, but ${copy} ${why}`);
+    site.request(scalingPolicyKind.deleteRequest('m1'));
+    site.applyTopology(2, { select: 'os!=x', count: 2, retention: '2h' });
+    site.live(20_000);
+    expect([site.clusters.length, site.operations.at(-1)]).toEqual([2, 'change FAILED']);
+  });
+
+  test('counts all possible copies in the quota', () => {
+    const site = siteWithPolicy({ ...policy, max: 5 });
+    expect(countNodes(site.core.state, 'default')).toBe(10);
+  });
+
+  test('does not take the name of a declared site (values/names-need-tokens)', () => {
+    const site = siteWithPolicy(policy);
+    const header = { apiVersion: 'tendril/v1', kind: 'Site', metadata: { name: copy } };
+    const { metadata, spec } = siteSchema.parse({ ...header, spec: {} });
+    site.request(siteKind.applyRequest({ ...metadata, spec }));
+    site.load = 0.9;
+    site.live(40_000);
+    expect(site.policy.reason).toContain(`${copy} is the name of a declared site`);
+  });
+
+  test('is refused next to another policy for the same nodes, and for named nodes', () => {
+    const refusal = (text: string) => ({
+      error: { details: [{ message: expect.stringContaining(text) }] },
+    });
+    expect(siteWithPolicy().applyPolicy(policy, 'other')).toMatchObject(refusal('the policy m1'));
+    const site = new ScaledSite('a', 'b');
+    site.applyTopology(1, { nodes: { a: {} }, select: 'os!=x', count: 1 });
+    expect(site.applyPolicy(policy)).toMatchObject(refusal('which a copy cannot have'));
+  });
 });

@@ -1,5 +1,5 @@
 /**
- * Decides how many nodes a cluster should have, from its load and its ScalingPolicy.
+ * Decides how many nodes, clusters or regions a ScalingPolicy should have, from their load.
  *
  * A cluster does not flap: with the same work, it never grows again after it has shrunk. It shrinks
  * only if the other nodes stay well below the upper limit, even if the largest ones leave.
@@ -13,7 +13,7 @@ export type ClusterLoad = Readonly<Record<(typeof LOAD_RESOURCES)[number], numbe
 export type ScalingRules = Pick<ScalingPolicySpec, 'min' | 'max' | 'up' | 'down' | 'step'>;
 
 export interface CountChoice {
-  /** The desired number of nodes, which equals the current number if nothing should change. */
+  /** The desired number of units, which equals the current number if nothing should change. */
   readonly count: number;
   readonly reason: string;
   /** How long the choice must stay the same before it takes effect. */
@@ -42,8 +42,13 @@ export function loadOf({ free, groups, load, total }: Summary, fewer = 0): Clust
   };
 }
 
-/** Chooses the cluster's node count. `count` is the number of nodes currently selected. */
-export function chooseCount(rules: ScalingRules, count: number, summary: Summary): CountChoice {
+/** `count` is the current number of units, and `nodesEach` the most nodes that one of them has. */
+export function chooseCount(
+  rules: ScalingRules,
+  count: number,
+  summary: Summary,
+  nodesEach = 1,
+): CountChoice {
   const { down, max, min, step, up } = rules;
   const stay = (reason: string): CountChoice => ({ count, reason, afterMs: 0 });
   if (count < min) return { count: min, reason: `min is ${min}`, afterMs: BOUNDS_AFTER_MS };
@@ -60,7 +65,7 @@ export function chooseCount(rules: ScalingRules, count: number, summary: Summary
   if (used) return stay(`${used} is at ${Math.round(load[used])}%, between both limits`);
   if (count === min) return stay(`the load is low, but min is ${min}`);
   for (let next = Math.max(count - step, min); next < count; next += 1) {
-    const after = loadOf(summary, count - next);
+    const after = loadOf(summary, (count - next) * nodesEach);
     if (LOAD_RESOURCES.every((resource) => after[resource] <= HEADROOM * up[resource]))
       return { count: next, reason: 'the load is low', afterMs: down.for };
   }

@@ -1,11 +1,12 @@
 import { formatLabels, type KindColumn } from '../../../../../core/kinds/kind.ts';
+import { scaledPathOf } from './copies.ts';
 import type { ScalingPolicyView } from './schema.ts';
 
 export const scalingPolicyColumns: readonly KindColumn<ScalingPolicyView>[] = [
-  { head: 'CLUSTER', value: ({ spec }) => spec.cluster },
+  { head: 'TARGET', value: ({ spec }) => scaledPathOf(spec) },
   {
-    head: 'NODES',
-    value: ({ nodes, spec }) => `${nodes ?? '-'} (${spec.min} to ${spec.max})`,
+    head: 'COUNT',
+    value: ({ count, spec }) => `${count ?? '-'} (${spec.min} to ${spec.max} ${spec.unit})`,
   },
   {
     head: 'LOAD',

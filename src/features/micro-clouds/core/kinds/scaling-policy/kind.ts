@@ -18,7 +18,7 @@ export const scalingPolicyKind: ResourceKind<ScalingPolicySpec, ScalingPolicyVie
   short: ['scaling'],
   permissions: { read: 'topologies.read', write: 'topologies.write' },
   isNamespaced: true,
-  summary: "automatic scaling of a cluster's node count with its load",
+  summary: 'automatic scaling of nodes, clusters or regions with their load',
   schema: scalingPolicySchema,
   viewSchema: scalingPolicyViewSchema,
   columns: scalingPolicyColumns,
@@ -45,9 +45,10 @@ export function writtenPolicy({
   const written = ({ cpu, for: windowMs, memory }: ScalingPolicySpec['up']) => {
     return { cpu: `${cpu}%`, memory: `${memory}%`, for: formatDuration(windowMs) };
   };
-  const { cluster, max, min, step } = rest;
+  const { cluster, max, min, region, step, unit } = rest;
   return {
-    cluster,
+    unit,
+    ...(region === undefined ? { cluster } : { region }),
     min,
     max,
     up: written(up),

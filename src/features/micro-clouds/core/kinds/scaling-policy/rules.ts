@@ -10,6 +10,7 @@ import type { OrchestratorState } from '../../../../../core/orchestrator/state/s
 import { formationLimits } from '../../limits.ts';
 import { checkNodeQuota } from '../../node-quota.ts';
 import { clustersOf, type TopologySpec } from '../../topology.ts';
+import { isAtPath, isCopyable, scaledPathOf } from './copies.ts';
 import type { ScalingPolicySpec } from './schema.ts';
 import { scalingPolicyView } from './view.ts';
 
@@ -24,9 +25,9 @@ export const scalingPolicyRules: ResourceRules<ScalingPolicySpec> = {
     const present = state.resource(KIND, name);
     if (present && isEqual(present.spec, spec) && isEqual(present.labels, labels))
       return ok({ effect: 'unchanged', name });
-    const problem = findProblem(state, name, spec.cluster);
+    const problem = findProblem(state, name, spec);
     if (problem !== null) {
-      const details = [{ field: 'spec.cluster', message: problem }];
+      const details = [{ field: spec.region ? 'spec.region' : 'spec.cluster', message: problem }];
       return refused({ code: 'invalid_manifest', what: '', details });
     }
     if (!present && state.resourcesOf(KIND).length >= formationLimits.scalingPolicies) {
@@ -50,22 +51,31 @@ export const scalingPolicyRules: ResourceRules<ScalingPolicySpec> = {
   },
 };
 
-/** Returns why the cluster cannot have this policy, or null if it can. */
-function findProblem(state: OrchestratorState, policy: string, path: string): string | null {
+/** Returns why the cluster or the region cannot have this policy, or null if it can. */
+function findProblem(
+  state: OrchestratorState,
+  name: string,
+  policy: ScalingPolicySpec,
+): string | null {
+  const path = scaledPathOf(policy);
   const [topology = ''] = path.split('/');
   const spec = state.resource('Topology', topology)?.spec as TopologySpec | undefined;
   if (!spec) return `there is no topology ${topology}`;
-  const clusters = clustersOf(spec).map((one) => ({
-    path: `${topology}/${one.region}/${one.cluster}`,
-    isSelected: one.spec.select !== undefined,
-  }));
-  const found = clusters.find((cluster) => cluster.path === path);
-  if (!found)
-    return `there is no cluster ${path}; the topology has ${clusters.map((one) => one.path).join(', ')}`;
-  if (!found.isSelected)
+  const all = clustersOf(spec);
+  const found = all.filter((one) => isAtPath(path, one));
+  if (found.length === 0) {
+    const paths = all.map(({ cluster, region }) => `${topology}/${region}/${cluster}`);
+    return `there is no ${policy.region ? 'region' : 'cluster'} ${path}; the topology has ${paths.join(', ')}`;
+  }
+  if (found.some((one) => one.spec.select === undefined))
     return `${path} lists its nodes by name; scaling needs \`select\` and \`count\``;
-  const other = state
-    .resourcesOf(KIND)
-    .find(({ name, spec }) => name !== policy && (spec as ScalingPolicySpec).cluster === path);
-  return other ? `${path} already has the policy ${other.name}` : null;
+  if (policy.unit !== 'nodes' && !found.every((one) => isCopyable(one.spec)))
+    return `${path} lists nodes by name, which a copy cannot have; use only \`select\` and \`count\``;
+  // Two policies that see the same load would both act on it.
+  for (const other of state.resourcesOf(KIND)) {
+    const its = scaledPathOf(other.spec as ScalingPolicySpec);
+    const overlaps = `${its}/`.startsWith(`${path}/`) || path.startsWith(`${its}/`);
+    if (overlaps && other.name !== name) return `${its} already has the policy ${other.name}`;
+  }
+  return null;
 }

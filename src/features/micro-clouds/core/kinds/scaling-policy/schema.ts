@@ -1,4 +1,4 @@
-/** A ScalingPolicy: a formed cluster gets more nodes of the pool, or fewer, as its load demands. */
+/** A ScalingPolicy: a topology gets more or fewer nodes, clusters or regions, as its load demands. */
 
 import * as z from 'zod/mini';
 import { DURATION_PATTERN, parseDurationMs } from '../../../../../core/base/duration.ts';
@@ -18,6 +18,13 @@ export const LOAD_RESOURCES = ['cpu', 'memory'] as const;
 const clusterSchema = boundedString(200).check(
   z.regex(/^[^/]+\/[^/]+\/[^/]+$/, 'expected TOPOLOGY/REGION/CLUSTER, for example milan/north/m1'),
 );
+
+const regionSchema = boundedString(200).check(
+  z.regex(/^[^/]+\/[^/]+$/, 'expected TOPOLOGY/REGION, for example milan/north'),
+);
+
+const unitSchema = z.enum(['nodes', 'clusters', 'regions']);
+export type ScalingUnit = z.output<typeof unitSchema>;
 
 const countSchema = z.int().check(z.minimum(1), z.maximum(formationLimits.formationMembers));
 
@@ -46,23 +53,34 @@ function thresholdSchema(cpu: number, memory: number, windowMs: number) {
 
 const scalingPolicySpecSchema = z
   .strictObject({
-    cluster: clusterSchema,
-    /** The bounds of `count`: how many nodes are selected for the cluster. */
+    /** What is added and removed: nodes of `cluster`, copies of it, or copies of `region`. */
+    unit: z._default(unitSchema, 'nodes'),
+    cluster: z.optional(clusterSchema),
+    region: z.optional(regionSchema),
+    /** The bounds of the number of selected nodes, or of the original and its copies together. */
     min: countSchema,
     max: countSchema,
     /** The cluster grows if any load stays above this threshold for the given time. */
     up: thresholdSchema(75, 80, 120_000),
     /** The cluster shrinks if all loads stay below this threshold for the given time. */
     down: thresholdSchema(30, 40, 900_000),
-    /** The most nodes that one change adds or removes. */
+    /** The most units that one change adds or removes. */
     step: z._default(countSchema, 1),
     /** Nodes with these labels join first and leave last. */
     prefer: z._default(boundedString(limits.selectorLength), ''),
   })
   .check((context) => {
-    const { down, max, min, prefer, up } = context.value;
+    const { down, max, min, prefer, unit, up } = context.value;
     const refuse = (path: string[], message: string) =>
       context.issues.push({ code: 'custom', path, message, input: context.value });
+    const isRegional = unit === 'regions';
+    if (context.value[isRegional ? 'cluster' : 'region'] !== undefined)
+      refuse(
+        ['unit'],
+        'unit: regions goes with spec.region, and the other units with spec.cluster',
+      );
+    else if (context.value[isRegional ? 'region' : 'cluster'] === undefined)
+      refuse([isRegional ? 'region' : 'cluster'], `required with unit: ${unit}`);
     if (min > max) refuse(['min'], `must not be above max, which is ${max}`);
     for (const resource of LOAD_RESOURCES)
       if (down[resource] >= up[resource])
@@ -91,13 +109,13 @@ export const scalingPolicyViewSchema = z.strictObject({
   labels: labelsSchema,
   createdAtMs: z.number(),
   updatedAtMs: z.number(),
-  /** How many nodes are currently selected for the cluster, or null if it does not exist. */
-  nodes: z.nullable(z.int()),
+  /** The current number of nodes, clusters or regions, or null if the original does not exist. */
+  count: z.nullable(z.int()),
   /** Null if the load is unknown. */
   load: z.nullable(z.strictObject({ cpu: percent, memory: percent })),
-  /** Why the node count stays as it is, or what would change it. */
+  /** Why the count stays as it is, or what would change it. */
   reason: z.string(),
-  /** The last operation that changed the node count, or null if none is on record. */
+  /** The last operation that changed the count, or null if none is on record. */
   lastChange: z.nullable(
     z.strictObject({
       operation: z.string(),
@@ -108,7 +126,9 @@ export const scalingPolicyViewSchema = z.strictObject({
   ),
   /** The spec as written in a manifest. */
   spec: z.strictObject({
-    cluster: z.string(),
+    unit: unitSchema,
+    cluster: z.optional(z.string()),
+    region: z.optional(z.string()),
     min: z.int(),
     max: z.int(),
     up: writtenThresholdSchema,

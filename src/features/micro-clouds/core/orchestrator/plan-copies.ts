@@ -1,0 +1,55 @@
+/**
+ * Which copies of clusters and regions an operation plans, and when it must not.
+ *
+ *  - topology/copies-keep-data: No plan drops a copy that has volumes or services of its own,
+ *    because no user has asked for that by name.
+ */
+import type { OrchestratorState } from '../../../../core/orchestrator/state/state.ts';
+import { declaredChildNames } from '../../../../services/values/core/reserved-names.ts';
+import { plannedUnits, scaledPathOf } from '../kinds/scaling-policy/copies.ts';
+import type { ScalingPolicySpec } from '../kinds/scaling-policy/schema.ts';
+import type { PlannedCluster } from '../plan-topology.ts';
+import { type FormationView, holdsVolumes } from './child-formations.ts';
+import type { OperationRecord } from './formation-records.ts';
+
+/**
+ * The count for each path that has or gets copies. As with a node count, a user's change of the
+ * topology resets it only if no policy controls it any more.
+ */
+export function chooseCopyCounts(
+  state: OrchestratorState,
+  present: readonly PlannedCluster[],
+  { action, scaled }: Pick<OperationRecord, 'action' | 'scaled'>,
+): ReadonlyMap<string, number> {
+  const isControlled = (path: string) =>
+    state
+      .resourcesOf('ScalingPolicy')
+      .map(({ spec }) => spec as ScalingPolicySpec) // parsed when it was applied
+      .some((policy) => policy.unit !== 'nodes' && scaledPathOf(policy) === path);
+  const counts = new Map<string, number>();
+  for (const path of new Set(present.flatMap(({ copyOf }) => copyOf ?? [])))
+    if (action === 'replace' || action === 'scale' || isControlled(path))
+      counts.set(path, plannedUnits(present, path).length);
+  if (scaled && scaled.unit !== 'nodes') counts.set(scaled.path, scaled.count);
+  return counts;
+}
+
+export function findCopyProblems(
+  context: FormationView,
+  present: readonly PlannedCluster[],
+  planned: readonly PlannedCluster[],
+): string[] {
+  const onlyIn = (some: readonly PlannedCluster[], others: readonly PlannedCluster[]) =>
+    some.flatMap(({ copyOf, name }) =>
+      copyOf && !others.some((one) => one.name === name) ? name : [],
+    );
+  const dropped = onlyIn(present, planned).flatMap((name) => {
+    if (holdsVolumes(context, name)) return `${name} holds a volume`;
+    const report = context.observations.children.get(name)?.features.formation;
+    return report?.ownServices ? `${name} has services of its own` : [];
+  });
+  // values/names-need-tokens: the cluster would get the values and secrets of that site.
+  const declared = declaredChildNames(context.state);
+  const taken = onlyIn(planned, present).filter((name) => declared.has(name));
+  return [...dropped, ...taken.map((name) => `${name} is the name of a declared site`)];
+}
