@@ -14,7 +14,7 @@ import {
   type InstanceReport,
   reportedReason,
 } from '../model/messages/messages.ts';
-import type { InstanceLoad } from '../model/spec/autoscale.ts';
+import type { InstanceLoad } from '../model/autoscale.ts';
 import type { InstanceUsage } from '../model/spec/self-organising.ts';
 import { isSameProgram } from '../model/spec/spec-change.ts';
 import type { DependencyRule, DependencyWait } from './dependencies.ts';

@@ -28,7 +28,7 @@ import { INSTANCE_STATES } from '../instance-state.ts';
 import { labelChangesSchema } from '../labels.ts';
 import { fullNameSchema } from '../names.ts';
 import { protocolVersionSchema } from '../protocol-version.ts';
-import { groupReportsSchema, instanceLoadSchema } from '../spec/autoscale.ts';
+import { groupReportsSchema, instanceLoadSchema } from '../autoscale.ts';
 import {
   closedPortSchema,
   publishedAddressesSchema,

@@ -1,7 +1,7 @@
 /** The rules for new manifests. Specs that were stored before a rule existed stay readable. */
 
 import type * as z from 'zod/mini';
-import { checkAutoscale } from './autoscale.ts';
+import { checkAutoscale } from '../autoscale.ts';
 import { checkMountPoints } from './container.ts';
 import { checkContainerNetworks } from './container-networks.ts';
 import { checkAbilities } from './runtime-abilities.ts';

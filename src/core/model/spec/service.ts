@@ -16,7 +16,7 @@ import { valueNameSchema } from '../messages/node-contents.ts';
 import { fullNameSchema, metadataSchema, sharedWithSchema } from '../names.ts';
 import { objectUseSchema } from '../object.ts';
 import type { InstanceBlob } from './artifact.ts';
-import { autoscaleSchema } from './autoscale.ts';
+import { autoscaleSchema } from '../autoscale.ts';
 import { checkContainer, hostAccessFields, IMAGE_PULL_POLICIES, imageSchema } from './container.ts';
 import { containerNetworkFields, hostNameSchema } from './container-networks.ts';
 import { checkDeclaredSpec } from './declared-spec.ts';

@@ -10,7 +10,7 @@ import { migrationReportSchema } from '../messages/live-migration.ts';
 import { endpointSchema, failureSchema } from '../messages/messages.ts';
 import { nodeUseSchema } from '../messages/node-use.ts';
 import { summarySchema } from '../messages/summary.ts';
-import { scalingGroupViewSchema } from '../spec/autoscale.ts';
+import { scalingGroupViewSchema } from '../autoscale.ts';
 import { openPortSchema } from '../spec/publish.ts';
 import { nameSchema, serviceSpecSchema, variantsSpecSchema } from '../spec/service.ts';
 import { TOKEN_ROLES } from '../token.ts';

@@ -2,7 +2,7 @@
 import { formatAge } from '../../../cli/output/age.ts';
 import { formatTable } from '../../../cli/output/table.ts';
 import { printable } from '../../../cli/shell.ts';
-import type { Autoscale, ScalingGroupView } from '../../../core/model/spec/autoscale.ts';
+import type { Autoscale, ScalingGroupView } from '../../../core/model/autoscale.ts';
 import { describeChange, describeLoad, describeRules, explainState } from './scaling-text.ts';
 
 export function formatScaling(

@@ -4,7 +4,7 @@ import {
   type Autoscale,
   SCALING_STATES,
   type ScalingGroupView,
-} from '../../../core/model/spec/autoscale.ts';
+} from '../../../core/model/autoscale.ts';
 import { downWindowMs } from '../core/recommendation.ts';
 
 export function describeRules({ connections, cpu, max, min }: Autoscale): string {

@@ -2,7 +2,7 @@
  * Watches the load of this orchestrator's scaling groups, and says which count each should have.
  * It keeps everything in memory, so a steady load writes nothing.
  */
-import { LOAD_METRICS, type ScalingState } from '../../../core/model/spec/autoscale.ts';
+import { LOAD_METRICS, type ScalingState } from '../../../core/model/autoscale.ts';
 import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
 import type { AssignmentRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import { activeAssignments, wantedGeneration } from '../../reconcile/core/assignments.ts';

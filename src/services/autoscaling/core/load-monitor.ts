@@ -9,7 +9,7 @@ import {
   type Autoscale,
   type InstanceLoad,
   LOAD_METRICS,
-} from '../../../core/model/spec/autoscale.ts';
+} from '../../../core/model/autoscale.ts';
 
 const SAMPLES_PER_WINDOW = 6;
 const INTERVAL_MIN_MS = 1_000;

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { autoscaleSchema } from '../../../core/model/spec/autoscale.ts';
+import { autoscaleSchema } from '../../../core/model/autoscale.ts';
 import { recommend } from './recommendation.ts';
 
 const rules = autoscaleSchema.parse({ min: 2, max: 10, cpu: '50%' });

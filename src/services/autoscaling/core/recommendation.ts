@@ -14,7 +14,7 @@ import {
   type InstanceLoad,
   LOAD_METRICS,
   type LoadMetric,
-} from '../../../core/model/spec/autoscale.ts';
+} from '../../../core/model/autoscale.ts';
 
 export interface Recommendation {
   /** At least `min`. It is `max + 1` if the load needs more than `max`. */

@@ -7,7 +7,7 @@
  *    below `min`.
  *  - autoscaling/no-pending-growth: The load raises the count only by instances that have a node.
  */
-import type { Autoscale, LoadMetric } from '../../../core/model/spec/autoscale.ts';
+import type { Autoscale, LoadMetric } from '../../../core/model/autoscale.ts';
 import { isForEachPlace, OWN_NODES } from '../../../core/model/spec/replica-count.ts';
 import { keepsImageVolumes } from '../../../core/model/spec/volume.ts';
 import type { Changes } from '../../../core/orchestrator/state/changes.ts';

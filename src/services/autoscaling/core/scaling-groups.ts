@@ -3,7 +3,7 @@
  * cluster, each of the parent's assignments has its own group.
  */
 
-import type { Autoscale, CountChange } from '../../../core/model/spec/autoscale.ts';
+import type { Autoscale, CountChange } from '../../../core/model/autoscale.ts';
 import { isForEachPlace, OWN_NODES } from '../../../core/model/spec/replica-count.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import { IMAGE_VOLUMES, keepsImageVolumes } from '../../../core/model/spec/volume.ts';

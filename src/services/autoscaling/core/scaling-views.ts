@@ -1,6 +1,6 @@
 /** The scaling groups of a service, as the API shows them and as a cluster reports them. */
 import { limits } from '../../../core/base/limits/limits.ts';
-import type { GroupReport, ScalingGroupView } from '../../../core/model/spec/autoscale.ts';
+import type { GroupReport, ScalingGroupView } from '../../../core/model/autoscale.ts';
 import type { AssignmentRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
 import { activeAssignments, wantedSpec } from '../../reconcile/core/assignments.ts';

@@ -1,5 +1,5 @@
 /** The count and the state of an autoscaled service at each site. */
-import type { ScalingGroupView } from '../../../../src/core/model/spec/autoscale.ts';
+import type { ScalingGroupView } from '../../../../src/core/model/autoscale.ts';
 import type { ServiceView } from '../../../../src/core/model/views/views.ts';
 import {
   describeChange,

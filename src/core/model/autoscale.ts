@@ -1,12 +1,12 @@
 /** The `autoscale` field of a service, and what nodes and sites report about it (ADR 0078). */
 import * as z from 'zod/mini';
-import { DURATION_PATTERN, parseDurationMs } from '../../base/duration.ts';
-import { boundedString, maxItems } from '../../base/length-checks.ts';
-import { limits } from '../../base/limits/limits.ts';
-import { competesForAddresses } from './container-networks.ts';
-import { percentBetween, quantity } from './fields.ts';
-import type { PlainSpec } from './service.ts';
-import { describeStateKind, hasState } from './volume.ts';
+import { DURATION_PATTERN, parseDurationMs } from '../base/duration.ts';
+import { boundedString, maxItems } from '../base/length-checks.ts';
+import { limits } from '../base/limits/limits.ts';
+import { competesForAddresses } from './spec/container-networks.ts';
+import { percentBetween, quantity } from './spec/fields.ts';
+import type { PlainSpec } from './spec/service.ts';
+import { describeStateKind, hasState } from './spec/volume.ts';
 
 const count = z.int().check(z.minimum(1), z.maximum(limits.replicas));
 const windowSchema = quantity(
