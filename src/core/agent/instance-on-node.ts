@@ -6,6 +6,7 @@
 import type { LoadSample } from '../../services/autoscaling/core/load-monitor.ts';
 import type { InstanceMigration } from '../../services/live-migration/core/migration-orders.ts';
 import type { InstanceUsers } from '../../services/self-organising/core/instance-users.ts';
+import type { InstanceLoad } from '../model/autoscale.ts';
 import { assertFollows, type InstanceState } from '../model/instance-state.ts';
 import type { MigrationReport } from '../model/messages/live-migration.ts';
 import {
@@ -14,7 +15,6 @@ import {
   type InstanceReport,
   reportedReason,
 } from '../model/messages/messages.ts';
-import type { InstanceLoad } from '../model/autoscale.ts';
 import type { InstanceUsage } from '../model/spec/self-organising.ts';
 import { isSameProgram } from '../model/spec/spec-change.ts';
 import type { DependencyRule, DependencyWait } from './dependencies.ts';

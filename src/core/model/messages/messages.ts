@@ -23,12 +23,12 @@ import { boundedString, maxItems } from '../../base/length-checks.ts';
 import { limits } from '../../base/limits/limits.ts';
 import { SERVER_ADDRESS_FORM } from '../../base/urls.ts';
 import { accessOrdersSchema } from '../access.ts';
+import { groupReportsSchema, instanceLoadSchema } from '../autoscale.ts';
 import { tolerant } from '../compatibility.ts';
 import { INSTANCE_STATES } from '../instance-state.ts';
 import { labelChangesSchema } from '../labels.ts';
 import { fullNameSchema } from '../names.ts';
 import { protocolVersionSchema } from '../protocol-version.ts';
-import { groupReportsSchema, instanceLoadSchema } from '../autoscale.ts';
 import {
   closedPortSchema,
   publishedAddressesSchema,

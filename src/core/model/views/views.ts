@@ -4,13 +4,13 @@
  */
 
 import * as z from 'zod/mini';
+import { scalingGroupViewSchema } from '../autoscale.ts';
 import { INSTANCE_STATES } from '../instance-state.ts';
 import { labelsSchema } from '../labels.ts';
 import { migrationReportSchema } from '../messages/live-migration.ts';
 import { endpointSchema, failureSchema } from '../messages/messages.ts';
 import { nodeUseSchema } from '../messages/node-use.ts';
 import { summarySchema } from '../messages/summary.ts';
-import { scalingGroupViewSchema } from '../autoscale.ts';
 import { openPortSchema } from '../spec/publish.ts';
 import { nameSchema, serviceSpecSchema, variantsSpecSchema } from '../spec/service.ts';
 import { TOKEN_ROLES } from '../token.ts';

@@ -5,11 +5,7 @@
 import type { AgentInput, EmitEffect } from '../../../core/agent/contract.ts';
 import type { InstanceOnNode } from '../../../core/agent/instance-on-node.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
-import {
-  type Autoscale,
-  type InstanceLoad,
-  LOAD_METRICS,
-} from '../../../core/model/autoscale.ts';
+import { type Autoscale, type InstanceLoad, LOAD_METRICS } from '../../../core/model/autoscale.ts';
 
 const SAMPLES_PER_WINDOW = 6;
 const INTERVAL_MIN_MS = 1_000;

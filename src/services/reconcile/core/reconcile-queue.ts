@@ -17,9 +17,9 @@ import type { OrchestratorState } from '../../../core/orchestrator/state/state.t
 import type { StepBudget } from '../../../core/orchestrator/step-budget.ts';
 import { stateOf } from '../../../core/orchestrator/views/views.ts';
 import { waitingPlacesKey } from '../../../core/quotas/allowed-copies.ts';
-import { stopOf } from '../../rollouts/core/stops.ts';
 import type { Autoscaler } from '../../autoscaling/core/autoscaler.ts';
 import { keepInGroup } from '../../autoscaling/core/scaling-groups.ts';
+import { stopOf } from '../../rollouts/core/stops.ts';
 import { isUpdating } from '../../rollouts/core/update-progress.ts';
 import { EXCLUDED_BY_MODULE } from '../../scheduling/core/module-placer.ts';
 import type { ModuleScores } from '../../scheduling/core/module-scores.ts';
@@ -328,7 +328,12 @@ export class ReconcileQueue {
     const service = must(this.#state.services.get(request.service), 'a service');
     if (this.#isAwaitingScores(service.key) || stopOf(service)) return null;
     const refusals = this.#refusals.get(request.instance) ?? [];
-    const found = this.#placer.findPreemption(spec, keepInGroup(this.#state, request), refusals, vacated);
+    const found = this.#placer.findPreemption(
+      spec,
+      keepInGroup(this.#state, request),
+      refusals,
+      vacated,
+    );
     if (found) this.#refusals.delete(request.instance);
     return found;
   }
