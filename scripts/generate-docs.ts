@@ -156,7 +156,7 @@ So we describe such a protocol as data: who sends what to whom, in which order, 
 - **Safety**: no participant gets a message that it does not expect, and no message is left over.
 - **Progress**: the session can reach its end from every state. No participant waits for ever.
 
-If one of them does not hold, the test prints the shortest sequence of events that shows the fault. For real processes, there is a monitor: it compares their messages with the protocol, and names the first one that does not fit. The code is in \`src/core/protocol/\`, and [ADR 0027](../adr/0027-session-types.md) has the reasons.
+If one of them does not hold, the test prints the shortest sequence of events that shows the fault. A monitor compares the messages of simulated or [real processes](#check-real-processes) with the protocol, and names the first one that does not fit. The code is in \`src/features/micro-clouds/core/protocol/\`, and [ADR 0027](../adr/0027-session-types.md) has the reasons.
 
 ## How Tendril forms a cluster
 
@@ -171,6 +171,16 @@ A formation says what the cluster consists of, and has a number. Messages get lo
 Two requests are not shown, because they fit at any time: a node asks its home for its formation, or reports a problem. The answers of requests are not shown either.
 
 ${protocolSection('A formation', 'Here, two nodes join the founder.', formationProtocol(['node1', 'node2']))}
+### Check real processes
+
+Start the home and its free nodes with \`--log-level debug --log-format json\`. Each process then logs the formation messages that it sends. Collect the logs, for example with \`journalctl -u tendril -o cat\`, and run the monitor over them:
+
+\`\`\`sh
+tendril topology check home.log pi1.log pi2.log pi3.log
+\`\`\`
+
+The command prints how many messages it has checked, or the file and line of the first one that breaks the protocol. It needs the logs of all participants, from before the cluster was formed. It orders messages by their timestamps, so the clocks of the machines must differ by less than the time that a message takes.
+
 ## The protocols of constellations
 
 These are the four protocols of the constellations thesis (c12s, section 4.6), with its errors corrected. In Tendril, most of their participants are parts of one process.

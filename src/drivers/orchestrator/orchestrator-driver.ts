@@ -65,6 +65,7 @@ export interface OrchestratorDriverComponents {
    */
   readonly onVouched?: (member: string, isAlive: boolean) => void;
   readonly onChildConnected?: (child: string) => void;
+  readonly onSendingToChild?: (child: string, message: DownMessage) => void;
   /** Called after log entries or a snapshot have been applied to the state. */
   readonly onStateChanged?: () => void;
   /** Called when the log has failed permanently and the process should exit. */
@@ -310,6 +311,7 @@ export class OrchestratorDriver {
           this.#answers.resolve(effect.ticket, effect.answer);
           break;
         case 'sendToChild':
+          this.#components.onSendingToChild?.(effect.child, effect.message);
           downlink.send(effect.child, effect.message);
           break;
         case 'disconnectChild':

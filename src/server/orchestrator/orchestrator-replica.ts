@@ -116,6 +116,9 @@ export async function createReplica(
       onStreamRequest: (id) => events.emit('streamRequested', id),
       onLeadershipChanged: () => events.emit('groupChanged'),
       onChildConnected: (child) => events.emit('childConnected', child),
+      onSendingToChild: (child, message) => {
+        for (const feature of hooks()) feature.sendingToChild?.(child, message);
+      },
       onVouched: (member, isAlive) => events.emit('vouched', member, isAlive),
       onStateChanged: () => events.emit('stateChanged'),
     },

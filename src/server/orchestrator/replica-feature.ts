@@ -2,6 +2,7 @@
 import type { StreamRequest } from '../../adapters/streams/tunnel.ts';
 import type { ApiFeature } from '../../api/feature.ts';
 import { must } from '../../core/base/assert.ts';
+import type { DownMessage } from '../../core/model/messages/messages.ts';
 import type { OrchestratorInit } from '../../core/orchestrator/contract.ts';
 import type { Orchestrator } from '../../core/orchestrator/orchestrator.ts';
 import type { Replica } from '../../core/raft/membership.ts';
@@ -52,6 +53,8 @@ export interface ReplicaHooks extends Subsystem, RequestHooks, OutputHooks {
   readonly effects?: EffectHandler;
   /** Called for each stream in a tunnel from the parent. Returns whether the feature serves it. */
   serveParentStream?(request: StreamRequest): boolean;
+  /** Called before a message is sent to a child. */
+  sendingToChild?(child: string, message: DownMessage): void;
   /** Called when the replica creates its uplink. Returns the uplink to use instead. */
   wrapUplink?(uplink: Uplink): Uplink;
   /**

@@ -7,11 +7,12 @@ import type { RequestResult } from '../../core/orchestrator/state/changes.ts';
 import type { Print } from '../../core/raft/testing/digest.ts';
 import type { Formation } from '../../features/micro-clouds/core/formation.ts';
 import { Formations } from '../../features/micro-clouds/core/orchestrator/formations.ts';
+import { FormationMonitor } from '../../features/micro-clouds/core/protocol/formation-monitor.ts';
+import { SimulationFailure } from '../kernel/failure.ts';
 import { SimulatedWorld } from '../kernel/simulated-world.ts';
 import type { SimulatedConnection } from './connection.ts';
 import type { CoreProcess } from './core-process.ts';
 import type { FormationKnobs } from './formation-knobs.ts';
-import { FormationMonitor } from './formation-monitor.ts';
 import type { FormedGroup } from './formed-group.ts';
 import { Home } from './home.ts';
 import { PoolMachine } from './pool-machine.ts';
@@ -25,7 +26,9 @@ export class FormationWorld extends SimulatedWorld<FormationKnobs> {
   readonly home = new Home(this);
   readonly machines: readonly PoolMachine[];
   readonly connections = new Set<SimulatedConnection>();
-  readonly monitor = new FormationMonitor();
+  readonly monitor = new FormationMonitor((problem) => {
+    throw new SimulationFailure(problem);
+  });
   /** The probability that a request or its answer gets lost, or that the request comes twice. */
   lossRate: number;
   /** The load of all CPUs. */

@@ -11,7 +11,7 @@ export const microCloudCli: CliFeature = {
     {
       name: 'topology',
       group: 'Deploy:',
-      summary: 'promote or revert the canaries of a topology',
+      summary: 'promote or revert canaries, or check formations',
       load: () => import('./topology.ts'),
     },
   ],

@@ -1,4 +1,4 @@
-/** `tendril topology promote | revert` */
+/** `tendril topology promote | revert | check` */
 
 import type { Command } from 'commander';
 import { withClient } from '../../../cli/connect.ts';
@@ -16,7 +16,9 @@ const VERBS = {
 export function register(program: Command, shell: Shell): void {
   const group = program
     .command('topology')
-    .description('Promotes or reverts a topology change that uses the `canary` strategy.');
+    .description(
+      'Promotes or reverts a topology change that uses the `canary` strategy, or checks how clusters were formed.',
+    );
   for (const verb of ['promote', 'revert'] as const) {
     const command = group
       .command(verb)
@@ -38,4 +40,15 @@ export function register(program: Command, shell: Shell): void {
       },
     );
   }
+  const check = group
+    .command('check')
+    .description(
+      'Checks the messages in the logs of a home and its free nodes against the formation protocol. ' +
+        'The nodes must run with --log-level debug and --log-format json. ' +
+        'The exit code is 1 if a message breaks the protocol.',
+    )
+    .argument('<files...>', 'the log of each node');
+  addExamples(check, 'tendril topology check logs/*.json').action(async (files: string[]) =>
+    (await import('./check-logs.ts')).checkLogs(shell, files),
+  );
 }

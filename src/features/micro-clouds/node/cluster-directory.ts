@@ -4,10 +4,11 @@ import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { FileStore } from '../../../adapters/file-store/store.ts';
 import { makeCertificateRequest } from '../../../adapters/tls/certificate-request.ts';
-import { certificateFingerprint } from '../../../adapters/tls/fingerprint.ts';
+import { certificateFingerprint, keyFingerprint } from '../../../adapters/tls/fingerprint.ts';
 import { serverNames } from '../../../adapters/tls/server-names.ts';
 import { joinResponseSchema } from '../../../core/model/messages/join.ts';
 import type { Clock } from '../../../ports/clock.ts';
+import type { Logger } from '../../../ports/logger.ts';
 import type { Store } from '../../../ports/store.ts';
 import {
   join as joinCluster,
@@ -23,9 +24,11 @@ import { type Profile, readProfile, writeProfile } from '../../../server/up/prof
 import type { FoundRequest } from '../core/formation.ts';
 import type { ClusterPart } from '../core/node-part.ts';
 import type { ClusterFiles, JoiningPart } from './cluster-folder.ts';
+import { logMessage } from './message-log.ts';
 
 export interface ClusterDirectoryComponents {
   readonly clock: Clock;
+  readonly logger: Logger;
   /**
    * The node's membership at its home. The cluster recognises the node by this membership's key.
    */
@@ -63,17 +66,19 @@ export class ClusterDirectory implements ClusterFiles<Profile> {
     await rm(this.directory, { recursive: true, force: true });
   }
 
-  async joinAsWorker(profile: Profile, { meetingPoint }: JoiningPart): Promise<Profile> {
-    const { clock, home } = this.#components;
-    const { caFingerprint, url } = meetingPoint;
+  async joinAsWorker(profile: Profile, part: JoiningPart): Promise<Profile> {
+    const { clock, home, logger } = this.#components;
+    const { caFingerprint, url } = part.meetingPoint;
+    logMessage(logger, { type: 'join', node: part.member.node, formation: part.formation });
     await writeMemberKey(this.store, home.keyPem);
     const request = { url, token: '', caFingerprint, name: profile.name, nowMs: clock.nowMs() };
     return { ...profile, parent: await joinCluster(this.store, { ...request, kind: 'node' }) };
   }
 
-  async joinAsVoter(profile: Profile, { meetingPoint }: JoiningPart): Promise<Profile> {
-    const { clock, home } = this.#components;
-    const { caFingerprint, url } = meetingPoint;
+  async joinAsVoter(profile: Profile, part: JoiningPart): Promise<Profile> {
+    const { clock, home, logger } = this.#components;
+    const { caFingerprint, url } = part.meetingPoint;
+    logMessage(logger, { type: 'join', node: part.member.node, formation: part.formation });
     await writeReplicaKey(this.store, home.keyPem);
     const components = { store: this.store, clock };
     return joinAsReplica(components, profile, { url, token: '', caFingerprint, role: 'voter' });
@@ -83,8 +88,8 @@ export class ClusterDirectory implements ClusterFiles<Profile> {
    * Creates the cluster's own CA, and its own key for connecting to its home. A retry after a lost
    * response reuses both.
    */
-  async found(profile: Profile, { formation }: ClusterPart): Promise<Profile> {
-    const { clock, home } = this.#components;
+  async found(profile: Profile, { formation, member }: ClusterPart): Promise<Profile> {
+    const { clock, home, logger } = this.#components;
     await writeReplicaKey(this.store, home.keyPem);
     const keyPem = await readMemberKey(this.store);
     const { caPem } = await ReplicaIdentity.open(
@@ -104,6 +109,8 @@ export class ClusterDirectory implements ClusterFiles<Profile> {
       caFingerprint: certificateFingerprint(caPem),
       csrPem: makeCertificateRequest(keyPem, cluster),
     };
+    const key = keyFingerprint(keyPem);
+    logMessage(logger, { type: 'founded', node: member.node, key, formation });
     const answer = joinResponseSchema.parse(
       await home.request('POST', '/v1/formation/found', request),
     );

@@ -17,12 +17,15 @@ import type {
   JoinHandlerInit,
 } from '../../../drivers/orchestrator/join-handler.ts';
 import type { Clock } from '../../../ports/clock.ts';
+import type { Logger } from '../../../ports/logger.ts';
 import type { Formation, FormationProblem, FoundRequest } from '../core/formation.ts';
 import { formationForCutOffNode } from '../core/orchestrator/child-formations.ts';
+import { logMessage } from './message-log.ts';
 
 export interface FormationHandlerComponents {
   readonly clock: Clock;
   readonly core: Pick<Orchestrator, 'state' | 'viewContext'>;
+  readonly logger: Logger;
   readonly signer: CertificateSigner;
   readonly submit: (request: ClientRequest) => Promise<Result<RequestOutcome, RequestRefusal>>;
 }
@@ -39,8 +42,10 @@ export class FormationHandler {
   /** Returns the node's formation, or null if it belongs to no cluster. Throws `not_a_member`. */
   formationOf(peer: ChildPeer): Formation | null {
     this.#checkNode(peer);
-    const { clock, core } = this.#components;
-    return formationForCutOffNode(core.viewContext(clock.nowMs()), peer.name);
+    const { clock, core, logger } = this.#components;
+    const formation = formationForCutOffNode(core.viewContext(clock.nowMs()), peer.name);
+    logMessage(logger, { type: 'response', node: peer.name, formation });
+    return formation;
   }
 
   /** Returns a certificate for the cluster. Throws `not_a_member`, `conflict`. */

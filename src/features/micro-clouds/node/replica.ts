@@ -13,11 +13,12 @@ import { operationView } from '../core/orchestrator/operation-view.ts';
 import { PoolIndex } from '../core/orchestrator/pool-index.ts';
 import { observeHomeLink } from './cluster-listener.ts';
 import { FormationHandler } from './formation-handler.ts';
+import { logReports, logSentFormation } from './message-log.ts';
 import { microCloudsInProcess } from './up.ts';
 
 export const microCloudsOnReplica: ReplicaFeature = {
   coreInit: ({ services }) => ({ formation: services.get(microCloudsInProcess).formation }),
-  create({ clock, core, driver, events, group, identity }, settings) {
+  create({ clock, core, driver, events, group, identity, logger }, settings) {
     const { certificateLifetimeMs, profile, services } = settings;
     const { listener } = services.get(microCloudsInProcess);
     // Only a formed cluster needs to know its voters
@@ -28,14 +29,19 @@ export const microCloudsOnReplica: ReplicaFeature = {
     return {
       api: createMicroCloudApi({
         formations: new FormationHandler(
-          { clock, core, signer, submit: (request) => driver.submit(request) },
+          { clock, core, logger, signer, submit: (request) => driver.submit(request) },
           joinHandlerInit(profile),
         ),
         pool: () => core.local(PoolIndex).nodes(clock.nowMs()),
         operations: () => [...core.state.part(Formations).operations.values()].map(operationView),
       }),
       refuseRequest: (request) => refuseOwnServices(request, () => core.viewContext(clock.nowMs())),
-      wrapUplink: (uplink) => observeHomeLink(uplink, listener),
+      sendingToChild(child, message) {
+        const record = core.state.children.get(child)?.record;
+        if (record) logSentFormation(logger, record, message);
+      },
+      wrapUplink: (uplink) =>
+        observeHomeLink(logReports(logger, uplink, profile.formation), listener),
     };
   },
 };

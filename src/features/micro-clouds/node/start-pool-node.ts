@@ -34,7 +34,7 @@ export async function startPoolNode(
       'this free node has no record of the orchestrator that it joined',
     );
   const home = await openMembership(components, { name, parent });
-  const files = new ClusterDirectory({ clock, home }, settings.directory, settings.profile);
+  const files = new ClusterDirectory({ clock, home, logger }, settings.directory, settings.profile);
   const current = settings.services.get(microCloudsInProcess);
   const node = new PoolNodeDriver<Profile, Omit<NodeParts, 'api'>>(
     {

@@ -1,20 +1,14 @@
 /**
- * Compares every message about a formation with features/micro-clouds/core/protocol/formation.ts.
- * Each formation has a number, and is one session. A member that has joined its cluster does not
- * join again in later sessions of the cluster, so what it has done counts there too.
+ * Compares every message about a formation with formation.ts, in the simulation and in the logs of
+ * real processes. Each formation has a number, and is one session. A member that has joined its
+ * cluster does not join again in later sessions of the cluster, so its join counts there too.
  */
 
-import {
-  type Formation,
-  type FormationReport,
-  memberNamed,
-} from '../../features/micro-clouds/core/formation.ts';
-import { partOf } from '../../features/micro-clouds/core/node-part.ts';
-import { formationProtocol } from '../../features/micro-clouds/core/protocol/formation.ts';
-import { ProtocolMonitor } from '../../features/micro-clouds/core/protocol/monitor.ts';
-import type { Message, Protocol } from '../../features/micro-clouds/core/protocol/protocol.ts';
-import { SimulationFailure } from '../kernel/failure.ts';
-import type { SimulatedConnection } from './connection.ts';
+import { type Formation, type FormationReport, memberNamed } from '../formation.ts';
+import { partOf } from '../node-part.ts';
+import { formationProtocol } from './formation.ts';
+import { ProtocolMonitor } from './monitor.ts';
+import type { Message, Protocol } from './protocol.ts';
 
 interface FormationSession {
   readonly number: number;
@@ -33,11 +27,17 @@ export class FormationMonitor {
   readonly #done = new Map<number, ReadonlySet<Message>>();
   /** The numbers with which clusters began, by their public keys. */
   readonly #clusters = new Map<string, number>();
+  readonly #onViolation: (problem: string) => void;
 
-  /** An orchestrator sends a formation to its child. */
+  /** `onViolation` is called for each message that the protocol does not allow. */
+  constructor(onViolation: (problem: string) => void) {
+    this.#onViolation = onViolation;
+  }
+
+  /** An orchestrator sends a formation to its child. `machine` is a node's name at its home. */
   sent(
     from: Orchestrator,
-    { key, machine }: Pick<SimulatedConnection, 'key' | 'machine'>,
+    { key, machine }: { readonly key: string; readonly machine: string },
     formation: Formation,
   ): void {
     const cluster = this.#clusters.get(key);
@@ -90,11 +90,9 @@ export class FormationMonitor {
   /** `cluster`: the number with which it began. */
   reported(cluster: number, { missing, number }: FormationReport): void {
     const session = this.#sessions.find((one) => one.cluster === cluster && one.number === number);
-    if (!session)
-      throw new SimulationFailure(
-        `cluster ${cluster} reports formation ${number}, which it was not sent`,
-      );
-    this.#check(session, `cluster → home: ${missing.length === 0 ? 'complete' : 'founded'}`);
+    const label = missing.length === 0 ? 'complete' : 'founded';
+    if (session) this.#check(session, `cluster → home: ${label}`);
+    else this.#onViolation(`cluster ${cluster} reports formation ${number}, which it was not sent`);
   }
 
   #sessionOf({
@@ -127,7 +125,7 @@ export class FormationMonitor {
   #check({ cluster, monitor, number }: FormationSession, message: Message): void {
     const problem = monitor.check(message);
     if (problem !== null)
-      throw new SimulationFailure(
+      this.#onViolation(
         `formation ${number} of cluster ${cluster} does not allow "${message}": ${problem}`,
       );
   }

@@ -21,7 +21,7 @@ let site: Deployment;
 
 beforeAll(async () => {
   network = await Network.open();
-  site = await startDeployment({ network });
+  site = await startDeployment({ network, flags: () => ['--log-level', 'debug'] });
   for (const name of NODES) await site.addNode(name, 'root', [], 'free');
 });
 
@@ -174,4 +174,24 @@ test('a deleted topology leaves nothing on its nodes', async () => {
     expect(await readdir(join(site.directory, name))).not.toContain('cluster');
   const hasConfig = (name: string) => existsSync(join(site.directory, name, 'configs/motd'));
   await site.until('no node has the config', () => !NODES.some(hasConfig), 10_000);
+});
+
+test('the protocol monitor accepts all of these formations, but not without a join', async () => {
+  const check = async (isKept: (line: string) => boolean) => {
+    for (const { log, name } of site.processes.values()) {
+      const lines = log.map((line) => JSON.stringify(line)).filter(isKept);
+      await writeFile(join(site.directory, `${name}.log`), lines.join('\n'));
+    }
+    return site.cli('topology', 'check', ...['root', ...NODES].map((name) => `${name}.log`));
+  };
+  const all = await check(() => true);
+  expect(all.stdout).toMatch(/^All \d{2,} messages follow the formation protocol\.\n$/);
+  expect(all.exitCode).toBe(0);
+
+  const broken = await check((line) => !line.includes('"type":"join","node":"pi2"'));
+  expect(broken.stdout).toMatch(/^pi1\.log:\d+: .* does not allow "cluster → pi2: formation"/);
+  expect(broken.exitCode).toBe(1);
+
+  const silent = await check((line) => !line.includes('"level":"debug"'));
+  expect(silent.stderr).toContain('--log-level debug');
 });
