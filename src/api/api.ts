@@ -65,6 +65,7 @@ import { watchRoutes } from './routes/watching.ts';
 import { whoamiRoute } from './routes/whoami.ts';
 import { senderHeader, senderOf } from './sender.ts';
 import { OpenStreams } from './streams.ts';
+import { beginTrace, continueTraceAt } from './tracing.ts';
 
 export interface ApiServer {
   /** The request handler that the TLS port calls. */
@@ -254,6 +255,7 @@ function addHooks(
   app.addHook('onRoute', assertAccessIsNamed);
   app.decorateRequest('principal');
   app.decorateRequest('backend');
+  app.decorateRequest('trace');
   const components = { backend, features: context.features };
   app.addHook('onRequest', async (request, reply) => {
     const { config } = request.routeOptions;
@@ -263,15 +265,18 @@ function addHooks(
       principal: config.access === 'certificate' ? MEMBER : request.principal,
       sender: () => senderOf(context, request),
       senderHeader: () => senderHeader(context, request),
+      traceHeader: (child) => continueTraceAt(request.trace, child),
     });
     if (!isUser) return;
+    request.trace = beginTrace(context, request, reply, isTrusted(request.raw));
     checkRoute(request.principal, config);
     const replicas = isTrusted(request.raw) ? [] : (context.replicaUrls?.() ?? []);
     if (replicas.length > 0) reply.header(REPLICAS_HEADER, replicas.join(' '));
   });
   const unauthenticatedLimits = { ...limits, requestBodyBytes: limits.unauthenticatedBodyBytes };
   app.addHook('preParsing', async (request, _reply, payload) => {
-    const isUnauthenticated = isBeforeToken(request.routeOptions.config);
+    const { config } = request.routeOptions;
+    const isUnauthenticated = isBeforeToken(config) && !config.checksSenderFirst;
     return limitBody(
       request,
       payload,
@@ -292,6 +297,7 @@ function respondWithError(
     context.defect(error, `${request.method} ${request.routeOptions.url ?? 'unknown route'}`);
     known = new CodedError('internal');
   }
+  if (request.trace) request.trace.error = known.code;
   if (reply.raw.headersSent) {
     reply.hijack();
     reply.raw.destroy();

@@ -30,6 +30,7 @@ import type {
   ViewChange,
   VolumeView,
 } from '../core/model/views/views.ts';
+import type { NodeCallOptions } from '../io/node-client.ts';
 import type { LogQuery } from '../ports/runtime.ts';
 
 /** The running instances that a change affects, grouped by what would happen to them. */
@@ -127,7 +128,7 @@ export interface Backend {
    */
   instanceLogs(
     id: string,
-    options: LogQuery,
+    options: LogQuery & Pick<NodeCallOptions, 'headersFor'>,
     node?: string,
     isReadable?: (scope: Scope) => boolean,
   ): Promise<Readable>;

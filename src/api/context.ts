@@ -35,12 +35,15 @@ import { invalid, refusalError } from './errors.ts';
 import type { ApiFeature } from './feature.ts';
 import { idempotencyKeySchema } from './schemas.ts';
 import type { OpenStreams } from './streams.ts';
+import type { TracedRequest } from './tracing.ts';
 
 declare module 'fastify' {
   interface FastifyRequest {
     /** The sender of the request, or `ANONYMOUS` on routes that need no token. */
     principal: Principal;
     backend: UserBackend;
+    /** Undefined if the request is not traced. */
+    trace: TracedRequest | undefined;
   }
   interface FastifyContextConfig {
     /** The permission that a route for users requires (access/authentication.ts). */
@@ -52,6 +55,13 @@ declare module 'fastify' {
     reachesClusters?: true;
     /** Set on a route that needs no token. */
     access?: 'unauthenticated' | 'certificate';
+    /**
+     * The route checks the certificate in its own `onRequest` hook, before the body is read, so the
+     * body may be as large as a user's.
+     */
+    checksSenderFirst?: true;
+    /** Programs send this write by the thousand, so it is traced only on request. */
+    isFrequent?: true;
     /** Errors of this route, in addition to those of all routes. For the OpenAPI document. */
     errors?: readonly ErrorCode[];
   }

@@ -8,6 +8,7 @@ import type { Resource } from '../core/kinds/kind.ts';
 import type { ClientRequest, RequestRefusal } from '../core/model/requests.ts';
 import type { UserBackend } from './access/user-backend.ts';
 import type { Api, RouteContext } from './context.ts';
+import type { TracedRequest } from './tracing.ts';
 
 export interface ApiFeature {
   /**
@@ -30,6 +31,8 @@ export interface ApiFeature {
   refuseRequest?(user: UserBackend, request: ClientRequest): Promise<RequestRefusal | null>;
   /** Called when the orchestrator has accepted a request, before the user gets the response. */
   requestAccepted?(principal: Principal, request: ClientRequest): Promise<void>;
+  /** Called when the response to a traced request has ended. */
+  requestEnded?(request: TracedRequest, status: number): void;
   /**
    * Whether `id` is a workload of this feature that ran on `node` and whose logs the user may read.
    */

@@ -86,6 +86,7 @@ test('only public routes and the routes for certificates need no token', () => {
     '/v1/children/instances/{id}/objects',
     '/v1/children/instances/{id}/objects/{key}',
     '/v1/children/objects/{key}',
+    '/v1/children/telemetry',
     '/v1/formation',
     '/v1/formation/found',
     '/v1/formation/problem',

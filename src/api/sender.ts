@@ -20,12 +20,13 @@ type SenderContext = Pick<ApiComponents, 'addressOf' | 'name'>;
 export function senderOf(context: SenderContext, request: FastifyRequest): Sender | undefined {
   const { name } = request.principal;
   if (name === '') return undefined;
+  const trace = request.trace?.context;
   const text = bearerToken(request.headers.authorization);
   // Only the parent gets here without a token.
-  if (text === undefined) return { ...senderAtParent(request), name };
+  if (text === undefined) return { ...senderAtParent(request), name, trace };
   const token = parseToken(text);
   const address = context.addressOf?.(request.raw);
-  return { name, token: token.ok ? token.value.id : undefined, address };
+  return { name, token: token.ok ? token.value.id : undefined, address, trace };
 }
 
 /** Builds the header that tells a cluster who originally sent a forwarded request. */

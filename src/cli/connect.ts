@@ -1,7 +1,10 @@
 /** Connects a command to its orchestrator. */
+
+import { randomBytes } from 'node:crypto';
 import type { Command } from 'commander';
 import { DEFAULT_NAMESPACE } from '../core/base/namespaces.ts';
 import { CodedError } from '../core/model/errors.ts';
+import { TRACE_ID_HEADER } from '../core/model/trace-header.ts';
 import type { ApiClient } from './api/api-client.ts';
 import { ApiTransport } from './api/transport.ts';
 import type { ClusterPath } from './context/cluster-path.ts';
@@ -12,6 +15,7 @@ import { printable, type Shell } from './shell.ts';
 
 interface GlobalFlags extends ConnectionFlags {
   readonly requestTimeout?: number;
+  readonly trace?: true;
 }
 
 /** Runs `work` with a client for the chosen orchestrator, then closes the client. */
@@ -32,6 +36,7 @@ export async function withTransport<T>(
   const flags = command.optsWithGlobals<GlobalFlags>();
   const target = await chooseTarget(shell, flags);
   const transport = new ApiTransport(target, shell.interrupted, {
+    headers: traceHeaders(shell, flags),
     retryMs: flags.requestTimeout,
     waiting: (reason) => void shell.stderr.write(`waiting: ${printable(reason)}\n`),
   });
@@ -44,6 +49,19 @@ export async function withTransport<T>(
     await transport.close();
     await remember(shell, target, transport.servers);
   }
+}
+
+/** The trace of each running command. A command may connect several times. */
+const traces = new WeakMap<Shell, string>();
+
+/** `TRACEPARENT` is how a CI system with OpenTelemetry passes its trace to the programs it runs. */
+function traceHeaders(shell: Shell, { trace }: GlobalFlags): Record<string, string> {
+  const { TRACEPARENT: traceparent = '' } = shell.env;
+  if (!trace) return /^[0-9a-f-]+$/.test(traceparent) ? { traceparent } : {};
+  const id = traces.get(shell) ?? randomBytes(16).toString('hex');
+  if (!traces.has(shell)) shell.stderr.write(`trace: ${id}\n`);
+  traces.set(shell, id);
+  return { [TRACE_ID_HEADER]: id };
 }
 
 /** Names the site at which the command acts, if any. Uses standard error to keep pipes clean. */

@@ -51,9 +51,10 @@ export interface ListingEntry {
 export interface KindListing<View extends object = object> {
   readonly columns: readonly KindColumn<View>[];
   name(view: View): string;
-  namespace(view: View): string;
   /** The label sets that `get -l` filters by. Without them, the option is refused. */
   labels?(view: View): readonly Readonly<Record<string, string>>[];
+  /** Undefined for an entry that belongs to no namespace. */
+  namespace(view: View): string | undefined;
   /** The name that `get --service` filters by. Without it, the option is refused. */
   service?(view: View): string;
   all(client: ApiClient): Promise<readonly View[]>;

@@ -80,6 +80,7 @@ function programWithFlags(shell: Shell): Command {
         'request timeout (default: 10s to connect, 30s for the response)',
       ).argParser(durationOption),
     )
+    .option('--trace', "trace all of the command's requests, and print the id of the trace")
     .helpOption('-h, --help', 'show help')
     .addHelpCommand(
       new Command('help')

@@ -12,6 +12,7 @@ import { artifactCli } from './artifacts/cli/feature.ts';
 import { debugCli } from './debug/cli/feature.ts';
 import { microCloudCli } from './micro-clouds/cli/feature.ts';
 import { taskCli } from './tasks/cli/feature.ts';
+import { telemetryCli } from './telemetry/cli/feature.ts';
 
 export const CLI_FEATURES: readonly CliFeature[] = [
   taskCli,
@@ -21,6 +22,7 @@ export const CLI_FEATURES: readonly CliFeature[] = [
   siteCli,
   applicationCli,
   alertCli,
+  telemetryCli,
 ];
 
 /** Returns the blob that a local file or folder has as an artifact. A folder keeps its modes. */

@@ -6,6 +6,7 @@ import { scalingPolicyKind } from './micro-clouds/core/kinds/scaling-policy/kind
 import { topologyKind } from './micro-clouds/core/kinds/topology/kind.ts';
 import { queueKind } from './tasks/core/kinds/queue/kind.ts';
 import { taskKind } from './tasks/core/kinds/task/kind.ts';
+import { exporterKind } from './telemetry/core/kind.ts';
 
 export const FEATURE_KINDS: readonly ResourceKind[] = [
   queueKind,
@@ -14,4 +15,5 @@ export const FEATURE_KINDS: readonly ResourceKind[] = [
   alertKind,
   artifactKind,
   taskKind,
+  exporterKind,
 ];

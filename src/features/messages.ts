@@ -11,18 +11,29 @@ import {
   type ReportedFormation,
 } from './micro-clouds/core/message-fields.ts';
 import { type ReportedTasks, taskFields, taskMessages } from './tasks/core/message-fields.ts';
+import {
+  type ReportedExports,
+  telemetryFields,
+  telemetryMessages,
+} from './telemetry/core/message-fields.ts';
 
 export const MESSAGE_FEATURES: readonly MessageFeature[] = [
   microCloudMessages,
   taskMessages,
   siteMessages,
+  telemetryMessages,
 ];
 
 /** The schemas of the fields, by message. Every field is optional. */
 export const FEATURE_FIELDS = {
-  hello: { ...microCloudFields.hello, ...taskFields.hello, ...siteFields.hello },
+  hello: {
+    ...microCloudFields.hello,
+    ...taskFields.hello,
+    ...siteFields.hello,
+    ...telemetryFields.hello,
+  },
   report: { ...microCloudFields.report, ...taskFields.report, ...siteFields.report },
-  desired: { ...microCloudFields.desired, ...taskFields.desired },
+  desired: { ...microCloudFields.desired, ...taskFields.desired, ...telemetryFields.desired },
   /**
    * The fields of `hello` and `report` whose latest values the parent keeps for each child, and
    * shares with its other replicas.
@@ -32,4 +43,4 @@ export const FEATURE_FIELDS = {
 };
 
 /** The state of a child's features, from which their reporters build `hello` and `report`. */
-export type FeatureStatus = ReportedFormation & ReportedTasks & ReportedSites;
+export type FeatureStatus = ReportedFormation & ReportedTasks & ReportedSites & ReportedExports;

@@ -5,8 +5,16 @@ import { type AlertTypes, alerts } from './alerts/core/feature.ts';
 import { artifacts } from './artifacts/core/feature.ts';
 import { type MicroCloudTypes, microClouds } from './micro-clouds/core/orchestrator/feature.ts';
 import { type TaskTypes, tasks } from './tasks/core/orchestrator/feature.ts';
+import { type InheritExport, telemetry } from './telemetry/core/feature.ts';
 
-export const ORCHESTRATOR_FEATURES = [microClouds, sites, alerts, tasks, artifacts] as const;
+export const ORCHESTRATOR_FEATURES = [
+  microClouds,
+  sites,
+  alerts,
+  tasks,
+  artifacts,
+  telemetry,
+] as const;
 
 interface FeatureTypes {
   readonly alerts: AlertTypes;
@@ -14,7 +22,10 @@ interface FeatureTypes {
   readonly tasks: TaskTypes;
 }
 
-export type FeatureCommand = FeatureTypes[keyof FeatureTypes]['command'] | StoreSites;
+export type FeatureCommand =
+  | FeatureTypes[keyof FeatureTypes]['command']
+  | StoreSites
+  | InheritExport;
 export type FeatureInput = FeatureTypes[keyof FeatureTypes]['input'];
 export type FeatureEffect = FeatureTypes[keyof FeatureTypes]['effect'];
 /** The settings that features add to `OrchestratorInit`. All are optional. */

@@ -9,6 +9,7 @@ import { composeOnReplica } from './compose/node/replica.ts';
 import { debugOnReplica } from './debug/node/replica.ts';
 import { microCloudsOnReplica } from './micro-clouds/node/replica.ts';
 import { tasksOnReplica } from './tasks/node/replica.ts';
+import { telemetryOnReplica } from './telemetry/node/replica.ts';
 import { upgradesOnReplica } from './upgrades/node/replica.ts';
 
 export const REPLICA_FEATURES: readonly ReplicaFeature[] = [
@@ -18,5 +19,6 @@ export const REPLICA_FEATURES: readonly ReplicaFeature[] = [
   debugOnReplica,
   microCloudsOnReplica,
   tasksOnReplica,
+  telemetryOnReplica,
   upgradesOnReplica,
 ];

@@ -11,10 +11,12 @@ import { Formations } from './micro-clouds/core/orchestrator/formations.ts';
 import { formationQueries } from './micro-clouds/core/orchestrator/queries.ts';
 import { taskQueries } from './tasks/core/orchestrator/queries.ts';
 import { TaskQueue } from './tasks/core/task-queue.ts';
+import { InheritedExport } from './telemetry/core/exports.ts';
 
 /** The state class of each feature, keyed by its name in snapshots. */
 export const FEATURE_STATE: Readonly<Record<string, StatePartClass>> = {
   alerts: AlertTable,
+  exports: InheritedExport,
   formations: Formations,
   objects: ObjectTable,
   tasks: TaskQueue,

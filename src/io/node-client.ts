@@ -25,6 +25,8 @@ export interface NodeCallOptions {
   readonly signal?: AbortSignal | undefined;
   /** Overrides the timeout in the call's declaration. */
   readonly timeoutMs?: number | undefined;
+  /** Returns further headers, such as the one that continues a trace. */
+  readonly headersFor?: ((child: string) => Record<string, string>) | undefined;
 }
 
 /** `callNode` with its `dial` argument already bound. */
@@ -81,7 +83,7 @@ export async function callNode<Input extends object, Output>(
   child: string,
   call: NodeCall<Input, Output>,
   input: Input,
-  { signal, timeoutMs = call.timeoutMs }: NodeCallOptions = {},
+  { headersFor, signal, timeoutMs = call.timeoutMs }: NodeCallOptions = {},
 ): Promise<Output> {
   const { method, output } = call;
   const deadline = new Deadline(clock, child, timeoutMs, signal);
@@ -89,7 +91,10 @@ export async function callNode<Input extends object, Output>(
     child,
     method,
     path: targetOf(call, input),
-    headers: method === 'POST' ? { 'content-type': 'application/json' } : {},
+    headers: {
+      ...headersFor?.(child),
+      ...(method === 'POST' && { 'content-type': 'application/json' }),
+    },
     body: method === 'POST' ? JSON.stringify(input) : undefined,
     signal: deadline.signal,
   };

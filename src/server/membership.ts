@@ -155,6 +155,7 @@ export type RequestParent = (
   path: string,
   body?: unknown,
   timeoutMs?: number,
+  signal?: AbortSignal,
 ) => Promise<unknown>;
 
 /**
@@ -165,10 +166,10 @@ export function requestTo(
   urls: () => readonly string[],
   identity: () => ChildIdentity,
 ): RequestParent {
-  return async (method, path, body, timeoutMs) => {
+  return async (method, path, body, timeoutMs, signal) => {
     const { call } = await import('../adapters/tls/call.ts');
     const trust = identity();
-    return tryEach(urls(), (url) => call({ url, method, path, trust, body, timeoutMs }));
+    return tryEach(urls(), (url) => call({ url, method, path, trust, body, timeoutMs, signal }));
   };
 }
 

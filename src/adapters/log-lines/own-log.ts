@@ -4,6 +4,7 @@
  */
 import { PassThrough } from 'node:stream';
 import { logLimits } from '../../core/base/limits/log-limits.ts';
+import { redact } from '../../core/model/redact.ts';
 import { formatTimestamp } from '../../formats/timed-lines.ts';
 import type { LogQuery } from '../../ports/runtime.ts';
 import { findJournalUnit, type JournalQuery, readJournal } from './journal.ts';
@@ -46,14 +47,4 @@ async function* readRecent(
   } finally {
     end();
   }
-}
-
-/**
- * Hides the secret of a token and the password of a URL. Tendril logs neither on purpose, but the
- * error of a library or the stack trace of a crash may quote one.
- */
-function redact(text: string): string {
-  return text
-    .replace(/(tdl1\.[0-9a-f]{64}\.[a-z0-9]+\.)[\w-]+/g, '$1***')
-    .replace(/(:\/\/[^\s/:@]*:)[^\s/]+@/g, '$1***@');
 }

@@ -23,6 +23,8 @@ export interface HttpsCall {
   readonly timeoutMs?: number | undefined;
   /** Replaces `timeoutMs` once TCP has connected: the address is right, but the server is busy. */
   readonly connectedTimeoutMs?: number | undefined;
+  /** Ends the call early, with `unreachable`. */
+  readonly signal?: AbortSignal | undefined;
 }
 
 const CALL_TIMEOUT_MS = 10_000;
@@ -53,6 +55,9 @@ async function exchange(url: URL, request: HttpsCall): Promise<unknown> {
     clearImmediate(check);
     timer = giveUpAfter(connectedTimeoutMs);
   };
+  const cancel = () => late.abort(new CodedError('unreachable', 'the request was cancelled'));
+  if (request.signal?.aborted) cancel();
+  request.signal?.addEventListener('abort', cancel);
   try {
     const response = await sendRequest({
       to: url,
@@ -73,6 +78,7 @@ async function exchange(url: URL, request: HttpsCall): Promise<unknown> {
     throw asCoded(late.signal.aborted ? late.signal.reason : error, url.host);
   } finally {
     clearTimeout(timer);
+    request.signal?.removeEventListener('abort', cancel);
   }
 }
 

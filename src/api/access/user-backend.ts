@@ -68,6 +68,8 @@ export interface UserBackendInit {
   readonly sender: () => Sender | undefined;
   /** Builds the header that tells a cluster where a forwarded request came from. */
   readonly senderHeader: () => Record<string, string>;
+  /** Builds the header that continues the request's trace at a child. */
+  readonly traceHeader: (child: string) => Record<string, string>;
 }
 
 /**
@@ -232,7 +234,8 @@ export class UserBackend implements Omit<Backend, Internal> {
       node !== undefined &&
       (this.may('logs.read') ||
         this.#features.some((feature) => feature.mayReadLogsOn?.(this, id, node)));
-    return backend.instanceLogs(id, options, isPossible ? node : undefined, isReadable);
+    const query = { ...options, headersFor: this.#init.traceHeader };
+    return backend.instanceLogs(id, query, isPossible ? node : undefined, isReadable);
   }
 
   children() {
@@ -365,6 +368,7 @@ export class UserBackend implements Omit<Backend, Internal> {
     const headers = {
       ...call.headers,
       ...this.#init.senderHeader(),
+      ...this.#init.traceHeader(child),
       ...forwardingHeaders(this.principal),
     };
     return callChild((name) => backend.dialChild(name), { ...call, headers });

@@ -79,7 +79,7 @@ export function seesChild(principal: Principal, name: string): boolean {
  * Events with an unknown subject need the permission to read the audit trail
  * (access/hide-unknown-events).
  */
-export function seesEvent(principal: Principal, event: EventView): boolean {
+export function seesEvent(principal: Principal, event: Pick<EventView, 'subject'>): boolean {
   if (isSystemEvent(event)) return isAllowed(principal, 'system.read');
   const scope = scopeOfEvent(event) ?? undefined;
   const [word = ''] = event.subject.split('/', 1);

@@ -11,6 +11,10 @@ import { MemoryBlobStore } from '../../features/artifacts/node/blob-store/memory
 import { createDebugApi } from '../../features/debug/api/index.ts';
 import { createMicroCloudApi } from '../../features/micro-clouds/api/index.ts';
 import { createTaskApi } from '../../features/tasks/api/index.ts';
+import {
+  createTelemetryApi,
+  type TelemetryApiComponents,
+} from '../../features/telemetry/api/index.ts';
 import { createUpgradeApi } from '../../features/upgrades/api/index.ts';
 import type { UpgradeRouter } from '../../features/upgrades/api/routes.ts';
 import type { Clock } from '../../ports/clock.ts';
@@ -21,6 +25,8 @@ export interface FeatureOptions {
   readonly clock?: Clock;
   readonly blobs?: BlobService;
   readonly problems?: readonly Problem[];
+  /** Called once for each orchestrator. */
+  readonly telemetry?: () => Partial<TelemetryApiComponents>;
   readonly upgrades?: Partial<UpgradeRouter>;
 }
 
@@ -36,6 +42,13 @@ export function memoryFeatures(backend: MemoryBackend, options: FeatureOptions =
       operations: () => backend.operations(),
     }),
     createTaskApi(backend),
+    createTelemetryApi({
+      spans: () => [],
+      buffers: async () => [],
+      checkCluster: fail,
+      relay: fail,
+      ...options.telemetry?.(),
+    }),
     createUpgradeApi({
       send: fail,
       carryOut: fail,

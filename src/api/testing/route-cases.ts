@@ -97,6 +97,7 @@ const KIND_CASES: Readonly<Record<string, KindCase>> = {
   Namespace: { ...ofAdmin({}), read: READERS },
   Alert: { read: PROVIDERS, write: PROVIDERS, spec: () => ({ metric: 'silent' }) },
   CleanupPolicy: { ...ofAdmin({}), read: PROVIDERS },
+  Exporter: { ...ofAdmin({ endpoint: 'http://127.0.0.1:9' }), read: PROVIDERS },
   Site: { ...ofAdmin({ timeZone: 'Europe/Berlin' }), read: BOUND },
   ValueSet: ofAdmin({ values: { VAT: '19' } }),
   User: ofAdmin({}),
@@ -107,7 +108,7 @@ const KIND_CASES: Readonly<Record<string, KindCase>> = {
 /** The manifest of this kind for a subject. Kinds without namespaces have one fixed name. */
 export function manifestOf(kind: string, subject: Subject) {
   const isNamespaced = KINDS.some((known) => known.kind === kind && known.isNamespaced);
-  const fixed = kind === 'CleanupPolicy' ? 'default' : 'spare';
+  const fixed = ['CleanupPolicy', 'Exporter'].includes(kind) ? 'default' : 'spare';
   const name = isNamespaced ? fullNameOf(subject) : fixed;
   const spec = KIND_CASES[kind]?.spec(subject);
   return { apiVersion: 'tendril/v1', kind, metadata: { name }, spec };
@@ -255,6 +256,10 @@ const SYSTEM_ROWS = [
   row('GET /v1/status', USERS),
   row('GET /v1/events', USERS),
   row('GET /v1/active-alerts', USERS),
+  row('GET /v1/traces', USERS),
+  row('GET /v1/traces/:id', USERS, { name: 'a'.repeat(32) }),
+  row('GET /v1/traces/:id/spans', USERS, { name: 'a'.repeat(32) }),
+  row('GET /v1/export-buffers', PROVIDERS, { query: 'recursive=true' }),
   row('GET /v1/watch', USERS, { query: `kind=${WATCH_KINDS.join()}` }),
   row('GET /openapi.json', USERS),
   ...['GET', 'POST', 'PUT', 'DELETE'].map((method) =>
@@ -276,6 +281,7 @@ const MACHINE_ROWS = [
     'POST /v1/formation/found',
     'POST /v1/formation/problem',
     'GET /v1/children/blobs/:sha256',
+    'POST /v1/children/telemetry',
     'GET /v1/children/objects/:key',
     'GET /v1/children/instances/:id/objects',
     'GET /v1/children/instances/:id/objects/:key',

@@ -67,11 +67,13 @@ interface Connector {
 export class Exchange {
   readonly #trust: ServerTrust;
   readonly #ended: AbortSignal;
+  readonly #headers: RequestOptions['headers'];
   #connector: Promise<Connector> | null = null;
   certificate: ServerCertificate | null = null;
 
   /** When `ended` aborts, all requests reject with an `Exit`. */
-  constructor(trust: ServerTrust, ended: AbortSignal) {
+  constructor(trust: ServerTrust, ended: AbortSignal, headers?: RequestOptions['headers']) {
+    this.#headers = headers;
     this.#trust = trust;
     this.#ended = ended;
   }
@@ -111,6 +113,7 @@ export class Exchange {
         accept: 'application/json',
         ...(token !== '' && { authorization: `Bearer ${token}` }),
         ...(bytes && { 'content-type': type }),
+        ...this.#headers,
         ...headers,
       },
       body: bytes,
@@ -127,7 +130,7 @@ export class Exchange {
   ) {
     const { openWebSocket } = await import('./web-socket.ts');
     const { agent, token } = await this.#connectorFor(server, timeouts);
-    const request = { agent, token, signal: this.#ended, ...timeouts };
+    const request = { agent, token, headers: this.#headers, signal: this.#ended, ...timeouts };
     const outcome = await openWebSocket(new URL(path, server), request, adopt);
     if ('opened' in outcome) return outcome.opened;
     if (this.#ended.aborted) throw new Exit('interrupted');

@@ -42,6 +42,8 @@ import { RateLimitWaiter } from './rate-limit.ts';
 import type { AdoptSocket } from './web-socket.ts';
 
 export interface TransportOptions {
+  /** Sent with every request. */
+  readonly headers?: Readonly<Record<string, string>> | undefined;
   /** The time limit for a request, including all retries. */
   readonly retryMs?: number | undefined;
   /** Called once for a request that takes more than a second. */
@@ -118,7 +120,7 @@ export class ApiTransport {
   ) {
     this.#target = target;
     this.#options = options;
-    this.#exchange = new Exchange(target, this.#ending.signal);
+    this.#exchange = new Exchange(target, this.#ending.signal, options.headers);
     this.#rateLimit = new RateLimitWaiter(options, this.#ending.signal);
     this.#known = target.servers ?? [target.server];
     setMaxListeners(0, this.#ending.signal); // one for each request that is under way
@@ -162,11 +164,10 @@ export class ApiTransport {
    * one.
    */
   toCluster(cluster: ClusterPath, options = this.#options): ApiTransport {
-    return new ApiTransport(
-      { ...this.#target, servers: this.#known, cluster },
-      this.ended,
-      options,
-    );
+    return new ApiTransport({ ...this.#target, servers: this.#known, cluster }, this.ended, {
+      ...options,
+      headers: this.#options.headers,
+    });
   }
 
   get certificate(): ServerCertificate | null {

@@ -7,6 +7,7 @@ import type { RequestProgress } from './failures.ts';
 export interface WebSocketRequest {
   readonly agent: Agent;
   readonly token: string;
+  readonly headers?: Readonly<Record<string, string>> | undefined;
   readonly connectMs: number;
   readonly answerMs: number;
   /** Closes the socket, even after it has opened. */
@@ -26,7 +27,7 @@ type Outcome<T> =
 
 export function openWebSocket<T>(
   url: URL,
-  { agent, answerMs, connectMs, signal, token }: WebSocketRequest,
+  { agent, answerMs, connectMs, headers, signal, token }: WebSocketRequest,
   adopt: AdoptSocket<T>,
 ): Promise<Outcome<T>> {
   const progress = { connected: false, timeout: '' };
@@ -39,7 +40,7 @@ export function openWebSocket<T>(
   const socket = new WebSocket(url, {
     ...SOCKET_OPTIONS,
     agent,
-    headers: { authorization: `Bearer ${token}` },
+    headers: { ...headers, authorization: `Bearer ${token}` },
     // The request is sent as soon as the handshake of TLS is complete.
     finishRequest: (request) =>
       request.end(() => {

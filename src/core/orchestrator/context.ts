@@ -17,6 +17,7 @@ import type { OrchestratorEffect, OrchestratorInit } from './contract.ts';
 import { GroupProtocol } from './leadership/group-protocol.ts';
 import { ChangeFeed } from './state/change-feed.ts';
 import type { NewEvent } from './state/changes.ts';
+import { traceOf } from './state/open-traces.ts';
 import { OrchestratorState } from './state/state.ts';
 import { StepBudget } from './step-budget.ts';
 import { NodeUses } from './views/node-uses.ts';
@@ -174,10 +175,11 @@ export class OrchestratorContext {
     return effects;
   }
 
-  addEvent({ level, subject, message }: NewEvent, atMs = this.nowMs): void {
+  addEvent({ level, subject, message, partOf }: NewEvent, atMs = this.nowMs, isEcho = false): void {
     const event = { level, subject, message, sequence: this.#nextEvent++, atMs };
     this.#events.push(subject, event);
-    this.emit({ type: 'happened', event });
+    const trace = traceOf(this.state, partOf ?? subject, atMs);
+    this.emit({ type: 'happened', event, trace, isEcho });
   }
 
   /** Adds events unless they already exist, for a log entry that is replayed after each restart. */

@@ -15,6 +15,7 @@ import type { EventView } from '../model/views/views.ts';
 import type { Verdict } from '../swim/contract.ts';
 import type { NewEvent, RequestResult } from './state/changes.ts';
 import type { Hash } from './state/hash-chain.ts';
+import type { OpenTrace, TraceHop } from './state/open-traces.ts';
 
 export type OrchestratorInput =
   | { readonly type: 'snapshotRestored'; readonly snapshot: string; readonly index: number }
@@ -103,7 +104,15 @@ export type OrchestratorEffect =
   | { readonly type: 'askPolicyModule'; readonly question: PolicyQuery }
   /** Makes this replica's node announce by gossip whether another member is alive. */
   | { readonly type: 'vouch'; readonly member: string; readonly isAlive: boolean }
-  | { readonly type: 'happened'; readonly event: EventView };
+  | ({ readonly type: 'happened'; readonly event: EventView } & EventOrigin)
+  | { readonly type: 'hopped'; readonly hop: TraceHop };
+
+export interface EventOrigin {
+  /** The trace of the request from which the event follows. */
+  readonly trace?: OpenTrace | undefined;
+  /** The event comes from a log entry, and the leader has it too. */
+  readonly isEcho?: boolean | undefined;
+}
 
 export interface OrchestratorInit extends FeatureInit {
   readonly name: string;

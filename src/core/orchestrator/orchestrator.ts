@@ -329,7 +329,8 @@ export class Orchestrator {
         this.#context.readings.continueRound();
         return;
       case 'operatorActed':
-        this.#context.addEvent(input.event);
+        // It is no effect of the request that last changed its subject.
+        this.#context.addEvent({ ...input.event, partOf: '' });
         return;
       case 'portsClosed':
         this.#context.published.closedHere(input.ports);
@@ -356,7 +357,7 @@ export class Orchestrator {
       this.#proposals.committed(proposal, changes.answer);
     }
     // Replayed entries publish no events, except for a manual recovery, which happened offline.
-    if (this.#isReady) for (const event of changes.events) this.#context.addEvent(event);
+    if (this.#isReady) this.#announce(changes);
     else if (logged.command.type === 'recovered')
       this.#context.addOnce(changes.events, logged.atMs);
     if (changes.restartingChild !== null) {
@@ -371,6 +372,12 @@ export class Orchestrator {
     // the new hello did not include them, so a revocation could otherwise be lost.
     if (logged.command.type === 'parentAccess' && this.#parent.hasReplaced(logged.command.session))
       this.#context.emit({ type: 'restartUplink', reason: 'users changed during the handshake' });
+  }
+
+  #announce({ events, hops }: AppliedChanges): void {
+    const context = this.#context;
+    if (this.leads) for (const hop of hops) context.emit({ type: 'hopped', hop });
+    for (const event of events) context.addEvent(event, context.nowMs, !this.leads);
   }
 
   /** Notifies each part of the orchestrator about the changes that concern it. */

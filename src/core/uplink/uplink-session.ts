@@ -86,6 +86,7 @@ export interface DesiredUpdate<Assigned = SentAssignment> {
   readonly withdrawn?: readonly string[] | undefined;
   /** The instances in `withdrawn` that are stopped because they have no users. */
   readonly unused?: readonly string[] | undefined;
+  readonly traces?: DesiredMessage['traces'];
 }
 
 /**
@@ -128,6 +129,7 @@ export class UplinkSession {
    * The assignments received so far, while a whole desired state is arriving in several messages.
    */
   #partialState: SentAssignment[] | null = null;
+  #partialTraces: DesiredMessage['traces'];
   /** The first parts of a change that has not arrived completely. */
   #partialUpdate: DesiredUpdate | null = null;
   /** The version to which the next message must apply (child-session/update-matches-version). */
@@ -214,9 +216,10 @@ export class UplinkSession {
     if (access || contents || handover || published || hasFeatureOrders(message))
       return { kind: 'nothing' };
     this.#isAnswered = true;
-    const { epoch, from, to, set, unset, withdrawn, unused, more } = message;
+    const { epoch, from, to, set, unset, withdrawn, unused, traces, more } = message;
     if (from === 0) {
       this.#partialState = [];
+      this.#partialTraces = undefined;
       this.#partialUpdate = null;
       this.#awaitedEpochs ??= new Set();
     } else if (from !== this.#desiredVersion)
@@ -228,14 +231,15 @@ export class UplinkSession {
     this.#awaitedEpochs?.add(epoch);
     if (this.#partialState) {
       this.#partialState.push(...set);
+      if (traces) this.#partialTraces = { ...this.#partialTraces, ...traces };
       if (more) return { kind: 'nothing' };
       const wholeState = this.#partialState;
       this.#partialState = null;
       const update = { epoch, version: to, all: true, set: wholeState, unset: [] };
-      return { kind: 'desired', update };
+      return { kind: 'desired', update: { ...update, traces: this.#partialTraces } };
     }
     if (from === to) return { kind: 'nothing' };
-    const part = { epoch, version: to, all: false, set, unset, withdrawn, unused };
+    const part = { epoch, version: to, all: false, set, unset, withdrawn, unused, traces };
     const update = this.#partialUpdate ? mergeUpdates(this.#partialUpdate, part) : part;
     this.#partialUpdate = more ? update : null;
     return more ? { kind: 'nothing' } : { kind: 'desired', update };
@@ -383,5 +387,6 @@ function mergeUpdates(first: DesiredUpdate, next: DesiredUpdate): DesiredUpdate 
     unset: [...first.unset, ...next.unset],
     withdrawn: [...(first.withdrawn ?? []), ...(next.withdrawn ?? [])],
     unused: [...(first.unused ?? []), ...(next.unused ?? [])],
+    traces: (first.traces ?? next.traces) && { ...first.traces, ...next.traces },
   };
 }

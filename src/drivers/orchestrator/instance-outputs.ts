@@ -10,7 +10,7 @@ import { CodedError } from '../../core/model/errors.ts';
 import { READ_LOGS } from '../../core/model/messages/logs-call.ts';
 import type { InstanceRecord } from '../../core/orchestrator/state/records.ts';
 import { instanceToRead } from '../../core/orchestrator/views/views.ts';
-import type { CallNode } from '../../io/node-client.ts';
+import type { CallNode, NodeCallOptions } from '../../io/node-client.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { LogQuery } from '../../ports/runtime.ts';
 import type { OrchestratorDriver } from './orchestrator-driver.ts';
@@ -20,6 +20,8 @@ import type { OrchestratorDriver } from './orchestrator-driver.ts';
  * running copy.
  */
 const NEXT_COPY_POLL_MS = 250;
+
+type OutputQuery = LogQuery & Pick<NodeCallOptions, 'headersFor'>;
 
 export interface OutputSource {
   /** The child that has the output, or null if the workload has not started. */
@@ -60,7 +62,7 @@ export class InstanceOutputs {
    */
   async read(
     id: string,
-    options: LogQuery,
+    options: OutputQuery,
     node?: string,
     isReadable: (scope: Scope) => boolean = () => true,
   ): Promise<Readable> {
@@ -91,7 +93,7 @@ export class InstanceOutputs {
   async *#followCopies(
     first: InstanceRecord,
     logs: Readable,
-    options: LogQuery,
+    options: OutputQuery,
   ): AsyncGenerator<Uint8Array> {
     yield* logs;
     let copy = await this.#nextCopy(first, options.signal);
@@ -123,12 +125,12 @@ export class InstanceOutputs {
   async #logsOf(
     child: string,
     instance: string,
-    options: LogQuery,
+    options: OutputQuery,
     node?: string,
   ): Promise<Readable> {
-    const { follow, previous, signal, sinceMs, tailLines: tail, timestamps } = options;
+    const { follow, previous, sinceMs, tailLines: tail, timestamps } = options;
     const input = { id: instance, follow, tail, sinceMs, timestamps, previous, node };
-    return Readable.from(await this.#components.callNode(child, READ_LOGS, input, { signal }));
+    return Readable.from(await this.#components.callNode(child, READ_LOGS, input, options));
   }
 
   /**
@@ -137,7 +139,7 @@ export class InstanceOutputs {
    */
   async #removedLogs(
     id: string,
-    options: LogQuery,
+    options: OutputQuery,
     isReadable: (scope: Scope) => boolean,
   ): Promise<Readable> {
     const placed = this.#components.driver.core.state.decisions

@@ -15,9 +15,14 @@ import type { ClientRequest, RequestOutcome, RequestRefusal } from '../../core/m
 import type { PortFailure } from '../../core/model/spec/publish.ts';
 import type { Sender } from '../../core/model/views/audit.ts';
 import type { EventView } from '../../core/model/views/views.ts';
-import type { OrchestratorEffect, OrchestratorInput } from '../../core/orchestrator/contract.ts';
+import type {
+  EventOrigin,
+  OrchestratorEffect,
+  OrchestratorInput,
+} from '../../core/orchestrator/contract.ts';
 import type { Orchestrator } from '../../core/orchestrator/orchestrator.ts';
 import type { NewEvent } from '../../core/orchestrator/state/changes.ts';
+import type { TraceHop } from '../../core/orchestrator/state/open-traces.ts';
 import type { Verdict } from '../../core/swim/contract.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Log } from '../../ports/log.ts';
@@ -89,7 +94,8 @@ export interface ChangedView {
 
 export interface OrchestratorWatcher {
   changed(changes: readonly ChangedView[]): void;
-  happened(event: EventView): void;
+  happened(event: EventView, origin: EventOrigin): void;
+  hopped?(hop: TraceHop): void;
 }
 
 export class OrchestratorDriver {
@@ -357,7 +363,10 @@ export class OrchestratorDriver {
               { subject: effect.event.subject },
               effect.event.message,
             );
-          for (const watcher of this.#watchers) watcher.happened(effect.event);
+          for (const watcher of this.#watchers) watcher.happened(effect.event, effect);
+          break;
+        case 'hopped':
+          for (const watcher of this.#watchers) watcher.hopped?.(effect.hop);
           break;
         default:
           unreachable(effect);

@@ -9,6 +9,7 @@ import type { ReplicatedGroup } from '../replica/replicated-group.ts';
 const LOCAL_PATHS = new Set([
   '/v1/health',
   '/v1/ca',
+  '/v1/children/telemetry',
   '/v1/login',
   '/v1/renew',
   '/v1/replicas',

@@ -19,6 +19,7 @@ import { closeAll } from '../../drivers/close-all.ts';
 import type { OrchestratorBackend } from '../../drivers/orchestrator/orchestrator-backend.ts';
 import { RequestRouter } from '../../drivers/replica/request-router.ts';
 import type { Logger } from '../../ports/logger.ts';
+import type { LogQuery } from '../../ports/runtime.ts';
 import { readInstanceMetrics } from '../../services/connections/node/instance-metrics.ts';
 import type { Relay } from '../../services/connections/node/relay.ts';
 import type { Subsystem } from '../subsystem.ts';
@@ -142,6 +143,10 @@ export class OrchestratorApi implements Subsystem {
     const outcome = await this.#backend.submit({ type: 'wakeService', name, near });
     if (!outcome.ok)
       throw new CodedError(outcome.error.code, outcome.error.what, outcome.error.details);
+  }
+
+  readOutput(id: string, query: LogQuery): Promise<AsyncIterable<Uint8Array>> {
+    return this.#backend.instanceLogs(id, query);
   }
 
   /** Whether the request comes from a user, a child or another replica. */

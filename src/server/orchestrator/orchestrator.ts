@@ -81,7 +81,7 @@ export async function startOrchestrator(
   const wakeService = (name: string) => api.wakeService(name, null);
   const relay = new Relay({ ...shared, parent, wakeService });
   const features: ReplicaFeatures = new ReplicaFeatures(
-    { ...shared, parent, relay },
+    { ...shared, parent, relay, outputs: (id, query) => api.readOutput(id, query) },
     REPLICA_FEATURES,
     settings,
   );

@@ -18,7 +18,7 @@ import type { Clock } from '../../ports/clock.ts';
 import type { Logger } from '../../ports/logger.ts';
 import type { Store } from '../../ports/store.ts';
 import type { Uplink } from '../../ports/uplink.ts';
-import { openMembership, type ParentMembership } from '../membership.ts';
+import { openMembership, type ParentMembership, type RequestParent } from '../membership.ts';
 import type { ReplicaIdentity } from '../replica/replica-identity.ts';
 import type { Subsystem } from '../subsystem.ts';
 import { readProfile } from '../up/profile.ts';
@@ -128,8 +128,8 @@ export class ParentConnection implements Subsystem {
   }
 
   /** See `ParentMembership`. */
-  async request(method: 'GET' | 'POST', path: string): Promise<unknown> {
-    return this.#currentMembership.request(method, path);
+  async request(...request: Parameters<RequestParent>): Promise<unknown> {
+    return this.#currentMembership.request(...request);
   }
 
   /** See `ParentMembership`. */

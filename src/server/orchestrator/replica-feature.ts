@@ -1,4 +1,6 @@
 /** What a feature runs on a replica of an orchestrator (`src/features/replica.ts`). */
+
+import type { DiskReserve } from '../../adapters/file-store/disk-reserve.ts';
 import type { StreamRequest } from '../../adapters/streams/tunnel.ts';
 import type { ApiFeature } from '../../api/feature.ts';
 import { must } from '../../core/base/assert.ts';
@@ -13,6 +15,7 @@ import type { OrchestratorDriver } from '../../drivers/orchestrator/orchestrator
 import type { RequestHooks } from '../../drivers/orchestrator/request-checker.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Logger } from '../../ports/logger.ts';
+import type { LogQuery } from '../../ports/runtime.ts';
 import type { Uplink } from '../../ports/uplink.ts';
 import type { Relay } from '../../services/connections/node/relay.ts';
 import type { ReplicaIdentity } from '../replica/replica-identity.ts';
@@ -40,6 +43,9 @@ export interface ReplicaFeatureComponents {
   readonly streams: ChildStreams;
   readonly parent: ParentConnection;
   readonly relay: Relay;
+  readonly reserve: Pick<DiskReserve, 'isLow'>;
+  /** Reads the output of an instance, wherever it runs. Not to be called before `start`. */
+  readonly outputs: (id: string, query: LogQuery) => Promise<AsyncIterable<Uint8Array>>;
   /** Gives access to the features that come earlier in the list. */
   readonly features: Pick<ReplicaFeatures, 'get'>;
 }

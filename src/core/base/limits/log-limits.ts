@@ -11,6 +11,11 @@ export const logLimits = {
    * Events that an orchestrator's event file may hold before it is compacted. Protects its disk.
    */
   storedEvents: 4_000,
+  /**
+   * Services and other subjects whose last traced request is remembered. Protects the size of
+   * snapshots.
+   */
+  tracedSubjects: 1_000,
   /** Size of each of the two log files of an instance. Protects the node's disk. */
   instanceLogBytes: 5 * 1024 * 1024,
   /**

@@ -39,6 +39,7 @@ import type { PlainSpec, PortSpec } from '../spec/service.ts';
 import { nameSchema, positionSchema, prioritySchema } from '../spec/service.ts';
 import { storedSpecSchema, writeSpec } from '../spec/stored-spec.ts';
 import { variantNameSchema } from '../spec/variant-schema.ts';
+import { traceContextSchema } from '../trace.ts';
 import { diskQuotasSchema } from './disk-quotas.ts';
 import { handoverOrderSchema } from './handover.ts';
 import { migrationOrderSchema, migrationReportSchema } from './live-migration.ts';
@@ -382,6 +383,8 @@ export const desiredSchema = z.strictObject({
    * again, its node stops it only after they have left.
    */
   unused: z.optional(z.array(instanceId).check(maxItems(limits.instances))),
+  /** For a cluster: the requests that have changed instances in `set` and `unset`, if traced. */
+  traces: z.optional(z.record(instanceId, traceContextSchema)),
   /**
    * Changes of the configs and secrets that nodes get as files. A message with this field changes
    * nothing else.

@@ -1,5 +1,6 @@
 /** The audit trail: who changed what, when, and from where (docs/how-to/audit.md). */
 import * as z from 'zod/mini';
+import type { TraceContext } from '../trace.ts';
 
 /** The sender of a request. */
 export const senderSchema = z.strictObject({
@@ -12,7 +13,10 @@ export const senderSchema = z.strictObject({
   /** The orchestrators that have forwarded the request, from the top. */
   parents: z.optional(z.array(z.string())),
 });
-export type Sender = z.output<typeof senderSchema>;
+export type Sender = z.output<typeof senderSchema> & {
+  /** Set if the request is traced. The audit trail does not keep it. */
+  readonly trace?: TraceContext | undefined;
+};
 
 /** An action that is audited although it changes no state, such as `exec`. */
 export interface RecordedAction {

@@ -20,6 +20,7 @@ import { AccessSender } from '../access/access-sender.ts';
 import type { OrchestratorContext } from '../context.ts';
 import type { FeatureController } from '../feature.ts';
 import type { LeadershipRole } from '../leadership/leadership-role.ts';
+import { addTraces } from '../state/open-traces.ts';
 import type { ChildState } from '../state/records.ts';
 import { isAhead, isKnownVersion } from '../state/version-stamps.ts';
 import { imageRetentionOf } from './cleanup.ts';
@@ -314,6 +315,7 @@ export class ChildSessions {
     );
     const context = { session, settings, isResponse, heartbeatMs, cluster };
     const messages = desiredSince(state, member, known, context);
+    if (member.record.kind === 'cluster') for (const one of messages) addTraces(state, one);
     for (const message of messages) this.#context.emit({ type: 'sendToChild', child, message });
     link.sentVersion = member.version;
     if (isGreeting) this.#context.diskQuotas.sendAll(child);

@@ -19,6 +19,7 @@ import { applyRequest } from '../requests/requests.ts';
 import { applyRecovery, foundGroup } from './apply-replicas.ts';
 import { type AppliedChanges, Changes, type RequestResult } from './changes.ts';
 import { type Command, isVersionDecision, type LoggedCommand } from './commands.ts';
+import { followTraces, passTracesOn } from './open-traces.ts';
 import type { OrchestratorState } from './state.ts';
 import { stampVersions } from './version-stamps.ts';
 
@@ -32,9 +33,12 @@ export function apply(state: OrchestratorState, { command, atMs }: LoggedCommand
   const changes = new Changes(actor);
   applyCommand(state, command, atMs, changes);
   shareManualRollback(state, changes.changedServices);
+  followTraces(state, command, atMs, changes);
   for (const child of changes.reassignedChildren) {
     const member = state.children.get(child);
-    if (member) stampVersions(member, atMs);
+    if (!member) continue;
+    passTracesOn(state, member, atMs, changes);
+    stampVersions(member, atMs);
   }
   return changes;
 }

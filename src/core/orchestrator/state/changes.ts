@@ -3,9 +3,13 @@
 import type { Result } from '../../base/result.ts';
 import type { RequestOutcome, RequestRefusal } from '../../model/requests.ts';
 import type { EventView } from '../../model/views/views.ts';
+import type { TraceHop } from './open-traces.ts';
 
 export type RequestResult = Result<RequestOutcome, RequestRefusal>;
-export type NewEvent = Pick<EventView, 'level' | 'subject' | 'message'>;
+export type NewEvent = Pick<EventView, 'level' | 'subject' | 'message'> & {
+  /** The subject whose trace the event belongs to, if that is not its own. */
+  readonly partOf?: string | undefined;
+};
 
 export interface AppliedChanges {
   /** Null if the entry was not a request. */
@@ -37,6 +41,7 @@ export interface AppliedChanges {
   /** The child whose restart lease the entry starts or renews, or null. */
   readonly restartingChild: string | null;
   readonly events: readonly NewEvent[];
+  readonly hops: readonly TraceHop[];
   readonly part: Changes['part'];
 }
 
@@ -57,6 +62,7 @@ export class Changes {
   groupChanged = false;
   restartingChild: string | null = null;
   readonly events: NewEvent[] = [];
+  readonly hops: TraceHop[] = [];
   readonly #parts = new Map<new () => object, object>();
 
   constructor(actor?: string) {
@@ -69,8 +75,13 @@ export class Changes {
     return this.#parts.get(partClass) as Part;
   }
 
-  event(subject: string, message: string, level: 'info' | 'warning' = 'info'): void {
-    this.events.push({ subject, message: withActor(message, this.actor), level });
+  event(
+    subject: string,
+    message: string,
+    level: NewEvent['level'] = 'info',
+    partOf?: string,
+  ): void {
+    this.events.push({ subject, message: withActor(message, this.actor), level, partOf });
   }
 }
 

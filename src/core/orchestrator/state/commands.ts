@@ -7,7 +7,7 @@ import { type FeatureCommand, ORCHESTRATOR_FEATURES } from '../../../features/or
 import type { MoveVerdict } from '../../../services/self-organising/core/arrivals.ts';
 import { must } from '../../base/assert.ts';
 import type { AccessOrders } from '../../model/access.ts';
-import type { Preemption, SentAssignment } from '../../model/messages/messages.ts';
+import type { DesiredMessage, Preemption, SentAssignment } from '../../model/messages/messages.ts';
 import type { ContentsOrders } from '../../model/messages/node-contents.ts';
 import type { VolumeReport } from '../../model/messages/volume-ids.ts';
 import type { ClientRequest } from '../../model/requests.ts';
@@ -294,6 +294,7 @@ export type Command =
       readonly unset: readonly string[];
       readonly withdrawn?: readonly string[] | undefined;
       readonly unused?: readonly string[] | undefined;
+      readonly traces?: DesiredMessage['traces'];
     };
 
 export interface LoggedCommand {

@@ -13,6 +13,7 @@ import type { KnownVolume } from '../../model/messages/volume-ids.ts';
 import type { RequestOutcome, RequestRefusal } from '../../model/requests.ts';
 import type { MoveFailureCause } from '../../model/spec/self-organising.ts';
 import type { Position, ServiceSpec } from '../../model/spec/service.ts';
+import type { TraceContext } from '../../model/trace.ts';
 
 /** Why a service has a new version. */
 export type VersionCause = 'apply' | 'restart' | 'rollback' | 'failure';
@@ -199,6 +200,8 @@ export interface AssignmentRecord {
   removal?: 'deleted' | 'withdrawn' | 'unused' | undefined;
   /** As `ServiceRecord.preemption`, for the instances of this assignment. */
   preemption?: Preemption | undefined;
+  /** The span of the parent's last traced change of the assignment (open-traces.ts). */
+  parentSpan?: string | undefined;
 }
 
 /** For this long, users are not moved back to an instance that could not serve them. */
@@ -375,6 +378,8 @@ export interface InstanceRecord {
    * How the last live migration away from this instance failed, or how the migration to it ended.
    */
   lastMigration?: MigrationReport | undefined;
+  /** For an instance that is assigned to a cluster: its last traced change (open-traces.ts). */
+  trace?: TraceContext | undefined;
   changedAtMs: number;
 }
 

@@ -37,6 +37,7 @@ import { readSpec, writeSpec } from '../../model/spec/stored-spec.ts';
 import type { ReplicaRecord } from '../../model/views/replicas.ts';
 import { AuditTrail, type StoredAudit } from '../audit/audit-trail.ts';
 import type { Hash } from './hash-chain.ts';
+import type { OpenTrace } from './open-traces.ts';
 import type { StateQueries } from './queries.ts';
 import type { AssignmentRecord } from './records.ts';
 import {
@@ -96,6 +97,7 @@ interface StoredState {
   tokens: TokenRecord[];
   replicas: ReplicaRecord[];
   remembered: [string, RememberedRequest['answer']][];
+  traces?: [string, OpenTrace][];
   volumes: ReturnType<VolumeTable['toJSON']>;
   volumeIds: StoredVolumeIds;
   decisions: StoredChain;
@@ -140,6 +142,8 @@ export class OrchestratorState {
   readonly replicas = new Map<string, ReplicaRecord>();
   /** Responses to requests by idempotency key, oldest first. */
   readonly remembered = new Map<string, RememberedRequest['answer']>();
+  /** The last traced request of each subject, oldest first. */
+  readonly traces = new Map<string, OpenTrace>();
   readonly volumes = new VolumeTable();
   readonly access = new AccessTable();
   decisions: DecisionChain;
@@ -413,6 +417,7 @@ export class OrchestratorState {
       tokens: [...this.tokens.values()],
       replicas: [...this.replicas.values()],
       remembered: [...this.remembered],
+      traces: [...this.traces],
       volumes: this.volumes,
       volumeIds: this.volumes.ids,
       decisions: this.decisions,
@@ -467,6 +472,7 @@ export class OrchestratorState {
     for (const token of stored.tokens) this.tokens.set(token.id, token);
     for (const replica of stored.replicas) this.replicas.set(replica.id, replica);
     for (const [key, answer] of stored.remembered) this.remembered.set(key, answer);
+    for (const [subject, trace] of stored.traces ?? []) this.traces.set(subject, trace);
     for (const instance of stored.instances) this.addInstance(instance);
     this.volumes.restore(stored.volumes);
     this.volumes.ids.restore(stored.volumeIds);
@@ -484,6 +490,7 @@ export class OrchestratorState {
     this.#byApplication.clear();
     this.#serviceOfAssignment.clear();
     this.#moving.clear();
+    this.traces.clear();
     this.decisions = new DecisionChain(this.hash);
   }
 }

@@ -47,6 +47,8 @@ export class TestOrchestrator {
   readonly saidToChildren: DesiredMessage[] = [];
   readonly vouches: Extract<OrchestratorEffect, { type: 'vouch' }>[] = [];
   readonly featureEffects: FeatureEffect[] = [];
+  /** The hops and the events that belong to a trace. */
+  readonly traced: Extract<OrchestratorEffect, { type: 'happened' | 'hopped' }>[] = [];
   /** The open question for the policy module. */
   question: PolicyQuery | null = null;
   snapshot = '';
@@ -103,6 +105,8 @@ export class TestOrchestrator {
       assert(this.question === null, 'policy-module/one-query-in-flight: one question is open');
       this.question = effect.question;
     }
+    if (effect.type === 'hopped' || (effect.type === 'happened' && effect.trace))
+      this.traced.push(effect);
     if (effect.type === 'vouch') this.vouches.push(effect);
     if (effect.type === 'sendToChild' && effect.message.type === 'desired')
       this.saidToChildren.push(effect.message);

@@ -58,6 +58,7 @@ function userRoutes(
       },
       config: {
         permission: 'objects.write',
+        isFrequent: true,
         errors: [...errors, 'too_large', 'too_slow', 'quota_exceeded', 'limit_reached'],
       },
     },

@@ -79,6 +79,7 @@ function writeRoutes(api: Api): void {
       },
       config: {
         permission: 'objects.write',
+        isFrequent: true,
         errors: ['conflict', 'limit_reached', 'artifact_missing'],
       },
     },
@@ -102,7 +103,7 @@ function writeRoutes(api: Api): void {
         querystring: deleteObjectsQuerySchema,
         response: { 200: outcomeSchema },
       },
-      config: { permission: 'objects.write', errors: ['not_found'] },
+      config: { permission: 'objects.write', isFrequent: true, errors: ['not_found'] },
     },
     (request): Promise<RequestOutcome> =>
       submit(request, { type: 'deleteObjects', pattern: request.query.pattern }),

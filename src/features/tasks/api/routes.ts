@@ -91,7 +91,11 @@ function writeRoutes(api: Api): void {
         body: submitRunsBodySchema,
         response: { 200: outcomeSchema },
       },
-      config: { permission: 'tasks.write', errors: ['not_found', 'conflict', 'limit_reached'] },
+      config: {
+        permission: 'tasks.write',
+        isFrequent: true,
+        errors: ['not_found', 'conflict', 'limit_reached'],
+      },
     },
     (request): Promise<RequestOutcome> => submit(request, submissionOf(request.body.runs)),
   );

@@ -72,7 +72,7 @@ export function note(
   level: 'info' | 'warning' = 'info',
 ): void {
   const formations = state.part(Formations);
-  changes.event(subject, message, level);
+  changes.event(subject, message, level, `topology/${topology}`);
   changes.changedResources.add(`Topology/${topology}`);
   const operation = formations.operationOf(topology);
   if (!operation || !isOpen(operation)) return;
