@@ -3,146 +3,10 @@
 import { describe, expect, it } from 'vitest';
 import { must } from '../../src/core/base/assert.ts';
 import { chance, integerBetween, Prng, pick, type Random } from '../../src/core/base/prng.ts';
-import { applicationKind } from '../../src/services/applications/core/kind.ts';
-import { applicationRequest } from '../../src/services/applications/core/testing/manifests.ts';
 import { siteKind } from '../../src/services/sites/core/kind.ts';
 import { series } from '../rig/series.ts';
-import { Scenario } from './scenario.ts';
+import { ApplicationFleet, FIRST, SECOND, type Versions } from './application-fleet.ts';
 
-const SECOND = 1_000;
-const PORT = { ports: [{ name: 'http', hostPort: 8080 }] };
-/** `web` is renamed to `front`, which needs its port. */
-const SPECS: Readonly<Record<string, object>> = {
-  db: { volumes: [{ name: 'data', path: 'data' }] },
-  web: PORT,
-  front: PORT,
-};
-
-type Versions = Readonly<Record<string, string>>;
-
-interface Layout {
-  readonly clusters: number;
-  readonly nodes: number;
-  readonly replicas: number | string;
-}
-
-/** A root and its sites, with the application `shop`. The version `bad` crashes. */
-class Fleet {
-  readonly scenario: Scenario;
-  readonly #common: object;
-  /** While set, the version `slow` is downloading. */
-  isLinkSlow = true;
-  isSpread = false;
-  readonly #downloads: (() => void)[] = [];
-
-  private constructor(scenario: Scenario, common: object) {
-    this.scenario = scenario;
-    this.#common = common;
-    for (const { host } of scenario.world.nodes)
-      host.download = ({ spec }) =>
-        new Promise((resolve) => {
-          if (spec.env.VERSION === 'slow' && this.isLinkSlow) this.#downloads.push(resolve);
-          else resolve();
-        });
-  }
-
-  static async start({ clusters, nodes, replicas }: Layout): Promise<Fleet> {
-    const fleet = new Fleet(await Scenario.boot({ clusters }, nodes), { replicas });
-    await fleet.apply(FIRST);
-    await fleet.run(15 * SECOND);
-    return fleet;
-  }
-
-  async apply(versions: Versions, more: Readonly<Record<string, object>> = {}): Promise<void> {
-    const members = Object.entries(versions).map(([name, VERSION]) => [
-      name,
-      { ...this.#common, ...SPECS[name], env: { VERSION }, ...more[name] },
-    ]);
-    const request = applicationRequest('shop', Object.fromEntries(members), this.isSpread);
-    expect(await this.scenario.world.submit(this.scenario.root, request)).toMatchObject({
-      ok: true,
-    });
-  }
-
-  #programs(site: string) {
-    return this.scenario.world.nodes
-      .filter(({ name }) => name.startsWith(site))
-      .flatMap(({ host }) =>
-        host.running().map((id) => {
-          const { service, spec } = must(host.instances.get(id), id).assignment;
-          return { host, id, name: service.replace('shop-', ''), version: spec.env.VERSION };
-        }),
-      );
-  }
-
-  /** The version of each service that runs at the site, or anywhere. */
-  versions(site = ''): Versions {
-    const all: Record<string, string> = {};
-    for (const { name, version } of this.#programs(site))
-      all[name] = [all[name], version].filter(Boolean).join(' ');
-    return all;
-  }
-
-  async run(ms: number, observe = () => {}): Promise<void> {
-    for (let passed = 0; passed < ms; passed += 100) {
-      await this.scenario.world.run(100);
-      observe();
-      for (const { host, id, version } of this.#programs('')) if (version === 'bad') host.crash(id);
-      if (!this.isLinkSlow) for (const finish of this.#downloads.splice(0)) finish();
-    }
-  }
-
-  /** Keeps stopping programs alive until the returned function is called. */
-  delayStops(): () => void {
-    let finish = () => {};
-    const finished = new Promise<void>((resolve) => {
-      finish = resolve;
-    });
-    for (const { host } of this.scenario.world.nodes) {
-      const stop = host.stop.bind(host);
-      host.stop = (...parameters) => finished.then(() => stop(...parameters));
-    }
-    return finish;
-  }
-
-  exit(service: string, exitCode: number): void {
-    for (const { host, id, name } of this.#programs(''))
-      if (name === service) host.exit(id, exitCode);
-  }
-
-  /** Cuts the site's uplink as soon as it has stored any part of a new version. */
-  async cutOnReceipt(site = 'c1', withinMs = 10 * SECOND): Promise<void> {
-    const { world } = this.scenario;
-    if (world.clusters.length === 0) return;
-    const stored = () => world.orchestrator(site).driver?.core.state.upstream?.version;
-    const before = stored();
-    await world.until(() => stored() !== before, withinMs, `${site} has it`);
-    this.scenario.cutOff(site);
-  }
-
-  async reconnect(): Promise<void> {
-    for (const { name } of this.scenario.world.clusters) this.scenario.reconnect(name);
-    await this.run(40 * SECOND);
-  }
-
-  async cutPower(site = 'c1'): Promise<void> {
-    const { clusters, nodes, root } = this.scenario.world;
-    const own = clusters.find(({ name }) => name === site);
-    const machines = [own ?? root, ...nodes.filter(({ name }) => !own || name.startsWith(site))];
-    for (const machine of machines) machine.cutPower();
-    await this.scenario.world.run(SECOND);
-    for (const machine of machines) machine.start();
-  }
-
-  get view() {
-    const { clock, driver } = this.scenario.root;
-    const context = must(driver, 'the root').core.viewContext(clock.nowMs());
-    const view = must(applicationKind.view('shop', context), 'shop');
-    return { ...view, known: [...context.state.services.keys()].sort() };
-  }
-}
-
-const FIRST = { db: '1', till: '1', web: '1' };
 const WITH_MIGRATION = {
   job: { restart: { policy: 'never' } },
   web: { dependsOn: [{ service: 'job', condition: 'completed' }] },
@@ -160,7 +24,7 @@ const running = (...names: string[]) => ({
 
 describe.each(LAYOUTS)('with $clusters sites and replicas: $replicas', (layout) => {
   it('applications/stage-all-first: nothing changes until every download is done', async () => {
-    const fleet = await Fleet.start(layout);
+    const fleet = await ApplicationFleet.start(layout);
     const next = { db: '2', front: '2', till: 'slow' };
     await fleet.apply(next);
     await fleet.cutOnReceipt();
@@ -181,7 +45,7 @@ describe.each(LAYOUTS)('with $clusters sites and replicas: $replicas', (layout) 
     { db: '2', front: 'bad', till: '1' },
     { db: '2', till: 'bad', more: '1' },
   ])('applications/one-verdict: %j rolls back completely without the uplink', async (next) => {
-    const fleet = await Fleet.start(layout);
+    const fleet = await ApplicationFleet.start(layout);
     await fleet.apply(next as Versions);
     await fleet.cutOnReceipt();
     await fleet.run(30 * SECOND);
@@ -197,7 +61,7 @@ describe.each(LAYOUTS)('with $clusters sites and replicas: $replicas', (layout) 
   it.each([300, 0, 3_000].slice(0, series(1, 3)))(
     'survives a power cut %d ms into a bad update',
     async (afterMs) => {
-      const fleet = await Fleet.start(layout);
+      const fleet = await ApplicationFleet.start(layout);
       await fleet.apply({ db: '2', front: 'bad', till: '2' });
       await fleet.cutOnReceipt();
       await fleet.run(afterMs);
@@ -213,7 +77,7 @@ describe.each(LAYOUTS)('with $clusters sites and replicas: $replicas', (layout) 
     [{ front: '2' }, { web: '3' }],
     [{ web: '2' }, { front: '3' }],
   ])('applications/finish-switch: %j starts although %j follows at once', async (first, second) => {
-    const fleet = await Fleet.start(layout);
+    const fleet = await ApplicationFleet.start(layout);
     const finishStops = fleet.delayStops();
     await fleet.apply({ db: '1', till: '1', ...first });
     await fleet.run(5 * SECOND);
@@ -228,7 +92,7 @@ describe.each(LAYOUTS)('with $clusters sites and replicas: $replicas', (layout) 
   });
 
   it('applications/finish-switch: a ready successor takes over first', async () => {
-    const fleet = await Fleet.start(layout);
+    const fleet = await ApplicationFleet.start(layout);
     const first = { db: '2', till: '2', web: '1' };
     await fleet.apply(first, { till: { update: { provenAfter: '10s' } } });
     await fleet.run(7 * SECOND);
@@ -243,7 +107,7 @@ describe.each(LAYOUTS)('with $clusters sites and replicas: $replicas', (layout) 
   });
 
   it('rolls nothing back if a changed member may have migrated its data', async () => {
-    const fleet = await Fleet.start(layout);
+    const fleet = await ApplicationFleet.start(layout);
     await fleet.apply(
       { db: '2', till: '1', web: 'bad' },
       { db: { update: { rollback: 'manual' } } },
@@ -254,7 +118,7 @@ describe.each(LAYOUTS)('with $clusters sites and replicas: $replicas', (layout) 
   });
 
   it('keeps an added member stopped, and finishes a rename at the start', async () => {
-    const fleet = await Fleet.start(layout);
+    const fleet = await ApplicationFleet.start(layout);
     const { root, world } = fleet.scenario;
     await world.submit(root, { type: 'stopApplication', name: 'shop' });
     await fleet.run(4 * SECOND);
@@ -267,7 +131,7 @@ describe.each(LAYOUTS)('with $clusters sites and replicas: $replicas', (layout) 
   });
 
   it('restores the old version even if its migration now fails', async () => {
-    const fleet = await Fleet.start(layout);
+    const fleet = await ApplicationFleet.start(layout);
     await fleet.apply({ job: '1', web: '2' }, WITH_MIGRATION);
     await fleet.run(25 * SECOND, () => fleet.exit('job', 0));
     await fleet.apply({ job: '2', web: 'bad' }, WITH_MIGRATION);
@@ -280,7 +144,7 @@ describe.each(LAYOUTS)('with $clusters sites and replicas: $replicas', (layout) 
     ['fails', { job: 'bad', till: '1', web: '3' }],
     ['is abandoned', { job: '2', till: 'bad', web: '3' }],
   ])('applications/no-start-without-migration: the migration %s', async (_, next) => {
-    const fleet = await Fleet.start(layout);
+    const fleet = await ApplicationFleet.start(layout);
     await fleet.apply({ job: '1', till: '1', web: '2' }, WITH_MIGRATION);
     await fleet.run(25 * SECOND, () => fleet.exit('job', 0));
     await fleet.apply(next, WITH_MIGRATION);
@@ -292,7 +156,7 @@ describe.each(LAYOUTS)('with $clusters sites and replicas: $replicas', (layout) 
   });
 
   it('rolls back if an added member fits nowhere, and stops nothing meanwhile', async () => {
-    const fleet = await Fleet.start(layout);
+    const fleet = await ApplicationFleet.start(layout);
     const big = { resources: { cpu: 1.95 }, update: { deadline: '10s' } };
     await fleet.apply({ db: '2', till: '1', web: '1', big: '1' }, { big });
     await fleet.run(40 * SECOND, () => expect(fleet.versions()).toEqual(FIRST));
@@ -319,7 +183,7 @@ describe('at one site', () => {
     ],
     [{ web: 'bad' }, { web: 'slow' }],
   ])('postponement/no-wait-for-fix: %j fails while %j downloads', async (bad, fix) => {
-    const fleet = await Fleet.start({ clusters: 1, nodes: 1, replicas: 'per-site' });
+    const fleet = await ApplicationFleet.start({ clusters: 1, nodes: 1, replicas: 'per-site' });
     const working = 'db' in bad ? FIRST : { web: '1' };
     await fleet.apply(working);
     await fleet.run(10 * SECOND);
@@ -335,7 +199,7 @@ describe('at one site', () => {
   });
 
   it('keeps a member that is being removed while the others download on a returning node', async () => {
-    const fleet = await Fleet.start({ clusters: 1, nodes: 1, replicas: 'per-site' });
+    const fleet = await ApplicationFleet.start({ clusters: 1, nodes: 1, replicas: 'per-site' });
     const [node] = fleet.scenario.world.nodes;
     fleet.scenario.cutOff(must(node, 'a node').name);
     await fleet.run(40 * SECOND);
@@ -346,7 +210,7 @@ describe('at one site', () => {
   });
 
   it('starts a member after its own migration while the next one downloads', async () => {
-    const fleet = await Fleet.start({ clusters: 1, nodes: 1, replicas: 'per-site' });
+    const fleet = await ApplicationFleet.start({ clusters: 1, nodes: 1, replicas: 'per-site' });
     await fleet.apply({ job: '1', web: '2' }, WITH_MIGRATION);
     await fleet.run(25 * SECOND, () => fleet.exit('job', 0));
     await fleet.apply({ job: '2', web: '3' }, WITH_MIGRATION);
@@ -359,7 +223,7 @@ describe('at one site', () => {
   });
 
   it('removes no member from a drained node while the others cannot be updated', async () => {
-    const fleet = await Fleet.start({ clusters: 1, nodes: 1, replicas: 1 });
+    const fleet = await ApplicationFleet.start({ clusters: 1, nodes: 1, replicas: 1 });
     const { world } = fleet.scenario;
     const site = world.orchestrator('c1');
     await world.submit(site, { type: 'drainChild', child: 'n1', draining: true });
@@ -368,7 +232,7 @@ describe('at one site', () => {
   });
 
   it('replaces members of a spread application with two new ones', async () => {
-    const fleet = await Fleet.start({ clusters: 1, nodes: 1, replicas: 1 });
+    const fleet = await ApplicationFleet.start({ clusters: 1, nodes: 1, replicas: 1 });
     fleet.isSpread = true;
     const next = { a: '2', b: '2', db: '1', web: '1' };
     await fleet.apply(next);
@@ -377,7 +241,7 @@ describe('at one site', () => {
   });
 
   it('frees the port of a removed member first, even if that member is stopped', async () => {
-    const fleet = await Fleet.start({ clusters: 1, nodes: 1, replicas: 'per-site' });
+    const fleet = await ApplicationFleet.start({ clusters: 1, nodes: 1, replicas: 'per-site' });
     const { root, world } = fleet.scenario;
     const next = { db: '1', front: '2', more: '2', till: '1' };
     await fleet.apply(next);
@@ -387,7 +251,7 @@ describe('at one site', () => {
   });
 
   it('does not blame a fix for the crashes of the version that it replaces', async () => {
-    const fleet = await Fleet.start({ clusters: 1, nodes: 1, replicas: 'per-site' });
+    const fleet = await ApplicationFleet.start({ clusters: 1, nodes: 1, replicas: 'per-site' });
     const manual = { db: { update: { rollback: 'manual' } } };
     await fleet.apply({ db: '2', till: '1', web: 'bad' }, manual);
     await fleet.run(20 * SECOND);
@@ -398,7 +262,7 @@ describe('at one site', () => {
 });
 
 describe('with three sites', () => {
-  const start = () => Fleet.start({ clusters: 3, nodes: 1, replicas: 'per-site' });
+  const start = () => ApplicationFleet.start({ clusters: 3, nodes: 1, replicas: 'per-site' });
   const SITES = ['c1', 'c2', 'c3'];
 
   it('applications/release-together: a bad version reaches only the first site', async () => {
@@ -475,7 +339,7 @@ it.each(Array.from({ length: series(1, 150) }, (_, at) => 122 + at))(
     const random = new Prng(seed);
     const layout = { ...pick(random, LAYOUTS) };
     if (layout.clusters > 0) layout.clusters = integerBetween(random, 1, 2);
-    const fleet = await Fleet.start(layout);
+    const fleet = await ApplicationFleet.start(layout);
     const sites = fleet.scenario.world.clusters.map(({ name }) => name);
     const good: Versions[] = [FIRST];
     const checkPorts = () => {
@@ -512,7 +376,7 @@ describe.each([
   { from: 1, to: 'per-site', count: 3 },
 ])('an application that goes from replicas: $from to $to', ({ count, from, to }) => {
   it.each(['1', '2', 'bad'])('keeps its members together, with version %s', async (till) => {
-    const fleet = await Fleet.start({ clusters: 3, nodes: 1, replicas: from });
+    const fleet = await ApplicationFleet.start({ clusters: 3, nodes: 1, replicas: from });
     const bySite = () => ['c1', 'c2', 'c3'].map((site) => fleet.versions(site));
     const before = bySite();
     const next = { ...FIRST, till };
@@ -531,9 +395,9 @@ describe.each([
 
 describe('with values of sites', () => {
   const value = (key: string) => `\${site.values.${key}}`;
-  const start = () => Fleet.start({ clusters: 1, nodes: 1, replicas: 'per-site' });
+  const start = () => ApplicationFleet.start({ clusters: 1, nodes: 1, replicas: 'per-site' });
 
-  async function setValues(fleet: Fleet, values: Versions, name = 'c1'): Promise<void> {
+  async function setValues(fleet: ApplicationFleet, values: Versions, name = 'c1'): Promise<void> {
     const { root, world } = fleet.scenario;
     const request = siteKind.applyRequest({ name, labels: {}, spec: { values } });
     expect(await world.submit(root, request)).toMatchObject({ ok: true });
@@ -554,10 +418,10 @@ describe('with values of sites', () => {
   describe('after the site has rolled back till and web', () => {
     const OLD = { db: value('DB'), till: '1', web: '1' };
     const NEW = { db: value('DB'), till: '2', web: `2${value('WEB')}` };
-    const restart = ({ scenario: { root, world } }: Fleet, name: string) =>
+    const restart = ({ scenario: { root, world } }: ApplicationFleet, name: string) =>
       world.submit(root, { type: 'restartService', name });
 
-    async function rollBack(): Promise<Fleet> {
+    async function rollBack(): Promise<ApplicationFleet> {
       const fleet = await start();
       await setValues(fleet, { DB: 'a', WEB: 'a' });
       for (const versions of [OLD, NEW]) {
@@ -573,7 +437,7 @@ describe('with values of sites', () => {
       return fleet;
     }
 
-    it.each<[string, (fleet: Fleet) => Promise<unknown>, Versions]>([
+    it.each<[string, (fleet: ApplicationFleet) => Promise<unknown>, Versions]>([
       ['a restart of web', (fleet) => restart(fleet, 'shop-web'), { web: '2a' }],
       ['a value of web', (fleet) => setValues(fleet, { DB: 'a', WEB: 'b' }), { web: '2b' }],
       ['a version with the old web', (fleet) => fleet.apply({ ...NEW, web: '1' }), { web: '1' }],
@@ -620,7 +484,7 @@ describe('with values of sites', () => {
   });
 
   it('tries a version that has failed at one site again with a value of any member', async () => {
-    const fleet = await Fleet.start({ clusters: 2, nodes: 1, replicas: 'per-site' });
+    const fleet = await ApplicationFleet.start({ clusters: 2, nodes: 1, replicas: 'per-site' });
     for (const site of ['c1', 'c2']) await setValues(fleet, { DB: 'a' }, site);
     await fleet.apply({ db: value('DB'), web: '1' });
     await fleet.run(40 * SECOND);

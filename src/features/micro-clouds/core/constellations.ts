@@ -1,7 +1,7 @@
 /**
- * Converts the files of constellations (c12s). A topology file (listing 5.4) becomes a Topology: the
- * payload's labels apply to every node, except that a node with its own labels gets only those. The
- * configuration of the queue service, blackhole (listing 5.5), becomes Queues.
+ * Converts the files of constellations (c12s). A topology file (listing 5.4) becomes a Topology:
+ * the payload's labels apply to every node, except that a node with its own labels gets only those.
+ * The configuration of the queue service, blackhole (listing 5.5), becomes Queues.
  */
 import * as z from 'zod/mini';
 import { toName } from '../../../core/base/ids.ts';

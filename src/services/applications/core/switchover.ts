@@ -117,7 +117,7 @@ export function mayStartBeside(plan: ServicePlan, instance: InstanceRecord): boo
   return hasSwitchBegun(plan, instance) && !hasStoppingSibling(plan, instance);
 }
 
-/** Whether all members are staged, and those that stop first on the instance's node were told to. */
+/** Whether all members are staged, and none on the instance's node has yet to begin stopping. */
 export function hasSwitchBegun(plan: ServicePlan, instance: InstanceRecord): boolean {
   const { state } = plan.context;
   const isAboutToStop = (one: InstanceRecord) => {
@@ -207,8 +207,8 @@ export function isAwaitedRun({ context, service, spec }: ServicePlan): boolean {
 }
 
 /**
- * Whether a child has returned, and another member is still lost there. The members are regained one
- * by one, and an update that went ahead now would leave that member out.
+ * Whether a child has returned, and another member is still lost there. The members are regained
+ * one by one, and an update that went ahead now would leave that member out.
  */
 export function isRegainingSiblings({ context, service }: ServicePlan): boolean {
   const { nowMs, observations, state } = context;

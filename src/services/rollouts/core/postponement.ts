@@ -38,7 +38,7 @@ export function decidePostponement(plan: ServicePlan): boolean {
   return false;
 }
 
-/** Whether the instance has taken over with a version on trial that is no longer the current one. */
+/** Whether the instance has taken over with a version on trial that is no longer current. */
 function isSuperseded(plan: ServicePlan, instance: InstanceRecord): boolean {
   return (
     !plan.hasCurrentVersion(instance) &&

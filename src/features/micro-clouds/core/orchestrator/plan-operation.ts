@@ -178,8 +178,8 @@ function selectionIn(
 
 /**
  * Converts the current clusters into input for the planner. Canaries are listed first, because they
- * replace the clusters that they were formed alongside. Copies are listed last, so that the original
- * is the one that moves when its region is renamed.
+ * replace the clusters that they were formed alongside. Copies are listed last, so that the
+ * original is the one that moves when its region is renamed.
  */
 function existingClusters(clusters: readonly PlannedCluster[]): readonly ExistingCluster[] {
   const rankOf = ({ copyOf }: PlannedCluster) => Number(copyOf !== undefined);

@@ -1,4 +1,4 @@
-/** A ScalingPolicy: a topology gets more or fewer nodes, clusters or regions, as its load demands. */
+/** A ScalingPolicy: scales the nodes, clusters or regions of a topology by its load. */
 
 import * as z from 'zod/mini';
 import { DURATION_PATTERN, parseDurationMs } from '../../../../../core/base/duration.ts';
