@@ -121,9 +121,7 @@ export async function waitForServices(
       // Compute the remaining times only once. A second call could return 0, and then no timer
       // would be set.
       const openMs = names.map(remainingMs).filter((ms) => ms > 0);
-      if (synced) throwFailedUpdate(names, services, failedBefore);
-      if (synced) throwHalted(names, services);
-      if (synced) throwGivenUp(names, services);
+      if (synced) throwIfFailed(names, services, failedBefore);
       if (synced && openMs.length === 0) return;
       if (synced) progress.changed();
       const leftMs = limit.remainingMs(performance.now());
@@ -380,4 +378,15 @@ function instancesOf(
 function set<V>(map: Map<string, V>, name: string, view: V | null): void {
   if (view === null) map.delete(name);
   else map.set(name, view);
+}
+
+/** Throws if waiting longer cannot help one of the services. */
+function throwIfFailed(
+  names: readonly string[],
+  services: ReadonlyMap<string, ServiceView>,
+  failedBefore: ReadonlyMap<string, number | undefined>,
+): void {
+  throwFailedUpdate(names, services, failedBefore);
+  throwHalted(names, services);
+  throwGivenUp(names, services);
 }

@@ -133,15 +133,7 @@ export function writtenSpec(spec: ServiceSpec): Record<string, unknown> {
       }),
     },
     health: writtenHealth(health),
-    ...(autoscale && {
-      autoscale: {
-        ...autoscale,
-        ...(autoscale.cpu !== undefined && { cpu: `${autoscale.cpu}%` }),
-        tolerance: `${autoscale.tolerance}%`,
-        upAfter: writtenDuration(autoscale.upAfter),
-        downAfter: writtenDuration(autoscale.downAfter),
-      },
-    }),
+    ...(autoscale && { autoscale: writtenAutoscale(autoscale) }),
     ...(selfOrganising && {
       selfOrganising: {
         ...selfOrganising,
@@ -160,6 +152,16 @@ export function writtenSpec(spec: ServiceSpec): Record<string, unknown> {
     stopGrace: writtenDuration(stopGrace),
   };
   return withoutEmpty(written);
+}
+
+function writtenAutoscale(autoscale: NonNullable<ServiceSpec['autoscale']>): object {
+  return {
+    ...autoscale,
+    ...(autoscale.cpu !== undefined && { cpu: `${autoscale.cpu}%` }),
+    tolerance: `${autoscale.tolerance}%`,
+    upAfter: writtenDuration(autoscale.upAfter),
+    downAfter: writtenDuration(autoscale.downAfter),
+  };
 }
 
 function withWrittenMode(file: { readonly mode?: number | undefined }): object {

@@ -24,43 +24,7 @@ export function operationRoutes(
   api: Api,
   operationsOf: (user: UserBackend) => OperationView[],
 ): void {
-  for (const [word, { summary, type }] of Object.entries(DECISIONS))
-    api.post(
-      `/v1/topologies/:name/${word}`,
-      {
-        schema: {
-          operationId: type,
-          summary,
-          tags,
-          params: nameParamsSchema,
-          response: { 200: outcomeSchema },
-        },
-        config: { permission: 'topologies.write', errors: ['not_found', 'conflict'] },
-      },
-      (request) => submit(request, { type, name: request.params.name }),
-    );
-
-  api.post(
-    '/v1/topologies/:name/dissolve',
-    {
-      schema: {
-        operationId: 'dissolveTopology',
-        tags,
-        summary:
-          'Deletes a topology and its clusters, even if their workloads cannot move elsewhere',
-        params: nameParamsSchema,
-        body: dissolveBodySchema,
-        response: { 200: outcomeSchema },
-      },
-      config: { permission: 'topologies.write', errors: ['not_found', 'conflict'] },
-    },
-    (request) => {
-      const { force, stop } = request.body;
-      const { name } = request.params;
-      const options = { isForced: force, stopsWork: stop };
-      return submit(request, { type: 'dissolveTopology', name, ...options });
-    },
-  );
+  decisionRoutes(api);
 
   api.get(
     '/v1/operations',
@@ -97,6 +61,47 @@ export function operationRoutes(
       const found = operationsOf(backend).find(({ id }) => id === name);
       if (!found) throw new CodedError('not_found', `operation ${name}`);
       return found;
+    },
+  );
+}
+
+/** The routes with which an operator ends a change or a topology. */
+function decisionRoutes(api: Api): void {
+  for (const [word, { summary, type }] of Object.entries(DECISIONS))
+    api.post(
+      `/v1/topologies/:name/${word}`,
+      {
+        schema: {
+          operationId: type,
+          summary,
+          tags,
+          params: nameParamsSchema,
+          response: { 200: outcomeSchema },
+        },
+        config: { permission: 'topologies.write', errors: ['not_found', 'conflict'] },
+      },
+      (request) => submit(request, { type, name: request.params.name }),
+    );
+
+  api.post(
+    '/v1/topologies/:name/dissolve',
+    {
+      schema: {
+        operationId: 'dissolveTopology',
+        tags,
+        summary:
+          'Deletes a topology and its clusters, even if their workloads cannot move elsewhere',
+        params: nameParamsSchema,
+        body: dissolveBodySchema,
+        response: { 200: outcomeSchema },
+      },
+      config: { permission: 'topologies.write', errors: ['not_found', 'conflict'] },
+    },
+    (request) => {
+      const { force, stop } = request.body;
+      const { name } = request.params;
+      const options = { isForced: force, stopsWork: stop };
+      return submit(request, { type: 'dissolveTopology', name, ...options });
     },
   );
 }

@@ -144,9 +144,7 @@ function changeInstance(
       addToDesiredState(state, instance, decision, decider, changes);
       break;
     case 'activate':
-      instance.isStaging = instance.startsBeside = undefined;
-      noteStart(state, instance);
-      reviseAssignment(state, instance, changes);
+      activateInstance(state, instance, changes);
       break;
     case 'commitStart':
       instance.startsBeside = undefined;
@@ -199,7 +197,17 @@ function changeInstance(
     default:
       unreachable(decision);
   }
-  instance.changedAtMs = decider.atMs;
+  markChanged(instance, decider.atMs, changes);
+}
+
+function activateInstance(state: OrchestratorState, instance: InstanceRecord, changes: Changes) {
+  instance.isStaging = instance.startsBeside = undefined;
+  noteStart(state, instance);
+  reviseAssignment(state, instance, changes);
+}
+
+function markChanged(instance: InstanceRecord, atMs: number, changes: Changes): void {
+  instance.changedAtMs = atMs;
   changes.changedServices.add(instance.service);
   changes.changedInstances.add(instance.id);
   if (instance.replaces !== null) changes.changedInstances.add(instance.replaces);
