@@ -33,7 +33,7 @@ test.each<[object, string]>([
   [{ variants: [{ runtime: 'docker' }] }, 'spec.variants[0].runtime: runtime must be one of'],
   [{ variants: [vm, { runtime: 'container' }] }, 'spec.variants[1].image: is missing'],
   [{ variants: [{ ...vm, image: 'a' }] }, 'spec.variants[0].image: unknown field'],
-  [{ variants: [{ ...vm, image: 'a' }] }, 'commandLine, user, isolation, artifacts'],
+  [{ variants: [{ ...vm, image: 'a' }] }, 'commandLine, noNetwork, user, isolation, artifacts'],
   [{ variants: [{ runtime: 'vm' }] }, 'spec.variants[0].kernel: is missing'],
   [{ variants: [{ ...process, command: ['\0'] }] }, 'spec.variants[0].command[0]: contains a NUL'],
   [{ variants: [{ ...process, artifacts: 1 }] }, 'spec.variants[0].artifacts: expected a list'],
