@@ -22,6 +22,8 @@ import type { RouteContext } from './context.ts';
 const CONTEXT_HEADER = 'tendril-trace-context';
 /** W3C Trace Context, section 3.2. Later versions may append fields. */
 const TRACEPARENT = /^(?!ff)[0-9a-f]{2}-([0-9a-f]{32})-([0-9a-f]{16})-([0-9a-f]{2})(?:-|$)/;
+/** These get no span, or a user without any permission could wear out the disk with them. */
+const REFUSED_STATUSES = [403, 429];
 
 /** A traced request. It holds nothing that the client wrote apart from ids, so it has no secret. */
 export interface TracedRequest {
@@ -59,6 +61,7 @@ export function beginTrace(
   };
   reply.raw.setHeader(TRACE_ID_HEADER, id); // streamed responses bypass `reply.header`
   reply.raw.once('close', () => {
+    if (REFUSED_STATUSES.includes(reply.raw.statusCode)) return;
     for (const feature of features) feature.requestEnded?.(trace, reply.raw.statusCode);
   });
   return trace;
