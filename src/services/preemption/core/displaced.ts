@@ -72,7 +72,7 @@ export function explainDisplaced(
   const preemption = preemptionOf(state, instance);
   if (!preemption) return reason;
   // A cluster that refused the instance has named the same preemption in its reason.
-  const rest = reason.replace(/preempted by [^;]*\(priority \d+\); /, '');
+  const rest = reason.replace(/preempted by [^;(]{1,300}\(priority \d{1,4}\); /, '');
   return `${describePreemption(instance.id, preemption)}${rest === '' ? '' : `; ${rest}`}`;
 }
 
