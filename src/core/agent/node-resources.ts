@@ -126,7 +126,7 @@ export class NodeResources {
 
   /**
    * Like `lackFor`, for an accepted instance whose victims are gone. Its own reservation does not
-   * count, nor do those of the instances that still wait for their victims.
+   * count, nor do the reservations of instances that still wait for their victims.
    */
   lackToStart(assignment: Assignment): string | null {
     const waiting = [...this.#instances.values()].filter((one) => one.assignment.displaces);
@@ -227,7 +227,7 @@ export class NodeResources {
     );
   }
 
-  /** The free resources. For `asking`, they include those of the instances that it displaces. */
+  /** The free resources. For `asking`, they include what its victims have reserved. */
   #free(asking?: Assignment): ResourceVector {
     return subtract(this.#freeWithout(asking?.displaces), this.taskRoom);
   }

@@ -1,6 +1,6 @@
 /**
  * Logs the formation messages that this process sends, for `tendril topology check`. A message is
- * logged before it is sent, so that its line is older than those of the messages that it causes.
+ * logged before it is sent, so that its line precedes the lines of any messages that it causes.
  */
 import type { ChildRecord } from '../../../core/model/messages/membership.ts';
 import type { DownMessage } from '../../../core/model/messages/messages.ts';

@@ -1,5 +1,5 @@
 /**
- * Encodes records as OTLP requests. The field numbers are those of opentelemetry-proto 1.x, and the
+ * Encodes records as OTLP requests. The field numbers come from opentelemetry-proto 1.x, and the
  * attribute names follow the semantic conventions where one exists.
  */
 import { scopeOfEvent } from '../../../core/access/scopes.ts';

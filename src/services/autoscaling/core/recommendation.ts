@@ -1,5 +1,5 @@
 /**
- * How many instances a load needs, and when the count follows. The rules are those of Kubernetes'
+ * How many instances a load needs, and when the count follows. The rules match Kubernetes'
  * HorizontalPodAutoscaler.
  *
  * Invariant:
