@@ -22,6 +22,7 @@ import {
   type CellContext,
   endpoints,
   eventColumns,
+  type Grid,
   gridOf,
   instanceColumns,
   resourceColumns,
@@ -29,7 +30,8 @@ import {
 import { formatYaml } from './output/document.ts';
 import { type Field, formatFields, section } from './output/fields.ts';
 import { toneOf } from './output/painter.ts';
-import { formatTable } from './output/table.ts';
+import { COLUMN_GAP, formatTable, widthsOf } from './output/table.ts';
+import { LINE_WIDTH, wrapText } from './output/wrap-text.ts';
 import { printable } from './shell.ts';
 import { isOfService, locateInstance } from './texts/services.ts';
 import { writtenSpec, writtenSpecOf } from './written-service.ts';
@@ -383,5 +385,17 @@ export function eventSection(
   const shown = own.slice(-EVENTS_SHOWN);
   const title =
     own.length > shown.length ? `Events (last ${shown.length} of ${own.length})` : 'Events';
-  return section(title, formatTable(gridOf(eventColumns, shown, context)));
+  const grid = gridOf(eventColumns, shown, context);
+  return section(title, formatTable(context.isTerminal ? withWrappedMessages(grid) : grid));
+}
+
+/** Messages stay readable beside a long subject, even if the table then exceeds the line. */
+const MESSAGE_WIDTH_MIN = 24;
+
+function withWrappedMessages(grid: Grid): Grid {
+  const others = widthsOf(grid).slice(0, -1);
+  const indent = others.reduce((sum, width) => sum + width + COLUMN_GAP, '  '.length);
+  const width = Math.max(MESSAGE_WIDTH_MIN, LINE_WIDTH - indent);
+  const rows = grid.rows.map((row) => row.with(-1, wrapText(row.at(-1) ?? '', width).join('\n')));
+  return { head: grid.head, rows };
 }

@@ -60,7 +60,7 @@ function writtenApplication({ resources, ...spec }: ApplicationView['spec']): ob
   const written = resources.map(({ kind, metadata: { labels, name }, spec }) =>
     writtenResource(kind, name, { labels, spec }),
   );
-  return { ...spec, resources: written };
+  return written.length > 0 ? { ...spec, resources: written } : spec;
 }
 
 function writtenNamespace(spec: NamespaceSpec): object {

@@ -17,10 +17,10 @@ interface Question {
 export async function ask(shell: Shell, { facts, hint, text }: Question): Promise<boolean> {
   const { interrupted, stderr, stdin } = shell;
   if (!stdin.setRawMode || !stderr.isTTY || stdin.readableEnded) {
-    const details = facts.split('\n').map((message) => ({ field: '', message }));
+    const details = [...facts.split('\n'), text].map((message) => ({ field: '', message }));
     throw new HintedError(
       'invalid_request',
-      'it needs an answer, but there is no terminal',
+      'confirmation needed, but there is no terminal',
       details,
       hint,
     );

@@ -48,8 +48,8 @@ type InstanceContext = Omit<ViewContext, 'uses' | 'readings' | 'published' | 'lo
 
 const LEAVING_REASON = {
   scaling: 'the service was scaled down',
-  migrating: 'its replacement is running',
-  updating: 'its replacement is running',
+  migrating: 'it moves to another node',
+  updating: 'an update replaces it',
   deleting: 'the service was deleted',
   replaced: 'it was replaced while its node was offline',
   surplus: 'it is no longer needed',

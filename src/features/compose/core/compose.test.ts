@@ -412,6 +412,14 @@ describe('variables', () => {
   });
 });
 
+it.each(['pw', 'shop-pw'])('an external secret %s cannot be mistaken for a member', (name) => {
+  const text = `services: { web: { image: a, secrets: [pw, shared] } }
+secrets: { pw: { file: pw.txt }, shared: { external: true, name: ${name} } }`;
+  expect(convert(text, { 'pw.txt': 'a' }).problems).toEqual([
+    expect.stringContaining(`pw and the external ${name} would both be the secret shop-pw`),
+  ]);
+});
+
 describe('bad input gives one error', () => {
   const levels = Array.from(
     { length: 9 },

@@ -4,6 +4,7 @@
  */
 import { toName } from '../../../core/base/ids.ts';
 import { escapeTemplates } from '../../../core/model/spec/templates.ts';
+import { scopeName } from '../../../services/applications/core/scoped-names.ts';
 import { type ApplicationDraft, ManifestDraft } from './draft.ts';
 import type { ComposeField } from './field.ts';
 import { cleanPath, folderOf } from './project-files.ts';
@@ -40,7 +41,8 @@ export function convertContents(draft: ManifestDraft, application: ApplicationDr
       if (section === 'secrets' && folderOf(target) !== FOLDERS.secrets)
         item.note(`hides the image's files in ${folderOf(target)}`);
       const external = declared.at('external');
-      if (external.value instanceof Map || external.flag()) useExternal(section, grant);
+      if (external.value instanceof Map || external.flag())
+        useExternal(section, grant, application);
       else if (SOURCES[section].filter((name) => declared.at(name).isSet).length !== 1)
         declared.refuse(`expected exactly one of ${SOURCES[section].join(', ')}`);
       else {
@@ -55,10 +57,17 @@ function fileNameOf(path: string): string {
 }
 
 /** An external secret or config is a Tendril resource that exists outside the application. */
-function useExternal(section: string, { declared, draft, item, key, target }: ContentsGrant): void {
+function useExternal(
+  section: string,
+  { declared, draft, item, key, target }: ContentsGrant,
+  application: ApplicationDraft,
+): void {
   const external = declared.at('external');
   const name = toName(external.at('name').or(declared.at('name')).word() ?? key);
   const kind = section.slice(0, -1);
+  // A reference to the name of a member, with or without the project's name, means that member.
+  if (section === 'secrets')
+    application.claim(kind, scopeName(application.name, name), `the external ${name}`, item);
   item.note(
     `uses the ${kind} ${name}, which must exist and have a value named ${fileNameOf(target)}`,
   );

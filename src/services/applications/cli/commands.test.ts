@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path';
 import { Readable } from 'node:stream';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { CliRig } from '../../../cli/testing/cli-rig.ts';
-import { childView, instanceView, serviceView } from '../../../cli/testing/views.ts';
+import { childView, eventView, instanceView, serviceView } from '../../../cli/testing/views.ts';
 import { must } from '../../../core/base/assert.ts';
 
 let rig: CliRig;
@@ -45,6 +45,27 @@ test('apply and diff name each member that changes, and history has the values',
   const history = await outputOf('history app shop');
   expect(history).toContain('  service/shop-web changed\n    image: web:1 -> web:2\n');
   expect(history).toMatch(/^3 .* rollback to version 1$/m);
+});
+
+test('history names a changed file, and it and describe fit into 80 columns', async () => {
+  for (const version of ['1', '2']) {
+    await write('shop/app.conf', version);
+    await write('shop/conf/theme', version);
+    const image = `registry.example.com/the-shop-team/web:2026.12.${version}`;
+    await apply({ web: { image, volumes: ['./app.conf:/app.conf', './conf:/conf:ro'] } });
+  }
+  const history = await outputOf('history shop');
+  expect(history).toContain('files[/app.conf].text: 1 -> 2\n');
+  expect(history).toContain('-> registry.example.com/the-shop-team/web:2026.12.2\n');
+  rig.backend.stageEvent(eventView({ subject: 'application/shop', message: 'word '.repeat(30) }));
+  const { stdout } = await rig.run('describe shop', { terminal: true, env: { NO_COLOR: '1' } });
+  expect(stdout.match(/word/g)).toHaveLength(30);
+  expect(history + stdout).not.toMatch(/.{81}/);
+});
+
+test('the diff of a new application lists its members, not an empty list', async () => {
+  await apply(FIRST, '--dry-run');
+  expect(await outputOf('diff -f shop')).not.toContain('resources: []');
 });
 
 test('the output of get -o yaml can be applied again, also in a namespace', async () => {
@@ -157,6 +178,16 @@ test.each([
   expect((await apply(services, '', { terminal: true, stdin: 'n\n' }, folder)).code).toBe(1);
   expect(rig.backend.submitted).toHaveLength(length);
   expect((await apply(services, '--yes', {}, folder)).code).toBe(0);
+});
+
+test('a renamed application pairs the volumes of services with the same name', async () => {
+  const services = { db: database('data'), migrate: { image: 'postgres:16' } };
+  await apply(services);
+  for (const name of ['shop/data', 'shop-migrate/image-volumes'])
+    rig.backend.keptVolumes.push({ name, id: 'used', child: 'n1', instance: null, createdAtMs: 0 });
+  const { stderr } = await apply(services, '--dry-run', {}, 'till');
+  expect(stderr).toContain('till-migrate/image-volumes would start empty');
+  expect(stderr).not.toContain('till-db/');
 });
 
 test('a first volume needs an answer if the service has data in the VOLUME of its image', async () => {

@@ -6,6 +6,7 @@ import { type CellContext, gridOf, toColumn } from '../../../cli/output/columns.
 import { type Field, formatFields, section } from '../../../cli/output/fields.ts';
 import { toneOf } from '../../../cli/output/painter.ts';
 import { formatTable } from '../../../cli/output/table.ts';
+import { LINE_WIDTH, wrapText } from '../../../cli/output/wrap-text.ts';
 import { printable } from '../../../cli/shell.ts';
 import { versionState } from '../../../cli/texts/services.ts';
 import { formatLabels, type KindColumn } from '../../../core/kinds/kind.ts';
@@ -15,6 +16,7 @@ import type { ApplicationVersionView, ApplicationView, MemberChange } from '../c
 
 /** The changed fields of one member that `history` shows without `-o wide`. */
 const FIELDS_SHOWN = 5;
+const HASH_SHOWN = 12;
 
 const SERVICE_COLUMNS: readonly KindColumn<ApplicationView['services'][number]>[] = [
   { head: 'NAME', value: ({ name }) => name },
@@ -81,8 +83,10 @@ export function formatHistory(
   const [header, ...lines] = formatTable({ head, rows }).split('\n');
   const blocks = versions.flatMap(({ changes, reason }, at) => [
     lines[at],
-    ...changes.flatMap((change) => describeChange(change, wide ? Infinity : FIELDS_SHOWN)),
-    ...(reason ? [`  failed: ${onOneLine(reason)}`] : []),
+    ...changes.flatMap((change) => describeChange(change, wide)),
+    ...(reason
+      ? [`  failed: ${wrapText(onOneLine(reason), LINE_WIDTH - 10).join('\n          ')}`]
+      : []),
   ]);
   return `${[header, ...blocks].join('\n')}\n`;
 }
@@ -92,17 +96,28 @@ function describeCause({ cause, sameAs }: ApplicationVersionView): string {
   return `${cause === 'failure' ? 'automatic rollback' : 'rollback'} to version ${sameAs}`;
 }
 
-function describeChange(change: MemberChange, fieldsMax: number): string[] {
+function describeChange(change: MemberChange, wide: boolean): string[] {
   const { effect, fields } = change;
-  const shown = (value: string | null) => (value === null ? '(none)' : onOneLine(value));
-  const lines = fields.slice(0, fieldsMax).map(({ after, before, field }) =>
-    // Hidden and shortened values can look equal although they differ.
-    before === after
-      ? `${onOneLine(field)} changed`
-      : `${onOneLine(field)}: ${shown(before)} -> ${shown(after)}`,
-  );
+  const fieldsMax = wide ? Infinity : FIELDS_SHOWN;
+  const lines = fields.slice(0, fieldsMax).flatMap((field) => describeField(field, wide));
   if (fields.length > fieldsMax) lines.push(`and ${fields.length - fieldsMax} more; see -o wide`);
   return [`  ${referenceTo(change)} ${effect}`, ...lines.map((line) => `    ${line}`)];
+}
+
+/** Without `wide`, the lines fit into `LINE_WIDTH` with their indentation. */
+function describeField({ after, before, field }: MemberChange['fields'][number], wide: boolean) {
+  const name = onOneLine(field);
+  // Hidden and shortened values can look equal although they differ.
+  if (before === after) return [`${name} changed`];
+  const [from = '', to = ''] = [before, after].map((value) => {
+    if (value === null) return '(none)';
+    return field === 'sha256' && !wide ? value.slice(0, HASH_SHOWN) : onOneLine(value);
+  });
+  const line = `${name}: ${from} -> ${to}`;
+  if (wide || line.length <= LINE_WIDTH - 4) return [line];
+  const width = LINE_WIDTH - 9;
+  const cut = (text: string) => (text.length > width ? `${text.slice(0, width - 1)}…` : text);
+  return [`${name}:`, `     ${cut(from)}`, `  -> ${cut(to)}`];
 }
 
 function onOneLine(text: string): string {

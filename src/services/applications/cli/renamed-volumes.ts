@@ -18,6 +18,8 @@ interface VolumeUse {
   readonly volume: string;
   /** The path in the container or, for the `VOLUME`s of an image, its repository. */
   readonly purpose: string;
+  /** The name of the service without that of its application. */
+  readonly member: string;
 }
 
 /** Asks the user about each such rename, and throws unless all are wanted. */
@@ -37,9 +39,11 @@ export async function confirmRenames(preparation: Preparation, written: Resource
   const renames = before
     .filter((old) => used.has(old.volume) && lacks(after, old))
     .flatMap((old) => {
-      const fresh = after.find(
+      const candidates = after.filter(
         (one) => one.purpose === old.purpose && !used.has(one.volume) && lacks(before, one),
       );
+      // A database and its migration often have the same image.
+      const fresh = candidates.find((one) => one.member === old.member) ?? candidates[0];
       return fresh
         ? `The volume ${fresh.volume} would start empty; the data stays in ${old.volume}.`
         : [];
@@ -97,14 +101,22 @@ function describeCoveredImageVolumes(
 }
 
 function usesOf(application: string, members: readonly ListedMember[]): VolumeUse[] {
+  const memberOf = (service: string) => service.slice(shortName(application).length);
   const nameOf = volumeNamer(application);
   return servicesOf(members).flatMap(({ name, spec }) => [
     ...spec.volumes.map((one) => ({
       volume: nameOf(one.owner ?? name, one.name),
       purpose: one.path,
+      member: memberOf(name),
     })),
     ...(spec.runtime === 'container'
-      ? [{ volume: nameOf(name, IMAGE_VOLUMES), purpose: repositoryOf(spec.image) }]
+      ? [
+          {
+            volume: nameOf(name, IMAGE_VOLUMES),
+            purpose: repositoryOf(spec.image),
+            member: memberOf(name),
+          },
+        ]
       : []),
   ]);
 }

@@ -164,10 +164,29 @@ function findChanges(before: readonly StoredMember[], after: readonly StoredMemb
     if (!old) return [{ kind, name, effect: 'added', fields: [] }];
     if (isSameResource(member, old)) return [];
     const { changes } = differenceOf(fieldsOf(old), fieldsOf(member), HIDDEN_FIELD);
-    return [{ kind, name, effect: 'changed', fields: [...changes] }];
+    return [
+      {
+        kind,
+        name,
+        effect: 'changed',
+        fields: changes.map((one) => withFilePath(one, old, member)),
+      },
+    ];
   });
   const removed = before
     .filter((member) => !find(after, member))
     .map(({ kind, name }): MemberChange => ({ kind, name, effect: 'removed', fields: [] }));
   return [...changed, ...removed];
+}
+
+/** Replaces the index in `files[0].text` with the path, if both versions have that file there. */
+function withFilePath(change: MemberChange['fields'][number], ...members: readonly StoredMember[]) {
+  const field = change.field.replace(/^files\[(\d+)\]/, (whole, index: string) => {
+    // The cast is safe, because only the spec of a program has `files`.
+    const [before, after] = members.map(
+      ({ spec }) => (spec as { files?: { path: string }[] }).files?.[Number(index)]?.path,
+    );
+    return before !== undefined && before === after ? `files[${before}]` : whole;
+  });
+  return { ...change, field };
 }
