@@ -461,6 +461,17 @@ describe('bad input gives one error', () => {
     expect(convert(text, files).problems).toEqual([expect.stringContaining(expected)]);
   });
 
+  it.each([
+    [']'.repeat(50_000), 'at most 40000 YAML tokens'],
+    [`x-a: "${'\\q'.repeat(50_000)}"`, 'at most 40000 YAML tokens'],
+    ['include: [long.yaml, long.yaml]', 'at most 40000 YAML tokens'],
+    [`x-0: &a0 a\n${levels.slice(0, 5).join('\n')}`, 'the maximum is 40000 values'],
+  ])('per-site case %#, which would block the orchestrator', (text, expected) => {
+    const long = { 'long.yaml': `x-a: |\n${' a\n'.repeat(30_000)}` };
+    const { problems } = convert(text, long, { target: { isPerSite: true } });
+    expect(problems).toEqual([expect.stringContaining(expected)]);
+  });
+
   describe.each([
     (path: string) => `include: [${path}]`,
     (path: string) => services({ a: `env_file: ${path}` }),

@@ -89,7 +89,7 @@ export function convertCompose(
   input: ComposeInput,
   used = new Set<string>(),
 ): Result<ComposeApplication, readonly ComposeFinding[]> {
-  const findings = new ComposeFindings(input.standIn);
+  const findings = new ComposeFindings(input.standIn, input.target?.isPerSite === true);
   try {
     const application = convertProject(input, findings, used);
     const variables = [...used].sort();

@@ -27,21 +27,36 @@ export class ComposeFindings {
   readonly unset = new Map<string, Omit<ComposeFinding, 'message'>>();
   /** See `ComposeInput.standIn`. */
   readonly standIn: string | undefined;
+  readonly #isPerSite: boolean;
   #values = 0;
   #characters = 0;
+  #tokens = 0;
 
-  constructor(standIn?: string) {
+  constructor(standIn: string | undefined, isPerSite: boolean) {
     this.standIn = standIn;
+    this.#isPerSite = isPerSite;
+  }
+
+  /** Counts the YAML tokens of a per-site project, before they are parsed. Throws like `count`. */
+  countTokens(file: ComposeField, tokens: Iterable<string>): void {
+    const max = composeLimits.composePerSiteValues;
+    for (const token of this.#isPerSite ? tokens : []) {
+      // Each line and each escape sequence of a string costs the parser as much as a token.
+      this.#tokens += token === '\n' ? 1 : token.split(/[\n\\]/, max + 1).length;
+      if (this.#tokens > max)
+        file.stop(`a per-site project has at most ${max} YAML tokens; split it into two projects`);
+    }
   }
 
   /** Counts a value against the limits. Throws `ConversionStopped` above them. */
   count(field: ComposeField, characters: number): void {
     this.#values += 1;
     this.#characters += characters;
-    const { composeCharacters, composeValues } = composeLimits;
-    if (this.#values > composeValues || this.#characters > composeCharacters)
+    const { composeCharacters, composePerSiteValues, composeValues } = composeLimits;
+    const valuesMax = this.#isPerSite ? composePerSiteValues : composeValues;
+    if (this.#values > valuesMax || this.#characters > composeCharacters)
       field.stop(
-        `the project is too large once aliases and variables are expanded; the maximum is ${composeValues} values and ${composeCharacters} characters`,
+        `the project is too large once aliases and variables are expanded; the maximum is ${valuesMax} values and ${composeCharacters} characters`,
       );
   }
 }

@@ -4,7 +4,12 @@ export const composeLimits = {
    * Protects the memory and the CPU of the converter from a YAML bomb.
    */
   composeValues: 200_000,
-  /** Characters of those values after variable substitution. Protects memory in the same way. */
+  /**
+   * The same for a per-site project, and also the number of YAML tokens in its files. An orchestrator
+   * converts such a project without a pause, so this limit protects its heartbeats.
+   */
+  composePerSiteValues: 40_000,
+  /** Characters of the files, and of their values after variable substitution. Protects memory. */
   composeCharacters: 8 * 1024 * 1024,
   /** Levels of nesting in a Compose file, and steps in a chain of `extends`. Protects the stack. */
   composeDepth: 40,

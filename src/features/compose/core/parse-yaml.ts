@@ -10,6 +10,7 @@ import {
   isNode,
   isScalar,
   isSeq,
+  Lexer,
   LineCounter,
   type Node,
   parseAllDocuments,
@@ -37,6 +38,7 @@ export function parseComposeYaml(text: string, document: SourceDocument): Compos
     new ComposeField(null, originAt(offset, [])).stop(message);
   if (text.length > limits.manifestBytes)
     stop(0, `has more than ${limits.manifestBytes} characters`);
+  document.findings.countTokens(new ComposeField(null, originAt(0, [])), new Lexer().lex(text));
   try {
     // The failsafe schema leaves scalars as strings. The library's check for duplicate keys is off,
     // because it takes quadratic time.
