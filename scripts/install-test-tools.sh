@@ -82,8 +82,10 @@ if [ ! -e "$policy" ]; then
 fi
 
 install() {
+  # A machine of CI is discarded after the run, so dpkg need not sync each file.
   # shellcheck disable=SC2086
-  DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends $packages
+  DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends \
+    ${CI:+-o Dpkg::Options::=--force-unsafe-io} $packages
 }
 # The package lists may be absent or old, so they are fetched when the first try fails.
 said=$( (install || { apt-get update -qq && install; }) 2>&1) || {

@@ -7,7 +7,7 @@
  *    what lint finds.
  *  - FILTER ...: only the test files whose path contains a filter, from any tier.
  *
- * Tests run against real programs. Missing ones are installed first.
+ * Tests run against real programs. Missing ones are installed before the tests start.
  */
 import { chmodSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -70,14 +70,17 @@ if (flag === '--long') process.env.TENDRIL_TEST_SERIES = 'long';
 process.env.PATH += ':/usr/sbin:/sbin';
 
 installDependencies();
-if (only === null && mode.needsTools) {
-  const code = await run('sh', ['scripts/install-test-tools.sh']);
-  // The chosen tests may not need the missing programs.
-  if (code !== 0 && filters.length === 0) process.exit(code);
-}
+// Only the tests need these programs, so the other steps run during the installation.
+const toolsInstallation =
+  only === null && mode.needsTools ? run('sh', ['scripts/install-test-tools.sh']) : 0;
 
 let failedStep = null;
 for (const name of only === null ? mode.steps : [only]) {
+  // The chosen tests may not need the missing programs.
+  if (name === 'tests' && (await toolsInstallation) !== 0 && filters.length === 0) {
+    process.stderr.write('The tests cannot run on this machine, for the reason shown above.\n');
+    process.exit(1);
+  }
   const startMs = performance.now();
   process.stderr.write(`== ${name}\n`);
   const code = await steps[name]();
@@ -90,6 +93,7 @@ for (const name of only === null ? mode.steps : [only]) {
     break;
   }
 }
+await toolsInstallation;
 if (only === null || only === 'tests') report();
 
 /** The counts are the last line. A failed step before the tests counts as one failure. */
