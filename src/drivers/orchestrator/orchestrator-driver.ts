@@ -288,11 +288,13 @@ export class OrchestratorDriver {
   }
 
   #setParentState(connected: boolean, problem: string): void {
-    if (connected !== this.parentConnected)
+    // A failed attempt to reconnect is no new outage, but its reason may be new.
+    if (connected !== this.parentConnected || this.parentSinceMs === 0)
+      this.parentSinceMs = this.#components.clock.nowMs();
+    if (connected !== this.parentConnected || problem !== this.parentProblem)
       this.#components.logger.info({ connected, problem }, 'link to parent');
     this.parentConnected = connected;
     this.parentProblem = problem;
-    this.parentSinceMs = this.#components.clock.nowMs();
   }
 
   #take(input: OrchestratorInput): void {
