@@ -16,6 +16,9 @@ import { createAgent } from '../../io/http-client.ts';
  */
 const DIAL_TIMEOUT_MS = 7_000;
 
+/** A stream can be quiet for hours, and some NATs forget a connection after 30 s. */
+const KEEPALIVE_MS = 20_000;
+
 export const STREAMS_PATH = '/v1/streams/';
 export const REPLICA_STREAMS_PATH = '/v1/replicas/streams/';
 
@@ -53,6 +56,7 @@ function openStream(url: URL, tls: ConnectionOptions): Promise<Duplex> {
     // time.
     generateMask: (key) => key.fill(0),
   });
+  webSocket.once('upgrade', ({ socket }) => socket.setKeepAlive(true, KEEPALIVE_MS));
   const stream = createWebSocketStream(webSocket);
   webSocket.once('close', () => stream.destroy());
   return new Promise((resolve, reject) => {
