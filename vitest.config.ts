@@ -4,6 +4,12 @@ import { defineConfig } from 'vitest/config';
 // They connect to no server outside of this machine.
 delete process.env.NODE_EXTRA_CA_CERTS;
 
+// The servers of the tests are in network namespaces, which a developer's proxy cannot reach.
+process.env.NO_PROXY = [
+  process.env.NO_PROXY || process.env.no_proxy || '',
+  '198.18.0.0/15,192.168.0.0/16,172.16.0.0/12,10.0.0.0/8',
+].join();
+
 const childProfiles = process.env.TENDRIL_TEST_CHILD_PROFILES;
 
 /** Some of these change the environment of their process, or load broken copies of the sources. */

@@ -39,6 +39,8 @@ systemd-nspawn:systemd-container
 qemu-system-aarch64:qemu-system-arm
 qemu-img:qemu-utils
 strace:strace
+tinyproxy:tinyproxy-bin
+squid:squid-openssl
 "
 
 programs=''

@@ -19,7 +19,8 @@ import {
 import type { Socket, TcpNetConnectOpts } from 'node:net';
 import { type Duplex, finished, Readable } from 'node:stream';
 import type { ConnectionOptions } from 'node:tls';
-import { dial } from './dial.ts';
+import { addressOf, dial } from './dial.ts';
+import { findProxy } from './proxy-settings.ts';
 
 /**
  * The maximum number of informational responses, such as "103 Early Hints", before the final
@@ -38,6 +39,11 @@ export interface HttpRequest {
   readonly headers?: OutgoingHttpHeaders | undefined;
   /** A stream is sent as it arrives. */
   readonly body?: string | Uint8Array | Readable | undefined;
+  /**
+   * Whether the server is outside Tendril, such as a webhook, so that `HTTP_PROXY` applies to an
+   * `http:` URL. Probes of instances must not leave the machine. `HTTPS_PROXY` always applies.
+   */
+  readonly isExternal?: boolean | undefined;
   readonly tls?: ConnectionOptions | undefined;
   /** A connection pool from `createAgent`. By default, each request opens its own connection. */
   readonly agent?: Agent | undefined;
@@ -162,7 +168,18 @@ function openRequest(request: HttpRequest): ClientRequest {
   const isSecure = to instanceof URL && to.protocol === 'https:';
   options.agent = request.agent ?? createAgent(isSecure ? 'https:' : 'http:');
   if (!(to instanceof URL)) return httpRequest({ ...options, socketPath: to.socketPath });
-  return isSecure ? httpsRequest(to, { ...request.tls, ...options }) : httpRequest(to, options);
+  if (isSecure) return httpsRequest(to, { ...request.tls, ...options });
+  return httpRequest(to, request.isExternal ? addressToProxy(to, options) : options);
+}
+
+/** A proxy is sent the absolute URL of a plain request (RFC 9112, section 3.2.2). */
+function addressToProxy(to: URL, options: RequestOptions): RequestOptions {
+  const proxy = findProxy('http', addressOf(to, 80));
+  if (proxy === null) return options;
+  const { authorization, host: hostname, port } = proxy;
+  const own = { host: to.host, ...(authorization && { 'proxy-authorization': authorization }) };
+  const path = to.origin + (options.path ?? to.pathname + to.search);
+  return { ...options, hostname, port, path, headers: { ...options.headers, ...own } };
 }
 
 /**

@@ -4,6 +4,7 @@ import {
   UNTRUSTED_CERTIFICATE,
 } from '../core/base/certificate-verdicts.ts';
 import { NoResponse } from './http-client.ts';
+import { ProxyError } from './proxy-settings.ts';
 import { systemCode } from './system-code.ts';
 
 const PROBLEMS: Readonly<Record<string, string>> = {
@@ -23,6 +24,7 @@ const PROBLEMS: Readonly<Record<string, string>> = {
  */
 export function describeHttpFailure(error: unknown): string {
   if (error instanceof NoResponse) return 'no response';
+  if (error instanceof ProxyError) return error.message;
   const code = systemCode(error);
   if (UNTRUSTED_CERTIFICATE.has(code)) return 'its certificate is signed by an unknown CA';
   if (CERTIFICATE_OUT_OF_DATE.has(code)) return 'its certificate has expired or is not yet valid';

@@ -51,6 +51,7 @@ export async function askProvider<Answer>(
 async function send(url: string, form: Readonly<Record<string, string>> | undefined) {
   const response = await sendRequest({
     to: new URL(url),
+    isExternal: true,
     method: form ? 'POST' : 'GET',
     headers: {
       accept: 'application/json',

@@ -12,6 +12,7 @@ import { isServerAddress } from '../../core/base/urls.ts';
 import { CodedError, ERRORS, type ErrorCode } from '../../core/model/errors.ts';
 import { LEADER_HEADER } from '../../core/model/messages/leadership.ts';
 import { addressOf, dial } from '../../io/dial.ts';
+import { ProxyError } from '../../io/proxy-settings.ts';
 import { streamOf } from './web-socket-stream.ts';
 
 /** The authority, the client's certificate and key, and the check of the server's identity. */
@@ -160,6 +161,7 @@ class ConnectionDiagnosis {
     if (this.#refusal) return `${this.#where} refused the link ${this.#refusal}`;
     const code = this.#first?.code ?? '';
     const message = this.#first?.message ?? '';
+    if (this.#first instanceof ProxyError) return `${this.#where} cannot be reached: ${message}`;
     const unreachable = UNREACHABLE[code];
     if (unreachable !== undefined && !this.#secured)
       return `${this.#where} cannot be reached: ${unreachable} (${code})`;

@@ -1,6 +1,7 @@
 /**
  * Converts a failed request to a replica into a CodedError, from Node's error or from the response.
  */
+
 import type { IncomingMessage } from 'node:http';
 import {
   CERTIFICATE_OUT_OF_DATE,
@@ -14,6 +15,7 @@ import {
   withoutTitle,
 } from '../../core/model/errors.ts';
 import { LEADER_HEADER } from '../../core/model/messages/leadership.ts';
+import { ProxyError } from '../../io/proxy-settings.ts';
 
 /** A request that did not get a 2xx response. */
 export class Failure extends Error {
@@ -73,7 +75,8 @@ export function connectionFailure(
       'lost',
       timeout === '' ? new StreamBroken(server, error) : unreachable(server, timeout, error),
     );
-  const reason = timeout || (REASONS[code] ?? `the connection failed (${code})`);
+  const known = error instanceof ProxyError ? error.message : REASONS[code];
+  const reason = timeout || (known ?? `the connection failed (${code})`);
   return new Failure('unsent', unreachable(server, reason, error));
 }
 

@@ -13,6 +13,7 @@ import { formatAge } from '../output/age.ts';
 import type { Shell } from '../shell.ts';
 import type { Check } from './check.ts';
 import { checkGroup, isLeaderless } from './group-checks.ts';
+import { checkPath } from './path-checks.ts';
 
 const DAY_MS = 86_400_000;
 /**
@@ -77,7 +78,8 @@ export async function checkConnection(shell: Shell, flags: ConnectionFlags): Pro
           'Check the network between them. The site keeps running and reconnects automatically.',
       });
   } catch (error) {
-    checks.push(failed(checks.some((check) => check.name === 'reach') ? 'token' : 'reach', error));
+    if (checks.some((check) => check.name === 'reach')) checks.push(failed('token', error));
+    else checks.push(failed('reach', error), ...(await checkPath(target.server)));
   } finally {
     await client.close();
   }

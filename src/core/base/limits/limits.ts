@@ -121,6 +121,8 @@ export const limits = {
   healthCheckMaxMs: 3_600_000,
   /** Size of the response headers of a health check. Protects the node's memory. */
   healthHeaderBytes: 16 * 1024,
+  /** Size of the headers with which an HTTP proxy responds to CONNECT. Protects memory. */
+  proxyHeaderBytes: 16 * 1024,
   /**
    * Output of a health check command. Protects the node's CPU: further output is read slowly, so
    * the command may time out.

@@ -12,6 +12,7 @@ export const webhook: Webhook = {
     try {
       const response = await sendRequest({
         to: new URL(address),
+        isExternal: true,
         method: 'POST',
         headers: { 'content-type': 'application/json', 'user-agent': 'tendril' },
         body,

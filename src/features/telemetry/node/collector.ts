@@ -69,6 +69,7 @@ export async function postToCollector(
   try {
     const response = await sendRequest({
       to: new URL(endpoint.replace(/\/$/, '') + path),
+      isExternal: true,
       method: 'POST',
       headers: {
         'user-agent': 'tendril',
