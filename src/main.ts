@@ -13,12 +13,19 @@ declare const TENDRIL_VERSION: string;
 /** The path of the script, relative to this file. */
 declare const TENDRIL_COMMANDS_SCRIPT: string;
 
+/** The time in which the last output can be written. */
+const EXIT_GRACE_MS = 1_000;
+
 // Ignore SIGUSR1. By default, Node responds to it by opening a debugger that any local user can
 // connect to. Administrators may well send it, because other programs use it to reopen their logs.
 process.on('SIGUSR1', () => undefined);
 
 const words = process.argv.slice(2);
-const { start } = NODE_COMMANDS.some((command) => isCalled(command, words))
+const isNodeCommand = NODE_COMMANDS.some((command) => isCalled(command, words));
+const { start } = isNodeCommand
   ? await import('./start.ts')
   : loadScript<typeof Start>(new URL(TENDRIL_COMMANDS_SCRIPT, import.meta.url)).exports;
 process.exitCode = await start(words, TENDRIL_VERSION);
+// A start that fails halfway may leave a socket or a timer behind. The process must still exit, or
+// its service manager would consider the node active and never restart it.
+if (isNodeCommand) setTimeout(() => process.exit(), EXIT_GRACE_MS).unref();

@@ -25,28 +25,36 @@ export interface ParentLinkListener {
 
 export class ParentLink {
   readonly #components: ParentLinkComponents;
-  readonly #listener: ParentLinkListener;
+  readonly #owner: ParentLinkListener;
+  #listener: ParentLinkListener | null = null;
 
   constructor(components: ParentLinkComponents, listener: ParentLinkListener) {
     this.#components = components;
-    this.#listener = listener;
+    this.#owner = listener;
   }
 
-  open(): void {
+  /** If the link is already open, a new session begins, which `listener` gets from its start. */
+  open(listener = this.#owner): void {
+    const isOpen = this.#listener !== null;
+    this.#listener = listener;
+    if (isOpen) {
+      this.reopen('the node has recovered its assignments');
+      return;
+    }
     this.#components.uplink.open({
       opened: () => {
-        this.#listener.opened(this.#components.newSessionId());
+        this.#listener?.opened(this.#components.newSessionId());
       },
       received: (message) => {
         if (message.type === 'stream') {
-          this.#listener.streamRequested(message.id);
+          this.#listener?.streamRequested(message.id);
           return;
         }
         if (message.orchestrators) this.#components.onOrchestrators?.(message.orchestrators);
-        this.#listener.desiredReceived(message);
+        this.#listener?.desiredReceived(message);
       },
       closed: (reason, silentMs = 0) => {
-        this.#listener.closed(reason, silentMs);
+        this.#listener?.closed(reason, silentMs);
       },
     });
   }

@@ -3,7 +3,7 @@
  * the uplink, and streams.
  */
 
-import { randomBytes } from 'node:crypto';
+import { createPrivateKey, randomBytes, X509Certificate } from 'node:crypto';
 import type { Duplex } from 'node:stream';
 import * as z from 'zod/mini';
 import { MqttUplink } from '../adapters/mqtt/uplink.ts';
@@ -328,16 +328,21 @@ async function tryEach<T>(
 }
 
 async function readIdentity(store: Store): Promise<ChildIdentity> {
+  const read = async (name: string, parse: (pem: string) => unknown) => {
+    const pem = (await readText(store, name)) ?? '';
+    try {
+      parse(pem);
+      return pem;
+    } catch (cause) {
+      const problem = `this node has joined, but documents/${name} is missing or unreadable`;
+      throw new CodedError('data_dir_corrupt', problem, [], cause);
+    }
+  };
   const [keyPem, certificatePem, caPem] = await Promise.all([
-    readText(store, KEY),
-    readText(store, CERTIFICATE),
-    readText(store, PARENT_CA),
+    read(KEY, createPrivateKey),
+    read(CERTIFICATE, (pem) => new X509Certificate(pem)),
+    read(PARENT_CA, (pem) => new X509Certificate(pem)),
   ]);
-  if (keyPem === null || certificatePem === null || caPem === null)
-    throw new CodedError(
-      'data_dir_corrupt',
-      'this node has joined, but its key or its certificate is missing',
-    );
   return { keyPem, certificatePem, caPem };
 }
 

@@ -65,6 +65,38 @@ test('learns from its parent how long unused images stay', async () => {
   expect(told).toEqual([60_000, null]);
 });
 
+test('agent/damage-stops-nothing: a node fetches damaged assignments before it acts', async () => {
+  const spec = serviceSpecSchema.parse({ runtime: 'process', command: ['true'] });
+  const documents = new Map([['assignments.json', new Uint8Array()]]);
+  const steps: string[] = [];
+  const desired = { type: 'desired', session: 's', epoch: 'e', from: 0, to: 1 } as const;
+  const set = [{ id: 'web-1', service: 'web', spec }];
+  const uplink: Uplink = {
+    open: (listener) => {
+      listener.closed('offline');
+      listener.opened();
+      listener.received({ ...desired, more: false, set, unset: [], heartbeatMs: 1_000 });
+    },
+    send: ({ type }) => steps.push(type),
+    reopen: () => steps.push('reopen'),
+    close: async () => undefined,
+  };
+  const driver = testDriver([], {
+    parent: { uplink, newSessionId: () => 's' },
+    runtimes: [testRuntime({})],
+    store: {
+      read: async (name) => documents.get(name) ?? null,
+      write: async (name, content) => void documents.set(name, content as Uint8Array<ArrayBuffer>),
+      remove: async (name) => void documents.delete(name),
+    },
+  });
+  await driver.start();
+  await driver.close();
+  expect(steps).toEqual(['hello', 'reopen']);
+  expect(driver.core.assignments).toMatchObject([{ id: 'web-1' }]);
+  expect(new TextDecoder().decode(documents.get('assignments.json'))).toContain('web-1');
+});
+
 test('the reason of a failure has no secret of the instance', async () => {
   const used = [{ name: 'db', onChange: 'restart', isImageLogin: false, digest: 'd' } as const];
   const sealed = { used, texts: [JSON.stringify([{ PASSWORD: 'tiger' }])] };

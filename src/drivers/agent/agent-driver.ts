@@ -2,6 +2,7 @@
  * Runs an agent: gives it one input at a time and carries out its effects through the ports. The
  * outcomes of the effects are inputs again. The parts are
  *  - `assignments-file.ts`: the desired state on disk,
+ *  - `damaged-documents.ts`: what happens if the disk has damaged such a document,
  *  - `instance-runner.ts`: the effects on instances,
  *  - `instance-hooks.ts`: their networks, volumes, devices and secrets,
  *  - `health-checker.ts`: their health checks,
@@ -36,6 +37,7 @@ import { SecretOpener } from '../secrets/secret-opener.ts';
 import type { AgentDriverComponents } from './agent-driver-components.ts';
 import { AssignmentsFile } from './assignments-file.ts';
 import { assignmentCompleter, type CompleteAssignment } from './complete-assignment.ts';
+import { fetchAssignments } from './damaged-documents.ts';
 import { DiskGuard } from './disk-guard.ts';
 import { HealthChecker } from './health-checker.ts';
 import { InstanceHooks } from './instance-hooks.ts';
@@ -109,7 +111,8 @@ export class AgentDriver {
     this.#starts = new StartTracker(clock, startNotes);
     this.#secrets = new SecretOpener(secrets);
     this.#retries = new Retries({ clock, logger });
-    this.#file = new AssignmentsFile({ store, retries: this.#retries }, () => this.#measureDisk());
+    const documents = { logger, store, retries: this.#retries };
+    this.#file = new AssignmentsFile(documents, () => this.#measureDisk());
     this.#runtimes = new NodeRuntimes(
       { ...components, output },
       {
@@ -118,7 +121,7 @@ export class AgentDriver {
         failed: this.#failed,
       },
     );
-    this.#labels = new NodeLabels({ store, retries: this.#retries }, init);
+    this.#labels = new NodeLabels(documents, init);
     this.#networks = this.#createNetworks();
     this.#devices = this.#createDevices();
     this.volumes = this.#createVolumes();
@@ -142,6 +145,7 @@ export class AgentDriver {
     });
     this.#contents = new NodeContentsDriver({
       ...components.contents,
+      logger,
       retries: this.#retries,
       node: this.#labels,
       open: secrets.open,
@@ -154,11 +158,16 @@ export class AgentDriver {
     this.#parentLink = this.#createParentLink();
   }
 
-  /** Restores the instances without any orchestrator, then connects to the parent. */
+  /**
+   * Restores the instances without any orchestrator, then connects to the parent. Only if the saved
+   * assignments are damaged does it wait for the parent first.
+   */
   async start(): Promise<void> {
     await this.#labels.restore();
     await this.#networks.restore();
-    const saved = await this.#file.read();
+    const saved = await this.#file.read(() =>
+      fetchAssignments(this.#components, this.#parentLink, this.#init),
+    );
     const found = await this.#runtimes.open(this.#init.runtimes);
     const running = new Set(found.flatMap((instance) => (instance.running ? instance.id : [])));
     const assigned = (saved?.assignments ?? []).map(({ id }) => id);

@@ -5,23 +5,23 @@ import {
   writeStoredAssignments,
 } from '../../core/agent/stored-assignments.ts';
 import { CodedError } from '../../core/model/errors.ts';
-import type { Store } from '../../ports/store.ts';
 import type { Retries } from '../retries.ts';
+import { type DocumentComponents, readCopy } from './damaged-documents.ts';
 
 const DOCUMENT = 'assignments.json';
 
 export class AssignmentsFile {
-  readonly #store: Store;
+  readonly #documents: DocumentComponents;
   readonly #retries: Retries;
   readonly #diskFullChanged: () => void;
   #isDiskFull = false;
 
   /** `diskFullChanged` is called whenever `isDiskFull` has changed. */
   constructor(
-    components: { readonly store: Store; readonly retries: Retries },
+    components: DocumentComponents & { readonly retries: Retries },
     diskFullChanged: () => void,
   ) {
-    this.#store = components.store;
+    this.#documents = components;
     this.#retries = components.retries;
     this.#diskFullChanged = diskFullChanged;
   }
@@ -31,10 +31,16 @@ export class AssignmentsFile {
     return this.#isDiskFull;
   }
 
-  /** Reads the saved desired state, or returns null if none was ever saved. */
-  async read(): Promise<StoredAssignments | null> {
-    const content = await this.#store.read(DOCUMENT);
-    return content ? readStoredAssignments(new TextDecoder().decode(content)) : null;
+  /**
+   * Reads the saved desired state, or returns null if none was ever saved. A damaged document stays
+   * until `fetch` has supplied its replacement, because a missing one means that nothing should run.
+   */
+  async read(fetch: () => Promise<StoredAssignments>): Promise<StoredAssignments | null> {
+    const saved = await readCopy(this.#documents, DOCUMENT, readStoredAssignments);
+    if (saved !== 'damaged') return saved;
+    const fetched = await fetch();
+    await this.write(fetched);
+    return fetched;
   }
 
   /**
@@ -49,7 +55,7 @@ export class AssignmentsFile {
   async #tryWrite(content: Uint8Array): Promise<void> {
     const wasDiskFull = this.#isDiskFull;
     try {
-      await this.#store.write(DOCUMENT, content);
+      await this.#documents.store.write(DOCUMENT, content);
       this.#isDiskFull = false;
     } catch (error) {
       this.#isDiskFull = error instanceof CodedError && error.code === 'disk_full';

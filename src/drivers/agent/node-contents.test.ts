@@ -26,6 +26,7 @@ beforeEach(() => {
 async function start(open = (text: string) => text): Promise<NodeContentsDriver> {
   const driver = new NodeContentsDriver({
     files,
+    logger: silentLogger,
     node: { name: 'n1', labels },
     open,
     store: new MemoryStore(disk),

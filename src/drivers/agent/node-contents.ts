@@ -4,7 +4,6 @@
  */
 import * as z from 'zod/mini';
 import { isEqual } from '../../core/base/equal.ts';
-import { parseJson } from '../../core/base/parse-json.ts';
 import { tolerant } from '../../core/model/compatibility.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { reportedReason } from '../../core/model/messages/messages.ts';
@@ -19,6 +18,7 @@ import type { NodeFiles } from '../../ports/node-files.ts';
 import type { Store } from '../../ports/store.ts';
 import type { Retries } from '../retries.ts';
 import { openTexts } from '../secrets/sealed-texts.ts';
+import { type DocumentComponents, readOrDiscardCopy } from './damaged-documents.ts';
 
 const DOCUMENT = 'contents.json';
 const storedSchema = tolerant(z.array(nodeContentsSchema));
@@ -32,7 +32,7 @@ export interface NodeContentsSupport {
   readonly files: NodeFiles;
 }
 
-export interface NodeContentsComponents extends NodeContentsSupport {
+export interface NodeContentsComponents extends NodeContentsSupport, DocumentComponents {
   readonly retries: Retries;
   readonly node: PlaceValues;
   /** Unseals a string that was sealed to this node's key, and throws for any other string. */
@@ -54,12 +54,11 @@ export class NodeContentsDriver {
   }
 
   async restore(): Promise<void> {
-    const content = await this.#components.store.read(DOCUMENT);
-    if (content === null) return;
-    const stored = storedSchema.safeParse(parseJson(new TextDecoder().decode(content)));
-    if (!stored.success) throw new CodedError('data_dir_corrupt', DOCUMENT);
-    this.#stored = stored.data;
-    for (const one of stored.data) this.#wanted.set(one.id, one);
+    const parse = (text: string) => storedSchema.parse(JSON.parse(text));
+    const stored = await readOrDiscardCopy(this.#components, DOCUMENT, parse);
+    if (stored === null) return;
+    this.#stored = stored;
+    for (const one of stored) this.#wanted.set(one.id, one);
     // Write the files again, because secrets are kept in memory and a reboot loses them.
     await this.#write().catch(() => this.refresh());
   }

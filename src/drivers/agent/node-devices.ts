@@ -14,7 +14,6 @@
 import * as z from 'zod/mini';
 import { SerialQueue } from '../../async/serial-queue.ts';
 import { limits } from '../../core/base/limits/limits.ts';
-import { parseJson } from '../../core/base/parse-json.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { type Assignment, reportedReason } from '../../core/model/messages/messages.ts';
 import {
@@ -25,6 +24,7 @@ import {
 import type { ClaimedDevices, Device, DeviceFile, MachineDevices } from '../../ports/devices.ts';
 import type { Logger } from '../../ports/logger.ts';
 import type { Store } from '../../ports/store.ts';
+import { readOrDiscardCopy } from './damaged-documents.ts';
 import type { InstanceHook } from './instance-hooks.ts';
 
 const DOCUMENT = 'devices.json';
@@ -62,11 +62,10 @@ export class NodeDevices {
    * paths (devices/survive-restart).
    */
   async restore(stopped: readonly string[]): Promise<void> {
-    const content = await this.#components.store.read(DOCUMENT);
-    if (content === null) return;
-    const stored = claimsSchema().safeParse(parseJson(new TextDecoder().decode(content)));
-    if (!stored.success) throw new CodedError('data_dir_corrupt', DOCUMENT, [], stored.error);
-    this.#claims = stored.data;
+    const parse = (text: string) => claimsSchema().parse(JSON.parse(text));
+    const stored = await readOrDiscardCopy(this.#components, DOCUMENT, parse);
+    if (stored === null) return;
+    this.#claims = stored;
     const earlier = this.#claims.filter(({ user }) => stopped.includes(user));
     this.#drop(earlier);
     const present = this.#components.machine.list();

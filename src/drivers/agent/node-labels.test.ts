@@ -12,7 +12,10 @@ test('the labels that the parent has changed count after a restart without it', 
   const start = async () => {
     const retries = new Retries({ clock, logger: silentLogger });
     const announced = { name: 'n1', labels: { site: 'north', old: 'yes' } };
-    const labels = new NodeLabels({ store: new MemoryStore(disk), retries }, announced);
+    const labels = new NodeLabels(
+      { logger: silentLogger, store: new MemoryStore(disk), retries },
+      announced,
+    );
     await labels.restore();
     return labels;
   };

@@ -4,21 +4,20 @@
  * without the parent.
  */
 import { isEqual } from '../../core/base/equal.ts';
-import { CodedError } from '../../core/model/errors.ts';
 import { type LabelChanges, labelChangesSchema, withChanges } from '../../core/model/labels.ts';
 import type { PlaceValues } from '../../core/model/spec/templates.ts';
-import type { Store } from '../../ports/store.ts';
 import type { Retries } from '../retries.ts';
+import { type DocumentComponents, readOrDiscardCopy } from './damaged-documents.ts';
 
 const DOCUMENT = 'labels.json';
 
 export class NodeLabels implements PlaceValues {
-  readonly #components: { readonly store: Store; readonly retries: Retries };
+  readonly #components: DocumentComponents & { readonly retries: Retries };
   readonly #announced: PlaceValues;
   #changes: LabelChanges = {};
 
   constructor(
-    components: { readonly store: Store; readonly retries: Retries },
+    components: DocumentComponents & { readonly retries: Retries },
     announced: PlaceValues,
   ) {
     this.#components = components;
@@ -34,13 +33,8 @@ export class NodeLabels implements PlaceValues {
   }
 
   async restore(): Promise<void> {
-    const content = await this.#components.store.read(DOCUMENT);
-    if (content === null) return;
-    try {
-      this.#changes = labelChangesSchema.parse(JSON.parse(new TextDecoder().decode(content)));
-    } catch (cause) {
-      throw new CodedError('data_dir_corrupt', DOCUMENT, [], cause);
-    }
+    const parse = (text: string) => labelChangesSchema.parse(JSON.parse(text));
+    this.#changes = (await readOrDiscardCopy(this.#components, DOCUMENT, parse)) ?? this.#changes;
   }
 
   /** Applies label changes immediately, and resolves once they are on disk. */
