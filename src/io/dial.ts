@@ -5,7 +5,7 @@
 import { connect, isIP, type NetConnectOpts, type Socket, type TcpNetConnectOpts } from 'node:net';
 import { Duplex } from 'node:stream';
 import { type ConnectionOptions, connect as connectTls, type TLSSocket } from 'node:tls';
-import { type Destination, findProxy, ProxyError, withoutBrackets } from './proxy-settings.ts';
+import { findProxy, type HostAndPort, ProxyError, withoutBrackets } from './proxy-settings.ts';
 import { dialThroughProxy } from './proxy-tunnel.ts';
 
 /**
@@ -44,6 +44,6 @@ export function startTls(stream: Duplex, tls: ConnectionOptions): TLSSocket {
 }
 
 /** The host and port of a URL, without the brackets around an IPv6 address. */
-export function addressOf(url: URL, defaultPort: number): Destination {
+export function addressOf(url: URL, defaultPort: number): HostAndPort {
   return { host: withoutBrackets(url.hostname), port: Number(url.port || defaultPort) };
 }

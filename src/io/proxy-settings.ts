@@ -5,13 +5,13 @@
  */
 import { BlockList, isIP } from 'node:net';
 
-export interface Destination {
+export interface HostAndPort {
   /** A name or an address, without brackets. */
   readonly host: string;
   readonly port: number;
 }
 
-export interface HttpProxy extends Destination {
+export interface HttpProxy extends HostAndPort {
   /** The host and port, for messages. Never contains the password. */
   readonly name: string;
   /** The value of the `Proxy-Authorization` header, if the variable has a user. */
@@ -29,7 +29,7 @@ const LOOPBACK = ['localhost', '127.0.0.0/8', '::1'];
  */
 export function findProxy(
   scheme: 'http' | 'https',
-  to: Destination,
+  to: HostAndPort,
   environment: NodeJS.ProcessEnv = process.env,
 ): HttpProxy | null {
   const read = (name: string) => environment[name] || environment[name.toLowerCase()] || '';
@@ -63,7 +63,7 @@ function parseProxy(variable: string, value: string): HttpProxy {
 }
 
 /** Whether one entry of `NO_PROXY` applies. Names are compared as written, and never resolved. */
-function covers(entry: string, { host, port }: Destination): boolean {
+function covers(entry: string, { host, port }: HostAndPort): boolean {
   if (entry === '*') return true;
   const colon = isIP(entry) || entry.includes('/') ? -1 : entry.search(/:\d{1,5}$/);
   if (colon >= 0 && Number(entry.slice(colon + 1)) !== port) return false;

@@ -6,7 +6,7 @@ import { connect, isIPv6, type Socket } from 'node:net';
 import { Duplex } from 'node:stream';
 import { type ConnectionOptions, connect as connectTls, type TLSSocket } from 'node:tls';
 import { limits } from '../core/base/limits/limits.ts';
-import { type Destination, type HttpProxy, ProxyError } from './proxy-settings.ts';
+import { type HostAndPort, type HttpProxy, ProxyError } from './proxy-settings.ts';
 import { systemCode } from './system-code.ts';
 
 const HEAD_END = '\r\n\r\n';
@@ -18,7 +18,7 @@ const HEAD_END = '\r\n\r\n';
  */
 export function dialThroughProxy(
   proxy: HttpProxy,
-  to: Destination,
+  to: HostAndPort,
   tls: ConnectionOptions,
 ): TLSSocket {
   const tcp = connect({ host: proxy.host, port: proxy.port, noDelay: true });
@@ -64,7 +64,7 @@ function relayWhen(opened: Promise<void>, tcp: Socket): Duplex {
 }
 
 /** The server sends nothing before the client's TLS handshake, so no data follows the response. */
-function requestTunnel(tcp: Socket, proxy: HttpProxy, to: Destination): Promise<void> {
+function requestTunnel(tcp: Socket, proxy: HttpProxy, to: HostAndPort): Promise<void> {
   const target = `${isIPv6(to.host) ? `[${to.host}]` : to.host}:${to.port}`;
   const authorization = proxy.authorization ? [`Proxy-Authorization: ${proxy.authorization}`] : [];
   const lines = [`CONNECT ${target} HTTP/1.1`, `Host: ${target}`, ...authorization];

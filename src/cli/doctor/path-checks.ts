@@ -6,7 +6,7 @@ import { addAbortSignal } from 'node:stream';
 import type { PeerCertificate } from 'node:tls';
 import { addressOf, dial } from '../../io/dial.ts';
 import { sendRequest } from '../../io/http-client.ts';
-import type { Destination } from '../../io/proxy-settings.ts';
+import type { HostAndPort } from '../../io/proxy-settings.ts';
 import type { Check } from './check.ts';
 
 const PROBE_TIMEOUT_MS = 5_000;
@@ -53,7 +53,7 @@ export async function checkPath(server: string): Promise<Check[]> {
 }
 
 /** `stalled`: TCP has connected, but the handshake has not completed. */
-function tryHandshake(to: Destination): Promise<PeerCertificate | 'stalled' | 'failed'> {
+function tryHandshake(to: HostAndPort): Promise<PeerCertificate | 'stalled' | 'failed'> {
   const socket = dial(to, { rejectUnauthorized: false });
   const signal = AbortSignal.timeout(PROBE_TIMEOUT_MS);
   let isConnected = false;
@@ -72,7 +72,7 @@ function tryHandshake(to: Destination): Promise<PeerCertificate | 'stalled' | 'f
 }
 
 /** A live TLS server closes the connection when it gets plain text, and a frozen one does not. */
-function respondsToSmallPacket(to: Destination): Promise<boolean> {
+function respondsToSmallPacket(to: HostAndPort): Promise<boolean> {
   const socket = dial(to);
   const signal = AbortSignal.timeout(PROBE_TIMEOUT_MS);
   return new Promise((resolve) => {

@@ -33,7 +33,7 @@ export class AssignmentsFile {
 
   /**
    * Reads the saved desired state, or returns null if none was ever saved. A damaged document stays
-   * until `fetch` has supplied its replacement, because a missing one means that nothing should run.
+   * until `fetch` has supplied its replacement, because a missing one means "run nothing".
    */
   async read(fetch: () => Promise<StoredAssignments>): Promise<StoredAssignments | null> {
     const saved = await readCopy(this.#documents, DOCUMENT, readStoredAssignments);

@@ -20,7 +20,7 @@ export interface DocumentComponents {
 
 /**
  * Reads a document with `parse`, which throws for damaged content. Returns null if there is no such
- * document. Damaged content is kept as `NAME.damaged`, for whoever investigates the disk.
+ * document. Damaged content is kept as `NAME.damaged`, to help diagnose the disk.
  */
 export async function readCopy<Value>(
   { logger, store }: DocumentComponents,

@@ -5,7 +5,7 @@ export const composeLimits = {
    */
   composeValues: 200_000,
   /**
-   * The same for a per-site project, and also the number of YAML tokens in its files. An orchestrator
+   * The same for a per-site project, and also the YAML tokens in its files. An orchestrator
    * converts such a project without a pause, so this limit protects its heartbeats.
    */
   composePerSiteValues: 40_000,
