@@ -160,16 +160,6 @@ describe('a request', () => {
     expect(stderr).not.toContain('waiting');
   });
 
-  it('reports the outage, not the token, if a saved address has another CA', async () => {
-    const other = await CliRig.open();
-    await saveServers('home', [first.url, other.url], rig.place);
-    await first.die();
-    const { code, stderr } = await rig.run('status').finally(() => other.close());
-    expect(stderr).toContain(`${first.url} (context home): connection refused`);
-    expect(code).toBe(5);
-    expect((await servers())?.[0]).toBe(first.url);
-  });
-
   it('is not sent to other replicas after a refusal', async () => {
     await learn();
     second.asked.length = 0;

@@ -179,9 +179,7 @@ export function reasonOf(failures: ReadonlyMap<string, Failure>): CodedError | n
   const mostUseful =
     all.find(({ kind }) => kind === 'refused') ??
     all.find(({ kind }) => kind === 'lost') ??
-    // A learned address may lead to another orchestrator, which must not hide an outage of ours.
-    all.find(({ error }) => !['unreachable', 'wrong_ca'].includes(error.code)) ??
-    (all.every(({ error }) => error.code === 'wrong_ca') ? all[0] : undefined);
+    all.find(({ error }) => error.code !== 'unreachable');
   if (mostUseful || all.length < 2) return (mostUseful ?? all[0])?.error ?? null;
   const prefix = `${ERRORS.unreachable.message}: `;
   return new CodedError(
