@@ -62,10 +62,10 @@ test('agent/damage-stops-nothing: also without a parent, and across a second cra
 });
 
 test.each([
-  ['member.pem', (path: string) => writeFile(path, '')],
+  ['member.pem', 'member.pem', (path: string) => writeFile(path, '')],
   // This fails when the listeners of the node are already open.
-  ['assignments.json', (path: string) => mkdir(path)],
-])('a node that cannot read %s exits', async (name, replace) => {
+  ['assignments.json', 'EISDIR', (path: string) => mkdir(path)],
+])('a node that cannot read %s exits', async (name, problem, replace) => {
   const worker = fleet.node('root-1');
   await worker.kill();
   const path = pathOf('root-1', name);
@@ -75,7 +75,7 @@ test.each([
   const start = promisify(execFile)(process.execPath, words, { env: fleet.env, timeout: 60_000 });
   await expect(start).rejects.toMatchObject({
     killed: false,
-    stderr: expect.stringContaining(name),
+    stderr: expect.stringContaining(problem),
   });
   await rm(path, { recursive: true });
   await rename(`${path}.good`, path);
