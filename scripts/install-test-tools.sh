@@ -84,7 +84,7 @@ if [ ! -e "$policy" ]; then
 fi
 
 install() {
-  # A machine of CI is discarded after the run, so dpkg need not sync each file.
+  # A CI machine is discarded after the run, so dpkg need not sync each file.
   # shellcheck disable=SC2086
   DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends \
     ${CI:+-o Dpkg::Options::=--force-unsafe-io} $packages

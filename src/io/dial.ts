@@ -5,7 +5,8 @@
 import { connect, isIP, type NetConnectOpts, type Socket, type TcpNetConnectOpts } from 'node:net';
 import { Duplex } from 'node:stream';
 import { type ConnectionOptions, connect as connectTls, type TLSSocket } from 'node:tls';
-import { findProxy, type HostAndPort, ProxyError, withoutBrackets } from './proxy-settings.ts';
+import { withoutBrackets } from '../core/base/urls.ts';
+import { findProxy, type HostAndPort, ProxyError } from './proxy-settings.ts';
 import { dialThroughProxy } from './proxy-tunnel.ts';
 
 /**
@@ -31,7 +32,7 @@ export function dial(to: NetConnectOpts, tls?: ConnectionOptions): Socket {
   }
 }
 
-/** Fails in a later turn, as a refused connection does, when the caller has added its listeners. */
+/** Fails asynchronously, like a refused connection, so that the caller can add its listeners. */
 function createFailingSocket(error: Error): TLSSocket {
   const socket = startTls(new Duplex({ read: () => undefined, write: () => undefined }), {});
   setImmediate(() => socket.destroy(error));

@@ -4,6 +4,7 @@
  * apply on the same machine.
  */
 import { BlockList, isIP } from 'node:net';
+import { withoutBrackets } from '../core/base/urls.ts';
 
 export interface HostAndPort {
   /** A name or an address, without brackets. */
@@ -84,8 +85,4 @@ function isInNetwork(address: string, network: string): boolean {
   const list = new BlockList();
   list.addSubnet(base, prefix, familyOf(base));
   return list.check(address, familyOf(address));
-}
-
-export function withoutBrackets(host: string): string {
-  return host.replace(/^\[|\]$/g, '');
 }

@@ -1,13 +1,15 @@
 /** Proxies that misbehave. test/long/proxies.test.ts uses real ones. */
 import { once } from 'node:events';
+import { createServer as createHttpServer } from 'node:http';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
+import { text } from 'node:stream/consumers';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { sendRequest } from './http-client.ts';
 
 const to = new URL('https://root.invalid:7443/');
 
-function useProxy(value: string): void {
-  vi.stubEnv('HTTPS_PROXY', value);
+function useProxy(value: string, variable = 'HTTPS_PROXY'): void {
+  vi.stubEnv(variable, value);
   onTestFinished(() => void vi.unstubAllEnvs());
 }
 
@@ -29,6 +31,21 @@ test.each([
 ])('response %# fails the request', async (response, problem) => {
   await startProxy((client) => client.end(response));
   await expect(sendRequest({ to })).rejects.toThrow(problem);
+});
+
+test('HTTP_PROXY applies to an external server, and not to an instance', async () => {
+  const proxy = createHttpServer(({ headers, url }, response) =>
+    response.end(`${url} ${headers.host} ${headers['proxy-authorization']}`),
+  ).listen(0, '127.0.0.1');
+  onTestFinished(() => void proxy.close());
+  await once(proxy, 'listening');
+  useProxy(`ada:tiger@127.0.0.1:${(proxy.address() as AddressInfo).port}`, 'HTTP_PROXY');
+  const hook = new URL('http://hook.invalid/a?b');
+  expect(await text(await sendRequest({ to: hook, isExternal: true }))).toBe(
+    `http://hook.invalid/a?b hook.invalid Basic ${btoa('ada:tiger')}`,
+  );
+  // Linux treats this address as loopback, but the proxy rules do not.
+  await expect(sendRequest({ to: new URL('http://0.0.0.0:9/') })).rejects.toThrow('ECONNREFUSED');
 });
 
 test('an aborted request closes its connection to a silent proxy', async () => {

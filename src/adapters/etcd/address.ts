@@ -1,6 +1,7 @@
 /** The address of a log in etcd: `etcd://HOST:PORT[,HOST:PORT]/NAME`, or `etcds://` for TLS. */
 import { isName } from '../../core/base/ids.ts';
 import { limits } from '../../core/base/limits/limits.ts';
+import { withoutBrackets } from '../../core/base/urls.ts';
 import { CodedError } from '../../core/model/errors.ts';
 
 export interface EtcdEndpoint {
@@ -44,7 +45,7 @@ function parseEndpoint(text: string, part: string): EtcdEndpoint {
     throw refusal(text, `"${part}" is not HOST:PORT`);
   // `URL` drops port 80 as the default for http, so check the original text for it.
   const port = url.port === '' ? (/:80$/.test(part) ? 80 : DEFAULT_PORT) : Number(url.port);
-  return { host: url.hostname.replace(/^\[|\]$/g, ''), port };
+  return { host: withoutBrackets(url.hostname), port };
 }
 
 function refusal(text: string, why: string): CodedError {

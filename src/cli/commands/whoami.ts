@@ -7,6 +7,7 @@ import { withTransport } from '../connect.ts';
 import { addExamples, addOutputOption } from '../options.ts';
 import { formatAge } from '../output/age.ts';
 import { type Field, formatFields } from '../output/fields.ts';
+import { wrapText } from '../output/wrap-text.ts';
 import type { Shell } from '../shell.ts';
 
 /** Next to the field names, a line of this length fits into 80 columns. */
@@ -48,11 +49,5 @@ function fieldsOf({ grants, groups, name, roles, token }: Whoami): Field[] {
 }
 
 function wrap(words: readonly string[]): string {
-  const lines: string[] = [];
-  for (const word of words) {
-    const longer = `${lines.at(-1)} ${word}`;
-    if (lines.length > 0 && longer.length <= LINE_LENGTH) lines[lines.length - 1] = longer;
-    else lines.push(word);
-  }
-  return lines.join('\n');
+  return wrapText(words.join(' '), LINE_LENGTH).join('\n');
 }

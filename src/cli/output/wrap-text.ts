@@ -1,4 +1,4 @@
-/** Breaks a text into lines that fit a terminal. */
+/** Word-wraps strings for a terminal. */
 
 export const LINE_WIDTH = 80;
 

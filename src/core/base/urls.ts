@@ -53,3 +53,8 @@ export const SERVER_ADDRESS_FORM = /^https:\/\/[^\s/\\?#@]+$/;
 export function isServerAddress(text: string): boolean {
   return SERVER_ADDRESS_FORM.test(text) && parseUrl(text) !== null;
 }
+
+/** Removes the brackets that an IPv6 address has in a URL. */
+export function withoutBrackets(host: string): string {
+  return host.replace(/^\[|\]$/g, '');
+}

@@ -1,6 +1,6 @@
 /**
  * Recovers from damaged documents that are only copies of what the parent or the machine knows
- * (ADR 0006). Keys and certificates are no copies, so their damage stays fatal.
+ * (ADR 0006). Keys and certificates are not copies, so their damage stays fatal.
  *
  *  - agent/damage-stops-nothing: While a node does not know its assignments, it neither starts nor
  *    stops an instance.
@@ -53,7 +53,7 @@ export async function readOrDiscardCopy<Value>(
 
 /**
  * Resolves to the parent's desired state, however long the parent is offline. An agent without
- * instances introduces itself, so the parent sends everything, and only the agent's messages are
+ * instances sends a hello, so the parent sends everything, and only the agent's messages are
  * carried out. Afterwards the link is open but ignored, until its owner calls `open` again.
  */
 export function fetchAssignments(

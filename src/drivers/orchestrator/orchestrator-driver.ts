@@ -288,7 +288,7 @@ export class OrchestratorDriver {
   }
 
   #setParentState(connected: boolean, problem: string): void {
-    // A failed attempt to reconnect is no new outage, but its reason may be new.
+    // A failed attempt to reconnect is not a new outage, but its reason may be new.
     if (connected !== this.parentConnected || this.parentSinceMs === 0)
       this.parentSinceMs = this.#components.clock.nowMs();
     if (connected !== this.parentConnected || problem !== this.parentProblem)

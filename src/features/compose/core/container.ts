@@ -1,4 +1,6 @@
 /** The program of a service, and the options that go to the container engine. */
+
+import { withoutBrackets } from '../../../core/base/urls.ts';
 import type { ApplicationDraft, ManifestDraft } from './draft.ts';
 import type { ComposeField } from './field.ts';
 import { splitWords } from './split-words.ts';
@@ -102,7 +104,7 @@ function readArchitecture(field: ComposeField): string[] | undefined {
 function readExtraHost(item: ComposeField): object {
   const [, name, address] = /^([^=:]*)[=:](.*)$/.exec(item.text() ?? '') ?? [];
   if (name === undefined) item.refuse('expected NAME=ADDRESS');
-  return { name, address: address?.replace(/^\[|\]$/g, '') };
+  return { name, address: address && withoutBrackets(address) };
 }
 
 /** The engine takes the contents of a seccomp profile, where Compose takes its path. */

@@ -5,8 +5,8 @@ export const composeLimits = {
    */
   composeValues: 200_000,
   /**
-   * The same for a per-site project, and also the YAML tokens in its files. An orchestrator
-   * converts such a project without a pause, so this limit protects its heartbeats.
+   * Values in a per-site project, and YAML tokens in its files. An orchestrator converts such a
+   * project synchronously, so this limit protects its heartbeats.
    */
   composePerSiteValues: 40_000,
   /** Characters of the files, and of their values after variable substitution. Protects memory. */

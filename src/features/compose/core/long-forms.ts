@@ -2,6 +2,8 @@
  * Rewrites the short syntaxes of the Compose Specification to their long forms, so that merging and
  * conversion see only one form of each field.
  */
+
+import { withoutBrackets } from '../../../core/base/urls.ts';
 import type { ComposeField } from './field.ts';
 
 type Rewrite = (field: ComposeField) => ComposeField;
@@ -61,7 +63,7 @@ const port = whenShort((text, field) => {
   const [numbers = '', protocol] = text.split('/');
   const parts = numbers.split(':');
   const [target, published] = [parts.pop(), parts.pop()];
-  const address = parts.join(':').replace(/^\[|\]$/g, '');
+  const address = withoutBrackets(parts.join(':'));
   return field.withEntries({ target, published, protocol, host_ip: address || undefined });
 });
 

@@ -6,7 +6,7 @@
 
 import { isEqual } from '../../../core/base/equal.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
-import { parseUrl } from '../../../core/base/urls.ts';
+import { parseUrl, withoutBrackets } from '../../../core/base/urls.ts';
 import type { PublishedAddress } from '../../../core/model/spec/publish.ts';
 import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
 
@@ -57,5 +57,5 @@ export class PublishedAddresses {
 
 /** Extracts the host from a URL such as `https://host:7443` or `https://[::1]:7443`. */
 function hostOf(url: string): string {
-  return (parseUrl(url)?.hostname ?? url).replace(/^\[|\]$/g, '');
+  return withoutBrackets(parseUrl(url)?.hostname ?? url);
 }

@@ -9,6 +9,7 @@ import { Tunnel } from '../../../adapters/streams/tunnel.ts';
 import type { ChildIdentity } from '../../../adapters/tls/dial.ts';
 import { secureAsClient } from '../../../adapters/tls/peer-tls.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
+import { withoutBrackets } from '../../../core/base/urls.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import {
   HOST,
@@ -138,7 +139,7 @@ export class TargetSession {
     const { headers, stream } = await relayed.open({ [PEER]: 'wanted' });
     stream.destroy();
     const { hostname, port } = new URL(String(headers[PEER]));
-    const socket = await dialTcp(hostname.replace(/^\[|\]$/g, ''), Number(port));
+    const socket = await dialTcp(withoutBrackets(hostname), Number(port));
     const tunnel = await this.#secure(socket);
     watchRoute(this.#components, route, socket);
     try {

@@ -2,6 +2,7 @@
 import type { NameServer } from '../../../adapters/dns/records.ts';
 import { DnsServer } from '../../../adapters/dns/server.ts';
 import { DnsZone } from '../../../adapters/dns/zone.ts';
+import { withoutBrackets } from '../../../core/base/urls.ts';
 import type { Orchestrator } from '../../../core/orchestrator/orchestrator.ts';
 import type { Logger } from '../../../ports/logger.ts';
 import type { UserPositions } from '../../../ports/user-positions.ts';
@@ -57,6 +58,6 @@ export function createDns(
 function nameServersIn({ replicas }: Orchestrator['state']): readonly NameServer[] {
   return [...replicas.values()].map(({ name, url }) => ({
     name,
-    host: new URL(url).hostname.replace(/^\[|\]$/g, ''),
+    host: withoutBrackets(new URL(url).hostname),
   }));
 }
