@@ -26,35 +26,37 @@ export interface ParentLinkListener {
 export class ParentLink {
   readonly #components: ParentLinkComponents;
   readonly #owner: ParentLinkListener;
-  #listener: ParentLinkListener | null = null;
+  #listener: ParentLinkListener;
+  #isOpen = false;
 
   constructor(components: ParentLinkComponents, listener: ParentLinkListener) {
     this.#components = components;
     this.#owner = listener;
+    this.#listener = listener;
   }
 
   /** If the link is already open, a new session begins, which `listener` gets from its start. */
   open(listener = this.#owner): void {
-    const isOpen = this.#listener !== null;
     this.#listener = listener;
-    if (isOpen) {
+    if (this.#isOpen) {
       this.reopen('the node has recovered its assignments');
       return;
     }
+    this.#isOpen = true;
     this.#components.uplink.open({
       opened: () => {
-        this.#listener?.opened(this.#components.newSessionId());
+        this.#listener.opened(this.#components.newSessionId());
       },
       received: (message) => {
         if (message.type === 'stream') {
-          this.#listener?.streamRequested(message.id);
+          this.#listener.streamRequested(message.id);
           return;
         }
         if (message.orchestrators) this.#components.onOrchestrators?.(message.orchestrators);
-        this.#listener?.desiredReceived(message);
+        this.#listener.desiredReceived(message);
       },
       closed: (reason, silentMs = 0) => {
-        this.#listener?.closed(reason, silentMs);
+        this.#listener.closed(reason, silentMs);
       },
     });
   }
@@ -68,7 +70,9 @@ export class ParentLink {
     this.#components.uplink.reopen(reason);
   }
 
+  /** The link can be opened again, as when a replica regains the leadership. */
   close(): Promise<void> {
+    this.#isOpen = false;
     return this.#components.uplink.close();
   }
 }

@@ -36,7 +36,7 @@ export interface Uplink {
   send(message: UpMessage): void;
   /** Closes the broken session and reconnects. `closed` is called later. */
   reopen(reason: string): void;
-  /** Closes the link for good. The listener is not called afterwards. */
+  /** Closes the link until the next `open`. The listener is not called afterwards. */
   close(): Promise<void>;
 }
 
