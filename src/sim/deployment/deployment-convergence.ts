@@ -4,6 +4,7 @@
  */
 
 import { must } from '../../core/base/assert.ts';
+import { parentKey } from '../../core/base/parent-key.ts';
 import { fits, requirementOf, subtract } from '../../core/capacity/vectors.ts';
 import { isForEachPlace, OWN_NODES } from '../../core/model/spec/replica-count.ts';
 import type { ServiceSpec } from '../../core/model/spec/service.ts';
@@ -15,6 +16,7 @@ import type {
   ServiceRecord,
 } from '../../core/orchestrator/state/records.ts';
 import { instanceView, type ViewContext } from '../../core/orchestrator/views/views.ts';
+import { isOutdatedInstance } from '../../services/applications/core/members.ts';
 import { groupCountOf } from '../../services/autoscaling/core/scaling-groups.ts';
 import { activeAssignments } from '../../services/reconcile/core/assignments.ts';
 import { isUpdatingCopies } from '../../services/rollouts/core/site-updates.ts';
@@ -99,7 +101,7 @@ function checkService(
           (other) =>
             other.generation === service.generation && !context.observations.isReady(other),
         ));
-    if (one.generation !== service.generation && !isCanary && !isHeldUp)
+    if (isOutdatedInstance(state, one) && !isCanary && !isHeldUp)
       problems.push(problem(`has generation ${one.generation}`, one));
     if (member?.draining && !hasVolumes(state, one))
       problems.push(problem('is still on a draining child', one));
@@ -243,7 +245,11 @@ function possibleNodes(
       if (kind === 'node')
         return world.nodesOf(machine).filter(({ parent }) => parent?.child === name);
       const below = world.orchestrator(name);
-      const { children } = coreOf(below).state;
+      const { children, services } = coreOf(below).state;
+      // The site would start its earlier version, which has other needs
+      // (site-versions/rollback-holds).
+      const own = services.get(parentKey(service.service));
+      if (own?.rejected && own.parentVersion === instance.generation) return [];
       return world
         .nodesOf(below)
         .filter(({ parent }) => isUsable(children.get(parent?.child ?? '')));
