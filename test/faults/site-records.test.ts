@@ -1,4 +1,4 @@
-import { writeFile } from 'node:fs/promises';
+import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { follow } from '../../src/cli/api/follow.ts';
@@ -58,10 +58,16 @@ test('the root lists a site below a region, and remembers it across a power cut'
     if (message.kind === 'synced') await fleet.node('south').kill();
     else if (JSON.stringify(message).includes('region south is offline')) break;
   }
-  const logIndex = async () => (await fleet.api('root').status()).log.index;
-  const before = await logIndex();
   await untilShown('get sites', /south\/ulm +offline .*region south is offline/);
-  await fleet.until('the status is stored', async () => (await logIndex()) > before, 30_000);
+  // The log also grows for other reasons, and no view shows what has been stored.
+  const isStored = async () => {
+    const all = await readdir(fleet.root.directory, { recursive: true });
+    const read = (path: string) =>
+      readFile(join(fleet.root.directory, path), 'latin1').catch(() => '');
+    const contents = await Promise.all(all.map(read));
+    return contents.some((text) => text.includes('south/ulm","status":{"contact":"offline"'));
+  };
+  await fleet.until('the status is stored', isStored, 30_000);
   await fleet.root.kill();
   await fleet.root.start();
   const described = await atRoot('describe', 'site', 'south/ulm');
