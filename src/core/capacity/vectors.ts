@@ -83,6 +83,11 @@ export function largestOf(a: ResourceVector, b: ResourceVector): ResourceVector 
   return withDevices(largest, combineCounts(a.devices, b.devices, Math.max));
 }
 
+/** The smaller amount of each resource. */
+export function smallestOf(a: ResourceVector, b: ResourceVector): ResourceVector {
+  return subtract(a, subtract(a, b));
+}
+
 /** Whether `need` fits into `free`. */
 export function fits(need: ResourceVector, free: ResourceVector): boolean {
   return (

@@ -10,6 +10,7 @@
 
 import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts';
 import { releaseSiblings } from '../../applications/core/site-releases.ts';
+import { canOverlap } from '../../applications/core/switch-capacity.ts';
 import {
   areSiblingsStaged,
   findOutdatedSibling,
@@ -57,7 +58,7 @@ export function placeInstance(plan: ServicePlan, instance: InstanceRecord): void
       decisions.push({ do: 'place', instance: id, child, seen, displaces, isStaging });
   };
   const free = isBound ? null : context.findPlace(spec, request);
-  if (free) take(free);
+  if (free) take(free, mustMakeWay(plan, instance, old, free.child) || undefined);
   if (free || (!isBound && !plan.mayPlaceMore)) return;
   if (!old && placeInsteadOfSibling(plan, instance)) return;
   const isStopFirst = instance.isStaging && !instance.startsBeside;
@@ -73,6 +74,17 @@ export function placeInstance(plan: ServicePlan, instance: InstanceRecord): void
 
 interface ChosenChild extends Omit<PlacementResult, 'facts'> {
   readonly facts: PlacementResult['facts'] | undefined;
+}
+
+/** Whether `old` has to stop first, because other members need the capacity that is free now. */
+function mustMakeWay(
+  plan: ServicePlan,
+  successor: InstanceRecord,
+  old: InstanceRecord | undefined,
+  child: string,
+): boolean {
+  if (!successor.startsBeside || old?.child !== child) return false;
+  return mayStopFirst(plan, successor, old) && !canOverlap(plan, old);
 }
 
 /** Stages a new member of an application where the update frees a port or capacity for it. */

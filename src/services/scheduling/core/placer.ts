@@ -8,8 +8,6 @@
 
 import { must } from '../../../core/base/assert.ts';
 import { ok, type Result, refused } from '../../../core/base/result.ts';
-import { release } from '../../../core/capacity/reserve.ts';
-import { requirementOf } from '../../../core/capacity/vectors.ts';
 import { NO_CAPACITY } from '../../../core/model/messages/messages.ts';
 import { OWN_NODES } from '../../../core/model/spec/replica-count.ts';
 import type { PlacementPolicyName, ServiceSpec } from '../../../core/model/spec/service.ts';
@@ -28,15 +26,11 @@ import { admits } from '../../../core/placement/dedication.ts';
 import { isLackOfCapacity, suitsAvailableNode } from '../../../core/placement/explain.ts';
 import { POLICIES } from '../../../core/placement/policies.ts';
 import { type RankedChoice, Ranking } from '../../../core/placement/ranking.ts';
-import { type Candidate, hostPortsOf } from '../../../core/placement/requirement.ts';
+import type { Candidate } from '../../../core/placement/requirement.ts';
 import { checkSatisfiable } from '../../../core/placement/satisfiable.ts';
 import { refusalsOf, reserveDemand } from '../../../core/placement/scoring.ts';
 import { ApplicationHomes } from '../../applications/core/homes.ts';
-import {
-  isOutdatedInstance,
-  isRemoved,
-  siblingInstancesOn,
-} from '../../applications/core/members.ts';
+import { vacate } from '../../applications/core/switch-capacity.ts';
 import {
   type NearPlace,
   NearPlaces,
@@ -46,6 +40,7 @@ import type { DistantChildren } from '../../connections/core/near-uses.ts';
 import { Preemptor, type UrgentInstance } from '../../preemption/core/preemptor.ts';
 import { placementHintsOf } from '../../reconcile/core/assignments.ts';
 import { PlaceFinder, type Places } from '../../reconcile/core/places.ts';
+import { RollbackCapacity } from '../../rollouts/core/rollback-capacity.ts';
 import {
   excludeLackingChildren,
   pathOfChild,
@@ -106,6 +101,7 @@ export class Placer {
   readonly #volumes: VolumePlacer;
   readonly #homes: ApplicationHomes;
   readonly #preemptor: Preemptor;
+  readonly #rollbacks: RollbackCapacity;
   /** The last search, if it has failed. Its second pass has to use the same `near` place. */
   #failed: Search | null = null;
   /** The services and places for which preemption has found nothing in this round. */
@@ -133,12 +129,14 @@ export class Placer {
     this.#homes = new ApplicationHomes(state, this.#demands);
     this.#candidates = new Candidates(state, observed, this.#demands);
     this.#preemptor = new Preemptor(state, this.#candidates);
+    this.#rollbacks = new RollbackCapacity(state, this.#candidates);
     this.#rankings = new RankingCache(this.#candidates);
     this.#near = new NearPlaces(state, observed, this.#demands);
   }
 
   subscribeTo(feed: ChangeFeed): void {
     this.#near.subscribeTo(feed);
+    this.#rollbacks.subscribeTo(feed);
     feed.subscribe({
       childChanged: (name) => this.touch(name),
       childrenChanged: (nowMs) => this.touchAll(nowMs),
@@ -177,6 +175,7 @@ export class Placer {
     this.#rankings.beginRound(nowMs);
     this.#volumes.beginRound();
     this.#homes.beginRound();
+    this.#rollbacks.beginRound();
     this.module?.scores.beginRound();
     this.#near.beginRound(nowMs);
   }
@@ -294,7 +293,7 @@ export class Placer {
     );
     const allowed = this.#homes.restrict(request, lacking, all());
     if (!allowed.ok) return allowed;
-    const exclude = allowed.value;
+    const exclude = this.#rollbacks.restrict(request.service, spec, allowed.value);
     const own = specForPlacement(spec, pathOfChild(this.#state, place));
     const demanded = this.#demands.of(own, request);
     const findOnce: FindAmong = (asked, excluded, among) => {
@@ -434,42 +433,20 @@ export class Placer {
     const staged = { ...successor, isStaging: true } as const;
     const conflict = kind === 'node' && findVolumeConflict(this.#state, staged, candidate);
     if (conflict) exclude.set(name, conflict);
-    const vacated = this.#vacate(candidate, successor, old);
-    const demanded = this.#demands.of(
-      specForPlacement(this.#state.specOf(successor), pathOfChild(this.#state, name)),
-      { ...placementHintsOf(this.#state, successor), service: successor.service },
-    );
+    const vacated = vacate(this.#state, candidate, successor, old);
+    const spec = this.#state.specOf(successor);
+    const demanded = this.#demands.of(specForPlacement(spec, pathOfChild(this.#state, name)), {
+      ...placementHintsOf(this.#state, successor),
+      service: successor.service,
+    });
     const elsewhere = this.#volumes.findDataElsewhere(successor, old, demanded.demand);
     if (elsewhere.length > 0) return refused(elsewhere);
-    const found = chooseByPolicy(demanded, [vacated], exclude);
+    const restricted = this.#rollbacks.restrict(successor.service, spec, exclude, vacated);
+    const found = chooseByPolicy(demanded, [vacated], restricted);
     if (found.ok) return ok(found.value.facts);
     const mayFit =
       found.error.every(isLackOfCapacity) && suitsAvailableNode(demanded.demand, candidate);
     return kind === 'cluster' && mayFit ? ok(undefined) : found;
-  }
-
-  /**
-   * The candidate without `old` and the removed members of its application. The other outdated
-   * members give up only their ports, because their own successors need their capacity.
-   */
-  #vacate(candidate: Candidate, successor: InstanceRecord, old: InstanceRecord): Candidate {
-    const state = this.#state;
-    const service = must(state.services.get(successor.service), 'a service');
-    const own = old.service === service.key ? [old] : [];
-    const siblings = siblingInstancesOn(state, service, candidate.name).filter(
-      (one) => !one.isStaging && !one.displaces && isOutdatedInstance(state, one),
-    );
-    const usedHostPorts = new Set(candidate.usedHostPorts);
-    let { summary } = candidate;
-    for (const instance of [...own, ...siblings]) {
-      const spec = specForPlacement(state.specOf(instance), pathOfChild(state, candidate.name));
-      for (const port of hostPortsOf(spec)) usedHostPorts.delete(port);
-      const isFreed =
-        own.includes(instance) ||
-        isRemoved(must(state.services.get(instance.service), 'a service'));
-      if (isFreed && candidate.kind === 'node') summary = release(summary, requirementOf(spec));
-    }
-    return { ...candidate, usedHostPorts, summary };
   }
 
   /**
