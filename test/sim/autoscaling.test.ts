@@ -166,6 +166,76 @@ it('a site grows with the old version while it cannot download the new one', asy
   expect(releases()).toEqual(Array(3).fill({ RELEASE: '2' }));
 });
 
+describe.each([0, 1])('on a full box below %i sites', (clusters) => {
+  const sized = (cpu: number, RELEASE: string) => ({
+    ...WEB,
+    resources: { cpu, memory: '16Mi' },
+    env: { RELEASE },
+  });
+  const releasesOf = ({ world }: Scenario) =>
+    world.nodes.flatMap(({ host }) =>
+      host.running().map((id) => host.instances.get(id)?.assignment.spec.env.RELEASE),
+    );
+
+  async function startBusy(spec: object): Promise<Scenario> {
+    const s = await Scenario.boot({ clusters }, 1);
+    Object.assign(shareDemand(s), { root: 5, c1: 5 });
+    await s.apply('web', spec);
+    await s.world.run(60_000);
+    return s;
+  }
+
+  it('a rollback to larger instances gives up the ones that no longer fit', async () => {
+    const s = await startBusy(sized(0.9, '1'));
+    await s.apply('web', sized(0.3, '2'));
+    await s.world.until(() => releasesOf(s).join('') === '222222', 120_000, 'the group grows');
+    await s.world.submit(s.root, { type: 'rollbackService', name: 'web' });
+    await s.world.run(120_000);
+    expect(releasesOf(s)).toEqual(['1', '1']);
+  });
+
+  it('an update to larger instances completes with fewer of them', async () => {
+    const s = await startBusy(sized(0.6, '1'));
+    await s.apply('web', sized(0.8, '2'));
+    await s.world.run(120_000);
+    expect(releasesOf(s)).toEqual(['2', '2']);
+  });
+
+  it('a rollback to a version without autoscale restores its count', async () => {
+    const s = await startBusy({ ...sized(0.3, '1'), autoscale: undefined, replicas: 2 });
+    await s.apply('web', sized(0.3, '2'));
+    await s.world.until(() => releasesOf(s).join('') === '222222', 120_000, 'the group grows');
+    await s.world.submit(s.root, { type: 'rollbackService', name: 'web' });
+    await s.world.run(120_000);
+    expect(releasesOf(s)).toEqual(['1', '1']);
+  });
+
+  it('a group that is preempted keeps its version, and grows again afterwards', async () => {
+    const s = await startBusy(sized(0.5, '1'));
+    const namespace = { name: 'default', labels: {}, spec: { maxPriority: 9 } };
+    await s.world.submit(s.root, { type: 'applyResource', kind: 'Namespace', ...namespace });
+    await s.apply('aid', { priority: 9, resources: { cpu: 1 }, env: { RELEASE: 'aid' } });
+    await s.world.run(30_000);
+    await s.apply('web', sized(0.5, '2'));
+    await s.world.run(120_000);
+    expect(releasesOf(s).sort()).toEqual(['2', '2', 'aid']);
+    expect(viewAt(s.root).phase).toBe('RUNNING');
+    await s.world.submit(s.root, { type: 'deleteService', name: 'aid' });
+    await s.world.run(60_000);
+    expect(releasesOf(s)).toEqual(['2', '2', '2', '2']);
+  });
+
+  it('the quota counts the old instances at the new maximum (quota/count-maximum-size)', async () => {
+    const s = await startBusy({ ...sized(0.5, '1'), autoscale: { ...WEB.autoscale, max: 2 } });
+    const namespace = { name: 'default', labels: {}, spec: { quota: { cpu: 1 } } };
+    await s.world.submit(s.root, { type: 'applyResource', kind: 'Namespace', ...namespace });
+    const request = { name: 'web', labels: {}, spec: specOf(sized(0.1, '2')) };
+    expect(await s.world.submit(s.root, { type: 'applyService', ...request })).toMatchObject({
+      error: { code: 'quota_exceeded' },
+    });
+  });
+});
+
 describe('under any faults', () => {
   it.each(Array.from({ length: series(2, 60) }, (_, at) => at + 1))(
     'each group stays within its bounds and ends with the count of its load, with seed %i',

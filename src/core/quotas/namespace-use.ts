@@ -22,7 +22,7 @@ import { addUse, largestUse, NO_USE, useOfOne } from '../capacity/quota-use.ts';
 import { chargeOf } from '../capacity/vectors.ts';
 import type { NamespaceSpec } from '../kinds/namespace/schema.ts';
 import { exceededResources, formatQuotaAmount, type Quota, type QuotaUse } from '../model/quota.ts';
-import { isForEachPlace, OWN_NODES } from '../model/spec/replica-count.ts';
+import { isForEachPlace, OWN_NODES, replicasOf } from '../model/spec/replica-count.ts';
 import type { ServiceSpec } from '../model/spec/service.ts';
 import type {
   InstanceRecord,
@@ -78,9 +78,11 @@ export function useOfSpecs(
   const maxOf = (spec?: ServiceSpec) => (spec?.selfOrganising ?? spec?.autoscale)?.max;
   const most = maxOf(specs[0]) ?? replicas;
   const uses = specs.map((spec) => {
-    const count = isForEachPlace(spec)
-      ? copies() * mostAtPlace(spec, specs)
-      : (maxOf(spec) ?? most);
+    // A scaling group grows to its current maximum with the version that serves.
+    // A rollback from it to a fixed count restores that count.
+    const own = maxOf(spec) ?? (specs[0]?.autoscale ? replicasOf(spec) : 0);
+    const counted = spec.selfOrganising?.max ?? Math.max(own, most);
+    const count = isForEachPlace(spec) ? copies() * mostAtPlace(spec, specs) : counted;
     return addUse(NO_USE, useOfInstance(spec), count);
   });
   return uses.reduce(largestUse, NO_USE);

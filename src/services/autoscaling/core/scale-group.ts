@@ -7,15 +7,25 @@
  *    below `min`.
  *  - autoscaling/no-pending-growth: The load raises the count only by instances that have a node.
  */
+
+import { fits } from '../../../core/capacity/vectors.ts';
 import type { Autoscale, LoadMetric } from '../../../core/model/autoscale.ts';
 import { isForEachPlace, OWN_NODES } from '../../../core/model/spec/replica-count.ts';
+import { isSameProgram } from '../../../core/model/spec/spec-change.ts';
 import { keepsImageVolumes } from '../../../core/model/spec/volume.ts';
 import type { Changes } from '../../../core/orchestrator/state/changes.ts';
 import type { Decision } from '../../../core/orchestrator/state/commands.ts';
+import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { siblingsOf } from '../../applications/core/members.ts';
+import { needOnNode } from '../../applications/core/switch-capacity.ts';
+import { isDisplaced } from '../../preemption/core/displaced.ts';
 import { recountReplicas, wantedSpec } from '../../reconcile/core/assignments.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
+import { isAvailable } from '../../rollouts/core/availability.ts';
+import { findHeldCapacity } from '../../rollouts/core/rollback-capacity.ts';
 import { isRecreating } from '../../rollouts/core/update-progress.ts';
+import { specOf } from '../../rollouts/core/versions.ts';
 import { isStateful } from '../../volumes/core/volumes.ts';
 import { countReversals, type Recommendation } from './recommendation.ts';
 import { findGroup, groupCountOf, hasData, type ScalingGroup } from './scaling-groups.ts';
@@ -38,10 +48,43 @@ export function scaleGroup(plan: ServicePlan): void {
   const { recommendation, target } = context.autoscaler.assess(group);
   if (from > max) setCount(max, `autoscale.max is ${max}`);
   else if (from < min) setCount(mayGrow(plan, group) ? min : from, `autoscale.min is ${min}`);
+  else if (from > min && hasOutgrownNodes(plan, group)) setCount(from - 1, 'no capacity');
   else {
     const to = target > from ? from + addInstances(plan, group, target - from) : target;
     setCount(Math.max(to, min), describeLoad(group.rules, recommendation), true);
   }
+}
+
+/**
+ * Whether the count no longer fits, after a preemption or because a version that is known to work
+ * has larger instances. The group would otherwise stay degraded, or never finish the update.
+ */
+function hasOutgrownNodes(plan: ServicePlan, { instances }: ScalingGroup): boolean {
+  const { state } = plan.context;
+  const isFreeing = (one: InstanceRecord) => one.leaving !== null && plan.mayReport(one);
+  if (!plan.mayPlaceMore || plan.group.instances.some(isFreeing)) return false;
+  return instances.some((one) => {
+    if (one.child !== null) return false;
+    const old = plan.find(one.replaces ?? '');
+    if (!old) return isDisplaced(state, one);
+    const isLarger = !fits(needOnNode(state.specOf(one)), needOnNode(state.specOf(old)));
+    return isLarger && isAvailable(plan.context, old.child ?? '') && isKnownToWork(plan);
+  });
+}
+
+/** Whether the current program has proven itself, now or in an earlier version. */
+function isKnownToWork(plan: ServicePlan): boolean {
+  const { kept, service, spec } = plan;
+  if (kept.some((one) => plan.hasCurrentVersion(one) && plan.isProven(one))) return true;
+  return (service.versions ?? []).some(
+    (one) => one.outcome === 'worked' && isSameProgram(specOf(service, one), spec),
+  );
+}
+
+/** Whether the free capacity may be needed for a rollback (rollouts/hold-rollback-capacity). */
+function holdsCapacity({ context: { state }, service }: ServicePlan): boolean {
+  const members = [service, ...siblingsOf(state, service)];
+  return members.some((one) => findHeldCapacity(state, one).size > 0);
 }
 
 /** Only a started container shows whether its image has a `VOLUME`. */
@@ -54,10 +97,9 @@ function mayGrow(plan: ServicePlan, group: ScalingGroup): boolean {
 function addInstances(plan: ServicePlan, group: ScalingGroup, wanted: number): number {
   const ready = group.instances.filter((one) => plan.isReady(one));
   const [oldest] = ready;
-  if (!oldest || isRecreating(plan)) return 0;
+  if (!oldest || isRecreating(plan) || holdsCapacity(plan)) return 0;
   // An unproven version may be broken, or impossible to download at an offline site.
-  const isProven = ready.some((one) => plan.hasCurrentVersion(one) && plan.isProven(one));
-  const generation = isProven ? plan.generation : oldest.generation;
+  const generation = isKnownToWork(plan) ? plan.generation : oldest.generation;
   let added = 0;
   while (added < wanted && plan.mayPlaceMore && plan.tryCreate(null, generation, OWN_NODES))
     added += 1;

@@ -5,7 +5,6 @@ import { namespaceOf } from '../../../core/base/namespaces.ts';
 import { addUse, NO_USE } from '../../../core/capacity/quota-use.ts';
 import type { QuotaUse } from '../../../core/model/quota.ts';
 import type { ClientRequest, ServiceRequest } from '../../../core/model/requests.ts';
-import { isForEachPlace, replicasOf } from '../../../core/model/spec/replica-count.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import { changeOf } from '../../../core/model/spec/spec-change.ts';
 import { writeSpec } from '../../../core/model/spec/stored-spec.ts';
@@ -32,7 +31,7 @@ import {
   rollbackService,
 } from '../../rollouts/core/release-requests.ts';
 import { startService, stopService } from '../../rollouts/core/stop-requests.ts';
-import { rollbackTarget, specOf } from '../../rollouts/core/versions.ts';
+import { replicasAfterRollback, rollbackTarget, specOf } from '../../rollouts/core/versions.ts';
 import { withoutPatches } from '../../values/core/site-patches.ts';
 import { withContents } from './contents.ts';
 import {
@@ -194,6 +193,5 @@ function growthOfRollback(
   const target = service && rollbackTarget(service, to);
   if (!service || !target) return NO_USE;
   const spec = specOf(service, target);
-  const hasNumber = !specsThatMayRun(state, service).slice(0, 1).some(isForEachPlace);
-  return growthOfService(state, name, hasNumber ? service.replicas : replicasOf(spec), spec);
+  return growthOfService(state, name, replicasAfterRollback(service, spec), spec);
 }

@@ -331,7 +331,10 @@ function slotsOf(plan: ServicePlan): number {
   // Without a rollback, a program that is ready between two crashes must not free its slot.
   const isDone = (one: InstanceRecord) =>
     plan.isProven(one) && (!isRollbackManual(plan.service) || hasStayedReady(plan, one));
-  const underWay = present.filter((one) => !isDone(one)).length;
+  // A rollback has no deadline, and may free the very capacity that an additional instance lacks.
+  const isRollback = versionOf(plan.service, plan.generation)?.sameAs !== undefined;
+  const isSkipped = (one: InstanceRecord) => isRollback && !one.child && one.replaces === null;
+  const underWay = present.filter((one) => !isDone(one) && !isSkipped(one)).length;
   // Count the staging instances from an earlier update whose predecessors have stopped, because
   // nothing is running in their place.
   const { length: gaps } = plan.kept.filter(

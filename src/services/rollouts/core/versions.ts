@@ -129,10 +129,7 @@ export function returnTo(
       : withoutUnshared(state, earlier);
   const spec = withSharingOf(present, allowed);
   if (service.owner === 'parent') service.rejected ??= { generation: service.generation, reason };
-  // A numeric replica count is not rolled back.
-  else if (isForEachPlace(present) || isForEachPlace(spec)) service.replicas = replicasOf(spec);
-  else if (spec.selfOrganising)
-    service.replicas = clampReplicas(spec.selfOrganising, service.replicas);
+  else service.replicas = replicasAfterRollback(service, spec);
   const version = {
     spec,
     // If a config or secret has since been deleted, drop the references to them. The service keeps
@@ -153,6 +150,15 @@ export function returnTo(
   service.updatedAtMs = atMs;
   dropUnusedSpecs(state, service);
   changes.changedServices.add(service.key);
+}
+
+/** A count that the user has set is not rolled back, unless `spec` is counted in another way. */
+export function replicasAfterRollback(service: ServiceRecord, spec: ServiceSpec): number {
+  const present = must(service.specs.get(service.generation), 'present spec');
+  if (isForEachPlace(present) || isForEachPlace(spec)) return replicasOf(spec);
+  if (spec.selfOrganising) return clampReplicas(spec.selfOrganising, service.replicas);
+  if (spec.autoscale) return Math.min(service.replicas || 1, spec.autoscale.max);
+  return present.autoscale ? replicasOf(spec) : service.replicas;
 }
 
 function withSharingOf({ sharedWith }: ServiceSpec, spec: ServiceSpec): ServiceSpec {
